@@ -25,6 +25,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var committedIndex: UInt64 { appliedIndex }
   let memberCount = 1
   var refusesWrites = false
+  lazy var releases = ClusterReleases(own: id, stateMachine)
   /// The time at which entries are applied.
   var now = Instant(nanoseconds: 1)
   /// The next proposal fails with this.

@@ -132,6 +132,12 @@ extension Replica {
       zap: ZapLine(.info, "compacted Raft logs", LogField("compact-index", end)))
   }
 
+  /// Drops entries from memory, so that a member that lacks them gets a snapshot. Does nothing until they are applied.
+  package func replaceBySnapshot(through index: UInt64) {
+    let applied: UInt64 = min(node.log.applied, node.stableIndex)
+    if index >= entries.firstIndex, index <= applied { forget(through: index, snapshotAt: applied) }
+  }
+
   /// Raft needs a snapshot in place of the dropped entries. Its content is filled in when it is sent.
   private func forget(through index: UInt64, snapshotAt snapshot: UInt64) {
     do {

@@ -56,8 +56,11 @@ final class Member {
       start, options, longWork, skipsSync: settings.skipsSync, loop: loop, log: log, metrics: metrics)
     changeLog = ChangeLog(driver.replica, log: log)
     backups = Backups(start, driver, settings: settings, loop: loop, log: log)
+    let releases: ClusterReleases = ClusterReleases(
+      own: start.id, state, told: ReleasesFile(DataDirectory(settings.dataDirectory)).read())
     peers = PeerNetwork(
-      status: driver, requestTimeout: options.requestTimeout, settings: settings, loop: loop, log: log)
+      status: driver, releases: releases, requestTimeout: options.requestTimeout, settings: settings,
+      loop: loop, log: log)
 
     let loopTasks = start.loopTasks
     let passwords = PasswordPool(keys: tokens.signingKeys) { completion in
@@ -68,7 +71,7 @@ final class Member {
     let responder = Responder(
       store: state.store, rights: rights, status: driver, accounting: costs, loop: loop,
       requestBytes: settings.maxRequestBytes)
-    requests = Requests(driver.replica, responder, authorizer, loop: loop)
+    requests = Requests(driver.replica, responder, authorizer, releases, loop: loop)
     members = Reconfiguration(
       driver.replica, requests, peers, metrics: metrics, isStrict: settings.strictReconfigCheck, loop: loop,
       log: log)

@@ -9,6 +9,7 @@ import Wire
 /// Passes clients' requests to the replica, and those of the member itself.
 final class Requests: MemberRequests, Proposer {
   let responder: Responder
+  let releases: ClusterReleases
   private let replica: Replica
   private let authorizer: Authorizer
   private let loop: EventLoop
@@ -17,7 +18,11 @@ final class Requests: MemberRequests, Proposer {
   unowned var space: SpaceMonitor!
   unowned var compactions: Compactions!
 
-  init(_ replica: Replica, _ responder: Responder, _ authorizer: Authorizer, loop: EventLoop) {
+  init(
+    _ replica: Replica, _ responder: Responder, _ authorizer: Authorizer, _ releases: ClusterReleases,
+    loop: EventLoop
+  ) {
+    self.releases = releases
     self.replica = replica
     self.responder = responder
     self.authorizer = authorizer
@@ -56,8 +61,15 @@ final class Requests: MemberRequests, Proposer {
   /// Proposes a request of the member itself.
   func proposeOwn(_ body: InternalRaftRequest.Body, _ done: @escaping (ApplyResult) -> Void) {
     do throws(RPCStatus) {
+      try requireReaders(body)
       try replica.proposeOwn(body, id: replica.requestIDs.next(), by: ProposalCallback(done), now: loop.now)
     } catch { done(.failed(error)) }
+  }
+
+  private func requireReaders(_ body: InternalRaftRequest.Body) throws(RPCStatus) {
+    if let refusal = releases.refusal(of: EntryKind(body)) {
+      throw RPCStatus(.failedPrecondition, "etcdserver: \(refusal)")
+    }
   }
 
   /// Proposes an encoded request of the member itself. `id` is the number inside it.
@@ -70,6 +82,10 @@ final class Requests: MemberRequests, Proposer {
   /// Proposes a request of the v2 API. Requests that the log does not accept or apply in time fail with v2's code for it.
   /// As etcd 3.4: etcdserver/v2_server.go, processRaftRequest.
   func propose(_ request: V2Request, isOwn: Bool, _ done: @escaping (V2Outcome) -> Void) {
+    if let refusal = releases.refusal(of: EntryKind(request)) {
+      // Not a server error: Go's client hides the text of those, and tries the next member.
+      return done(.failure(V2Error(.rootIsReadOnly, cause: refusal)))
+    }
     var request = request
     request.id = nextRequestID()
     let data = request.encoded()
@@ -108,6 +124,7 @@ final class Requests: MemberRequests, Proposer {
     let id = replica.requestIDs.next()
     let request = InternalRaftRequest(
       body: body, header: try authorizer.proposalHeader(id: id, body, call))
+    try requireReaders(body)
     try space.admit(cost: Quota.cost(body))
     try replica.propose(request.encoded(), id: id, by: caller, now: loop.now)
   }

@@ -103,12 +103,12 @@ struct StoreMigration {
   /// Whether members of the target version stop when they find this entry in their log.
   private func stops(at entry: Entry) -> Bool {
     guard entry.type == .normal, let data = entry.data else { return false }
+    guard EntryKind(entry).isRead(by: MemberRelease(target)) else { return true }
     guard let request = try? InternalRaftRequest(decoding: data) else {
       return (try? V2Request(decoding: data)).map(raisesVersion) ?? false
     }
     return switch request.body {
-    case .clusterVersionSet, .clusterMemberAttrSet, .downgradeInfoSet, .authStatus:
-      target < SemanticVersion(major: 3, minor: 5)
+    case .clusterVersionSet(let change): SemanticVersion(change.ver).map { target < $0 } ?? false
     case .v2(let change): raisesVersion(change)
     default: false
     }

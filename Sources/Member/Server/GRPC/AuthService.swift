@@ -87,10 +87,8 @@ final class AuthService: Service {
       request.password = ""
       return try requests.propose(.authUserAdd(request), for: call)
     }
-    let password = request.password
-    request.password = loggedPassword(password)
-    hash(password, call) { [unowned self] hash throws(RPCStatus) in
-      request.hashedPassword = Base64.encode(hash.bytes)
+    hash(request.password, call) { [unowned self] hash throws(RPCStatus) in
+      (request.password, request.hashedPassword) = logged(request.password, hash)
       try requests.propose(.authUserAdd(request), for: call)
     }
   }
@@ -98,10 +96,8 @@ final class AuthService: Service {
   private func changePassword(_ request: AuthUserChangePasswordRequest, _ call: ServerCall) throws(RPCStatus) {
     try authorizer.requireAdmin(call)
     var request = request
-    let password = request.password
-    request.password = loggedPassword(password)
-    hash(password, call) { [unowned self] hash throws(RPCStatus) in
-      request.hashedPassword = Base64.encode(hash.bytes)
+    hash(request.password, call) { [unowned self] hash throws(RPCStatus) in
+      (request.password, request.hashedPassword) = logged(request.password, hash)
       try requests.propose(.authUserChangePassword(request), for: call)
     }
   }
@@ -125,11 +121,13 @@ final class AuthService: Service {
     }
   }
 
-  /// The entry's password field. In a cluster of 3.4, other members may hash the password themselves, and need it in clear text.
-  /// Elsewhere it is random letters. They must not be empty: a member of 3.4 that reads this entry later ignores the hash, and
-  /// would create a user with an empty password.
-  private func loggedPassword(_ password: String) -> String {
-    let mayHaveReaders = status.memberCount > 1 && authorizer.stateMachine.membership.isBefore35
-    return mayHaveReaders ? password : secureRandomLetters(43)
+  /// The entry's fields for a new password, in a form that all members read.
+  private func logged(_ password: String, _ hash: String) -> (password: String, hash: String) {
+    switch requests.releases.passwordKind {
+    // Random letters, not none: a member of 3.4 that reads this entry later would create a user with an empty password.
+    case .passwordHash: (secureRandomLetters(43), Base64.encode(hash.bytes))
+    case .passwordAndHash: (password, Base64.encode(hash.bytes))
+    default: (password, "")
+    }
   }
 }

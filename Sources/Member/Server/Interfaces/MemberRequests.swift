@@ -10,6 +10,8 @@ protocol MemberRequests: RequestHandling {
   var requestTimeout: TimeSpan { get }
   /// Unique in the cluster, also across restarts.
   func nextRequestID() -> UInt64
+  /// What the members can read.
+  var releases: ClusterReleases { get }
 
   /// Proposes a write with the rights of its caller. `done` gets the result and replies to the call.
   func propose(

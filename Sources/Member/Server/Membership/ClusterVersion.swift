@@ -87,16 +87,16 @@ final class ClusterVersion {
         .info, "updating cluster version using v2 API", LogField("from", old), LogField("to", new)))
   }
 
-  /// As all members up to 3.5, through the v2 tree: members of 3.4 read no other form.
   private func propose(_ version: SemanticVersion, isHeld: Bool = false) {
     isProposing = true
     announce(version)
     let request = V2Request.clusterVersion(version, isHeld: isHeld)
-    proposer.propose(request, isOwn: true) { [unowned self] outcome in
+    // Only the v2 request can hold the cluster at a version.
+    let body: InternalRaftRequest.Body? =
+      isHeld ? nil : .clusterVersionSet(ClusterVersionSetRequest(ver: version.text))
+    proposer.propose(body, or: request) { [unowned self] failure in
       isProposing = false
-      if case .failure(let error) = outcome {
-        return log(.warning, "failed to update cluster version", LogField("error", error.cause))
-      }
+      if let failure { return log(.warning, "failed to update cluster version", LogField("error", failure)) }
       log(.info, "cluster version is updated", LogField("cluster-version", version.short))
     }
   }

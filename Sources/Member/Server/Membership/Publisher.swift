@@ -34,23 +34,37 @@ final class Publisher {
   func step() -> Bool {
     guard state == .waiting, status.leaderID != 0, membership[status.id] != nil else { return false }
     state = .proposed
-    let urls = settings.advertiseClientURLs.map(\.text)
-    let record = MemberRecord(id: status.id, peerURLs: [], name: settings.name, clientURLs: urls)
-    let request = V2Request(
-      method: "PUT", path: MembershipPath.attributes(status.id), val: record.attributesJSON)
-    proposer.propose(request, isOwn: true) { [unowned self] outcome in
-      if case .failure(let error) = outcome { return failed(error) }
-      state = .published
-      logSuccess(urls)
-      published()
+    if status.isLeader, membership.count == 1 {
+      propose()
+    } else {
+      // The form of the entry depends on the members and the cluster version of now, not on those of an old log.
+      proposer.awaitReadIndex { [unowned self] in
+        if let failure = $0 { failed(failure.message) } else { propose() }
+      }
     }
     return true
   }
 
-  private func failed(_ error: V2Error) {
+  private func propose() {
+    let urls: [String] = settings.advertiseClientURLs.map(\.text)
+    let record: MemberRecord = MemberRecord(id: status.id, peerURLs: [], name: settings.name, clientURLs: urls)
+    let attributes: MemberAttributes = MemberAttributes(name: settings.name, clientUrls: urls)
+    proposer.propose(
+      .clusterMemberAttrSet(
+        ClusterMemberAttrSetRequest(memberID: status.id.rawValue, memberAttributes: attributes)),
+      or: V2Request(method: "PUT", path: MembershipPath.attributes(status.id), val: record.attributesJSON)
+    ) { [unowned self] failure in
+      if let failure { return failed(failure) }
+      state = .published
+      logSuccess(urls)
+      published()
+    }
+  }
+
+  private func failed(_ reason: String) {
     state = .waiting
     guard !status.isStopping else { return }
-    log(.warning, "failed to publish local member to cluster: \(error.cause); trying again")
+    log(.warning, "failed to publish local member to cluster: \(reason); trying again")
   }
 
   private func logSuccess(_ urls: [String]) {

@@ -17,8 +17,20 @@ struct PeerIdentity {
     [
       "x-server-from": id.hex, "x-server-version": etcdVersion,
       "x-min-cluster-version": ClusterVersionPolicy.oldest.text,
-      "x-etcd-cluster-id": clusterID.hex, "x-peerurls": urls.text,
+      "x-etcd-cluster-id": clusterID.hex, "x-peerurls": urls.text, "x-protocol-level": Self.level,
     ]
+  }
+
+  /// Of the reply that opens a stream.
+  var streamHeaders: HeaderList {
+    ["x-server-version": etcdVersion, "x-etcd-cluster-id": clusterID.hex, "x-protocol-level": Self.level]
+  }
+
+  private static let level: String = String(ProtocolLevel.current.number)
+
+  /// The release of the member that sent these headers.
+  static func release(_ headers: HeaderList) -> MemberRelease? {
+    MemberRelease(version: headers["x-server-version"], level: headers["x-protocol-level"])
   }
 
   /// The reason to refuse a request, by its sender's version or cluster; nil to accept it.

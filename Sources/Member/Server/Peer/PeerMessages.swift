@@ -4,6 +4,7 @@ import Event
 import Raft
 import Replica
 import StateMachine
+import Storage
 import Wire
 
 /// Passes messages between the replica and the links to the other members.
@@ -19,6 +20,7 @@ final class PeerMessages: PeerTransportOwner {
   /// The next warning about missing log entries is not logged before this time.
   private var nextCutLogNote = Instant(nanoseconds: 0)
   private var didAdvanceTicks = false
+  private var entryGuard: EntryGuard
 
   init(
     _ driver: ReplicaDriver, _ network: PeerNetwork, metrics: Metrics, settings: Settings, loop: EventLoop,
@@ -31,6 +33,7 @@ final class PeerMessages: PeerTransportOwner {
     self.loop = loop
     self.log = log
     self.end = end
+    entryGuard = EntryGuard(network.releases, driver.replica, log: log)
   }
 
   var replica: Replica { driver.replica }
@@ -48,6 +51,11 @@ final class PeerMessages: PeerTransportOwner {
   func receive(_ message: RaftMessage, from peer: MemberID, isStreamed: Bool = false) {
     guard !replica.isStopped else { return }
     if membership.isRemoved(MemberID(message.from)) { return }
+    var message: RaftMessage = message
+    if message.type == .prop {
+      entryGuard.filter(proposal: &message, now: loop.now)
+      if message.entries.isEmpty { return }
+    }
     do throws(RaftError) { try replica.receive(message, now: loop.now) } catch {
       if error == .logCutShort {
         let isFromLeader = isStreamed && MemberID(message.from) == peer && membership[peer] != nil
@@ -96,6 +104,13 @@ final class PeerMessages: PeerTransportOwner {
     replica.fastForward(ticks: ticks)
   }
 
+  func peerTold(_ release: MemberRelease, _ peer: MemberID) {
+    guard network.releases.note(release, of: peer) else { return }
+    do throws(DiskError) {
+      try ReleasesFile(DataDirectory(settings.dataDirectory)).write(network.releases.told)
+    } catch { log(.warning, "cannot note the release of member \(peer.hex): \(error)") }
+  }
+
   func peerIsGone(_ peer: MemberID) {
     if replica.node.lead == peer.rawValue { replica.leaderIsGone() }
   }
@@ -110,7 +125,7 @@ final class PeerMessages: PeerTransportOwner {
 
   /// Sends Raft's messages. A snapshot message gets the newest state.
   func send(_ messages: [RaftMessage]) {
-    for message in messages {
+    for message in messages where entryGuard.admits(message, now: loop.now) {
       if message.type == .heartbeat { noteHeartbeat(to: message.to) }
       if settings.enableV2 { network.appendStats.sent(message, clock: loop.clock) }
       if message.type == .snap { sendSnapshot(message) } else { transport.send(message) }

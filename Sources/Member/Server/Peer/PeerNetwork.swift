@@ -17,6 +17,7 @@ final class PeerNetwork: LeaderClient {
   /// Nil until `start`.
   private(set) var transport: PeerTransport!
   var heartbeats: HeartbeatMonitor
+  let releases: ClusterReleases
   /// Appends between this member and the others, for `/v2/stats`.
   let appendStats: AppendStats
   var snapshotSenders: [SnapshotSender] = []
@@ -30,7 +31,11 @@ final class PeerNetwork: LeaderClient {
   private let loop: EventLoop
   private let log: Log
 
-  init(status: any ReplicaStatus, requestTimeout: TimeSpan, settings: Settings, loop: EventLoop, log: Log) {
+  init(
+    status: any ReplicaStatus, releases: ClusterReleases, requestTimeout: TimeSpan, settings: Settings,
+    loop: EventLoop, log: Log
+  ) {
+    self.releases = releases
     self.status = status
     self.requestTimeout = requestTimeout
     self.settings = settings

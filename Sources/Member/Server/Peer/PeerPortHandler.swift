@@ -197,8 +197,8 @@ final class PeerPortHandler: ExchangeHandler {
     }
     exchange.userData = IgnoredBody()
     exchange.connection?.isLink = true
-    exchange.sendHeaders(
-      200, ["x-server-version": etcdVersion, "x-etcd-cluster-id": identity.clusterID.hex])
+    transport.noteRelease(of: from, exchange.headers)
+    exchange.sendHeaders(200, identity.streamHeaders)
     peer.attach(exchange, kind)
   }
 
@@ -217,7 +217,10 @@ final class PeerPortHandler: ExchangeHandler {
       refuse(exchange, 412, refusal)
       return false
     }
-    if let from = sender(of: exchange) { addRemote(exchange, from) }
+    if let from = sender(of: exchange) {
+      addRemote(exchange, from)
+      transport.noteRelease(of: from, exchange.headers)
+    }
     return true
   }
 

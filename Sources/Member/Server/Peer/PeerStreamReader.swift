@@ -54,6 +54,7 @@ final class PeerStreamReader: PeerCallOwner {
         return fail("the stream type is unsupported by version \(headers["x-server-version"] ?? "")")
       }
       isOpen = true
+      peer.transport.noteRelease(of: peer.id, headers)
       peer.streamOpened(kind)
     case 410 where peer.transport.identity.isOfCluster(headers): peer.transport.owner?.peerSaysRemoved(peer.id)
     default: break  // the body has the reason

@@ -1,6 +1,7 @@
 import Base
 import Event
 import HTTP
+import StateMachine
 import TLS
 import Telemetry
 import Transport
@@ -12,6 +13,8 @@ protocol PeerTransportOwner: AnyObject {
   /// A message to this member was lost.
   func peerUnreachable(_ peer: MemberID)
   func peerBecameActive(_ peer: MemberID)
+  /// A member named its release, as it does with each stream and each posted message.
+  func peerTold(_ release: MemberRelease, _ peer: MemberID)
   /// Its process has ended: no link is left, and all its addresses refuse connections. Repeated while that lasts.
   func peerIsGone(_ peer: MemberID)
   /// Another member says that this one was removed from the cluster.
@@ -93,6 +96,11 @@ final class PeerTransport {
     let wanted = Set(members.map(\.id))
     for id in peers.keys where !wanted.contains(id) { remove(id) }
     for member in members { add(member.id, urls: member.urls) }
+  }
+
+  /// Notes the release that a member names in a request or a reply. Call it before its messages are handled.
+  func noteRelease(of id: MemberID, _ headers: HeaderList) {
+    if peers[id] != nil, let release = PeerIdentity.release(headers) { owner?.peerTold(release, id) }
   }
 
   /// Notes the URLs of an unknown sender, for replies to it.

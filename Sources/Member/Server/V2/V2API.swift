@@ -117,11 +117,17 @@ final class V2API: V2KeyServer {
 
   func readLarge(_ request: V2Request, _ call: V2Call, began: Instant) { listings.read(request, call, began) }
 
-  /// Executes a request: a plain read at once, any other through the log.
+  /// Executes a request: a plain read at once, a read with `quorum` after a read index, any other through the log.
   func execute(
     _ request: V2Request, isLarge: (() -> Void)? = nil, _ done: @escaping (Result<V2Event, V2Error>) -> Void
   ) {
     if request.method == "GET" || request.method == "HEAD" { return read(request, isLarge: isLarge, done) }
+    if request.method == "QGET" {
+      return proposer.awaitReadIndex { [self] failure in
+        if let failure { return done(.failure(V2Error(.raftInternal, cause: failure.message))) }
+        read(request, isLarge: isLarge, done)
+      }
+    }
     if proposer.refusesWrites, request.method != "DELETE" {
       return done(.failure(V2Error(.raftInternal, cause: RPCStatus.noSpace.message)))
     }

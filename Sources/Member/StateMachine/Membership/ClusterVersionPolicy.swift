@@ -43,6 +43,8 @@ package struct ClusterVersionPolicy {
 extension SemanticVersion {
   /// The cluster version whose members read no entry that came with 3.5.
   package static let v34 = SemanticVersion(major: 3, minor: 4)
+  /// The first whose members read no v2 keys.
+  package static let v36: SemanticVersion = SemanticVersion(major: 3, minor: 6)
 
   /// Whether a cluster may go down from the other version to this one, which is a step of one minor version.
   package func isJustBefore(_ other: SemanticVersion) -> Bool {

@@ -1,0 +1,91 @@
+import Base
+
+/// Knows the release of each member, and decides what may enter the log: nothing that a member cannot read.
+///
+/// The releases are not replicated. Each member hears them from its peers, so they must never change how an entry is applied.
+package final class ClusterReleases {
+  /// What the other members told last, also before this process started.
+  package private(set) var told: [MemberID: MemberRelease]
+  private let own: MemberID
+  private let membership: ClusterMembership
+  private let tree: V2Store
+
+  package init(own: MemberID, _ state: StateMachine, told: [MemberID: MemberRelease] = [:]) {
+    self.own = own
+    membership = state.membership
+    tree = state.v2
+    self.told = told
+  }
+
+  /// Notes a member's release. Returns true if that is news.
+  @discardableResult
+  package func note(_ release: MemberRelease, of id: MemberID) -> Bool {
+    guard told[id] != release else { return false }
+    told = told.filter { !membership.isRemoved($0.key) }
+    told[id] = release
+    return true
+  }
+
+  private var others: [MemberRecord] { membership.members.filter { $0.id != own } }
+
+  /// The level that all members have. A member that has told none has none.
+  package var level: ProtocolLevel { others.reduce(.current) { min($0, told[$1.id]?.level ?? .none) } }
+
+  // MARK: Decisions
+
+  /// Why such an entry may not be proposed, and the way out. Nil if it may.
+  package func refusal(of kind: EntryKind) -> String? {
+    if kind == .common { return nil }
+    if let refusal = refusalByMember(of: kind) { return refusal }
+    return kind == .v2Keys && tree.clientKeyCount == nil ? refusalOfFirstV2Key : nil
+  }
+
+  /// The same, but only for a member that is known not to read it.
+  package func refusalByMember(of kind: EntryKind) -> String? {
+    if kind == .common { return nil }
+    return others.lazy.compactMap { self.refusal(of: kind, by: $0.id) }.first
+  }
+
+  /// Why a member must not get such an entry. Nil if it may, or if its release is unknown.
+  package func refusal(of kind: EntryKind, by id: MemberID) -> String? {
+    guard let release = told[id], !kind.isRead(by: release) else { return nil }
+    let name: String = membership[id]?.shownName ?? id.hex
+    return "member \(name) (\(id.hex)) runs etcd \(release.version.text), which cannot read \(kind.name): "
+      + (kind == .v2Keys ? "use the v3 API, or " : "") + "replace that member"
+  }
+
+  /// The first v2 key shuts out members of 3.6: they do not start with it. So it needs certainty that none is there or expected.
+  private var refusalOfFirstV2Key: String? {
+    if let version = membership.version, version >= .v36 {
+      return "the cluster version is \(version.text), and members of that version cannot read "
+        + "\(EntryKind.v2Keys.name): use the v3 API, or run `etcdctl downgrade enable 3.5`"
+    }
+    guard !membership.isBefore35,
+      let silent = others.first(where: { told[$0.id] == nil && !$0.clientURLs.isEmpty })
+    else { return nil }
+    return "member \(silent.shownName) (\(silent.id.hex)) has not told its version, and may not read "
+      + "\(EntryKind.v2Keys.name): start or remove that member"
+  }
+
+  /// Why a member must not get a snapshot of the present state. Go's 3.6 ends at v2 keys in one; 3.7 does not look at them.
+  package func refusalOfSnapshot(by id: MemberID) -> String? {
+    guard told[id]?.version.clusterVersion == .v36, tree.hasClientKeys else { return nil }
+    return refusal(of: .v2Keys, by: id)
+  }
+
+  /// How a member tells its attributes, and a leader the cluster version. Members of 3.6 read both forms, but they read their log again
+  /// after an upgrade to 3.7.
+  package var membershipKind: EntryKind {
+    let versions: [SemanticVersion?] = [membership.version] + others.map { told[$0.id]?.version }
+    let hasLater: Bool = versions.contains { ($0 ?? .v34) >= .v36 }
+    return hasLater && refusal(of: .since35) == nil ? .since35 : .v2Membership
+  }
+
+  /// How a new password is written. With `.common` it is clear text alone, and each member hashes it.
+  package var passwordKind: EntryKind {
+    // A member of 3.4 may join a cluster of that version at any time.
+    if others.isEmpty || !membership.isBefore35 && refusal(of: .passwordHash) == nil { return .passwordHash }
+    let areAllKnown: Bool = others.allSatisfy { told[$0.id] != nil }
+    return areAllKnown && refusal(of: .passwordAndHash) == nil ? .passwordAndHash : .common
+  }
+}
