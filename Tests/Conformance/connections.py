@@ -44,6 +44,15 @@ class Narrow(Server):
         return ["/bin/sh", "-c", 'ulimit -n 200; exec "$@"', "sh"] + super().arguments()
 
 
+def narrow_cluster(*arguments, **named):
+    """Members with so few descriptors that their peer ports have room for 60 connections."""
+    program = scratch("etcd")
+    with open(program, "w") as f:
+        f.write('#!/bin/sh\nulimit -n 4096\nexec "%s" "$@"\n' % OURS)
+    os.chmod(program, 0o755)
+    return Cluster([program] * 3, *arguments, **named)
+
+
 def descriptors(score):
     """Members use the hard limit of open files. The kernel's table of descriptors is large from the start: threads wait when it grows."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -88,7 +97,7 @@ def resting(score):
 
 def watchers_on_the_peer_port(score):
     """Calls of clients on the peer port do not keep a member out."""
-    cluster = Cluster([OURS, OURS, OURS])
+    cluster = narrow_cluster()
     leader = cluster.leader()
     channels = [Client("127.0.0.1:%d" % leader.peer, options=[("grpc.channel_id", i)]) for i in range(130)]
     stop = threading.Event()
@@ -116,7 +125,7 @@ def silence(score):
     if not place:
         return
     flags = ["--peer-cert-file", place + "/peer.pem", "--peer-key-file", place + "/peer-key.pem", "--peer-trusted-ca-file", place + "/ca.pem", "--peer-client-cert-auth"]
-    cluster = Cluster([OURS] * 3, flags, peer_scheme="https")
+    cluster = narrow_cluster(flags, peer_scheme="https")
     leader = cluster.leader()
     others = [m for m in cluster.members if m is not leader]
     for member in others:

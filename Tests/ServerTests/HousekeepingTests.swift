@@ -39,7 +39,7 @@ import Wire
       members: (1...members).map { MemberRecord(id: MemberID(UInt64($0)), peerURLs: ["http://a:\($0)"]) })
     replica.isLeader = isLeader
     let network = PeerNetwork(
-      status: replica, releases: replica.releases, requestTimeout: .seconds(7), settings: .defaults,
+      status: replica, releases: replica.releases, settings: .defaults,
       loop: EventLoop(), log: .silent)
     let membership = replica.stateMachine.membership
     ClusterVersion(

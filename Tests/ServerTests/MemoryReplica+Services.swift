@@ -14,7 +14,6 @@ import Wire
 @testable import Transport
 
 extension MemoryReplica: MemberRequests {
-  var requestTimeout: TimeSpan { .seconds(7) }
   func nextRequestID() -> UInt64 { 1000 + appliedIndex }
 
   func propose(_ body: InternalRaftRequest.Body, for call: ServerCall) throws(RPCStatus) {
@@ -68,11 +67,16 @@ extension MemoryReplica: ReadAccounting {
 }
 
 extension MemoryReplica: LeaderClient {
-  /// The leader cannot be reached.
-  func callLeader(
-    _ method: String, _ path: String, contentType: String, body: Bytes, token: String?, isRepeatable: Bool,
-    _ done: @escaping (Result<PeerFetch.Reply, RPCStatus>) -> Void
-  ) throws(RPCStatus) { throw .noLeader }
+  func call(_ request: LeaderPost, _ done: @escaping (CallOutcome<Bytes>) -> Void) {
+    leaderCalls.append((request, done))
+  }
+  func whenWorthRepeating(_ work: @escaping () -> Void) { repetitions.append(work) }
+
+  func repeatCalls() {
+    let due = repetitions
+    repetitions = []
+    for work in due { work() }
+  }
 }
 
 /// The members of this cluster do not change.
@@ -149,6 +153,7 @@ final class ServiceBench {
   func endTurn() {
     for _ in 0..<4 {
       replica.responder?.scheduler.step()
+      services.renewals.step()
       services.watch.deliver()
       services.locks.settle()
       services.hashes.step()

@@ -25,6 +25,11 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var committedIndex: UInt64 { appliedIndex }
   let memberCount = 1
   var refusesWrites = false
+  var requestTimeout = TimeSpan.seconds(7)
+  var leaderLevel = ProtocolLevel.none
+  /// Requests to the leader, which the test answers.
+  var leaderCalls: [(request: LeaderPost, done: (CallOutcome<Bytes>) -> Void)] = []
+  var repetitions: [() -> Void] = []
   lazy var releases = ClusterReleases(own: id, stateMachine)
   /// The time at which entries are applied.
   var now = Instant(nanoseconds: 1)

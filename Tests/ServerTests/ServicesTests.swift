@@ -96,7 +96,12 @@ import Wire
     _ = bench.post("/v3/lease/grant", #"{"ID":"7","TTL":"60"}"#)
     bench.replica.isAlone = false
     bench.replica.failure = .timeout
-    let reply = bench.post("/v3/lease/keepalive", #"{"ID":"7"}"#)
+    let client = bench.client()
+    _ = client.request("POST", "/v3/lease/keepalive", body: #"{"ID":"7"}"#.bytes)
+    bench.endTurn()
+    bench.replica.requestTimeout = .zero
+    bench.replica.repeatCalls()
+    let reply = MemoryClient.Reply(client.output())
     #expect(reply.body.contains("request timed out") && !reply.body.contains("TTL"))
   }
 

@@ -71,14 +71,16 @@ package final class HTTPServer: ConnectionOwner {
     self.checksClientAddress = checksClientAddress
     self.isPeerPort = isPeerPort
     reserve = ConnectionBudget(
-      limit: isPeerPort ? Limits.Server.peerPortConnections : Limits.Server.metricsPortConnections)
+      limit: isPeerPort
+        ? Limits.Server.peerPortConnections + Self.descriptors.forwarding : Limits.Server.metricsPortConnections
+    )
     threads = HandshakeThreads(loop, count: isPeerPort ? 1 : Limits.Server.handshakeThreads, log: log)
     self.ioThreads = ioThreads
     self.loop = loop
     self.log = log
     goAwayLines = TokenBucket(
       burst: Limits.Server.goAwayLineBurst, perSecond: Limits.Server.goAwayLinesPerSecond, at: loop.now)
-    budget = ConnectionBudget(limit: max(1, Self.descriptorsForClients() / descriptorsPerConnection / share))
+    budget = ConnectionBudget(limit: max(1, Self.descriptors.clients / descriptorsPerConnection / share))
     bytes.relieve = { [unowned self] in endGreediest() }
     evictions = [budget, reserve].map { budget in
       ConnectionEviction(loop, budget) { [unowned self, unowned budget] in
@@ -89,11 +91,14 @@ package final class HTTPServer: ConnectionOwner {
     }
   }
 
-  /// The descriptors left for clients after files and peers. As etcd 3.4: embed/etcd.go, startClientListeners.
-  private static func descriptorsForClients() -> Int {
+  /// The descriptors left after files and links: for clients, and for requests that peers forward.
+  /// As etcd 3.4: embed/etcd.go, startClientListeners.
+  private static var descriptors: (clients: Int, forwarding: Int) {
     var limit = rlimit()
-    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return 1024 }
-    return max(Int(clamping: limit.rlim_cur) - Limits.Server.reservedDescriptors, 1)
+    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return (1024, 0) }
+    let all: Int = Int(clamping: limit.rlim_cur)
+    let forwarding: Int = all >= Limits.Server.manyDescriptors ? Limits.Server.forwardingConnections : 0
+    return (max(all - Limits.Server.reservedDescriptors - forwarding, 1), forwarding)
   }
 
   /// The error if the system's limit on descriptors is too low to serve clients; nil if it is not. As etcd 3.4: embed/etcd.go,

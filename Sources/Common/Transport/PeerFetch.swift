@@ -68,3 +68,12 @@ package struct PeerFetchFailure: Error, CustomStringConvertible {
   package init(text: String) { self.text = text }
   package var description: String { text }
 }
+
+extension Result<PeerFetch.Reply, PeerFetchFailure> {
+  package var outcome: CallOutcome<Bytes> {
+    switch self {
+    case .success(let reply): CallOutcome(status: reply.status, body: reply.body)
+    case .failure(let failure): .noAnswer(failure.text)
+    }
+  }
+}

@@ -26,6 +26,7 @@ extension Member {
   func endTurn() {
     let replica = driver.replica
     if exit == nil {
+      services.renewals.step()
       driver.run()
       settleGracefulExit()
       requests.responder.scheduler.step()
@@ -71,6 +72,7 @@ extension Member: ReplicaDriverOwner {
 
   func leaderChanged() {
     peers.heartbeats.reset()
+    peers.leader.abandon()
     backups?.leaderChanged()
     if driver.leaderID != 0 { metrics.leaderChanges += 1 }
   }

@@ -59,7 +59,7 @@ final class Member {
     let releases: ClusterReleases = ClusterReleases(
       own: start.id, state, told: ReleasesFile(DataDirectory(settings.dataDirectory)).read())
     peers = PeerNetwork(
-      status: driver, releases: releases, requestTimeout: options.requestTimeout, settings: settings,
+      status: driver, releases: releases, settings: settings,
       loop: loop, log: log)
 
     let loopTasks = start.loopTasks
@@ -76,7 +76,8 @@ final class Member {
       driver.replica, requests, peers, metrics: metrics, isStrict: settings.strictReconfigCheck, loop: loop,
       log: log)
     services = ClientServices(
-      .init(requests: requests, status: driver, leader: peers, changes: members, storage: driver), responder,
+      .init(requests: requests, status: driver, leader: peers.leader, changes: members, storage: driver),
+      responder,
       rights,
       stateMachine: state, authorizer: authorizer, tokens: tokens, settings: settings, metrics: metrics,
       loop: loop,
@@ -105,7 +106,7 @@ final class Member {
       http: isSplit ? services.clientDispatcher(pages: pages, serving: .http) : nil,
       metrics: Pages.metrics(self), settings: settings, loop: loop, log: log)
     let peerPort = PeerPortHandler(
-      peers, requests: requests, status: driver, changes: members, stateMachine: stateMachine,
+      peers, requests: requests, changes: members, stateMachine: stateMachine,
       hashes: services.hashes, loop: loop, pages: Pages.peers(self),
       receive: { [messages] in messages?.receive($0, from: $1) },
       receiveSnapshot: { [unowned self] in SnapshotReceiver($0, messages, from: $1) })

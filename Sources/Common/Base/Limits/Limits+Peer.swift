@@ -25,7 +25,7 @@ extension Limits {
     /// Time for the response to a posted message or a request.
     package static let replyTimeout = TimeSpan.seconds(5)
     /// Idle connections kept for one address.
-    package static let idleConnections = 16
+    package static let idleConnections: Int = leaderConnections
     /// An idle connection is kept for this long: shorter than a member of 3.4 keeps it (five seconds), longer than the
     /// interval between two probes.
     package static let idleTime = TimeSpan.milliseconds(4_500)
@@ -36,8 +36,12 @@ extension Limits {
     package static let failedProbeReportInterval = TimeSpan.seconds(5)
     /// Difference between two members' clocks that gets a warning.
     package static let clockDifference = TimeSpan.seconds(1)
-    /// Requests of clients forwarded to the leader at one time.
+    /// Requests to the leader at one time, each over a connection. Two followers stay within `Server.peerPortConnections`.
+    package static let leaderConnections: Int = 24
+    /// Requests that wait for one of these connections. Further ones are tried again with the next tick.
     package static let forwardedRequests = 1_024
+    /// The leader's reply, which may list all keys of a lease.
+    package static let leaderReplyBytes: Int = 256 * 1024 * 1024
     /// A request that another member forwards: a lease to renew, a hash to compare.
     package static let forwardedRequestBytes = 64 * 1024
     /// A page that another member serves: a list of members, a version.

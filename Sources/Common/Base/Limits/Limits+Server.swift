@@ -13,6 +13,10 @@ extension Limits {
     /// open some twenty to one of them.
     package static let peerPortConnections = 60
     package static let metricsPortConnections = 20
+    /// Further connections of the peer port, if the process may open `manyDescriptors`. A Go follower opens one for each lease
+    /// request that it forwards at a time.
+    package static let forwardingConnections: Int = 1_024
+    package static let manyDescriptors: Int = 8_192
     /// Share of the connections in use above which the log warns once. As etcd 3.4: etcdserver/metrics.go,
     /// monitorFileDescriptor.
     package static let connectionsWarningPercent = 80

@@ -30,7 +30,7 @@ final class LockDispatcher {
 
   private unowned let requests: any MemberRequests
   private unowned let status: any ReplicaStatus
-  private unowned let leader: any LeaderClient
+  private let leases: LeaseRenewals
   private let store: Store
   private let hub: WatchHub
   private let authorizer: Authorizer
@@ -52,13 +52,13 @@ final class LockDispatcher {
   private var nextRetry = Instant(nanoseconds: 0)
 
   init(
-    requests: any MemberRequests, status: any ReplicaStatus, leader: any LeaderClient,
+    requests: any MemberRequests, status: any ReplicaStatus, leases: LeaseRenewals,
     stateMachine: StateMachine,
     authorizer: Authorizer, internalWatches: InternalWatches, loop: EventLoop, txnOperationLimit: Int
   ) {
     self.requests = requests
     self.status = status
-    self.leader = leader
+    self.leases = leases
     store = stateMachine.store
     hub = stateMachine.hub
     self.authorizer = authorizer
@@ -255,18 +255,9 @@ final class LockDispatcher {
     renewals.removeFirst(due.count)
     for (_, token) in due {
       guard let lockCall = waiting[token] else { continue }
-      renew(lockCall.waiter.lease)
+      // A failure is ignored: the next renewal is due before the lease ends. If all fail, the lease ends and the call fails.
+      leases.add(lockCall.waiter.lease)
       renewals.append((now + Self.renewalInterval, token))
-    }
-  }
-
-  /// Only the leader ends leases, so only a renewal there counts. A failed one is ignored: the next is due before the lease ends.
-  /// If all fail, the lease ends and the call fails.
-  private func renew(_ lease: Int64) {
-    if status.isLeader {
-      _ = try? requests.renew(LeaseID(lease))
-    } else {
-      try? leader.postToLeader("/leases", LeaseKeepAliveRequest(id: lease)) { _ in }
     }
   }
 

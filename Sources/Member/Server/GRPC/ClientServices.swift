@@ -24,6 +24,7 @@ final class ClientServices {
   let watch: WatchService
   let maintenance: MaintenanceService
   let locks: LockDispatcher
+  let renewals: LeaseRenewals
   private let health = HealthService()
   private let all: [any Service]
   private var dispatchers: [CallDispatcher] = []
@@ -59,8 +60,9 @@ final class ClientServices {
     watch = WatchService(
       store: stateMachine.store, hub: stateMachine.hub, rights: rights, status: host.status, loop: loop,
       messageLimit: messageLimit, readIndex: { [requests = host.requests] in requests.awaitReadIndex($0) })
+    renewals = LeaseRenewals(requests: host.requests, status: host.status, leader: host.leader, loop: loop)
     locks = LockDispatcher(
-      requests: host.requests, status: host.status, leader: host.leader, stateMachine: stateMachine,
+      requests: host.requests, status: host.status, leases: renewals, stateMachine: stateMachine,
       authorizer: authorizer,
       internalWatches: watch.internalWatches, loop: loop, txnOperationLimit: settings.maxTxnOps)
     maintenance = MaintenanceService(
@@ -77,7 +79,8 @@ final class ClientServices {
         limits: .init(requestBytes: settings.maxRequestBytes, txnOperations: settings.maxTxnOps)),
       watch,
       LeaseService(
-        requests: host.requests, status: host.status, leader: host.leader, lessor: stateMachine.lessor,
+        requests: host.requests, status: host.status, leader: host.leader, renewals: renewals,
+        lessor: stateMachine.lessor,
         authorizer: authorizer,
         loop: loop,
         longWork: longWork),

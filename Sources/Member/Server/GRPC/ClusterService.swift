@@ -44,7 +44,9 @@ final class ClusterService: Service {
     case "MemberAdd": try add(decode(MemberAddRequest.self, message), call)
     case "MemberRemove": remove(try decode(MemberRemoveRequest.self, message), call)
     case "MemberUpdate": try update(decode(MemberUpdateRequest.self, message), call)
-    case "MemberPromote": try promote(decode(MemberPromoteRequest.self, message), call)
+    case "MemberPromote":
+      let target: MemberID = MemberID(try decode(MemberPromoteRequest.self, message).id)
+      promote(target, call, until: loop.now + requests.requestTimeout)
     default: throw .unknownMethod(call.method.name, of: Self.name)
     }
   }
@@ -91,37 +93,43 @@ final class ClusterService: Service {
     }
   }
 
-  private func promote(_ request: MemberPromoteRequest, _ call: ServerCall) throws(RPCStatus) {
-    guard !status.isLeader else {
-      return changes.promote(MemberID(request.id)) { [unowned self] in
-        reply(to: call, $0) { MemberPromoteResponse(header: header, members: $0) }
-      }
+  /// Only the leader knows the learner's progress. The request is repeated until a leader answers it.
+  ///
+  /// - Parameter mayBeDone: an earlier attempt got no answer while the member was a learner.
+  private func promote(_ target: MemberID, _ call: ServerCall, until deadline: Instant, mayBeDone: Bool = false)
+  {
+    guard !call.isFinished else { return }
+    if let failure = status.failureOfLeaderCall(isLate: loop.now >= deadline) { return call.fail(failure) }
+    let done: ClusterChanges.MembershipCompletion = { [unowned self] result in
+      var result: Result<[MemberRecord], RPCStatus> = result
+      if mayBeDone, case .failure(.memberNotLearner) = result { result = .success(membership.members) }
+      reply(to: call, result) { MemberPromoteResponse(header: header, members: $0) }
     }
-    // Only the leader knows the learner's progress. Go leaders from 3.5 on check the client's rights again.
+    if status.isLeader { return changes.promote(target, done) }
+    // Go leaders from 3.5 on check the client's rights again.
     let token: String? = if case .token(let token) = call.identity { token } else { nil }
-    try leader.callLeader(
-      "POST", "/members/promote/\(request.id)", contentType: "application/json", body: [], token: token,
-      isRepeatable: false
-    ) { [unowned self] result in
-      reply(to: call, Self.members(afterPromotion: result)) {
-        MemberPromoteResponse(header: header, members: $0)
+    let wasLearner: Bool = mayBeDone || membership[target]?.isLearner == true
+    leader.call(LeaderPost(path: "/members/promote/\(target.rawValue)", token: token)) {
+      [unowned self] outcome in
+      if let result = Self.members(afterPromotion: outcome) { return done(result) }
+      leader.whenWorthRepeating { [unowned self] in
+        promote(target, call, until: deadline, mayBeDone: wasLearner)
       }
     }
   }
 
-  private static func members(afterPromotion result: Result<PeerFetch.Reply, RPCStatus>) -> Result<
-    [MemberRecord], RPCStatus
-  > {
-    switch result {
-    case .failure(let status): return .failure(status)
-    case .success(let response):
-      if response.status == 200, let members = MemberRecord.readList(response.body) { return .success(members) }
-      let text = String(utf8: response.body)
-      if response.status == 404 { return .failure(.memberNotFound) }
-      if response.status == 412 {
-        return .failure(text.contains("in sync") ? .learnerNotReady : .memberNotLearner)
-      }
-      return .failure(.unmapped("member promote: unknown error(\(text))"))
+  /// Nil if no leader has decided.
+  private static func members(afterPromotion outcome: CallOutcome<Bytes>) -> Result<[MemberRecord], RPCStatus>?
+  {
+    switch outcome.read({ MemberRecord.readList($0) }) {
+    case .answered(let members): .success(members)
+    case .refused(404, _): .failure(.memberNotFound)
+    case .refused(412, let text): .failure(text.contains("in sync") ? .learnerNotReady : .memberNotLearner)
+    case .refused(_, let text), .notUnderstood(let text):
+      .failure(.unmapped("member promote: unknown error(\(text))"))
+    // Leaders send this refusal with status 500.
+    case .noAnswer(RPCStatus.notEnoughStartedMembers.message): .failure(.notEnoughStartedMembers)
+    case .noAnswer: nil
     }
   }
 

@@ -12,18 +12,21 @@ final class LeaseService: Service {
   private unowned let requests: any MemberRequests
   private unowned let status: any ReplicaStatus
   private unowned let leader: any LeaderClient
+  private let renewals: LeaseRenewals
   private let lessor: Lessor
   private let authorizer: Authorizer
   private let loop: EventLoop
   private let longWork: LongWork
 
   init(
-    requests: any MemberRequests, status: any ReplicaStatus, leader: any LeaderClient, lessor: Lessor,
+    requests: any MemberRequests, status: any ReplicaStatus, leader: any LeaderClient, renewals: LeaseRenewals,
+    lessor: Lessor,
     authorizer: Authorizer, loop: EventLoop, longWork: LongWork
   ) {
     self.requests = requests
     self.status = status
     self.leader = leader
+    self.renewals = renewals
     self.lessor = lessor
     self.authorizer = authorizer
     self.loop = loop
@@ -56,17 +59,9 @@ final class LeaseService: Service {
 
   // MARK: Keep-alives
 
-  /// The keep-alives of one stream that wait for the leader, or for the confirmation that this member leads.
-  private final class PendingKeepAlives {
-    var count = 0
-    /// The client has sent its last keep-alive: the stream ends with the last reply.
-    var isClosing = false
-  }
-
   func requestsEnded(_ call: ServerCall) {
     guard call.method.name == "LeaseKeepAlive" else { return }
-    guard let pending = call.state as? PendingKeepAlives, pending.count > 0 else { return call.finish() }
-    pending.isClosing = true
+    if let replies = call.state as? KeepAliveReplies { replies.close() } else { call.finish() }
   }
 
   private func keepAlive(_ request: LeaseKeepAliveRequest, _ call: ServerCall) throws(RPCStatus) {
@@ -77,59 +72,15 @@ final class LeaseService: Service {
     var reply = LeaseKeepAliveResponse()
     reply.header = status.header()
     reply.id = request.id
-    guard status.isLeader else { return try renewThroughLeader(request, reply, call) }
-    guard status.isAlone else { return renewOnceConfirmed(reply, call) }
-    reply.ttl = try requests.renew(LeaseID(request.id)) ?? 0
-    call.send(reply)
-  }
-
-  /// A leader that was suspended may have been replaced. The new leader counts the lease's time from its election and would not
-  /// keep a promise made here. So this member first confirms, as for a read, that it still leads.
-  private func renewOnceConfirmed(_ reply: LeaseKeepAliveResponse, _ call: ServerCall) {
-    let pending = addPending(call)
-    requests.confirmLeadership { [unowned self] failure in
-      pending.count -= 1
-      if let failure { return call.fail(failure) }
-      var reply = reply
-      do throws(RPCStatus) { reply.ttl = try requests.renew(LeaseID(reply.id)) ?? 0 } catch {
-        return call.fail(error)
-      }
-      send(reply, pending, call)
+    let waiting: KeepAliveReplies? = call.state as? KeepAliveReplies
+    if status.isLeader, status.isAlone, waiting?.isEmpty ?? true {
+      reply.ttl = try requests.renew(LeaseID(request.id)) ?? 0
+      return call.send(reply)
     }
-  }
-
-  private func addPending(_ call: ServerCall) -> PendingKeepAlives {
-    let pending = call.state as? PendingKeepAlives ?? PendingKeepAlives()
-    call.state = pending
-    pending.count += 1
-    return pending
-  }
-
-  private func send(_ reply: LeaseKeepAliveResponse, _ pending: PendingKeepAlives, _ call: ServerCall) {
-    call.send(reply)
-    if pending.isClosing, pending.count == 0 { call.finish() }
-  }
-
-  /// Only the leader ends leases, so only a renewal there counts. As etcd 3.4: etcdserver/v3_server.go, LeaseRenew.
-  private func renewThroughLeader(
-    _ request: LeaseKeepAliveRequest, _ reply: LeaseKeepAliveResponse, _ call: ServerCall
-  ) throws(RPCStatus) {
-    let pending = addPending(call)
-    try leader.postToLeader("/leases", request) { [unowned self] result in
-      pending.count -= 1
-      switch result {
-      case .failure(let failure): return call.fail(failure)
-      case .success(let response):
-        var reply = reply
-        if response.status == 200, let renewed = try? LeaseKeepAliveResponse(decoding: response.body) {
-          reply.ttl = renewed.ttl
-        } else if response.status != 404 {
-          // The leader changed a moment ago; the client retries.
-          return call.fail(.noLeader)
-        }
-        send(reply, pending, call)
-      }
-    }
+    guard !call.isFinished else { return }
+    let replies: KeepAliveReplies = waiting ?? KeepAliveReplies(call)
+    call.state = replies
+    renewals.add(request.id, for: replies, ticket: replies.add(reply))
   }
 
   // MARK: Time to live
@@ -138,51 +89,42 @@ final class LeaseService: Service {
     try authorizer.require(call) { [lessor] auth, user throws(RPCStatus) in
       if request.keys { try auth.checkLeaseRead(user, LeaseID(request.id), lessor) }
     }
-    var reply = LeaseTimeToLiveResponse()
-    reply.header = status.header()
-    reply.id = request.id
-    guard status.isLeader else { return try timeToLiveFromLeader(request, reply, call) }
-    if let lease = lessor.state(of: LeaseID(request.id), now: loop.now) {
-      reply.ttl = lease.remaining
-      reply.grantedTTL = lease.grantedTTL
-      if request.keys { reply.keys = (lessor.keys(of: lease.id) ?? []).map(\.bytes) }
-    } else {
-      reply.ttl = -1
-    }
-    call.reply(reply)
+    timeToLive(request, call, until: loop.now + requests.requestTimeout)
   }
 
   /// As etcd 3.4: etcdserver/v3_server.go, LeaseTimeToLive.
-  private func timeToLiveFromLeader(
-    _ request: LeaseTimeToLiveRequest, _ reply: LeaseTimeToLiveResponse, _ call: ServerCall
-  ) throws(RPCStatus) {
-    var forwarded = LeaseInternalRequest()
-    forwarded.leaseTimeToLiveRequest = request
-    try leader.postToLeader("/leases/internal", forwarded) { [unowned self] result in
-      switch result {
-      case .failure(let failure): return call.fail(failure)
-      case .success(let response):
-        var reply = reply
-        if response.status == 404 {
-          reply.ttl = -1
-        } else if response.status == 200, let found = try? LeaseInternalResponse(decoding: response.body),
-          let lease = found.leaseTimeToLiveResponse
-        {
-          reply.ttl = lease.ttl
-          reply.grantedTTL = lease.grantedTTL
-          reply.keys = lease.keys
-        } else {
-          return call.fail(.noLeader)
-        }
-        // The leader may know of keys that were not attached here yet when the rights were checked.
-        do throws(RPCStatus) {
-          try authorizer.require(call) { auth, user throws(RPCStatus) in
-            for key in reply.keys { try auth.checkRead(user, key: key, rangeEnd: []) }
-          }
-        } catch { return call.fail(error) }
-        call.reply(reply)
+  private func timeToLive(_ request: LeaseTimeToLiveRequest, _ call: ServerCall, until deadline: Instant) {
+    guard !call.isFinished else { return }
+    if let failure = status.failureOfLeaderCall(isLate: loop.now >= deadline) { return call.fail(failure) }
+    let again: () -> Void = { [unowned self] in
+      leader.whenWorthRepeating { [unowned self] in timeToLive(request, call, until: deadline) }
+    }
+    if status.isLeader {
+      return requests.timeToLive(request, lessor, loop, failed: again) { [unowned self] in
+        reply($0, to: request, call)
       }
     }
+    let forwarded: Bytes = LeaseInternalRequest(leaseTimeToLiveRequest: request).encoded()
+    leader.call(LeaderPost(path: "/leases/internal", body: forwarded)) { [unowned self] outcome in
+      switch outcome.read({ (try? LeaseInternalResponse(decoding: $0))?.leaseTimeToLiveResponse }) {
+      case .answered(let lease): reply(lease, to: request, call)
+      case .refused where outcome.isLeaseNotFound: reply(nil, to: request, call)
+      case .refused, .noAnswer, .notUnderstood: again()
+      }
+    }
+  }
+
+  private func reply(_ lease: LeaseTimeToLiveResponse?, to request: LeaseTimeToLiveRequest, _ call: ServerCall)
+  {
+    var reply: LeaseTimeToLiveResponse = lease ?? LeaseTimeToLiveResponse(id: request.id, ttl: -1)
+    reply.header = status.header()
+    // The leader may know of keys that were not attached here yet when the rights were checked.
+    do throws(RPCStatus) {
+      try authorizer.require(call) { auth, user throws(RPCStatus) in
+        for key in reply.keys { try auth.checkRead(user, key: key, rangeEnd: []) }
+      }
+    } catch { return call.fail(error) }
+    call.reply(reply)
   }
 
   // MARK: Lists
@@ -205,6 +147,24 @@ final class LeaseService: Service {
 }
 
 extension MemberRequests {
+  /// Looks at a lease as leader. `done` gets nil for an unknown one; `failed` is called if this member does not lead.
+  func timeToLive(
+    _ request: LeaseTimeToLiveRequest, _ lessor: Lessor, _ loop: EventLoop, failed: @escaping () -> Void,
+    _ done: @escaping (LeaseTimeToLiveResponse?) -> Void
+  ) {
+    let look: (RPCStatus?) -> Void = { failure in
+      guard failure == nil, lessor.isPrimary else { return failed() }
+      guard let lease = lessor.state(of: LeaseID(request.id), now: loop.now) else { return done(nil) }
+      let keys: [Bytes] = request.keys ? (lessor.keys(of: lease.id) ?? []).map(\.bytes) : []
+      done(
+        LeaseTimeToLiveResponse(
+          header: ResponseHeader(), id: request.id, ttl: lease.remaining, grantedTTL: lease.grantedTTL,
+          keys: keys))
+    }
+    // A new leader may not have applied the grant yet. Only a read index proves that the lease does not exist.
+    if lessor.state(of: LeaseID(request.id), now: loop.now) == nil { awaitReadIndex(look) } else { look(nil) }
+  }
+
   /// A random-looking ID, positive as etcd's are.
   func newLeaseID() -> Int64 {
     while true {

@@ -101,6 +101,7 @@ final class Housekeeping {
     let now = loop.now
     driver.replica.tick(now: now)
     services.endExpiredCalls(now: now)
+    peers.leader.tick()
     if let since = driver.replica.leaderlessSince, now - since > settings.electionTimeout {
       services.endLeaderBoundCalls()
     }

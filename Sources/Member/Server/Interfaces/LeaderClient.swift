@@ -1,27 +1,28 @@
 import Base
-import Transport
-import Wire
+import StateMachine
 
 /// Forwards requests that only the leader can handle, to the leader's peer port.
 protocol LeaderClient: AnyObject {
-  /// Throws if no request can be sent now.
-  ///
-  /// - Parameters:
-  ///   - token: the client's, for a leader that checks its rights again.
-  ///   - isRepeatable: see `PeerFetch`.
-  func callLeader(
-    _ method: String, _ path: String, contentType: String, body: Bytes, token: String?, isRepeatable: Bool,
-    _ done: @escaping (Result<PeerFetch.Reply, RPCStatus>) -> Void
-  ) throws(RPCStatus)
+  /// What the present leader understands.
+  var leaderLevel: ProtocolLevel { get }
+  /// Makes one attempt. It ends without an answer if there is no leader, or as soon as the leader changes.
+  func call(_ request: LeaderPost, _ done: @escaping (CallOutcome<Bytes>) -> Void)
+  /// Calls back when another attempt is worth making: at a change of leader, or with the next tick.
+  func whenWorthRepeating(_ work: @escaping () -> Void)
 }
 
-extension LeaderClient {
-  /// Posts an encoded message that may be sent twice.
-  func postToLeader(
-    _ path: String, _ message: some WireMessage, _ done: @escaping (Result<PeerFetch.Reply, RPCStatus>) -> Void
-  ) throws(RPCStatus) {
-    try callLeader(
-      "POST", path, contentType: "application/protobuf", body: message.encoded(), token: nil,
-      isRepeatable: true, done)
+/// A POST to the leader.
+struct LeaderPost {
+  var path: String
+  /// An encoded message.
+  var body: Bytes = []
+  /// The client's, for a leader that checks its rights again.
+  var token: String?
+}
+
+extension CallOutcome {
+  /// The leader's word that a lease does not exist. Any other 404 says nothing about the lease.
+  var isLeaseNotFound: Bool {
+    if case .refused(404, "lease not found") = self { true } else { false }
   }
 }

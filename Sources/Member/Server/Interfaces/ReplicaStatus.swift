@@ -22,6 +22,13 @@ protocol ReplicaStatus: ServerStatus {
 }
 
 extension ReplicaStatus {
+  /// Why a request for the leader is not tried again; nil while it is.
+  func failureOfLeaderCall(isLate: Bool) -> RPCStatus? {
+    if isStopping { return .stopped }
+    guard isLate else { return nil }
+    return leaderID == 0 ? .noLeader : .timeout
+  }
+
   /// As etcd 3.4: api/v3rpc/interceptor.go.
   func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? {
     if isStopping { return .stopped }

@@ -11,54 +11,62 @@ import Wire
 /// As etcd 3.4: lease/leasehttp/http.go.
 struct PeerLeaseHandler {
   unowned let requests: any MemberRequests
-  unowned let status: any ReplicaStatus
   let lessor: Lessor
   let loop: EventLoop
 
+  static let paths: [String] = ["/leases", "/leases/internal", LeaseBatch.path]
+
   func handle(_ exchange: Exchange, _ body: Bytes) {
-    let isRenewal = exchange.path == "/leases"
-    // Everything committed so far must be applied first: the lease may just have been granted.
-    requests.whenAppliedSoFar { [self] isApplied in
-      guard isApplied else {
-        return PlainText.reply(
-          exchange, 408, "waiting for node to catch up its applied index has timed out\n")
-      }
-      isRenewal ? renew(exchange, body) : timeToLive(exchange, body)
+    guard lessor.isPrimary else { return refuseAsFollower(exchange) }
+    switch exchange.path {
+    case "/leases": renew(exchange, body)
+    case LeaseBatch.path: renewBatch(exchange, body)
+    default: timeToLive(exchange, body)
     }
   }
 
   private func renew(_ exchange: Exchange, _ body: Bytes) {
-    guard let request = try? LeaseKeepAliveRequest(decoding: body) else {
-      return PlainText.reply(exchange, 400, "error unmarshalling request\n")
+    guard let request = try? LeaseKeepAliveRequest(decoding: body) else { return refuseAsUnreadable(exchange) }
+    requests.renewOnceConfirmed([request.id]) { ttls in
+      guard let ttl = ttls?.first else { return refuseAsFollower(exchange) }
+      reply(exchange, ttl == 0 ? nil : LeaseKeepAliveResponse(id: request.id, ttl: ttl))
     }
-    // As for this member's own clients: only a confirmed leader may extend a lease.
-    requests.confirmLeadership { [self] problem in
-      guard problem == nil else { return PlainText.reply(exchange, 400, "not a primary lessor\n") }
-      do throws(RPCStatus) {
-        guard let ttl = try requests.renew(LeaseID(request.id)) else {
-          return PlainText.reply(exchange, 404, "lease not found\n")
-        }
-        reply(exchange, LeaseKeepAliveResponse(id: request.id, ttl: ttl))
-      } catch { PlainText.reply(exchange, 400, "not a primary lessor\n") }
+  }
+
+  private func renewBatch(_ exchange: Exchange, _ body: Bytes) {
+    guard let leases = LeaseBatch.decode(body) else { return refuseAsUnreadable(exchange) }
+    requests.renewOnceConfirmed(leases) { ttls in
+      guard let ttls else { return refuseAsFollower(exchange) }
+      exchange.respond(200, ["content-type": "application/octet-stream"], body: LeaseBatch.encode(ttls))
     }
   }
 
   private func timeToLive(_ exchange: Exchange, _ body: Bytes) {
-    guard let wrapped = try? LeaseInternalRequest(decoding: body), let request = wrapped.leaseTimeToLiveRequest
-    else { return PlainText.reply(exchange, 400, "error unmarshalling request\n") }
-    guard status.isLeader else { return PlainText.reply(exchange, 400, "not a primary lessor\n") }
-    guard let lease = lessor.state(of: LeaseID(request.id), now: loop.now) else {
-      return PlainText.reply(exchange, 404, "lease not found\n")
+    guard let request = (try? LeaseInternalRequest(decoding: body))?.leaseTimeToLiveRequest else {
+      return refuseAsUnreadable(exchange)
     }
-    var response = LeaseTimeToLiveResponse(
-      header: ResponseHeader(), id: request.id, ttl: lease.remaining, grantedTTL: lease.grantedTTL)
-    if request.keys { response.keys = (lessor.keys(of: lease.id) ?? []).map(\.bytes) }
-    var outer = LeaseInternalResponse()
-    outer.leaseTimeToLiveResponse = response
-    reply(exchange, outer)
+    // Everything committed so far must be applied first: a key may just have been attached.
+    requests.whenAppliedSoFar { isApplied in
+      guard isApplied else {
+        return PlainText.reply(exchange, 408, "waiting for node to catch up its applied index has timed out\n")
+      }
+      let failed: () -> Void = { refuseAsFollower(exchange) }
+      requests.timeToLive(request, lessor, loop, failed: failed) { lease in
+        reply(exchange, lease.map { LeaseInternalResponse(leaseTimeToLiveResponse: $0) })
+      }
+    }
   }
 
-  private func reply(_ exchange: Exchange, _ message: some WireMessage) {
+  private func refuseAsFollower(_ exchange: Exchange) {
+    PlainText.reply(exchange, 400, "not a primary lessor\n")
+  }
+
+  private func refuseAsUnreadable(_ exchange: Exchange) {
+    PlainText.reply(exchange, 400, "error unmarshalling request\n")
+  }
+
+  private func reply(_ exchange: Exchange, _ message: (some WireMessage)?) {
+    guard let message else { return PlainText.reply(exchange, 404, "lease not found\n") }
     exchange.respond(200, ["content-type": "application/protobuf"], body: message.encoded())
   }
 }

@@ -10,7 +10,7 @@ import Transport
 import Wire
 
 /// The traffic with the other members: the listener of the peer port, the links, snapshots and requests to the leader.
-final class PeerNetwork: LeaderClient {
+final class PeerNetwork {
   /// The peer port is open before the member is ready for clients.
   let server: HTTPServer
   private(set) var context: ServerContext!
@@ -18,26 +18,23 @@ final class PeerNetwork: LeaderClient {
   private(set) var transport: PeerTransport!
   var heartbeats: HeartbeatMonitor
   let releases: ClusterReleases
+  private(set) lazy var leader: LeaderCalls = LeaderCalls(self, status: status, loop: loop, log: log)
   /// Appends between this member and the others, for `/v2/stats`.
   let appendStats: AppendStats
   var snapshotSenders: [SnapshotSender] = []
   /// Only one snapshot at a time is received.
   var isReceivingSnapshot = false
-  /// Requests that clients of this member wait for.
-  private var leaderRequests: [PeerFetch] = []
   private unowned let status: any ReplicaStatus
-  private let requestTimeout: TimeSpan
   private let settings: Settings
   private let loop: EventLoop
   private let log: Log
 
   init(
-    status: any ReplicaStatus, releases: ClusterReleases, requestTimeout: TimeSpan, settings: Settings,
+    status: any ReplicaStatus, releases: ClusterReleases, settings: Settings,
     loop: EventLoop, log: Log
   ) {
     self.releases = releases
     self.status = status
-    self.requestTimeout = requestTimeout
     self.settings = settings
     self.loop = loop
     self.log = log
@@ -70,38 +67,10 @@ final class PeerNetwork: LeaderClient {
   }
 
   func stop() {
+    leader.abandon()
     transport.stop()
     for sender in snapshotSenders { sender.stop() }
     snapshotSenders = []
-  }
-
-  /// Throws if there is no link to a leader, or too many requests wait.
-  func callLeader(
-    _ method: String, _ path: String, contentType: String, body: Bytes, token: String?, isRepeatable: Bool,
-    _ done: @escaping (Result<PeerFetch.Reply, RPCStatus>) -> Void
-  ) throws(RPCStatus) {
-    guard let peer = transport.peers[MemberID(status.leaderID)] else { throw .noLeader }
-    guard leaderRequests.count < Limits.Peer.forwardedRequests else { throw .tooManyRequests }
-    let url = peer.url
-    var headers = transport.identity.headers
-    if !body.isEmpty { headers.add("content-type", contentType) }
-    if let token { headers.add("authorization", token) }
-    let request = Request(
-      method, path, authority: url.authority, scheme: url.scheme.rawValue, headers: headers,
-      body: body.isEmpty ? .none : .bytes(body))
-    var fetch: PeerFetch?
-    fetch = PeerFetch(transport.dialer, url, request, timeout: requestTimeout, isRepeatable: isRepeatable) {
-      [unowned self] result in
-      leaderRequests.removeAll { $0 === fetch }
-      fetch = nil
-      switch result {
-      case .success(let reply): done(.success(reply))
-      case .failure(let failure):
-        log.named("etcdserver")(.warning, "the leader did not answer \(path): \(failure)")
-        done(.failure(.timeoutConnectionLost))
-      }
-    }
-    if let fetch { leaderRequests.append(fetch) }
   }
 }
 

@@ -10,7 +10,6 @@ import Wire
 /// As etcd 3.4: etcdserver/api/rafthttp/http.go and etcdserver/api/etcdhttp/peer.go.
 final class PeerPortHandler: ExchangeHandler {
   private let network: PeerNetwork
-  private unowned let status: any ReplicaStatus
   private unowned let changes: any ClusterChanges
   private let stateMachine: StateMachine
   private let hashes: HashQueue
@@ -21,19 +20,18 @@ final class PeerPortHandler: ExchangeHandler {
   private let receiveSnapshot: (Exchange, _ sender: MemberID?) -> SnapshotReceiver
 
   init(
-    _ network: PeerNetwork, requests: any MemberRequests, status: any ReplicaStatus,
+    _ network: PeerNetwork, requests: any MemberRequests,
     changes: any ClusterChanges, stateMachine: StateMachine, hashes: HashQueue, loop: EventLoop,
     pages: any ExchangeHandler,
     receive: @escaping (RaftMessage, _ sender: MemberID) -> Void,
     receiveSnapshot: @escaping (Exchange, _ sender: MemberID?) -> SnapshotReceiver
   ) {
     self.network = network
-    self.status = status
     self.changes = changes
     self.stateMachine = stateMachine
     self.hashes = hashes
     self.receive = receive
-    leases = PeerLeaseHandler(requests: requests, status: status, lessor: stateMachine.lessor, loop: loop)
+    leases = PeerLeaseHandler(requests: requests, lessor: stateMachine.lessor, loop: loop)
     self.pages = pages
     self.receiveSnapshot = receiveSnapshot
   }
@@ -87,7 +85,7 @@ final class PeerPortHandler: ExchangeHandler {
       collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] exchange, _ in
         promote(exchange)
       }
-    } else if path == "/leases" || path == "/leases/internal" {
+    } else if PeerLeaseHandler.paths.contains(path) {
       guard allows(exchange, .post, "POST") else { return }
       collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] exchange, body in
         leases.handle(exchange, body)
