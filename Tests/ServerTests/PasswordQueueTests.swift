@@ -33,6 +33,14 @@ import Testing
     #expect(place(of: "alice", in: queue) == 0)
   }
 
+  @Test func `A crowd with one password each waits, and guesses beside it are refused`() {
+    var queue = Queue(limit: Limits.Auth.waitingPasswords)
+    #expect((0..<1000).allSatisfy { queue.add("user", from: from(proxy, "a", "u\($0)")) == nil })
+    let refused = (0..<100).compactMap { _ in queue.add("guess", from: from(attacker, "b", "root")) }
+    #expect(refused == Array(repeating: "guess", count: 100 - Limits.Auth.waitingPasswordsPerUser))
+    #expect(queue.removeAll { $0 == "user" }.count == 1000)
+  }
+
   @Test func `Behind a proxy the user tells them apart`() {
     var queue = Queue(limit: 64)
     for guess in 0..<200 { _ = queue.add("guess \(guess)", from: from(proxy, "a", "root")) }

@@ -5,7 +5,11 @@ extension Limits {
     package static let passwordThreads = 4
     /// Password checks and hashes that wait, up to a tenth of a second each. Above it, the client with most of them
     /// gets "too many requests". Equal checks count once.
-    package static let waitingPasswords = 64
+    package static let waitingPasswords: Int = 8_192
+    /// Different passwords that wait for one user, or for all unknown names. All but one of them are wrong.
+    package static let waitingPasswordsPerUser: Int = 64
+    /// Tasks of clients that have gone are removed after this many new ones. Their memory counts for no connection.
+    package static let passwordsPerSweep: UInt64 = 64
     /// The queue forgets half of what it remembers of each client after this many checks, some ten seconds of work for
     /// one thread. The client with the fewest checks goes first.
     package static let rememberedPasswordChecks = 256

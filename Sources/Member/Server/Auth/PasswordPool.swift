@@ -7,8 +7,8 @@ import Wire
 
 /// Threads for work that takes too long for the event loop: checking and hashing passwords, signing tokens.
 ///
-/// The threads start with the first task. Anybody may cause tasks, so few may wait, and clients that cause many wait behind those
-/// that cause few (`PasswordQueue`).
+/// The threads start with the first task. Anybody may cause tasks, so clients that cause many wait behind those that cause few
+/// (`PasswordQueue`).
 final class PasswordPool {
   enum Work: Sendable {
     case check(password: String, hash: Bytes)
@@ -88,6 +88,7 @@ final class PasswordPool {
   ) {
     if mailboxes.isEmpty { startThreads() }
     lastID += 1
+    if lastID.isMultiple(of: Limits.Auth.passwordsPerSweep) { removeCancelled() }
     var check: Check?
     if case .check(let password, let hash) = work {
       let wanted = self.check(password, hash)
@@ -107,13 +108,22 @@ final class PasswordPool {
 
   private func beginNext() {
     while let thread = idleThreads.last, let task = queue.next() {
-      if waiters[task.id]?.callers.allSatisfy({ $0.isCancelled() }) ?? true {
+      if isCancelled(task) {
         _ = removeWaiters(task.id)
+        removeCancelled()
         continue
       }
       idleThreads.removeLast()
       mailboxes[thread].post(task)
     }
+  }
+
+  private func isCancelled(_ task: Task) -> Bool {
+    waiters[task.id]?.callers.allSatisfy { $0.isCancelled() } ?? true
+  }
+
+  private func removeCancelled() {
+    for task in queue.removeAll(where: isCancelled) { _ = removeWaiters(task.id) }
   }
 
   private func removeWaiters(_ id: UInt64) -> Waiters? {

@@ -106,10 +106,10 @@ final class AuthService: Service {
   private func hash(
     _ password: String, _ call: ServerCall, _ next: @escaping (String) throws(RPCStatus) -> Void
   ) {
-    let user = (try? authorizer.credential(of: call))?.user
+    call.hold(password.utf8.count)
     authorizer.passwords.begin(
       .hash(password: password, cost: bcryptCost),
-      from: .client(of: call.exchange, user: user), isCancelled: { call.isFinished }
+      from: .client(of: call.exchange), isCancelled: { call.isFinished }
     ) { outcome in
       guard case .hashed(let result) = outcome else { return call.fail(.tooManyRequests) }
       do throws(RPCStatus) {
