@@ -25,6 +25,19 @@ struct LaterReleaseTests {
     _ = folder.write(bytes, name)
   }
 
+  @Test("entries of a later release's backup are refused as such")
+  func entries() throws {
+    let folder = TemporaryFolder()
+    var encoder = WALEncoder(checksum: 0)
+    encoder.addChecksum()
+    encoder.add(metadata: AppliedLogHead(version: 2).encoded())
+    _ = folder.write(Bytes(encoder.framed), "log")
+    let file = try SystemDisk().open(folder.file("log"), .read)
+    defer { file.close() }
+    let later = LaterRelease(path: folder.file("log"), version: 2, known: 1)
+    #expect(throws: WALError.laterRelease(later)) { try AppliedLogReader(file).next() }
+  }
+
   @Test("a store of a later release is refused as such by members and tools, and stays as it is")
   func store() throws {
     let folder = TemporaryFolder()

@@ -80,7 +80,11 @@ package final class BackupSpool {
         }
       }
     } catch {
-      // Everything before the damage is good.
+      // Everything before damage is good. A file of a later release must stay whole.
+      if case .laterRelease = error {
+        file.close()
+        throw error
+      }
     }
     guard let found, found.last > last else {
       file.close()

@@ -48,6 +48,7 @@ final class BackupReplay {
   /// Applies the entries of a file up to the moment.
   func apply(_ path: String, _ file: BackupFile) throws {
     do { try applyRecords(path, file) } catch let error as WALError {
+      if case .laterRelease(let later) = error { throw BackupError("\(file.name) is \(later.reason)") }
       throw BackupError("\(file.name) is damaged: \(error.fault)")
     }
   }

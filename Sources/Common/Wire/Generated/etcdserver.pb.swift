@@ -191,3 +191,50 @@ package struct WALMetadata: WireMessage {
     }
   }
 }
+
+package struct AppliedLogHead: WireMessage {
+  package var nodeID: UInt64 = 0
+  package var clusterID: UInt64 = 0
+  package var version: UInt64 = 0
+
+  package init() {}
+  package init(
+    nodeID: UInt64 = 0,
+    clusterID: UInt64 = 0,
+    version: UInt64 = 0
+  ) {
+    self.nodeID = nodeID
+    self.clusterID = clusterID
+    self.version = version
+  }
+
+  package var encodedSize: Int {
+    var size = 0
+    size += 1 + WireSize.varint(nodeID)
+    size += 1 + WireSize.varint(clusterID)
+    size += 1 + WireSize.varint(version)
+    return size
+  }
+
+  package func encode(to writer: inout WireWriter) {
+    writer.byte(8)
+    writer.varint(nodeID)
+    writer.byte(16)
+    writer.varint(clusterID)
+    writer.byte(24)
+    writer.varint(version)
+  }
+
+  package mutating func merge(from reader: inout WireReader) throws(DecodeError) {
+    while true {
+      let tag = try reader.tag()
+      switch tag {
+      case 0: return
+      case 8: nodeID = try reader.varint()
+      case 16: clusterID = try reader.varint()
+      case 24: version = try reader.varint()
+      default: try reader.skip(tag, isKnown: 1...3 ~= tag >> 3)
+      }
+    }
+  }
+}

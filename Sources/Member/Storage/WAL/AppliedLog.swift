@@ -37,7 +37,9 @@ package struct AppliedLogWriter: ~Copyable {
   /// Begins with the head of the file.
   package init(metadata: WALMetadata) {
     encoder.addChecksum()
-    encoder.add(metadata: metadata.encoded())
+    let head: AppliedLogHead = AppliedLogHead(
+      nodeID: metadata.nodeID, clusterID: metadata.clusterID, version: DiskFormat.appliedLog.version)
+    encoder.add(metadata: head.encoded())
   }
 
   package mutating func add(_ mark: AppliedMark) { encoder.add(mark: mark.encoded) }
@@ -69,6 +71,13 @@ package final class AppliedLogReader {
   /// Behind the last record that was read.
   package var offset: Int { reader.offset }
 
+  private func checkVersion(_ data: UnsafeRawBufferPointer) throws(WALError) {
+    guard let head = try? AppliedLogHead(decoding: data) else { throw reader.damaged(.undecodable) }
+    do throws(LaterRelease) { try DiskFormat.appliedLog.check(head.version, reader.path) } catch {
+      throw .laterRelease(error)
+    }
+  }
+
   /// Nil at the end of the file, or where it is torn.
   package func next() throws(WALError) -> Record? {
     while true {
@@ -82,6 +91,7 @@ package final class AppliedLogReader {
         let kind = WALRecordKind(rawValue: record.kind)
         if let wanted = head.popLast() {
           guard kind == wanted else { throw reader.damaged(.unknownKind) }
+          if kind == .metadata { try checkVersion(record.data) }
           continue
         }
         switch kind {

@@ -11,6 +11,8 @@ package enum WALError: Error, Equatable, Sendable, CustomStringConvertible {
   case recordTooLarge(bytes: Int)
   /// An earlier write or sync failed. The content of the disk is unknown until the log is opened again.
   case unusable
+  /// Only of a backup's entries: the write-ahead log has etcd's format.
+  case laterRelease(LaterRelease)
 
   /// The disk is full, and the same records can be written later.
   package var isNoSpace: Bool {
@@ -29,6 +31,7 @@ package enum WALError: Error, Equatable, Sendable, CustomStringConvertible {
   package var description: String {
     switch self {
     case .disk(let error): "wal: \(error)"
+    case .laterRelease(let file): file.description
     case .fileNotFound(let directory): "wal: file not found (in \(directory))"
     case .exists(let directory): "wal: \(directory) already holds a log"
     case .damaged(let damage, let path, let offset):
