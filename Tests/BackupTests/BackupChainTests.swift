@@ -147,6 +147,16 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     #expect(try RestorePlan(.newest, in: [second, first]).path == "c/m1/s")
   }
 
+  @Test(
+    "a member whose clock was ahead does not have the newest state",
+    arguments: [RestoreMoment.newest, .time(at(95).nanoseconds), .time(at(200).nanoseconds)])
+  func wrongClock(moment: RestoreMoment) throws {
+    let ahead = BackupChain(path: "c/m3/s", [snapshot(5, at: 6), entries(6...12, 6...606)])
+    let found = try RestorePlan(moment, in: [first, second, ahead])
+    #expect(found.path == "c/m1/s")
+    #expect(found.disagreements.map { $0.prefix(6) } == ["c/m3/s"])
+  }
+
   @Test("a revision is found in the chain that reaches it")
   func revision() throws {
     #expect(try RestorePlan(.revision(7), in: [first, second]).path == "c/m2/s")

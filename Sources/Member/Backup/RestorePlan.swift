@@ -22,8 +22,12 @@ package struct RestorePlan: Sendable {
   /// Files of other members that cover the moment. A follower applies entries a little later than the leader, so these may show that more
   /// entries belong to it.
   package private(set) var witnesses: [String] = []
+  /// Other folders whose clock or log index contradicts the choice, in words.
+  package private(set) var disagreements: [String] = []
+  /// The first time in the chain.
+  private var began: BackupTime
 
-  /// Chooses the chain that knows the moment best.
+  /// Chooses the chain that knows the moment best. Revisions and log indexes decide before clocks, which may have been wrong.
   package init(_ moment: RestoreMoment, in chains: [BackupChain]) throws(BackupError) {
     if chains.allSatisfy(\.isEmpty) { throw BackupError("there are no backups") }
     let clusters = Set(chains.compactMap { $0.path.split(separator: "/").dropLast(2).last })
@@ -33,8 +37,13 @@ package struct RestorePlan: Sendable {
           + clusters.sorted().joined(separator: " or "))
     }
     let plans = chains.compactMap { RestorePlan(moment, in: $0) }
-    guard let best = plans.max(by: { $0.rank < $1.rank }) else { throw Self.missing(moment, chains) }
+    let current: [RestorePlan] = plans.filter { plan in !plans.contains { plan.isOvertaken(by: $0, at: moment) }
+    }
+    guard let best = current.max(by: { $0.rank(moment) < $1.rank(moment) }) else {
+      throw Self.missing(moment, chains)
+    }
     self = best
+    disagreements = plans.compactMap { best.disagreement(with: $0, at: moment) }
     guard case .time(let time) = moment else { return }
     for other in plans where other.path != path && other.isCovered {
       for file in other.entries where file.covers(time) { witnesses.append("\(other.path)/\(file.name)") }
@@ -52,6 +61,7 @@ package struct RestorePlan: Sendable {
     guard let base else { return nil }
     path = chain.path
     snapshot = base
+    began = chain.files.map(\.from).min() ?? base.from
     let following = chain.continuation(of: base.last)
     switch moment {
     case .time(let time):
@@ -76,7 +86,45 @@ package struct RestorePlan: Sendable {
     }
   }
 
-  private var rank: (Int, BackupTime, String) { (isCovered ? 1 : 0, known, path) }
+  /// The newest revision and entry in the files.
+  private var end: (revision: Int64, index: UInt64) {
+    (max(snapshot.revision, entries.last?.revision ?? 0), entries.last?.last ?? snapshot.last)
+  }
+
+  /// The revision that the member had for certain by the moment.
+  private func revision(by moment: RestoreMoment) -> Int64 {
+    guard case .time(let time) = moment else { return end.revision }
+    return (entries.last { $0.through.nanoseconds <= time } ?? snapshot).revision
+  }
+
+  /// Another member ran beside this one, and was further by that time than this one's files reach.
+  private func isOvertaken(by other: RestorePlan, at moment: RestoreMoment) -> Bool {
+    guard case .time = moment else { return false }
+    return began <= other.known && end.revision < other.revision(by: moment)
+  }
+
+  private func rank(_ moment: RestoreMoment) -> (Int64, UInt64, BackupTime, String) {
+    // Each chain that has a revision has all of it.
+    if case .revision = moment { return (0, 0, known, path) }
+    return isCovered ? (end.revision, end.index, known, path) : (-1, 0, known, path)
+  }
+
+  private func disagreement(with other: RestorePlan, at moment: RestoreMoment) -> String? {
+    if case .revision = moment { return nil }
+    guard contradicts(other, at: moment) || other.contradicts(self, at: moment) else { return nil }
+    return
+      "\(other.position(moment)), but \(position(moment)). A clock was wrong, or the cluster was set back. "
+      + "To restore the first, add its folder to --from"
+  }
+
+  /// This chain has a lower revision than the other one, although its clock or its log says that it is not behind.
+  private func contradicts(_ other: RestorePlan, at moment: RestoreMoment) -> Bool {
+    end.revision < other.revision(by: moment) && (known >= other.known || end.index > other.end.index)
+  }
+
+  private func position(_ moment: RestoreMoment) -> String {
+    "\(path) has revision \(revision(by: moment)) at \(known.text)"
+  }
 
   private static func missing(_ moment: RestoreMoment, _ chains: [BackupChain]) -> BackupError {
     switch moment {

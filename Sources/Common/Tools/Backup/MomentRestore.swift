@@ -66,6 +66,7 @@ struct MomentRestore {
         ("from", "\(target.text)/\(plan.path)"), ("snapshot", plan.snapshot.name),
         ("files", "\(plan.entries.count)"),
       ])
+    for text in plan.disagreements { Output.errorLine("Warning: the backups disagree: \(text)") }
     if !plan.isCovered {
       log(
         "no member was running at that moment: this is the last state before it",
