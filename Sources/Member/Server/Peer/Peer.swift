@@ -27,6 +27,8 @@ final class Peer {
   private var refusals = 0
   /// Consecutive attempts that reached the other member and failed in TLS.
   private var rejections = 0
+  /// Snapshots that got no answer in time, since the last one that arrived.
+  var silentSnapshots: Int = 0
 
   init(_ id: MemberID, urls: [EndpointURL], _ transport: PeerTransport) {
     self.id = id
@@ -148,6 +150,7 @@ final class Peer {
           .warning, "peer became inactive (message send to peer failed)", LogField("peer-id", id.hex),
           LogField("error", reason)))
       transport.metrics[id, default: PeerMetrics()].disconnects += 1
+      transport.owner?.peerBecameInactive(id)
     } else if !loggedFailures.contains(reason), loggedFailures.count < Limits.Peer.loggedFailures {
       // Log each reason once: attempts come ten times a second.
       loggedFailures.append(reason)

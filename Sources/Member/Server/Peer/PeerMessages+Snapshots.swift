@@ -16,6 +16,8 @@ extension PeerMessages {
       return reportSnapshot(receiver, hasBegun: false, problem: "too many snapshots are on their way")
     }
     let url = peer.url
+    let doublings: Int = min(peer.silentSnapshots, Limits.Peer.snapshotDoublings)
+    let patience: TimeSpan = replica.options.electionTimeout * (1 << doublings)
     transport.metrics[receiver, default: PeerMetrics()].snapshotsSent.underWay += 1
     replica.sendingSnapshot()
     replica.captureState { [unowned self] captured in
@@ -24,11 +26,14 @@ extension PeerMessages {
       let index = merged.snapshot.metadata.index
       let began = loop.now
       var sender: SnapshotSender?
-      sender = SnapshotSender(merged, captured.view, transport, to: url) { [unowned self] problem in
+      sender = SnapshotSender(merged, captured.view, transport, to: url, patience: patience) {
+        [unowned self] problem in
         network.snapshotSenders.removeAll { $0 === sender }
         sender = nil
         transport.metrics[receiver]?.snapshotsSent.ended(hasFailed: problem != nil, took: loop.now - began)
+        if problem == SnapshotSender.silent { transport.peers[receiver]?.silentSnapshots += 1 }
         if problem == nil {
+          transport.peers[receiver]?.silentSnapshots = 0
           log(
             .info,
             "database snapshot [index: \(index), to: \(receiver.hex)] sent out successfully, took \((loop.now - began).seconds)s",

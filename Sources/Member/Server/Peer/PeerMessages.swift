@@ -111,6 +111,13 @@ final class PeerMessages: PeerTransportOwner {
     } catch { log(.warning, "cannot note the release of member \(peer.hex): \(error)") }
   }
 
+  /// What has broken the streams has most likely broken a snapshot too, whose own time limit may be long.
+  func peerBecameInactive(_ peer: MemberID) {
+    for sender in network.snapshotSenders where sender.message.to == peer.rawValue {
+      sender.fail("the link was lost")
+    }
+  }
+
   func peerIsGone(_ peer: MemberID) {
     if replica.node.lead == peer.rawValue { replica.leaderIsGone() }
   }

@@ -23,7 +23,7 @@ final class PeerNetwork {
   let appendStats: AppendStats
   var snapshotSenders: [SnapshotSender] = []
   /// Only one snapshot at a time is received.
-  var isReceivingSnapshot = false
+  var snapshotReceiver: SnapshotReceiver?
   private unowned let status: any ReplicaStatus
   private let settings: Settings
   private let loop: EventLoop

@@ -13,6 +13,7 @@ protocol PeerTransportOwner: AnyObject {
   /// A message to this member was lost.
   func peerUnreachable(_ peer: MemberID)
   func peerBecameActive(_ peer: MemberID)
+  func peerBecameInactive(_ peer: MemberID)
   /// A member named its release, as it does with each stream and each posted message.
   func peerTold(_ release: MemberRelease, _ peer: MemberID)
   /// Its process has ended: no link is left, and all its addresses refuse connections. Repeated while that lasts.

@@ -77,10 +77,14 @@ final class SnapshotReceiver {
     guard message.to == messages.driver.id.rawValue, message.isValid else {
       return refuse(400, "a snapshot that no member sends")
     }
-    guard !messages.network.isReceivingSnapshot else {
+    if let earlier = messages.network.snapshotReceiver {
+      // A leader sends one at a time, so it has given the earlier one up. The end of that connection may never arrive.
+      if message.from == messages.driver.leaderID {
+        earlier.cancel()
+      }
       return refuse(500, "another snapshot is being received")
     }
-    messages.network.isReceivingSnapshot = true
+    messages.network.snapshotReceiver = self
     self.message = message
     let rest = Bytes(head[end...])
     head = []
@@ -209,7 +213,7 @@ final class SnapshotReceiver {
   // MARK: The end
 
   private func written(_ outcome: Outcome) {
-    messages.network.isReceivingSnapshot = false
+    messages.network.snapshotReceiver = nil
     guard let message else { return }
     let index = message.snapshot.metadata.index
     let from = MemberID(message.from)

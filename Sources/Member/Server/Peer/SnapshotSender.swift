@@ -21,16 +21,24 @@ final class SnapshotSender: PeerCallOwner {
   private var isWorking = false
   private var isSent = false
   private var done: ((String?) -> Void)?
+  private let patience: TimeSpan
+  private var sentBytes: Int = 0
+  private lazy var silence: Timer = Timer(transport.dialer.loop) { [weak self] in self?.fail(Self.silent) }
+  /// The reason of a snapshot that made no progress in time.
+  static let silent: String = "the member does not answer"
 
+  /// - Parameter patience: how long the receiver may neither read nor reply. It grows with the bytes that the receiver has to save.
   /// - Parameter done: called with nil when the receiver has everything, else with the reason. Never called from inside `init`.
   init(
     _ message: RaftMessage, _ view: any FrozenView, _ transport: PeerTransport, to url: EndpointURL,
+    patience: TimeSpan,
     done: @escaping (String?) -> Void
   ) {
     self.message = message
     writer = SnapshotWriter(view)
     self.transport = transport
     self.url = url
+    self.patience = patience
     self.done = done
     var headers = transport.identity.headers
     headers.add("content-type", "application/octet-stream")
@@ -38,6 +46,12 @@ final class SnapshotSender: PeerCallOwner {
       "POST", "/raft/snapshot", authority: url.authority, scheme: url.scheme.rawValue, headers: headers,
       body: .streamed)
     call = PeerCall(transport.dialer, url, request, timeout: nil, owner: self)
+    silence.once(after: patience + transport.dialer.dialTimeout)
+  }
+
+  func fail(_ reason: String) {
+    call?.cancel()
+    end(reason)
   }
 
   func stop() {
@@ -52,10 +66,9 @@ final class SnapshotSender: PeerCallOwner {
 
   private func resume() {
     guard !isWorking, !isSent, let call, !call.isOver else { return }
-    do throws(BoltError) { try step(call) } catch {
-      call.cancel()
-      end("the store cannot be read: \(error)")
-    }
+    do throws(BoltError) { try step(call) } catch { return fail("the store cannot be read: \(error)") }
+    silence.once(
+      after: patience + .milliseconds(Int64(sentBytes / (Limits.Peer.snapshotBytesPerSecond / 1_000))))
   }
 
   private func step(_ call: PeerCall) throws(BoltError) {
@@ -70,6 +83,7 @@ final class SnapshotSender: PeerCallOwner {
       head.append(bigEndian: UInt64(message.encodedSize))
       message.append(to: &head)
       call.send(head.withUnsafeBytes { Bytes($0) })
+      sentBytes += head.count
     }
     for _ in 0..<Limits.Snapshot.peerChunksPerTurn {
       guard call.canSend else { return }
@@ -79,6 +93,7 @@ final class SnapshotSender: PeerCallOwner {
       }
       transport.sent(chunk.count, to: MemberID(message.to))
       call.send(chunk)
+      sentBytes += chunk.count
     }
     continueLater()
   }
