@@ -1,6 +1,8 @@
 extension Limits {
   /// Watchers of the v3 API.
   package enum Watch {
+    /// How often short progress intervals are checked: a quarter of the shortest one.
+    package static let progressTickInterval: TimeSpan = .milliseconds(25)
     /// Watchers that get a change at once. The others fall behind and read it from history, in slices.
     package static let watchersPerChange = 1_000
     /// Watchers served by one scan over history. As etcd 3.4: mvcc/watchable_store.go, maxWatchersPerSync.

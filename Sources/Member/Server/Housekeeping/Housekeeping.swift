@@ -75,6 +75,13 @@ final class Housekeeping {
     every(settings.backendBatch.interval) { [driver] in
       if driver.store.pendingOperations > 0 { driver.store.seal() }
     }
+    let progress: TimeSpan = settings.watchProgressInterval
+    if progress > .zero, progress < settings.heartbeatInterval * 4 {
+      // Raft's ticks are too coarse for so short an interval.
+      every(Limits.Watch.progressTickInterval) { [hub = driver.replica.stateMachine.hub, loop] in
+        hub.tick(now: loop.now, into: &hub.output)
+      }
+    }
     every(Limits.V2.expiryInterval) { [treeExpiry] in treeExpiry.step() }
     every(.seconds(1)) { [unowned self] in everySecond() }
     every(.seconds(30)) { [unowned self] in purge() }

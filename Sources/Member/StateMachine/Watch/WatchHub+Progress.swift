@@ -19,7 +19,9 @@ extension WatchHub {
     for stream in streams.indices where streams[stream].progressWatchers > 0 {
       if streams[stream].progressDue <= now {
         reportProgress(stream, into: &output)
-        streams[stream].progressDue = nextProgress(after: now)
+        // From the time that was due: counted from now, each interval would be rounded up to whole ticks.
+        streams[stream].progressDue = nextProgress(
+          after: max(streams[stream].progressDue, now - progressInterval))
       }
       earliestProgress = min(earliestProgress, streams[stream].progressDue)
     }
