@@ -17,7 +17,7 @@ extension Member {
     for other in stateMachine.membership.members where other.id != driver.id {
       for url in other.peerEndpoints {
         guard
-          let found = remoteCluster.hash(
+          case .answered(let found) = remoteCluster.hash(
             from: url, revision: hash.hashRevision, timeout: requests.requestTimeout)
         else {
           log(.warning, "cannot check the hash of peer(\(url.text)) at revision \(hash.hashRevision)")

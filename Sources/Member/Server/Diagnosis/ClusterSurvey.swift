@@ -41,10 +41,10 @@ final class ClusterSurvey {
         row.roundTrip = .zero
         row.clockOffset = .zero
         finish(row)
-      } else if let url = record.peerEndpoints.first {
+      } else if let url = member.peers.transport.url(of: record.id) {
         ask(row, url)
       } else {
-        row.error = "its peer URL cannot be read"
+        row.error = member.peers.transport.peers[record.id]?.obstacle ?? "its peer URL cannot be read"
         finish(row)
       }
     }
@@ -57,12 +57,11 @@ final class ClusterSurvey {
       var row = row
       let roundTrip = member.loop.clock - began
       row.roundTrip = roundTrip
-      switch result {
-      case .failure(let failure): row.error = failure.text
-      case .success(let reply):
-        guard reply.status == 200,
-          let facts = (try? JSONValue(parsing: reply.body)).flatMap({ MemberFacts(json: $0) })
-        else { return askVersion(row, url) }
+      switch result.read({ MemberFacts(json: $0) }) {
+      case .noAnswer(let reason): row.error = reason
+      case .refused, .notUnderstood: return askVersion(row, url)
+      case .answered(let facts) where facts.id != row.id: row.error = "another member answers at \(url.text)"
+      case .answered(let facts):
         row.facts = facts
         row.clockOffset = facts.clock.map {
           $0 - TimeSpan(nanoseconds: wall) - TimeSpan(nanoseconds: roundTrip.nanoseconds / 2)
@@ -76,13 +75,15 @@ final class ClusterSurvey {
   private func askVersion(_ row: ClusterFacts.Member, _ url: EndpointURL) {
     fetch("/version", url) { [unowned self] result in
       var row = row
-      switch result {
-      case .failure(let failure): row.error = failure.text
-      case .success(let reply):
+      switch result.read({ $0["etcdserver"]?.string }) {
+      case .noAnswer(let reason): row.error = reason
+      case .refused(_, let reason), .notUnderstood(let reason):
+        row.error = "no etcd answers at \(url.text): \(reason)"
+      case .answered(let version):
         var facts = MemberFacts()
         facts.name = row.name
         facts.id = row.id
-        facts.version = (try? JSONValue(parsing: reply.body))?["etcdserver"]?.string ?? ""
+        facts.version = version
         row.facts = facts
       }
       finish(row)
@@ -90,13 +91,14 @@ final class ClusterSurvey {
   }
 
   private func fetch(
-    _ path: String, _ url: EndpointURL, _ done: @escaping (Result<PeerFetch.Reply, PeerFetchFailure>) -> Void
+    _ path: String, _ url: EndpointURL, _ done: @escaping (CallOutcome<JSONValue>) -> Void
   ) {
     let request = Request("GET", path, authority: url.authority, scheme: url.scheme.rawValue)
     fetches.append(
       PeerFetch(
         member.peers.transport.dialer, url, request, timeout: Limits.Diagnosis.replyTimeout,
-        limit: Limits.Diagnosis.factsBytes, isRepeatable: true, done))
+        limit: Limits.Diagnosis.factsBytes, isRepeatable: true
+      ) { done($0.outcome.read { try? JSONValue(parsing: $0) }) })
   }
 
   private func finish(_ row: ClusterFacts.Member) {

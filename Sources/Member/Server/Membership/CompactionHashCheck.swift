@@ -50,21 +50,22 @@ final class CompactionHashCheck {
     let others = membership.members.filter { $0.id != status.id }
     agreeing = 0
     fetches = others.compactMap { other in
-      guard let url = other.peerEndpoints.first else { return nil }
+      guard let url = network.transport.url(of: other.id) else { return nil }
       return PeerFetch(
         network.transport.dialer, url, CorruptionCheck.request(url, revision: own.hashRevision),
         timeout: requests.requestTimeout, isRepeatable: true
       ) { [unowned self] result in
         pending -= 1
-        if case .success(let reply) = result { compare(own, PeerHash(reply), other.id) }
+        // Without a hash the member neither agrees nor differs, and the next round asks again.
+        if case .answered(let found) = result.outcome.read(PeerHash.init) { compare(own, found, other.id) }
         if pending == 0 { finish(own, others.count, rest) }
       }
     }
     pending = fetches.count
   }
 
-  private func compare(_ own: KVHash, _ found: PeerHash?, _ other: MemberID) {
-    guard let found, found.compactRevision == own.compactRevision else { return }
+  private func compare(_ own: KVHash, _ found: PeerHash, _ other: MemberID) {
+    guard found.compactRevision == own.compactRevision else { return }
     if !found.differs(from: own) { return agreeing += 1 }
     log(
       .error,

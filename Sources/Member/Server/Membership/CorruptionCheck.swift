@@ -63,7 +63,7 @@ final class CorruptionCheck {
   private func compareWithOthers(_ own: KVHash) {
     fetches = []
     for other in stateMachine.membership.members where other.id != status.id {
-      guard let url = other.peerEndpoints.first else { continue }
+      guard let url = network.transport.url(of: other.id) else { continue }
       pending += 1
       fetches.append(
         PeerFetch(
@@ -71,8 +71,13 @@ final class CorruptionCheck {
           timeout: requests.requestTimeout, isRepeatable: true
         ) { [unowned self] result in
           pending -= 1
-          guard case .success(let reply) = result, let found = PeerHash(reply) else { return }
-          compare(own, found, other.id)
+          switch result.outcome.read(PeerHash.init) {
+          case .answered(let found): compare(own, found, other.id)
+          // The revision is compacted or in the future there. The next round compares another one.
+          case .refused: break
+          case .noAnswer(let reason), .notUnderstood(let reason):
+            log(.warning, "cannot check the hash of member \(other.shownName): \(reason)")
+          }
         })
     }
   }
@@ -99,9 +104,9 @@ struct PeerHash {
   var hash: UInt32
   var compactRevision: Int64
 
-  /// Nil if the reply has no hash: the revision is compacted or in the future there, so nothing can be compared.
-  init?(_ reply: PeerFetch.Reply) {
-    guard reply.status == 200, let json = try? JSONValue(parsing: reply.body),
+  /// Nil if the reply has no hash.
+  init?(_ body: Bytes) {
+    guard let json = try? JSONValue(parsing: body),
       let hash = json["hash"]?.uint64.flatMap({ UInt32(exactly: $0) })
     else { return nil }
     self.hash = hash

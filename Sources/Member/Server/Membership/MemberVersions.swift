@@ -31,7 +31,7 @@ final class MemberVersions {
     var pending = others.count
     fetches = []
     for other in others {
-      guard let url = other.peerEndpoints.first else {
+      guard let url = network.transport.url(of: other.id) else {
         pending -= 1
         continue
       }

@@ -16,6 +16,8 @@ struct QuorumOutage {
     case notReached
     /// In nanoseconds since 1970.
     case lost(at: Int64)
+    /// It runs, and no link can be opened for this reason.
+    case refused(String)
   }
 
   struct Notice: Equatable {
@@ -66,6 +68,7 @@ struct QuorumOutage {
     let missing = voters.compactMap { voter -> String? in
       switch voter.link {
       case .connected: nil
+      case .refused(let reason): "\(voter.name) (\(reason))"
       case .notReached: "\(voter.name) (not reached since this member has started)"
       case .lost(let time): "\(voter.name) (since \(timeText(time)))"
       }
@@ -82,7 +85,9 @@ struct QuorumOutage {
 
   private static func laterText(_ voters: [Voter], _ minutes: Int64) -> String {
     let time = minutes == 1 ? "a minute" : "\(minutes) minutes"
-    let missing = voters.filter { $0.link != .connected }.map(\.name)
+    let missing = voters.filter { $0.link != .connected }.map { voter -> String in
+      if case .refused(let reason) = voter.link { "\(voter.name) (\(reason))" } else { voter.name }
+    }
     return missing.isEmpty
       ? "no leader for \(time), although all voting members are connected"
       : "no leader for \(time); missing: \(missing.joined(separator: ", "))"

@@ -52,6 +52,9 @@ final class ClusterPages {
   }
 
   private func ask(_ member: MemberRecord, _ question: Question, as user: HeaderList) {
+    if let obstacle = network.transport.peers[member.id]?.obstacle {
+      return question.found[member.id] = .failure(PeerFetchFailure(text: obstacle))
+    }
     guard let url = network.transport.peers[member.id]?.url ?? member.peerEndpoints.first else {
       return question.found[member.id] = .failure(PeerFetchFailure(text: "it has no peer URL"))
     }

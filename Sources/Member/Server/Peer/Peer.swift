@@ -1,4 +1,5 @@
 import Base
+import Diagnosis
 import Event
 import HTTP
 import Telemetry
@@ -21,6 +22,8 @@ final class Peer {
   /// When the last stream was lost, in nanoseconds since 1970; nil if there was none yet.
   private var lostAt: Int64?
   private var lastFailure = ""
+  /// Why the member runs and still opens no stream; nil if that is not known.
+  private(set) var obstacle: String?
   /// Reasons why no stream could be opened, as logged since the link was last active.
   private var loggedFailures: [String] = []
   /// Consecutive attempts to open a stream that were refused.
@@ -56,7 +59,9 @@ final class Peer {
 
   var isActive: Bool { activeSince != nil }
   var hasStream: Bool { isActive || !writers.isEmpty }
-  var link: QuorumOutage.Link { isActive ? .connected : lostAt.map { .lost(at: $0) } ?? .notReached }
+  var link: QuorumOutage.Link {
+    isActive ? .connected : obstacle.map { .refused($0) } ?? lostAt.map { .lost(at: $0) } ?? .notReached
+  }
 
   // MARK: Addresses
 
@@ -97,6 +102,7 @@ final class Peer {
     logStream(.info, "established", "stream \(kind.name) reader")
     lastFailure = ""
     loggedFailures = []
+    obstacle = nil
     refusals = 0
     rejections = 0
     guard activeSince == nil else { return }
@@ -131,6 +137,8 @@ final class Peer {
 
   func streamFailed(_ kind: PeerStreamKind, _ reason: String, isRefused: Bool, isRejected: Bool) {
     picked += 1
+    // A peer that refuses a certificate may close the connection before its alert is read.
+    if LinkObstacle(reason: reason) != nil { obstacle = reason } else if !isRejected { obstacle = nil }
     refusals = isRefused ? refusals + 1 : 0
     rejections = isRejected ? rejections + 1 : 0
     let isAllLost = !readers.values.contains(where: \.isOpen)

@@ -75,8 +75,9 @@ final class PeerProbe {
     let log = transport.log
     let id = peer.id.hex
     let now = transport.dialer.loop.now
-    if failurePace.isDue(!health.isHealthy, now: now) {
-      log(.warning, "health check for peer \(id) could not connect: \(health.failure)")
+    // A member of another cluster answers probes too.
+    if failurePace.isDue(!health.isHealthy || peer.obstacle != nil, now: now) {
+      log(.warning, "health check for peer \(id) could not connect: \(peer.obstacle ?? health.failure)")
     }
     if clockPace.isDue(health.clockDifference > Limits.Peer.clockDifference, now: now) {
       let words = (health.clockDifference, Limits.Peer.clockDifference)

@@ -1,4 +1,5 @@
 import Base
+import Diagnosis
 import Event
 import HTTP
 import Telemetry
@@ -79,6 +80,7 @@ final class PeerStreamReader: PeerCallOwner {
   func peerCallEnded(_ call: PeerCall, failure: String?) {
     if isOpen || failure != nil { return fail(failure ?? "EOF") }
     let text = String(utf8: reason).split(separator: "\n").first.map { String($0) } ?? ""
+    if LinkObstacle(reason: text) == .otherCluster { return fail(LinkObstacle.otherClusterText) }
     fail("unexpected http status \(status)\(text.isEmpty ? "" : ": \(text)")")
   }
 

@@ -149,6 +149,9 @@ final class PeerTransport {
   /// Whether a stream is open, from this member or to it.
   func hasStream(_ id: MemberID) -> Bool { peers[id]?.hasStream ?? false }
 
+  /// The address of a member that its links use. Nil behind an obstacle: the replies of another cluster's member must not count.
+  func url(of id: MemberID) -> EndpointURL? { peers[id].flatMap { $0.obstacle == nil ? $0.url : nil } }
+
   func link(to id: MemberID) -> QuorumOutage.Link { peers[id]?.link ?? .notReached }
 
   var activeCount: Int { peers.values.count(where: \.isActive) }

@@ -51,13 +51,9 @@ struct RemoteClusterClient {
     }
   }
 
-  /// The hash of a member's keys at a revision; nil without a usable reply.
-  func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> PeerHash? {
-    guard case .success(let reply) = fetch(url, CorruptionCheck.request(url, revision: revision), timeout)
-    else {
-      return nil
-    }
-    return PeerHash(reply)
+  /// The hash of a member's keys at a revision.
+  func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> CallOutcome<PeerHash> {
+    fetch(url, CorruptionCheck.request(url, revision: revision), timeout).outcome.read(PeerHash.init)
   }
 
   private func get(

@@ -1,0 +1,22 @@
+/// Why a member that runs cannot be talked to. Starting or replacing it does not help.
+package enum LinkObstacle: Sendable {
+  /// One side does not accept the other's certificate.
+  case certificate
+  /// It has another cluster ID.
+  case otherCluster
+
+  /// The reason that members give for `otherCluster`.
+  package static let otherClusterText: String =
+    "cluster ID mismatch: it was first started with another --initial-cluster-token or --initial-cluster"
+
+  /// Reads the reason of a failure. Reasons come as text from members of every release. Nil for silence.
+  package init?(reason: String) {
+    if reason.contains("cluster ID mismatch") {
+      self = .otherCluster
+    } else if reason.contains("x509: ") || reason.contains("tls: ") && reason.contains("certificate") {
+      self = .certificate
+    } else {
+      return nil
+    }
+  }
+}
