@@ -6,6 +6,7 @@ ones do to a service.
 import concurrent.futures
 from certificates import make, root
 from clusters import *
+from fronts import proxy
 from mounts import may_mount
 from repair import Replacement
 
@@ -341,6 +342,13 @@ def cut_off(score):
         member.start(wait=False)
     finding = doctor.finds("a member is cut off", "leader", "m2", "has no leader")
     score.check("a member is cut off: the addresses to reach are named", all(m.peer_url in words_of(finding) for m in cluster.members[:2]), finding)
+    score.check("a member is cut off: the others tell why", "x509: " in finding["text"], finding)
+    own = until(lambda: [page for page in [odd.get("/diagnosis/cluster")] if page.count("cannot be talked to") == 2])
+    score.check("a member is cut off: it does not take the others for stopped", own and "start m" not in own[0] and "--force" not in own[0], own)
+    odd.stop()
+    odd.start(wait=False)
+    finding = doctor.finds("a restart with a bad certificate", "reachability", "m2", "runs, but", "x509: ")
+    score.check("a restart with a bad certificate: it is to be replaced", "certificate" in words_of(finding), finding)
     write(place, "odd", make("/CN=odd", authority))
     doctor.is_mended("a member is cut off", "leader")
 
@@ -351,10 +359,14 @@ def users(score):
     client = Client(cluster.members[0].endpoint)
     client.call("Auth/UserAdd", name="root", password="secret")
     client.call("Auth/UserGrantRole", user="root", role="root")
+    client.call("Auth/UserAdd", name="guest", password="guest")
     client.call("Auth/AuthEnable", message("AuthEnableRequest")())
     doctor = Doctor(score, cluster)
     code, out, err = doctor.run()
     score.check("without a user it says what is missing", code == 1 and "authentication is on: name a user with --user" in err, (code, out, err))
+    doctor.flags = ["--user", "guest:guest"]
+    code, out, err = doctor.run()
+    score.check("another user is told what was not checked", code == 0 and "could not check disks" in out and "healthy" not in out, out)
     doctor.flags = ["--user", "root:secret"]
     code, out, err = doctor.run("-w", "json")
     facts = json.loads(out)["members"][0]["facts"]
@@ -372,6 +384,7 @@ def originals_members(score):
     doctor = Doctor(score, cluster)
     code, out, err = doctor.run()
     score.check("healthy Go members", code == 0 and out.startswith("healthy: 3 members, leader "), (code, out, err))
+    score.check("what they do not tell is named", "not checked: disks, clocks" in out, out)
     cluster.members[0].stop()
     doctor.finds("a Go member is down", "reachability", "m0", "does not reply")
     cluster.members[0].start()
@@ -381,4 +394,28 @@ def originals_members(score):
     doctor.is_mended("a Go member has an alarm", "alarm")
 
 
-Score("doctor").run([members, stores, differing, changes, machines, certificates_end, cut_off, users, originals_members])
+def proxies(score):
+    """A gRPC proxy lists itself as the only member."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    front = proxy(OURS, cluster.endpoints, "--mirror", "all", "--data-dir", scratch("proxy"))
+    words = [OURCTL, "--endpoints", front.endpoint, "doctor"]
+    code, out, err = run(words)
+    score.check("a healthy cluster", code == 0 and out.startswith("healthy: 3 members") and "not checked: " in out, (out, err))
+    cluster.members[2].stop()
+    score.check("a member is down", until(lambda: "m2 does not reply" in run(words)[1]), run(words))
+    code, out, err = run([OURCTL, "--endpoints", proxy(OURS, Server(GO).endpoint).endpoint, "doctor"])
+    score.check("Go members behind it", code == 1 and "nothing was checked" in err and not out, (out, err))
+
+
+def tokens(score):
+    """A member that was started with another --initial-cluster-token."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    odd = cluster.members[2]
+    odd.stop()
+    odd.data, odd.flags = scratch("data"), ["--initial-cluster-token", "another"]
+    odd.start(wait=False)
+    Doctor(score, cluster).finds("another token", "reachability", "m2", "--initial-cluster-token")
+    score.check("its own log names it with the lost quorum", until(lambda: re.search("Missing: m0 .*--initial-cluster-token", odd.tail(99))))
+
+
+Score("doctor").run([proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users, originals_members])

@@ -13,8 +13,8 @@ package final class PageFetch {
   private var body = Bytes()
   /// The validity of the server's certificate; nil without one, and until it is connected.
   package private(set) var certificate: CertificateValidity?
-  /// Gets nil if the page could not be fetched. Set to nil after the call.
-  private var done: ((Bytes?) -> Void)?
+  /// Set to nil after the call.
+  private var done: ((CallOutcome<Bytes>) -> Void)?
   private var call: Call?
   private let owner = Owner()
 
@@ -22,7 +22,7 @@ package final class PageFetch {
   package init(
     _ loop: EventLoop, _ settings: ClientSettings, _ endpoint: String, _ path: String, token: String = "",
     timeout: TimeSpan,
-    _ done: @escaping (Bytes?) -> Void
+    _ done: @escaping (CallOutcome<Bytes>) -> Void
   ) throws(ClientError) {
     let endpoint = ClientEndpoint(endpoint)
     let tls = try Client.context(settings, endpoint, protocols: ["http/1.1"])
@@ -38,7 +38,7 @@ package final class PageFetch {
       keepalive: Keepalive(interval: .zero, timeout: timeout, onlyWithStreams: true), version: .http1,
       owner: owner)
     let owner = owner
-    timer = Timer(loop) { owner.fetch?.end(nil) }
+    timer = Timer(loop) { owner.fetch?.end(.noAnswer("i/o timeout")) }
     owner.fetch = self
     timer.once(after: timeout)
     channel.connect()
@@ -47,10 +47,10 @@ package final class PageFetch {
   private func begin() {
     certificate = channel.certificate
     call = channel.open(request, self)
-    if call == nil { end(nil) }
+    if call == nil { end(.noAnswer("the connection ended")) }
   }
 
-  private func end(_ page: Bytes?) {
+  private func end(_ page: CallOutcome<Bytes>) {
     let done = done
     self.done = nil
     call = nil
@@ -63,7 +63,7 @@ package final class PageFetch {
   private final class Owner: ChannelOwner {
     weak var fetch: PageFetch?
     func channelReady(_ channel: Channel) { fetch?.begin() }
-    func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) { fetch?.end(nil) }
+    func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) { fetch?.end(.noAnswer(reason)) }
   }
 }
 
@@ -72,11 +72,13 @@ extension PageFetch: CallHandler {
 
   package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
     call.consumed(bytes.count)
-    guard body.count + bytes.count <= Limits.Client.pageBytes else { return end(nil) }
+    guard body.count + bytes.count <= Limits.Client.pageBytes else {
+      return end(.notUnderstood("the page is too long"))
+    }
     body += bytes
   }
 
-  package func callEnded(_ call: Call) { end(call.status == 200 ? body : nil) }
-  package func callFailed(_ call: Call, _ failure: CallFailure) { end(nil) }
+  package func callEnded(_ call: Call) { end(CallOutcome(status: call.status, body: body)) }
+  package func callFailed(_ call: Call, _ failure: CallFailure) { end(.noAnswer("the connection ended")) }
   package func callDrained(_ call: Call) {}
 }

@@ -78,7 +78,7 @@ extension ClusterFacts {
   }
 
   /// Members by value, the most frequent value first.
-  private static func groups(_ values: [(name: String, value: String)]) -> [(value: String, names: [String])] {
+  static func groups(_ values: [(name: String, value: String)]) -> [(value: String, names: [String])] {
     Dictionary(grouping: values, by: \.value).map { ($0.key, $0.value.map(\.name)) }
       .sorted { ($1.1.count, $0.0) < ($0.1.count, $1.0) }.map { (value: $0.0, names: $0.1) }
   }

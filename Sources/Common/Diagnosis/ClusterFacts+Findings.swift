@@ -6,9 +6,23 @@ extension ClusterFacts {
     var found = quorum() + members.flatMap(reachability) + unknownEndpoints() + leadership()
     found += alarms() + hashes() + members.flatMap(space) + members.flatMap(disk)
     found += members.flatMap(certificates) + clocks() + members.flatMap(progress)
-    found += versions() + settings()
+    found += versions() + settings() + failedChecks()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)
+  }
+
+  /// A check without a result must not pass for a good one.
+  private func failedChecks() -> [Finding] {
+    Set(members.flatMap(\.unchecked.keys)).sorted().flatMap { check in
+      let reasons: [(name: String, value: String)] = members.compactMap { member in
+        member.unchecked[check].map { (member.title, $0) }
+      }
+      return Self.groups(reasons).map { reason, names in
+        Finding(
+          .warning, .unchecked, "could not check \(check) of \(Self.list(names)): \(reason)",
+          remedy: Finding.Step("run this again, with --user root if authentication is on"))
+      }
+    }
   }
 
   /// One line for a cluster without findings: `3 members, leader m1, revision 4711`.
@@ -43,7 +57,7 @@ extension ClusterFacts {
   static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
 
   /// `m1, m2 and m3`
-  static func list(_ names: [String]) -> String {
+  package static func list(_ names: [String]) -> String {
     guard names.count > 1, let last = names.last else { return names.first ?? "" }
     return names.dropLast().joined(separator: ", ") + " and " + last
   }

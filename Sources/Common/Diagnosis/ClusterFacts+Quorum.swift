@@ -11,15 +11,14 @@ extension ClusterFacts {
     guard !missing.isEmpty else { return [] }
     let names = Self.list(missing.map(\.title))
     if present < needed {
-      return [
-        Finding(
-          .problem, .quorum,
-          "no quorum: \(present) of \(Self.count(voters.count, "member")) reply, \(needed) are needed. Nothing can be written",
-          remedy: Finding.Step("start \(names)"),
-          Finding.Step(
-            "only if the data of too many members is lost for ever, restart one that is left with --force-new-cluster, and add the others anew"
-          ))
-      ]
+      // The members are there, and only out of reach from here.
+      if hasProvenQuorum { return [] }
+      var finding: Finding = Finding(
+        .problem, .quorum,
+        "no quorum: \(present) of \(Self.count(voters.count, "member")) reply, \(needed) are needed. Nothing can be written"
+      )
+      finding.remedy = quorumRemedy(missing)
+      return [finding]
     }
     guard present == needed else { return [] }
     return [
@@ -30,15 +29,32 @@ extension ClusterFacts {
     ]
   }
 
+  /// A forced cluster is proposed only if no missing member is known to run: beside that one it would split the cluster.
+  private func quorumRemedy(_ missing: [Member]) -> [Finding.Step] {
+    let running: [String] = missing.filter { LinkObstacle(reason: $0.error) != nil }.map(\.title)
+    guard running.isEmpty else {
+      return [Finding.Step("mend the connections to \(Self.list(running)), as said below")]
+    }
+    return [
+      Finding.Step("start \(Self.list(missing.map(\.title)))"),
+      Finding.Step(
+        "only if the data of too many members is lost for ever, restart one that is left with --force-new-cluster, and add the others anew"
+      ),
+    ]
+  }
+
   func reachability(of member: Member) -> [Finding] {
     if member.facts == nil {
+      if let obstacle = LinkObstacle(reason: member.error) { return [obstructed(member, obstacle)] }
       return [member.name.isEmpty ? neverStarted(member) : down(member)]
     }
     return member.unreachable.sorted { $0.key < $1.key }.map { url, reason in
       Finding(
         .problem, .reachability, member: member.title, "its client URL \(url) does not reply: \(reason)",
         remedy: Finding.Step(
-          "open the port, or correct --advertise-client-urls of \(member.title): clients learn this URL from the member list"
+          LinkObstacle(reason: reason) == .certificate
+            ? Self.certificateRemedy(member)
+            : "open the port, or correct --advertise-client-urls of \(member.title): clients learn this URL from the member list"
         ))
     }
   }
@@ -49,6 +65,22 @@ extension ClusterFacts {
         .warning, .reachability, "the endpoint \(endpoint) does not reply, and no member has it: \(reason)",
         remedy: Finding.Step("take it out of --endpoints, here and in the clients' settings"))
     }
+  }
+
+  private func obstructed(_ member: Member, _ obstacle: LinkObstacle) -> Finding {
+    let remedy: String =
+      switch obstacle {
+      case .certificate: Self.certificateRemedy(member)
+      case .otherCluster:
+        "give \(member.title) the --initial-cluster-token and --initial-cluster of the others, move its data directory away, and restart it"
+      }
+    return Finding(
+      .problem, .reachability, member: member.title, "runs, but cannot be talked to: \(member.error)",
+      remedy: Finding.Step(remedy))
+  }
+
+  private static func certificateRemedy(_ member: Member) -> String {
+    "replace the refused certificate: the caller's after \"remote error\", else that of \(member.title). No restart is needed"
   }
 
   private func down(_ member: Member) -> Finding {
@@ -82,9 +114,12 @@ extension ClusterFacts {
     guard replies.filter({ !$0.member.isLearner }).count > voters.count / 2 else { return [] }
     let missing = without.map { member, _ in
       Finding(
-        .problem, .leader, member: member.title, "has no leader: it can neither write nor read the newest data",
+        .problem, .leader, member: member.title,
+        "has no leader: it can neither write nor read the newest data"
+          + (member.error.isEmpty ? "" : ". The others say: \(member.error)"),
         remedy: Finding.Step(
-          "check that \(member.title) reaches the peer URLs of the others: \(Self.list(members.filter { $0.id != member.id }.flatMap(\.peerURLs)))"
+          (LinkObstacle(reason: member.error) == .certificate ? Self.certificateRemedy(member) + ". Then " : "")
+            + "check that \(member.title) reaches the peer URLs of the others: \(Self.list(members.filter { $0.id != member.id }.flatMap(\.peerURLs)))"
         ))
     }
     return missing + leaderChanges()

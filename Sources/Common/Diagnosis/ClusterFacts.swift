@@ -9,6 +9,10 @@ package struct ClusterFacts: Hashable, Sendable {
   package var strangers: [String: String] = [:]
   /// How the commands in remedies reach the cluster.
   package var etcdctl = EtcdctlCall()
+  /// A linearizable read has just succeeded. So there is a quorum, however few members reply to the program that asked.
+  package var hasProvenQuorum: Bool = false
+  /// What cannot be checked on this cluster or by this way, with the reason. Nothing is wrong with that.
+  package var omissions: [String] = []
 
   package init() {}
 
@@ -30,6 +34,8 @@ package struct ClusterFacts: Hashable, Sendable {
     package var unreachable: [String: String] = [:]
     /// Hash of the keys at a revision that all members have. Only `etcdctl doctor` asks for it.
     package var hash: KeyHash?
+    /// Checks that were refused or got no answer, with the reason.
+    package var unchecked: [String: String] = [:]
 
     package init() {}
 
@@ -58,7 +64,7 @@ extension ClusterFacts.Member: JSONRecord {
       JSONField("peerURLs", \.peerURLs), JSONField("clientURLs", \.clientURLs), JSONField("facts", \.facts),
       JSONField("error", \.error), JSONField("roundTripSeconds", \.roundTrip),
       JSONField("clockOffsetSeconds", \.clockOffset), JSONField("unreachable", \.unreachable),
-      JSONField("hash", \.hash),
+      JSONField("hash", \.hash), JSONField("unchecked", \.unchecked),
     ]
   }
 }
@@ -73,8 +79,10 @@ extension ClusterFacts.KeyHash: JSONRecord {
 }
 
 extension ClusterFacts {
-  /// `{"members":[…],"findings":[…]}`
+  /// `{"members":[…],"findings":[…],"omissions":[…]}`
   package var json: JSONValue {
-    .object([.init("members", members.json), .init("findings", findings().json)])
+    .object([
+      .init("members", members.json), .init("findings", findings().json), .init("omissions", omissions.json),
+    ])
   }
 }

@@ -7,6 +7,9 @@ package struct MemberFacts: Hashable, Sendable {
   /// `3.4.45`, and the version that the cluster agreed on.
   package var version = ""
   package var clusterVersion = ""
+  /// The protocol level of this member, and the lowest of all members.
+  package var protocolLevel: Int64?
+  package var clusterProtocolLevel: Int64?
 
   package var leader = MemberID.none
   package var term: UInt64 = 0
@@ -76,6 +79,7 @@ extension MemberFacts: JSONRecord {
       JSONField("alarms", \.alarms), JSONField("residentBytes", \.residentBytes),
       JSONField("certificates", \.certificates), JSONField("clockSeconds", \.clock),
       JSONField("uptimeSeconds", \.uptime), JSONField("settings", \.settings),
+      JSONField("protocolLevel", \.protocolLevel), JSONField("clusterProtocolLevel", \.clusterProtocolLevel),
     ]
   }
 }

@@ -30,9 +30,54 @@ final class ClusterVisit {
     cluster.etcdctl = try EtcdctlCall(invocation)
     let given = try invocation.endpoints()
     let records = try memberList(given)
+    cluster.clock = TimeSpan(nanoseconds: invocation.loop.wallNanoseconds)
+    // A gRPC proxy lists itself instead of the members, without an ID.
+    if records.allSatisfy({ $0.id == 0 }) {
+      try visitProxy(&cluster, given)
+    } else {
+      try visitMembers(&cluster, records, given)
+    }
+    let originals: [String] = cluster.members.filter {
+      $0.facts != nil && $0.facts?.clock == nil && $0.unchecked[Self.machine] == nil
+    }.map(\.title)
+    if !originals.isEmpty {
+      cluster.omissions.append(
+        "\(Self.machine) of \(ClusterFacts.list(originals)): Go's etcd does not tell them")
+    }
+    if cluster.leader != nil, cluster.members.contains(where: { $0.facts == nil }) {
+      cluster.hasProvenQuorum = try readsLinearizably(given)
+    }
+    return cluster
+  }
+
+  /// What only `/diagnosis` tells.
+  private static let machine: String = "disks, clocks, certificates and settings"
+
+  private func visitProxy(_ cluster: inout ClusterFacts, _ proxies: [String]) throws(Failure) {
+    switch try survey(at: proxies) {
+    case .answered(let rows): cluster.members = rows
+    case .refused(_, let reason), .noAnswer(let reason), .notUnderstood(let reason):
+      throw Failure(
+        .error,
+        "nothing was checked: the endpoint is a proxy, and /diagnosis/cluster cannot be read through it (\(reason)). Name a member with --endpoints"
+      )
+    }
+    cluster.omissions.append("client URLs and data of the members: a proxy hides them")
+  }
+
+  private func readsLinearizably(_ endpoints: [String]) throws(Failure) -> Bool {
+    let read: RangeRequest = RangeRequest(key: "health".bytes, revision: .max)
+    return try call(EtcdRPC.rangeOnce, read, endpoints, timeout: Limits.Etcdctl.doctorTime).contains { reply in
+      // No cache of a proxy has this revision.
+      if case .failure(let failure) = reply { failure.means(.futureRevision) } else { false }
+    }
+  }
+
+  private func visitMembers(_ cluster: inout ClusterFacts, _ records: [ClusterMember], _ given: [String])
+    throws(Failure)
+  {
     try askStatus(given + records.flatMap(\.clientURLs))
     warnOfRefusals()
-    cluster.clock = TimeSpan(nanoseconds: invocation.loop.wallNanoseconds)
     cluster.members = records.map(row)
     cluster.strangers = strangers(given, records)
     // A remedy must not wait for an endpoint that is down.
@@ -40,8 +85,9 @@ final class ClusterVisit {
     let places = records.map(place)
     try readPages(of: &cluster.members, places)
     try askOthers(about: &cluster.members, places)
-    if !invocation.flags.bool("no-hash") { try readHashes(of: &cluster.members, places) }
-    return cluster
+    if !invocation.flags.bool("no-hash") {
+      try readHashes(of: &cluster.members, places, omissions: &cluster.omissions)
+    }
   }
 
   // MARK: Members and their endpoints
@@ -50,8 +96,9 @@ final class ClusterVisit {
   private func memberList(_ endpoints: [String]) throws(Failure) -> [ClusterMember] {
     let replies = try call(
       EtcdRPC.memberList, MemberListRequest(), endpoints, timeout: Limits.Etcdctl.doctorTime)
-    for case .success(let reply) in replies {
-      return reply.members.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
+    let lists: [[ClusterMember]] = replies.compactMap { try? $0.get().members }
+    if let list = lists.first(where: { $0.contains { $0.id != 0 } }) ?? lists.first {
+      return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     }
     if replies.contains(where: \.isRefusal) {
       throw Failure(.error, "authentication is on: name a user with --user. Only root sees everything")
@@ -121,74 +168,94 @@ final class ClusterVisit {
     let wall = loop.wallNanoseconds
     var times: [String: TimeSpan] = [:]
     let pages = try fetch("/diagnosis", places.compactMap { $0 }) { times[$0] = loop.clock - began }
-    let others = places.compactMap { $0 }.filter { pages[$0] == nil }
-    let metrics = others.isEmpty ? [:] : try fetch("/metrics", others)
     for (index, place) in places.enumerated() {
-      guard let place else { continue }
+      guard let place, let page = pages[place] else { continue }
       members[index].roundTrip = times[place]
-      guard let page = pages[place], let facts = page.json.flatMap({ MemberFacts(json: $0) }) else {
-        var status = StatusResponse()
-        if case .success(let reply) = statuses[place] { status = reply }
-        members[index].facts = MemberFacts(status, members[index], metrics: metrics[place]?.body)
-        members[index].facts?.certificates = [metrics[place]?.certificate].compactMap(\.self)
-        continue
+      switch page.json.read({ MemberFacts(json: $0) }) {
+      case .answered(let facts):
+        // Behind a proxy another member may answer. `askOthers` fills this one in.
+        guard facts.id == members[index].id else { continue }
+        members[index].facts = facts
+        let half = TimeSpan(nanoseconds: (times[place] ?? .zero).nanoseconds / 2)
+        members[index].clockOffset = facts.clock.map { $0 - TimeSpan(nanoseconds: wall) - half }
+      case .refused(_, let reason), .noAnswer(let reason):
+        members[index].unchecked[Self.machine] = reason
+        members[index].facts = try statusFacts(of: members[index], at: place)
+      case .notUnderstood: members[index].facts = try statusFacts(of: members[index], at: place)
       }
-      members[index].facts = facts
-      let half = TimeSpan(nanoseconds: (times[place] ?? .zero).nanoseconds / 2)
-      members[index].clockOffset = facts.clock.map { $0 - TimeSpan(nanoseconds: wall) - half }
     }
   }
 
-  /// A member that does not reply here may reply to the others. Then it runs, and only its client URLs are wrong or blocked.
+  /// What status and metrics tell of a member.
+  private func statusFacts(of member: ClusterFacts.Member, at place: String) throws(Failure) -> MemberFacts {
+    let page: Page? = try fetch("/metrics", [place])[place]
+    let metrics: Bytes? = if case .answered(let body) = page?.body { body } else { nil }
+    var facts: MemberFacts = MemberFacts(
+      (try? statuses[place]?.get()) ?? StatusResponse(), member, metrics: metrics)
+    facts.certificates = [page?.certificate].compactMap(\.self)
+    return facts
+  }
+
+  /// A member that does not reply here may reply to the others. If it does not, or has no leader, they may know why.
   private func askOthers(about members: inout [ClusterFacts.Member], _ places: [String?]) throws(Failure) {
-    guard members.contains(where: { $0.facts == nil }) else { return }
-    var rows: [ClusterFacts.Member] = []
-    for place in places.compactMap({ $0 }) {
-      guard let page = try fetch("/diagnosis/cluster", [place])[place] else { continue }
-      rows = page.json?["members"].flatMap { [ClusterFacts.Member](json: $0) } ?? []
-      break
+    let troubled: [Int] = members.indices.filter { members[$0].facts?.leader ?? MemberID.none == MemberID.none }
+    guard !troubled.isEmpty else { return }
+    let witnesses: [String] = (members.indices.filter { !troubled.contains($0) } + troubled).compactMap {
+      places[$0]
     }
-    for index in members.indices where members[index].facts == nil {
-      let row = rows.first { $0.id == members[index].id }
-      members[index].facts = row?.facts
+    let rows: [ClusterFacts.Member] =
+      if case .answered(let rows) = try survey(at: witnesses) { rows } else { [] }
+    for index in troubled {
+      let row: ClusterFacts.Member? = rows.first { $0.id == members[index].id }
+      let reasons: [String] = members[index].unreachable.values.sorted() + [row?.error].compactMap(\.self)
+      members[index].facts = members[index].facts ?? row?.facts
       members[index].error =
-        members[index].unreachable.values.sorted().first ?? row?.error ?? "it advertises no client URL"
+        members[index].facts != nil
+        ? row?.error ?? ""
+        : reasons.last { LinkObstacle(reason: $0) != nil } ?? reasons.first ?? "it advertises no client URL"
     }
+  }
+
+  /// All members as the first endpoint that answers sees them.
+  private func survey(at endpoints: [String]) throws(Failure) -> CallOutcome<[ClusterFacts.Member]> {
+    var outcome: CallOutcome<[ClusterFacts.Member]> = .noAnswer("no endpoint replies")
+    for endpoint in endpoints {
+      guard let page = try fetch("/diagnosis/cluster", [endpoint])[endpoint] else { continue }
+      outcome = page.json.read { $0["members"].flatMap { [ClusterFacts.Member](json: $0) } }
+      if case .answered = outcome { break }
+    }
+    return outcome
   }
 
   private struct Page {
-    var body: Bytes
+    var body: CallOutcome<Bytes>
     /// What the server has shown.
     var certificate: CertificateFacts?
 
-    var json: JSONValue? {
-      do throws(JSONError) { return try JSONValue(parsing: body) } catch { return nil }
-    }
+    var json: CallOutcome<JSONValue> { body.read { try? JSONValue(parsing: $0) } }
   }
 
-  /// The pages by endpoint. Those that cannot be read are missing.
+  /// The pages by endpoint.
   private func fetch(
     _ path: String, _ endpoints: [String], received: @escaping (String) -> Void = { _ in }
   ) throws(Failure) -> [String: Page] {
-    var settings: [String: ClientSettings] = [:]
-    for endpoint in endpoints { settings[endpoint] = try invocation.settings(for: [endpoint]) }
+    var targets: [(endpoint: String, settings: ClientSettings)] = []
+    for endpoint in endpoints { targets.append((endpoint, try invocation.settings(for: [endpoint]))) }
     var fetches: [String: PageFetch] = [:]
-    let pages: [Bytes?] = invocation.gather(endpoints) { [token, loop = invocation.loop] endpoint, done in
-      guard let settings = settings[endpoint] else { return done(nil) }
+    let pages: [CallOutcome<Bytes>] = invocation.gather(targets) {
+      [token, loop = invocation.loop] target, done in
       do throws(ClientError) {
-        fetches[endpoint] = try PageFetch(
-          loop, settings, endpoint, path, token: token, timeout: Limits.Etcdctl.doctorTime
+        fetches[target.endpoint] = try PageFetch(
+          loop, target.settings, target.endpoint, path, token: token, timeout: Limits.Etcdctl.doctorTime
         ) { page in
-          received(endpoint)
+          received(target.endpoint)
           done(page)
         }
-      } catch { done(nil) }
+      } catch { done(.noAnswer(error.description)) }
     }
     return Dictionary(
-      zip(endpoints, pages).compactMap { endpoint, body in
-        body.map {
-          (endpoint, Page(body: $0, certificate: fetches[endpoint]?.certificate.map(CertificateFacts.init)))
-        }
+      zip(endpoints, pages).map {
+        ($0, Page(body: $1, certificate: fetches[$0]?.certificate.map(CertificateFacts.init)))
       },
       uniquingKeysWith: { first, _ in first })
   }
@@ -196,7 +263,9 @@ final class ClusterVisit {
   // MARK: Hashes
 
   /// Hashes each member's keys at the newest revision that all have.
-  private func readHashes(of members: inout [ClusterFacts.Member], _ places: [String?]) throws(Failure) {
+  private func readHashes(
+    of members: inout [ClusterFacts.Member], _ places: [String?], omissions: inout [String]
+  ) throws(Failure) {
     let reached = members.indices.filter { places[$0] != nil && (members[$0].facts?.revision ?? 0) > 0 }
     guard reached.count > 1, let revision = reached.compactMap({ members[$0].facts?.revision }).min() else {
       return
@@ -205,9 +274,16 @@ final class ClusterVisit {
       EtcdRPC.hashKV, HashKVRequest(revision: revision), reached.compactMap { places[$0] },
       timeout: Limits.Etcdctl.doctorHashTime)
     for (index, reply) in zip(reached, replies) {
-      guard case .success(let reply) = reply else { continue }
-      members[index].hash = ClusterFacts.KeyHash(
-        hash: Int64(reply.hash), revision: revision, compactRevision: reply.compactRevision)
+      switch reply {
+      case .success(let reply) where reply.header?.memberID == members[index].id.rawValue:
+        members[index].hash = ClusterFacts.KeyHash(
+          hash: Int64(reply.hash), revision: revision, compactRevision: reply.compactRevision)
+      case .success: members[index].unchecked["the data"] = "another member answered"
+      // Learners serve no hashes, and no member has one at the revision of a compaction.
+      case .failure(let failure) where members[index].isLearner || failure.means(.compacted):
+        omissions.append("the data of \(members[index].title): \(failure.status.message)")
+      case .failure(let failure): members[index].unchecked["the data"] = failure.status.message
+      }
     }
   }
 

@@ -48,6 +48,7 @@ extension ClusterFacts {
     let isHealthy = findings.allSatisfy { $0.severity == .note }
     let result = isHealthy ? ["healthy"] : counts
     return text + result.joined(separator: ", ") + ": " + summary + "\n"
+      + omissions.map { "not checked: \($0)\n" }.joined()
   }
 }
 

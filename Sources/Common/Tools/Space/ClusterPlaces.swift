@@ -66,8 +66,8 @@ enum ClusterPlaces {
       do throws(ClientError) {
         fetch = try PageFetch(
           invocation.loop, settings, endpoint, "/metrics",
-          timeout: invocation.flags.duration("command-timeout"),
-          done)
+          timeout: invocation.flags.duration("command-timeout")
+        ) { if case .answered(let page) = $0 { done(page) } else { done(nil) } }
       } catch {
         problem = error
         done(nil)

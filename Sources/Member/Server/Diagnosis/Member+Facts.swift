@@ -16,6 +16,8 @@ extension Member {
     facts.id = driver.id
     facts.version = etcdVersion
     facts.clusterVersion = stateMachine.membership.version?.text ?? ""
+    facts.protocolLevel = Int64(ProtocolLevel.current.number)
+    facts.clusterProtocolLevel = Int64(peers.releases.level.number)
     facts.leader = MemberID(driver.leaderID)
     facts.term = driver.term
     facts.committedIndex = driver.committedIndex
