@@ -43,7 +43,11 @@ final class HTTP1Server {
   /// A head has begun, or the first one is still to come.
   var awaitsHead: Bool { current == nil && !isOver && (!held.isEmpty || !hadRequest) }
 
-  var hasBlockedProducers: Bool {
+  /// The next request, or the end of the input, was not looked at because too much output was unsent.
+  private var isInputHeldUp: Bool = false
+  var waitsForOutput: Bool { hasBlockedProducers || isInputHeldUp && !isOver }
+
+  private var hasBlockedProducers: Bool {
     current?.isBlocked == true && output.count <= Limits.Connection.outputLowWaterBytes
   }
 
@@ -102,8 +106,11 @@ final class HTTP1Server {
     defer { isProcessing = false }
     var rest = input
     do throws(HTTP1Fault) {
-      // Begin no further request while the client does not read its replies.
-      while !isOver, current != nil || output.count < Limits.Connection.outputHighWaterBytes {
+      while !isOver {
+        // Begin no further request while the client does not read its replies.
+        let mustWait: Bool = current == nil && output.count >= Limits.Connection.outputHighWaterBytes
+        isInputHeldUp = mustWait && (rest.count > 0 || hasInputEnded)
+        if mustWait { break }
         let before = rest.count
         if current == nil {
           _ = try readHead(&rest)

@@ -231,9 +231,10 @@ package final class ServerConnection {
     context.budget.change(by: change)
   }
 
-  /// True if `flush` would resume a producer that had to wait. (Under HTTP/2 the peer's window usually does this.)
-  package var hasBlockedProducers: Bool {
-    hasOutputWaiters || h2?.isCutShort ?? h1?.hasBlockedProducers ?? false
+  /// True if anything waits until `output` is sent: a producer, frames, a pipelined request or the end of the input. The owner must then
+  /// call `flush` again as soon as it has sent the output.
+  package var waitsForOutput: Bool {
+    hasOutputWaiters || h2?.isCutShort ?? h1?.waitsForOutput ?? false
   }
 
   /// False while the peer does not read our output, or a handler does not process the body.

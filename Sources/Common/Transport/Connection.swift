@@ -145,9 +145,10 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
       server.noteOutput(encrypted: (tls?.output.count ?? 0) + socket.carriedBytes)
       if case .failed = sent { return close() }
       if sent == .partly { break }
+      // Plaintext waited behind ciphertext. The socket has taken all of that, so no event would bring us back.
+      if !server.output.isEmpty { continue }
       if server.wantsClose { return finish() }
-      // Output was sent, so a producer that had to wait may resume.
-      guard isFlushWanted || server.hasBlockedProducers else { break }
+      guard isFlushWanted || server.waitsForOutput else { break }
       isFlushWanted = false
     }
     if server.hasLaterInput { goOnNextTurn() }
