@@ -528,6 +528,11 @@ extension ServerConnection: H2Owner {
     let headBytes = exchange.headers.listBytes
     if headBytes > Limits.Connection.streamOverheadBytes { hold(exchange, headBytes + headBytes / 2) }
     if admits(exchange) { context.handler.requestBegan(exchange) }
+    if !exchange.isGRPC, !exchange.didReceiveAll, !exchange.didSendHead,
+      exchange.headers.withValue("expect", { HTTP1Syntax.equalsIgnoringCase($0, "100-continue") }) == true
+    {
+      h2?.submitResponse(exchange, 100, HeaderList(), date: nil, body: true)
+    }
   }
 
   func h2Data(_ stream: MessageStream, _ bytes: UnsafeRawBufferPointer) {

@@ -35,6 +35,8 @@ extension Limits {
     /// WINDOW_UPDATE frames that may answer one DATA frame or open one stream. Two are usual: for the stream and the
     /// connection.
     package static let windowUpdatesPerFrame = 4
+    /// Streams whose reset is remembered. Late frames of older streams are ignored, not refused.
+    package static let rememberedResets: Int = 64
     /// CONTINUATION frames after one HEADERS frame (CVE-2024-28182).
     package static let continuationFrames = 8
     /// Header bytes beyond `Request.headerBytes` that are still decoded to reply with status 431. More end the

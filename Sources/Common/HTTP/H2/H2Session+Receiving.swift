@@ -93,6 +93,11 @@ extension H2Session {
   /// True if the peer or we have opened the stream, whether it is still open or not.
   private func isUsed(_ id: Int32) -> Bool { id > 0 && id & 1 == 1 && id <= lastStream }
 
+  /// For a stream that is not open: the client has ended it itself, or never opened it.
+  private func clientKnowsEnd(of id: Int32) -> Bool {
+    role == .server && id <= end.lastAcceptedStream && !closed.mayBeReset(id)
+  }
+
   // MARK: Fields
 
   private func headersReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
@@ -140,8 +145,11 @@ extension H2Session {
     } else if role == .client || id & 1 == 0 {
       if !isUsed(id) { fail(.protocolError) }
     } else if id > lastStream {
+      if id - lastStream > 2 { closed.skipped = (lastStream + 1)..<id }
       lastStream = id
       streamOpened(id, result, isEnd: isEnd)
+    } else if clientKnowsEnd(of: id) {
+      fail(closed.skipped.contains(id) ? .protocolError : .streamClosed)
     }
   }
 
@@ -209,7 +217,9 @@ extension H2Session {
     guard receiveWindow.take(head.length, of: Int(Limits.HTTP2.connectionWindowBytes)) else {
       return fail(.flowControlError)
     }
-    if let stream = streams.find(head.stream), !stream.h2.isResetting {
+    let stream: MessageStream? = streams.find(head.stream)
+    if stream == nil, clientKnowsEnd(of: head.stream) { writeReset(head.stream, .streamClosed) }
+    if let stream, !stream.h2.isResetting {
       if stream.didReceiveAll {
         reset(stream, .streamClosed)
       } else if !stream.didReceiveHead {

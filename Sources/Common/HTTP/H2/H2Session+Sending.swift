@@ -338,6 +338,7 @@ extension H2Session {
   func writeReset(_ id: Int32, _ code: H2Error) {
     writeFrameHead(4, Kind.reset, 0, id)
     output.writer.append(bigEndian: code.rawValue)
+    if role == .server { closed.noteReset(id) }
     if role == .server, code != .noError, code != .cancel { noteReset() }
   }
 

@@ -60,6 +60,7 @@ final class H2Session {
 
   /// Open streams, and with a client those that wait until the server accepts them.
   var streams = LiveStreams()
+  var closed: ClosedStreams = ClosedStreams()
   /// Clients only: the streams that the server knows, and the last of them. The server cannot have processed later ones.
   var openCount = 0
   var lastSentRequest: Int32 = 0

@@ -3,8 +3,9 @@ import Base
 /// Encodes the header fields for one peer. Fields that are sent again later take one or two bytes then.
 struct HPACKEncoder {
   private var table = HPACKTable<Entry>()
-  /// The peer must learn of a smaller table with the next block.
-  private var mustAnnounceCapacity = false
+  /// The smallest size of the table since the last block; nil if it has not changed. The peer must learn of it even if the table has
+  /// grown again (RFC 7541, 4.2).
+  private var smallestCapacity: Int?
   /// The numbers of the fields of a successful gRPC reply; 0 before the first.
   private var replyType = 0
   private var okStatus = 0
@@ -21,14 +22,14 @@ struct HPACKEncoder {
   mutating func resize(to bytes: Int) {
     let wanted = min(bytes, Limits.HTTP2.fieldTableBytes)
     guard wanted != table.capacity else { return }
-    mustAnnounceCapacity = true
+    smallestCapacity = min(smallestCapacity ?? wanted, wanted)
     table.resize(to: wanted)
   }
 
   /// Call it before the first field of each block.
   mutating func beginBlock(_ output: inout ByteWriter) {
-    guard mustAnnounceCapacity else { return }
-    mustAnnounceCapacity = false
+    guard let smallest = smallestCapacity.take() else { return }
+    if smallest < table.capacity { Self.append(smallest, prefix: 5, mark: 0x20, to: &output) }
     Self.append(table.capacity, prefix: 5, mark: 0x20, to: &output)
   }
 
@@ -77,7 +78,7 @@ struct HPACKEncoder {
     // The first of them to be added is the first to leave the table.
     let oldest = min(replyType, okStatus, okMessage)
     let age = table.addedCount - oldest
-    guard oldest > 0, age < table.count, age < 64, !mustAnnounceCapacity else { return nil }
+    guard oldest > 0, age < table.count, age < 64, smallestCapacity == nil else { return nil }
     func byte(_ number: Int) -> UInt8 { 0x80 | UInt8(HPACK.staticCount + 1 + table.addedCount - number) }
     return (0x88, byte(replyType), byte(okStatus), byte(okMessage))
   }
