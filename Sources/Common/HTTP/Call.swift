@@ -131,9 +131,11 @@ package final class Call: MessageStream {
     client.cancel(self)
   }
 
-  package func consumed(_ count: Int) {
+  ///
+  /// - Parameter windowBytes: how far the server may be ahead from now on.
+  package func consumed(_ count: Int, windowBytes: Int = Int(Limits.HTTP2.streamWindowBytes)) {
     guard let client, !isClosed, count > 0 else { return }
-    client.consumed(self, count)
+    client.consumed(self, count, windowBytes: windowBytes)
   }
 
   /// The gRPC status of a complete reply. A reply without one gets the status that grpc-go derives. As grpc-go 1.33:

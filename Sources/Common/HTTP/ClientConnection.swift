@@ -192,7 +192,8 @@ package final class ClientConnection {
     wantFlush()
   }
 
-  func consumed(_ call: Call, _ count: Int) {
+  func consumed(_ call: Call, _ count: Int, windowBytes: Int) {
+    h2?.setWindow(of: call, to: windowBytes)
     if let h2 { h2.consumed(call, count) } else { call.unconsumed = max(0, call.unconsumed - count) }
     wantFlush()
   }

@@ -149,6 +149,13 @@ extension Exchange {
   /// True if this connection, or all together, hold so many unsent bytes that a reply should be produced in small pieces.
   package var isCrowded: Bool { server?.isCrowded ?? false }
 
+  /// The window for a reply that is forwarded to this client. The requests of a connection share its memory.
+  package var forwardedWindowBytes: Int {
+    guard let server, !server.context.budget.isTight else { return Limits.HTTP2.firstReplyWindowBytes }
+    return min(
+      Limits.HTTP2.forwardedWindowBytes / max(1, server.activeCount), Int(Limits.HTTP2.streamWindowBytes))
+  }
+
   /// A complete reply. `content-length` is added. HEAD, 204 and 304 get no body.
   package func respond(_ status: Int, _ headers: HeaderList = HeaderList(), body: Bytes = []) {
     body.withUnsafeBytes { respond(status, headers, body: $0) }

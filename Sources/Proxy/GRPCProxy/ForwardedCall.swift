@@ -99,7 +99,9 @@ class ForwardedCall: PendingRequest, BalancedCall, CallHandler {
 
   override func cancel() { if !isOver { leaveMember() } }
 
-  override func clientDrained() { call?.consumed(owedToMember.settle()) }
+  override func clientDrained() {
+    call?.consumed(owedToMember.settle(), windowBytes: exchange.forwardedWindowBytes)
+  }
 
   // MARK: The member
 

@@ -190,7 +190,7 @@ final class ForwardedRequest: PendingRequest, Listed {
   override func clientDrained() {
     guard owedToEndpoint.byteCount > 0, exchange.canSend else { return }
     let count = owedToEndpoint.settle()
-    attempt?.call?.consumed(count)
+    attempt?.call?.consumed(count, windowBytes: exchange.forwardedWindowBytes)
   }
 
   /// Cancels the request at its endpoint too. The endpoint is not to blame.
@@ -335,7 +335,9 @@ extension ForwardedRequest: CallHandler {
     replyProgress.recentBytes += bytes.count
     if replyProgress.recentBytes > Limits.HTTPProxy.largeReplyBytesPerSecond { setLarge(true) }
     exchange.send(bytes)
-    if exchange.canSend, owedToEndpoint.byteCount == 0 { return call.consumed(bytes.count) }
+    if exchange.canSend, owedToEndpoint.byteCount == 0 {
+      return call.consumed(bytes.count, windowBytes: exchange.forwardedWindowBytes)
+    }
     owedToEndpoint.add(bytes.count)
   }
 

@@ -13,6 +13,10 @@ extension Limits {
     package static let keptBlockBytes = 1024
     /// Received body bytes of one stream that its handler has not consumed: the stream's flow-control window.
     package static let streamWindowBytes: Int32 = 256 * 1024
+    /// The window with which a reply to us begins. It widens once the reply turns out to be long.
+    package static let firstReplyWindowBytes: Int = 32 * 1024
+    /// The windows of all replies that a proxy forwards to one connection: half of what a connection may hold.
+    package static let forwardedWindowBytes: Int = Limits.Connection.droppedCallBytes / 2
     /// Window of a whole connection. It reopens at once, so that one slow handler does not block the others.
     package static let connectionWindowBytes: Int32 = 4 * 1024 * 1024
     /// Unconsumed body bytes of all streams of a connection above which its window stays closed.

@@ -76,17 +76,26 @@ struct H2ReceiveWindow {
   private var used = 0
   /// The part of them that was processed, and is not announced yet.
   private var processed = 0
+  /// Bytes by which the window is wider than the settings say.
+  private var extra: Int = 0
 
   /// Counts received bytes. False if the window was closed for them.
   mutating func take(_ count: Int, of size: Int) -> Bool {
     used += count
-    return used <= size
+    return used <= size + extra
+  }
+
+  /// Widens the window at once, or narrows it by keeping processed bytes back. `open` announces the result.
+  mutating func setExtra(_ bytes: Int) {
+    used += bytes - extra
+    processed += bytes - extra
+    extra = bytes
   }
 
   /// Counts processed bytes. Returns the increment to announce; 0 while it is small.
   mutating func open(_ count: Int, of size: Int) -> Int {
     processed += count
-    guard processed >= size / 2 else { return 0 }
+    guard processed >= (size + extra) / 2 else { return 0 }
     defer { processed = 0 }
     used -= processed
     return processed

@@ -224,7 +224,7 @@ extension H2Session {
         reset(stream, .streamClosed)
       } else if !stream.didReceiveHead {
         refuse(stream)
-      } else if !stream.h2.receiveWindow.take(head.length, of: Int(Limits.HTTP2.streamWindowBytes)) {
+      } else if !stream.h2.receiveWindow.take(head.length, of: streamWindowBytes) {
         reset(stream, .flowControlError)
       }
     }
@@ -301,6 +301,18 @@ extension H2Session {
 
   // MARK: Windows for received data
 
+  /// As our settings tell it.
+  var streamWindowBytes: Int {
+    role == .client ? Limits.HTTP2.firstReplyWindowBytes : Int(Limits.HTTP2.streamWindowBytes)
+  }
+
+  /// Sets the window of a long reply (clients only).
+  func setWindow(of stream: MessageStream, to bytes: Int) {
+    if stream.receivedBytes >= streamWindowBytes / 2 {
+      stream.h2.receiveWindow.setExtra(max(0, bytes - streamWindowBytes))
+    }
+  }
+
   private func openConnectionWindow(_ count: Int) {
     let increment = receiveWindow.open(count, of: Int(Limits.HTTP2.connectionWindowBytes))
     if increment > 0 { writeWindowUpdate(0, increment) }
@@ -322,7 +334,7 @@ extension H2Session {
 
   func openWindow(_ stream: MessageStream, _ count: Int) {
     guard !isDead, !stream.didReceiveAll, !stream.h2.isResetting, stream.place >= 0 else { return }
-    let size = isConfirmed ? Int(Limits.HTTP2.streamWindowBytes) : H2PeerSettings().streamWindow
+    let size = isConfirmed || role == .client ? streamWindowBytes : H2PeerSettings().streamWindow
     let increment = stream.h2.receiveWindow.open(count, of: size)
     if increment > 0 { writeWindowUpdate(stream.id, increment) }
   }

@@ -314,7 +314,7 @@ extension H2Session {
       output.writer.append(bigEndian: id)
       output.writer.append(bigEndian: value)
     }
-    write(4, UInt32(Limits.HTTP2.streamWindowBytes))
+    write(4, UInt32(streamWindowBytes))
     write(6, UInt32(Limits.Request.headerBytes))
     // Servers tell how many streams they accept, clients that they accept no pushed ones.
     if role == .server { write(3, maxStreams) } else { write(2, 0) }
