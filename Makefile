@@ -27,7 +27,7 @@ DEBUG := $(CHECKED) -debug-info-format none
 DEBUG_PROGRAMS := .build/debug
 PROTOS := Sources/Common/Wire/Protos
 
-LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev pkg-config binutils
+LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev pkg-config binutils
 PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
 # The originals and independent clients that tests compare with.
 PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \

@@ -53,6 +53,7 @@ let package = Package(
     system("CLMDB", pkgConfig: "lmdb", apt: "liblmdb-dev"),
     system("CLibyaml", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
     system("CCrypt", apt: "libcrypt-dev"),
+    system("CZlib", apt: "zlib1g-dev"),
     system("CResolver", apt: "libc6-dev"),
     // Loads libcurl at run time, when the first fetch needs it.
     .target(name: "CLibcurl", path: "Sources/Common/System/CLibcurl"),
@@ -64,10 +65,13 @@ let package = Package(
     module("Diagnosis", "Common/Diagnosis", uses: ["Base"]),
     module("Event", "Common/Event", uses: ["Base", "CShim", "CLibevent"]),
     module("TLS", "Common/TLS", uses: ["Base", "CShim", "COpenSSL"]),
-    module("HTTP", "Common/HTTP", uses: ["Base"]),
+    module("Compression", "Common/Compression", uses: ["Base", "CZlib"]),
+    module("HTTP", "Common/HTTP", uses: ["Base", "Compression"]),
     module("Console", "Common/Console", uses: ["Base", "CShim", "HTTP"], exclude: ["Web"]),
     module("Client", "Common/Client", uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Transport"]),
-    module("Telemetry", "Common/Telemetry", uses: ["Base", "CShim", "Wire", "Config", "Event", "HTTP"]),
+    module(
+      "Telemetry", "Common/Telemetry",
+      uses: ["Base", "Compression", "CShim", "Wire", "Config", "Event", "HTTP"]),
     module("Transport", "Common/Transport", uses: ["Base", "CShim", "Config", "Event", "TLS", "HTTP"]),
     module("Fetch", "Common/Fetch", uses: ["Base", "CLibcurl"]),
     module(

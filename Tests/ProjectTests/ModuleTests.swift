@@ -8,7 +8,7 @@ import Testing
       ("CLibevent", ["Sources/Common/Event/"]),
       ("COpenSSL", ["Sources/Common/TLS/", "Sources/Member/Storage/"]), ("CLibcurl", ["Sources/Common/Fetch/"]),
       ("CLMDB", ["Sources/Member/Storage/Backend/"]), ("CLibyaml", ["Sources/Common/Config/"]),
-      ("CCrypt", ["Sources/Member/Server/"]),
+      ("CCrypt", ["Sources/Member/Server/"]), ("CZlib", ["Sources/Common/Compression/"]),
     ])
   func libraries(library: String, folders: [String]) {
     for file in Project.sources

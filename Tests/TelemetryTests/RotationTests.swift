@@ -43,7 +43,7 @@ import Testing
   func tidy() throws {
     let folder = try Folder()
     let name = "\(folder.path)/etcd.log"
-    let old = try OldLogFiles(
+    let old = OldLogFiles(
       of: name,
       rotation {
         $0.maxBackups = 3
@@ -79,7 +79,7 @@ import Testing
     let folder = try Folder()
     let name = "\(folder.path)/log"
     try "".write(toFile: name, atomically: false, encoding: .utf8)
-    try OldLogFiles(of: name, rotation { $0.usesLocalTime = true })
+    OldLogFiles(of: name, rotation { $0.usesLocalTime = true })
       .keep(at: WallTime(nanoseconds: 1_234_567_890, offsetSeconds: 3_600))
     #expect(folder.names == ["log-1970-01-01T01-00-01.234"])
   }

@@ -1,4 +1,5 @@
 import Base
+import Compression
 
 /// gRPC's header fields and message framing, compatible with grpc-go.
 package enum GRPC {
@@ -62,9 +63,11 @@ package enum GRPC {
     }
   }
 
-  /// The error for a compressed request. As in etcd, no compressor is supported. As grpc-go 1.33: server.go, processUnaryRPC.
+  /// The error for a request that is compressed by anything but gzip. As grpc-go 1.33: server.go, processUnaryRPC.
   package static func fault(forEncodingIn headers: HeaderList) -> Fault? {
-    guard let encoding = headers["grpc-encoding"], encoding != "", encoding != "identity" else { return nil }
+    guard let encoding = headers["grpc-encoding"], !["", "identity", "gzip"].contains(encoding) else {
+      return nil
+    }
     return Fault(code: 12, message: "grpc: Decompressor is not installed for grpc-encoding \"\(encoding)\"")
   }
 }
@@ -77,7 +80,14 @@ package struct GRPCDeframer {
   package let limit: Int
   private var partial = Bytes()
 
-  package init(limit: Int) { self.limit = limit }
+  /// Not counted: it is used only while it delivers bytes.
+  private unowned(unsafe) let request: Exchange?
+
+  /// - Parameter request: its head tells whether messages may be compressed. Nil for replies, which never are.
+  package init(limit: Int, request: Exchange? = nil) {
+    self.limit = limit
+    self.request = request
+  }
 
   /// Bytes kept of an incomplete message, and its whole length; 0 while the length is not known.
   package var partialCount: Int { partial.count }
@@ -98,7 +108,7 @@ package struct GRPCDeframer {
     while rest.count >= 5 {
       let length = try messageLength(rest)
       guard rest.count >= 5 + length else { break }
-      each(UnsafeRawBufferPointer(rebasing: rest[5..<(5 + length)]))
+      try deliver(UnsafeRawBufferPointer(rebasing: rest[..<(5 + length)]), each)
       rest = UnsafeRawBufferPointer(rebasing: rest[(5 + length)...])
     }
     if rest.count > 0 {
@@ -118,7 +128,33 @@ package struct GRPCDeframer {
     // Reset the state before the callback runs. Do not keep a large message's memory.
     var whole = Bytes()
     swap(&whole, &partial)
-    whole.withUnsafeBytes { each(UnsafeRawBufferPointer(rebasing: $0[5...])) }
+    try whole.withUnsafeBufferPointer { frame throws(GRPC.Fault) in
+      try deliver(UnsafeRawBufferPointer(frame), each)
+    }
+  }
+
+  @inline(__always)
+  private func deliver(_ frame: UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) -> Void) throws(GRPC
+    .Fault)
+  {
+    let message: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: frame[5...])
+    if frame[0] == 0 { each(message) } else { try decompress(message).withUnsafeBytes(each) }
+  }
+
+  /// As grpc-go: rpc_util.go, decompress.
+  private func decompress(_ message: UnsafeRawBufferPointer) throws(GRPC.Fault) -> Bytes {
+    // Few bytes may cause much work. It counts for the connection's share of the turn.
+    var produced: Int = limit
+    defer { request?.noteMessage(weight: produced / Limits.Connection.bytesPerTurnCheck) }
+    do throws(Gzip.Failure) {
+      let plain: Bytes = try Gzip.decompress(message, limit: limit)
+      produced = plain.count
+      return plain
+    } catch {
+      throw error == .tooLarge
+        ? GRPC.Fault(code: 8, message: "grpc: received message after decompression larger than max \(limit)")
+        : GRPC.Fault(code: 13, message: "grpc: failed to decompress the message")
+    }
   }
 
   private func partialLength() throws(GRPC.Fault) -> Int {
@@ -140,6 +176,7 @@ package struct GRPCDeframer {
     }
     switch head[0] {
     case 0: return length
+    case 1 where request?.headers.has("grpc-encoding", "gzip") == true: return length
     case 1: throw GRPC.Fault(code: 13, message: "grpc: compressed flag set with identity or empty encoding")
     default: throw GRPC.Fault(code: 13, message: "grpc: received unexpected payload format \(head[0])")
     }

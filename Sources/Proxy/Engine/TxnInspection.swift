@@ -55,7 +55,7 @@ final class TxnInspection: PendingRequest {
   override func cancel() { done = nil }
 
   private func checkMessage() -> Outcome {
-    var deframer = GRPCDeframer(limit: limit)
+    var deframer = GRPCDeframer(limit: limit, request: exchange)
     var messages: [TxnRequest?] = []
     var fault: GRPC.Fault?
     body.withUnsafeBytes { bytes in

@@ -48,6 +48,8 @@ class ForwardedCall: PendingRequest, BalancedCall, CallHandler {
 
   // MARK: For subclasses
 
+  /// The proxy looks into the messages, so they go to the member uncompressed.
+  var readsMessages: Bool { true }
   /// The call is open: sends the request as far as it is here.
   func sendRequest(_ call: Call) {}
   /// Passes reply bytes on.
@@ -106,9 +108,10 @@ class ForwardedCall: PendingRequest, BalancedCall, CallHandler {
   // MARK: The member
 
   final func open(on channel: Channel) -> Bool {
-    guard let opened = channel.open(.forwarding(exchange, to: path, on: channel, pool.via), self) else {
-      return false
-    }
+    var request: Request = .forwarding(exchange, to: path, on: channel, pool.via)
+    // A Go member would compress its reply too.
+    if readsMessages, request.headers.contains("grpc-encoding") { request.headers.remove("grpc-encoding") }
+    guard let opened = channel.open(request, self) else { return false }
     call = opened
     exchange.noteUpstream(channel.endpoint.requestAuthority)
     replies = GRPCDeframer(limit: replyLimit)

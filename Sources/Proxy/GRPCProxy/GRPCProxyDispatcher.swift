@@ -83,6 +83,7 @@ final class GRPCProxyDispatcher: ProxyPart {
       if let forwarder { return forwarder.requestBegan(exchange) }
       return refuseUnknown(exchange)
     }
+    if let fault = GRPC.fault(forEncodingIn: exchange.headers) { return exchange.replyError(fault) }
     counts[method.id] += 1
     exchange.userData = pendingRequest(exchange, method)
   }

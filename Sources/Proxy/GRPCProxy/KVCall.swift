@@ -39,7 +39,7 @@ class KVCall: ForwardedCall {
   init(_ exchange: Exchange, _ proxy: GRPCProxy, _ method: Wire.Method, _ kind: Kind, _ rewriting: Rewriting) {
     self.proxy = proxy
     self.kind = kind
-    requests = GRPCDeframer(limit: proxy.pool.limits.send)
+    requests = GRPCDeframer(limit: proxy.pool.limits.send, request: exchange)
     super.init(exchange, proxy.pool, method, limits: proxy.pool.limits, rewriting)
   }
 

@@ -16,6 +16,8 @@ final class Relay: ForwardedCall {
   private var isRequestComplete = false
   /// Request bytes that the member has not taken yet.
   private var owedToClient = OwedWindow()
+  /// The same of rewritten messages. No window bounds them, so they count for the client's connection.
+  private var unsentBytes: Int = 0 { didSet { exchange.noteKept(unsentBytes) } }
   /// The call waits for its whole message before it takes a place at a member.
   private var isHeld = false
   /// Called when the call is over, whatever its outcome.
@@ -25,7 +27,7 @@ final class Relay: ForwardedCall {
     _ exchange: Exchange, _ pool: MemberPool, _ method: Wire.Method, limits: MessageLimits,
     _ rewriting: Rewriting = Rewriting()
   ) {
-    requests = GRPCDeframer(limit: limits.send)
+    requests = GRPCDeframer(limit: limits.send, request: exchange)
     gauge = FrameGauge(limit: limits.send)
     isUnary = !method.kind.streamsRequests
     if isUnary { resendable = [] }
@@ -47,11 +49,12 @@ final class Relay: ForwardedCall {
 
   // MARK: The client
 
+  override var readsMessages: Bool { rewriting.request != nil || rewriting.reply != nil }
   override var awaitsBody: Bool { isUnary && !isRequestComplete && !isOver }
 
   override func received(_ bytes: UnsafeRawBufferPointer) {
     guard !isOver else { return exchange.consumed(bytes.count) }
-    guard let rewrite = rewriting.request else {
+    guard readsMessages else {
       if let fault = gauge.check(bytes) { return fail(RPCStatus(fault)) }
       return forward(bytes)
     }
@@ -59,7 +62,9 @@ final class Relay: ForwardedCall {
       var refusal: RPCStatus?
       try requests.receive(bytes) { message in
         guard refusal == nil, !isOver else { return }
-        do throws(RPCStatus) { sendFramed(try rewrite(message)) } catch { refusal = error }
+        do throws(RPCStatus) { sendFramed(try rewriting.request?(message) ?? Bytes(message)) } catch {
+          refusal = error
+        }
       }
       if let refusal { return fail(refusal) }
     } catch { return fail(RPCStatus(error)) }
@@ -84,6 +89,7 @@ final class Relay: ForwardedCall {
     withUnsafeBytes(of: UInt32(message.count).bigEndian) { framed += $0 }
     framed += message
     framed.withUnsafeBytes { keep($0) }
+    if call?.canSend != true { unsentBytes += framed.count }
     if let call { return call.send(framed) }
     early += framed
     release()
@@ -98,7 +104,10 @@ final class Relay: ForwardedCall {
     }
   }
 
-  private func openClientWindow() { exchange.consumed(owedToClient.settle()) }
+  private func openClientWindow() {
+    if unsentBytes > 0 { unsentBytes = 0 }
+    exchange.consumed(owedToClient.settle())
+  }
 
   override func requestEnded() {
     isRequestComplete = true

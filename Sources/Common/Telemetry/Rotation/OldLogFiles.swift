@@ -1,4 +1,5 @@
 import Base
+import Compression
 import Config
 import Glibc
 
@@ -12,10 +13,9 @@ struct OldLogFiles: Sendable {
   private let prefix: String
   private let suffix: String
   private let rotation: LogRotation
-  private let gzip: Gzip?
   private static let timePattern = "0000-00-00T00-00-00.000"
 
-  init(of path: String, _ rotation: LogRotation) throws(LogSinkFailure) {
+  init(of path: String, _ rotation: LogRotation) {
     self.path = path
     self.rotation = rotation
     let slash = path.lastIndex(of: "/").map { path.index(after: $0) } ?? path.startIndex
@@ -24,13 +24,6 @@ struct OldLogFiles: Sendable {
     let dot = name.lastIndex(of: ".") ?? name.endIndex
     prefix = name[..<dot] + "-"
     suffix = String(name[dot...])
-    gzip = rotation.compresses ? Gzip() : nil
-    if rotation.compresses, gzip == nil {
-      throw LogSinkFailure(
-        text:
-          "old log files cannot be compressed: there is no libz.so.1 (in Debian: zlib1g). Install it, or leave out "
-          + "\"compress\" in --log-rotation-config-json")
-    }
   }
 
   /// Gives the present file the name of an old one.
@@ -66,8 +59,8 @@ struct OldLogFiles: Sendable {
     for file in files {
       if !kept.contains(file.time) || file.time < oldest {
         unlink(directory + file.name)
-      } else if let gzip, !file.isCompressed {
-        gzip.replace(directory + file.name)
+      } else if rotation.compresses, !file.isCompressed {
+        Gzip.replace(directory + file.name)
       }
     }
   }

@@ -15,7 +15,7 @@ final class RotatingLogFile: Sendable {
 
   init(_ name: String, _ rotation: LogRotation) throws(LogSinkFailure) {
     output = try LogOutput.named(name)
-    old = try OldLogFiles(of: LogOutput.path(of: name), rotation)
+    old = OldLogFiles(of: LogOutput.path(of: name), rotation)
     maxBytes = rotation.maxBytes
     size = Mutex(output.size)
     tidy()

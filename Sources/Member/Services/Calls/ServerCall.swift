@@ -46,7 +46,7 @@ package final class ServerCall {
     self.deadline = deadline
     self.json = json
     self.owner = owner
-    deframer = GRPCDeframer(limit: messageLimit)
+    deframer = GRPCDeframer(limit: messageLimit, request: exchange)
   }
 
   /// Counts `change` more bytes that are held for this call; fewer if it is negative. May end the call, if its connection holds

@@ -16,7 +16,7 @@ final class DownstreamKeepAlive: PendingRequest {
 
   init(_ exchange: Exchange, _ proxy: GRPCProxy, _ hub: KeepAliveHub) {
     self.hub = hub
-    requests = GRPCDeframer(limit: proxy.pool.limits.send)
+    requests = GRPCDeframer(limit: proxy.pool.limits.send, request: exchange)
     super.init(exchange)
     stream = hub.join(self)
   }

@@ -39,7 +39,7 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   init(_ exchange: Exchange, _ proxy: GRPCProxy) {
     self.proxy = proxy
     requiresLeader = exchange.headers.has("hasleader", "true")
-    requests = GRPCDeframer(limit: proxy.pool.limits.send)
+    requests = GRPCDeframer(limit: proxy.pool.limits.send, request: exchange)
     super.init(exchange)
     proxy.joined(self)
   }
