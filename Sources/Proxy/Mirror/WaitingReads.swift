@@ -54,9 +54,11 @@ struct WaitingReads {
     self.number = number
     self.shownRevision = shownRevision
     requestedAt = now
-    // Few reads do not wait: after a pause, some confirmations may follow each other at once.
+    // A pause gathers reads only where many come at a time. A client that reads alone would just wait.
+    let pause: TimeSpan = min(
+      Limits.Mirror.pausePerRead * Int64(max(0, gathered.count - 1)), Limits.Mirror.confirmationInterval)
     let earliest = now - Limits.Mirror.confirmationReserve
-    due = max(due ?? earliest, earliest) + Limits.Mirror.confirmationInterval
+    due = max(due ?? earliest, earliest) + pause
     swap(&gathered, &requested)
     var oldest: Int64 = 0
     for read in requested where read.revision > 0 {

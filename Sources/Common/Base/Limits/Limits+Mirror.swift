@@ -1,7 +1,9 @@
 extension Limits {
   /// The mirror of a proxy (`--proxy-mirror`).
   package enum Mirror {
-    /// Mean time from one confirmation to the next, so that any number of linearizable reads costs the members 33 small
+    /// Each further read of a confirmation delays the next one by this. So reads gather only above 10,000 a second.
+    package static let pausePerRead: TimeSpan = TimeSpan(nanoseconds: 100_000)
+    /// The longest such delay, so that any number of linearizable reads costs the members 33 small
     /// reads a second: less than 2 % of a core for all of them together.
     package static let confirmationInterval = TimeSpan.milliseconds(30)
     /// After a pause, this much of that time is saved: 20 confirmations may follow each other at once.
@@ -63,7 +65,7 @@ extension Limits {
     package static let treeInterval = TimeSpan.seconds(5)
     /// A larger v2 tree is not mirrored: reading the reply would hold the event loop for too long.
     package static let treeBytes = 4 * 1024 * 1024
-    /// Without reads, the v2 tree is confirmed this often. Each time costs the members a small log entry.
+    /// Without reads, the v2 tree is confirmed this often. Each time costs a Go member a small log entry.
     package static let idleTreeInterval = TimeSpan.seconds(5)
     /// Pause after a failed call for v2 keys.
     package static let treePause = TimeSpan.milliseconds(500)
