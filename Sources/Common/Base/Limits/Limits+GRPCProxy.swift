@@ -13,6 +13,10 @@ extension Limits {
     package static let readAttempts = 5
     /// Wait before a broken stream of watches is opened again.
     package static let streamRetryInterval = TimeSpan.milliseconds(100)
+    /// A progress request without a reply for this long is repeated.
+    package static let progressReplyTime: TimeSpan = .milliseconds(500)
+    /// Progress requests of one stream that wait. Further ones share their replies.
+    package static let owedProgressReplies: Int = 1_024
     /// Wait before the proxy registers again (`--resolver-prefix`).
     package static let registrationRetryInterval = TimeSpan.seconds(1)
     /// Watches of one client stream. Another one is refused. A member bounds them by memory only.

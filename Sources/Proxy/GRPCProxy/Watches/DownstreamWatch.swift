@@ -1,5 +1,6 @@
 import Base
 import Client
+import Event
 import HTTP
 import Wire
 
@@ -35,6 +36,11 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   private var nextID: Int64 = 0
   private var paused: [WatchTable.WatcherID] = []
   private var isOver = false
+  /// Progress requests without a reply yet.
+  private var owedProgress: Int = 0
+  /// The revision of the last such reply. The next source of the watchers may be behind it.
+  private var reportedRevision: Int64 = 0
+  private lazy var progressTimer: Timer = Timer(proxy.loop) { [weak self] in self?.requestProgress() }
 
   init(_ exchange: Exchange, _ proxy: GRPCProxy) {
     self.proxy = proxy
@@ -90,7 +96,9 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     guard unconfirmed == 0 else { return false }
     switch request.requestUnion {
     case .cancelRequest(let cancel)?: self.cancel(cancel.watchID)
-    case .progressRequest?: requestProgress()
+    case .progressRequest?:
+      owedProgress = min(owedProgress + 1, Limits.GRPCProxy.owedProgressReplies)
+      if owedProgress == 1 { requestProgress() }
     case .createRequest?, nil: break
     }
     return true
@@ -194,13 +202,19 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   }
 
   private func requestProgress() {
-    proxy.watches.requestProgress(requiresLeader: requiresLeader) { [weak self] header in
-      // Paused watchers lag behind the header's revision.
-      guard let self, paused.isEmpty else { return }
-      var reply = WatchResponse()
-      reply.header = header
-      reply.watchID = -1
-      send(reply)
+    // As etcd 3.5: a stream without watchers has no progress.
+    guard !watches.isEmpty else { return owedProgress = 0 }
+    let count: Int = owedProgress
+    let watchers: () -> [WatchTable.WatcherID] = { [weak self] in self.map { Array($0.watches.keys) } ?? [] }
+    proxy.watches.requestProgress(of: watchers, requiresLeader: requiresLeader) { [weak self] header in
+      guard let self else { return }
+      guard let header, header.revision >= reportedRevision else {
+        return progressTimer.once(after: Limits.GRPCProxy.streamRetryInterval)
+      }
+      reportedRevision = header.revision
+      for _ in 0..<count { send(WatchResponse(header: header, watchID: -1)) }
+      owedProgress -= count
+      if owedProgress > 0 { progressTimer.once(after: .zero) }
     }
   }
 
@@ -300,7 +314,7 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   }
 
   func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
-    guard let clientID = watches[id]?.id else { return }
+    guard let clientID = watches[id]?.id, header.revision >= reportedRevision else { return }
     var reply = WatchResponse()
     reply.header = header
     reply.watchID = clientID

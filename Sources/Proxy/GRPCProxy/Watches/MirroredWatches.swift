@@ -21,7 +21,7 @@ final class MirroredWatches {
   }
 
   private var mirror: Mirror { host.mirror }
-  var hasGroups: Bool { !groups.isEmpty }
+  func serves(_ group: WatchTable.GroupID) -> Bool { groups[group] != nil }
 
   func canServe(_ range: WatchTable.Range, start: Int64) -> Bool {
     !range.needsMember && mirror.canServe(request(range, start: start), now: host.now)
@@ -66,10 +66,12 @@ final class MirroredWatches {
     hub.move(moved)
   }
 
-  /// Everything up to the revision of this header has been delivered.
-  func progress() -> ResponseHeader {
-    deliver()
-    return mirror.header
+  /// Brings the mirror up to date. Then `done` gets the revision up to which everything has been delivered; nil while watchers are behind.
+  func requestProgress(_ done: @escaping (ResponseHeader?) -> Void) {
+    host.confirm(0) { [unowned self] _ in
+      deliver()
+      done(isDelivering || mirror.hub.hasCatchingUp || !mirror.hub.output.isEmpty ? nil : mirror.header)
+    }
   }
 
   /// Passes on the events that the mirror has gathered.

@@ -1,5 +1,6 @@
 import Base
 import Client
+import Event
 import Wire
 
 /// The stream to a member that carries the shared watches. After a break each watch goes on where it stood.
@@ -10,16 +11,16 @@ final class SharedWatchStream: SharedStream {
   private var groups: Set<WatchTable.GroupID> = []
   private var unconfirmed: [WatchTable.GroupID] = []
   /// Callers that wait for the progress reply under way, and for the one after it.
-  private var waitingForProgress: [(ResponseHeader) -> Void] = []
-  private var waitingForNextProgress: [(ResponseHeader) -> Void] = []
+  private var waitingForProgress: [(ResponseHeader?) -> Void] = []
+  private var waitingForNextProgress: [(ResponseHeader?) -> Void] = []
+  /// Go members drop a progress request while a watcher is behind. Its callers then get nil.
+  private lazy var progressTimer: Timer = Timer(pool.loop) { [weak self] in self?.progressed(nil) }
 
   init(_ hub: SharedWatches, _ pool: MemberPool, _ namespace: Namespace, requiresLeader: Bool) {
     self.hub = hub
     self.namespace = namespace
     super.init(pool, "/etcdserverpb.Watch/Watch", requiresLeader: requiresLeader)
   }
-
-  var hasGroups: Bool { !groups.isEmpty }
 
   func create(_ group: WatchTable.GroupID, start: Int64) {
     groups.insert(group)
@@ -37,7 +38,7 @@ final class SharedWatchStream: SharedStream {
     send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: group))))
   }
 
-  func requestProgress(_ done: @escaping (ResponseHeader) -> Void) {
+  func requestProgress(_ done: @escaping (ResponseHeader?) -> Void) {
     waitingForNextProgress.append(done)
     isOpen ? sendProgressRequest() : openStream()
   }
@@ -46,6 +47,7 @@ final class SharedWatchStream: SharedStream {
   private func sendProgressRequest() {
     guard waitingForProgress.isEmpty, !waitingForNextProgress.isEmpty else { return }
     swap(&waitingForProgress, &waitingForNextProgress)
+    progressTimer.once(after: Limits.GRPCProxy.progressReplyTime)
     send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
   }
 
@@ -78,6 +80,7 @@ final class SharedWatchStream: SharedStream {
   }
 
   private func broke() {
+    progressTimer.cancel()
     waitingForNextProgress = waitingForProgress + waitingForNextProgress
     waitingForProgress = []
     hub.lost(requiresLeader: requiresLeader)
@@ -88,7 +91,7 @@ final class SharedWatchStream: SharedStream {
     guard var reply = try? WatchResponse(decoding: message) else { return }
     if !namespace.isEmpty { namespace.out(&reply) }
     if reply.created { return confirmed(reply) }
-    if reply.watchID == -1, !reply.canceled { return progressed(reply) }
+    if reply.watchID == -1, !reply.canceled { return progressed(reply.header) }
     guard groups.contains(reply.watchID) else { return }
     if reply.canceled {
       groups.remove(reply.watchID)
@@ -109,10 +112,11 @@ final class SharedWatchStream: SharedStream {
     hub.created(group, reply.header)
   }
 
-  private func progressed(_ reply: WatchResponse) {
+  private func progressed(_ header: ResponseHeader?) {
+    progressTimer.cancel()
     let waiting = waitingForProgress
     waitingForProgress = []
-    for done in waiting { done(reply.header ?? ResponseHeader()) }
+    for done in waiting { done(header) }
     sendProgressRequest()
   }
 }

@@ -84,12 +84,35 @@ final class SharedWatches {
   func pause(_ id: WatchTable.WatcherID) { perform(table.pause(id)) }
   func resume(_ id: WatchTable.WatcherID) { perform(table.resume(id)) }
 
-  /// Calls `done` with the revision up to which the stream has delivered everything.
-  func requestProgress(requiresLeader: Bool, _ done: @escaping (ResponseHeader) -> Void) {
-    guard let mirrored, mirrored.hasGroups else { return stream(requiresLeader).requestProgress(done) }
-    let shown = mirrored.progress()
-    if !stream(requiresLeader).hasGroups { return done(shown) }
-    stream(requiresLeader).requestProgress { header in done(header.revision < shown.revision ? header : shown) }
+  // MARK: Progress
+
+  /// Calls `done` once, with a revision up to which one client's watchers have every event, and none beyond it. With nil there is no such
+  /// revision now. The mirror and a member stand at different revisions, so a client with watchers at both moves to the member.
+  ///
+  /// - Parameter watchers: the client's; it is called again when the reply is there.
+  func requestProgress(
+    of watchers: @escaping () -> [WatchTable.WatcherID], requiresLeader: Bool,
+    _ done: @escaping (ResponseHeader?) -> Void
+  ) {
+    let all: [WatchTable.WatcherID] = watchers()
+    let atMirror: [WatchTable.WatcherID] = all.filter(isAtMirror)
+    let asksMirror: Bool = !all.isEmpty && atMirror.count == all.count
+    let check: (ResponseHeader?) -> Void = { [unowned self] header in
+      guard let header else { return done(nil) }
+      if !asksMirror { remember(header) }
+      let holds: Bool = watchers().allSatisfy {
+        table.activeGroup(of: $0) != nil && isAtMirror($0) == asksMirror
+          && table.position(of: $0) <= header.revision
+      }
+      done(holds ? header : nil)
+    }
+    if asksMirror, let mirrored { return mirrored.requestProgress(check) }
+    for id in atMirror { perform(table.moveToMember(id)) }
+    stream(requiresLeader).requestProgress(check)
+  }
+
+  private func isAtMirror(_ id: WatchTable.WatcherID) -> Bool {
+    table.activeGroup(of: id).flatMap { mirrored?.serves($0) } ?? false
   }
 
   // MARK: Events of members
@@ -107,7 +130,7 @@ final class SharedWatches {
   func delivered(_ group: WatchTable.GroupID, _ reply: WatchResponse) {
     remember(reply.header)
     if reply.events.isEmpty {
-      return perform(table.progressed(group, to: reply.header?.revision ?? 0))
+      return perform(table.progressed(group, to: reply.header?.revision ?? 0), reply: reply)
     }
     let revisions = reply.events.map { $0.kv?.modRevision ?? 0 }
     let effects = table.events(group, at: revisions)
@@ -210,7 +233,7 @@ final class SharedWatches {
         owner?.watchEnded(id, reply ?? WatchResponse(), wasCreated: wasCreated)
       case .deliver(let id, let first):
         if let delivery { owners[id]?.watchDelivered(id, delivery, first: first) }
-      case .progress(let id): owners[id]?.watchProgressed(id, header)
+      case .progress(let id): owners[id]?.watchProgressed(id, header(at: reply?.header?.revision ?? 0))
       }
     }
   }

@@ -10,7 +10,7 @@ struct WatchTable {
     var keys: RequestRange
     /// The watch ends when the member knows no leader. Such watches have a stream of their own.
     var requiresLeader: Bool
-    /// The mirror must not serve it: the cluster has compacted its start.
+    /// The mirror must not serve it: the cluster has compacted its start, or its client needs one source for all its watchers.
     var needsMember = false
   }
   typealias WatcherID = Int
@@ -95,12 +95,15 @@ struct WatchTable {
       groups[joined]?.watchers.insert(id)
       return groups[joined]?.isCreated == true ? announce(id) : []
     }
+    return open(watcher.range, from: watcher.next, for: [id])
+  }
+
+  private mutating func open(_ range: Range, from start: Int64, for members: Set<WatcherID>) -> [Effect] {
     lastGroup += 1
-    groups[lastGroup] = Group(
-      range: watcher.range, next: watcher.next, isCurrent: watcher.next == 0, watchers: [id])
-    byRange[watcher.range, default: []].append(lastGroup)
-    watchers[id]?.group = lastGroup
-    return [.open(lastGroup, start: watcher.next)]
+    groups[lastGroup] = Group(range: range, next: start, isCurrent: start == 0, watchers: members)
+    byRange[range, default: []].append(lastGroup)
+    for id in members { watchers[id]?.group = lastGroup }
+    return [.open(lastGroup, start: start)]
   }
 
   private mutating func announce(_ id: WatcherID) -> [Effect] {
@@ -143,6 +146,20 @@ struct WatchTable {
     return place(id)
   }
 
+  /// The watcher goes on at a member, where it stands, and never returns to the mirror.
+  mutating func moveToMember(_ id: WatcherID) -> [Effect] {
+    watchers[id]?.range.needsMember = true
+    return leave(id) + place(id)
+  }
+
+  /// The group that delivers a watcher's events now. Nil while the watcher is paused, or its group is being created.
+  func activeGroup(of id: WatcherID) -> GroupID? {
+    watchers[id]?.group.flatMap { groups[$0]?.isCreated == true ? $0 : nil }
+  }
+
+  /// The watcher has or wants no event up to this revision.
+  func position(of id: WatcherID) -> Int64 { (watchers[id]?.next ?? 0) &- 1 }
+
   // MARK: Events of members
 
   /// The member created the watch. Its store was at `revision`.
@@ -153,7 +170,11 @@ struct WatchTable {
     groups[id]?.shown = max(group.shown, revision)
     if group.next == 0 { groups[id]?.next = revision &+ 1 }
     if group.next > revision { groups[id]?.isCurrent = true }
-    return group.watchers.sorted().flatMap { announce($0) }
+    let announced: [Effect] = group.watchers.sorted().flatMap { announce($0) }
+    guard revision > 0, group.next > 0, group.next - 1 > revision else { return announced }
+    // A watch of a future revision would withhold events from watchers that join it, and progress from its whole stream. So it starts
+    // again from now, and its watchers skip what is too early for them.
+    return announced + drop(id) + open(group.range, from: revision + 1, for: group.watchers)
   }
 
   /// The member refused the watch or ended it, and its watchers end with it. After a compaction at `revision` those that need no older
@@ -196,7 +217,9 @@ struct WatchTable {
     groups[id]?.next = max(group.next, revision &+ 1)
     groups[id]?.shown = max(group.shown, revision)
     groups[id]?.isCurrent = true
-    let wanting = group.watchers.sorted().filter { watchers[$0]?.wantsProgress == true }
+    let wanting = group.watchers.sorted().filter {
+      watchers[$0]?.wantsProgress == true && position(of: $0) <= revision
+    }
     return wanting.map { .progress($0) } + merge(id)
   }
 
