@@ -1,5 +1,6 @@
 import Base
 import Event
+import Mirror
 import Wire
 
 /// Notices when the cluster enables authentication.
@@ -27,11 +28,13 @@ final class AuthenticationMonitor {
     guard !isChecking, proxy.sharesAnything else { return }
     isChecking = true
     // Linearizable: a member cut off from the others would go on as if nothing had changed.
-    proxy.checkRight(to: RequestRange("a".bytes, []), serializable: false) { [weak self] refusal in
+    proxy.checkRight(to: RequestRange("a".bytes, []), serializable: false) { [weak self] verdict in
       guard let self else { return }
       isChecking = false
-      guard let refusal else { return refusesAnonymous = false }
-      guard [RPCStatus.userEmpty, .permissionDenied].contains(where: { $0.message == refusal.message }) else {
+      if verdict == .allowed { return refusesAnonymous = false }
+      guard case .refused(let refusal) = verdict,
+        [RPCStatus.userEmpty, .permissionDenied].contains(where: { $0.message == refusal.message })
+      else {
         return
       }
       if !refusesAnonymous {

@@ -3,6 +3,7 @@ import Client
 import Config
 import Event
 import HTTP
+import Mirror
 import Wire
 
 /// What a proxy knows of its clients' gRPC calls: the cache, watches and leases that they share, and the keys that it owns.
@@ -95,15 +96,25 @@ final class GRPCProxy {
   /// checkPermissionForWatch.
   ///
   /// - Parameter serializable: the member's present state is enough. A linearizable read makes sure of the newest.
-  func checkRight(to keys: RequestRange, serializable: Bool = true, _ done: @escaping (RPCStatus?) -> Void) {
-    if serializable, let mirror { return mirror.checkRight(keys.key.bytes, keys.end.bytes, done) }
+  func checkRight(
+    to keys: RequestRange, serializable: Bool = true, _ done: @escaping (ReadRights.Verdict) -> Void
+  ) {
+    guard serializable, let mirror else { return askRight(to: keys, serializable: serializable, done) }
+    mirror.checkRight(keys.key.bytes, keys.end.bytes) { [unowned self] verdict in
+      if verdict == .passOn { askRight(to: keys, serializable: true, done) } else { done(verdict) }
+    }
+  }
+
+  private func askRight(
+    to keys: RequestRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void
+  ) {
     var request = RangeRequest(key: keys.key.bytes, rangeEnd: keys.end.bytes)
     request.serializable = serializable
     request.countOnly = true
     namespace.into(&request)
     pool.call("/etcdserverpb.KV/Range", request, timeout: Limits.GRPCProxy.connectWaitTime) {
       result in
-      if case .failure(let status) = result { done(status) } else { done(nil) }
+      if case .failure(let status) = result { done(ReadRights.verdict(status)) } else { done(.allowed) }
     }
   }
 

@@ -18,7 +18,7 @@ package final class ReadRights {
   package enum Verdict: Equatable, Sendable {
     case allowed
     case refused(RPCStatus)
-    /// A member must answer the read itself.
+    /// No member has decided. One must answer the read itself.
     case passOn
   }
 
@@ -140,7 +140,8 @@ package final class ReadRights {
     return isLate ? .passOn : verdict
   }
 
-  private static func verdict(_ status: RPCStatus?) -> Verdict {
+  /// What a member's reply to a read says about the reader's rights. Nil stands for a success.
+  package static func verdict(_ status: RPCStatus?) -> Verdict {
     guard let status, status != .futureRevision else { return .allowed }
     return [.permissionDenied, .unauthenticated, .invalidArgument].contains(status.code)
       ? .refused(status) : .passOn

@@ -275,14 +275,8 @@ final class MirrorHost {
   }
 
   /// Whether a client without a name may read these keys: calls `done` with the refusal, or with nil.
-  func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (RPCStatus?) -> Void) {
-    let caller = RightsCallback { verdict in
-      switch verdict {
-      case .allowed: done(nil)
-      case .refused(let status): done(status)
-      case .passOn: done(.timeout)
-      }
-    }
+  func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    let caller = RightsCallback(done)
     guard let verdict = rights.check(key, rangeEnd, token: [], now: loop.now, caller) else {
       return sendProbes()
     }

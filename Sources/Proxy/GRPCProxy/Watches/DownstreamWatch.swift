@@ -2,6 +2,7 @@ import Base
 import Client
 import Event
 import HTTP
+import Mirror
 import Wire
 
 /// One client's stream of watches. Its watchers share watches at members with those of other clients. Watch IDs, filters, previous
@@ -33,6 +34,7 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   private var unconfirmed = 0
   /// A member is checking the client's right to watch a range.
   private var isChecking = false
+  private var checkTimer: Timer?
   private var nextID: Int64 = 0
   private var paused: [WatchTable.WatcherID] = []
   private var isOver = false
@@ -130,10 +132,17 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   /// Checks the client's right to a watch that it would share: no member has judged this client yet.
   private func check(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
     isChecking = true
-    proxy.checkRight(to: range.keys) { [weak self] refusal in
+    proxy.checkRight(to: range.keys) { [weak self] verdict in
       guard let self, !isOver else { return }
-      isChecking = false
-      if let refusal { refuse(refusal.message) } else { watchAllowed(create, range) }
+      isChecking = verdict == .passOn
+      switch verdict {
+      case .allowed: watchAllowed(create, range)
+      case .refused(let refusal): refuse(refusal.message)
+      case .passOn:
+        // Clients never repeat a refused watch. This one waits for a member, as the open ones do.
+        checkTimer = Timer(proxy.loop) { [weak self] in self?.check(create, range) }
+        checkTimer?.once(after: Limits.GRPCProxy.streamRetryInterval)
+      }
       processQueue()
     }
   }
