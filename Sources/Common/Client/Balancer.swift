@@ -19,6 +19,12 @@ package protocol BalancerObserver: AnyObject {
   /// The connection gets calls from now on.
   func connected(_ channel: Channel)
   func failed(_ channel: Channel, _ reason: String)
+  /// The endpoint cannot serve for this reason; with nil it can again.
+  func healthChanged(_ channel: Channel, problem: String?)
+}
+
+extension BalancerObserver {
+  package func healthChanged(_ channel: Channel, problem: String?) {}
 }
 
 /// The connections to all endpoints of a cluster, one to each. Calls go to the ready ones: in turn, or as the settings prefer.
@@ -42,6 +48,9 @@ package final class Balancer {
   private var retryTimer: Timer?
   /// Runs if the nearest endpoints are preferred.
   private var measuringTimer: Timer?
+  private var healthTimer: Timer?
+  /// When no endpoint could serve. They do not all learn of a new leader in the same moment.
+  private var lastOutage: Instant = Instant(nanoseconds: 0)
   private var lastReason = "no endpoint was tried"
   private let failures: EndpointFailures
 
@@ -64,6 +73,10 @@ package final class Balancer {
     nameEndpoints()
     connectDue()
     if settings.preference.prefersNearest { measureOften() }
+    if settings.checksHealth {
+      healthTimer = Timer(loop) { [weak self] in self?.checkHealth() }
+      healthTimer?.every(Limits.Client.healthInterval)
+    }
   }
 
   deinit { close() }
@@ -197,6 +210,25 @@ package final class Balancer {
     for channel in channels { ring.named(channel.index, channel.endpoint.authority) }
   }
 
+  private func checkHealth() {
+    guard channels.count > 1 else { return }
+    if !ring.hasServing { lastOutage = loop.now }
+    for channel in channels where channel.isReady && !unchecked.contains(ObjectIdentifier(channel)) {
+      let check: HealthCheck = channel.check
+      if check.step(channel, now: loop.now) {
+        observer?.healthChanged(channel, problem: check.health == .serving ? nil : check.health.rawValue)
+      }
+      ring.checked(channel.index, isServing: check.health == .serving)
+      // Watches would wait there for ever. The check itself is one of the calls.
+      if check.health == .leaderless || check.health == .silent, channel.callCount > 1, ring.hasServing,
+        loop.now - max(check.since, lastOutage) >= Limits.Client.unhealthyTime
+      {
+        channel.close()
+        failed(channel, check.health.rawValue, isLost: true)
+      }
+    }
+  }
+
   private func measureOften() {
     let timer = Timer(loop) { [weak self] in
       guard let self else { return }
@@ -230,6 +262,7 @@ package final class Balancer {
     isClosed = true
     retryTimer = nil
     measuringTimer = nil
+    healthTimer = nil
     for channel in channels + retiring { channel.close() }
     retiring = []
     leaving.close()

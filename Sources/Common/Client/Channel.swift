@@ -65,6 +65,9 @@ package final class Channel {
   package var roundTrip: TimeSpan? { connection?.roundTrip }
   /// The validity of the server's certificate; nil without one.
   package var certificate: CertificateValidity? { connection?.certificate }
+  var lastReceived: Instant? { connection?.lastReceived }
+  /// Outlives the connection, so that an endpoint gets no calls just because it was connected again.
+  private(set) lazy var check: HealthCheck = HealthCheck(now: loop.now)
   /// Calls that are open.
   package var callCount: Int { connection?.callCount ?? 0 }
 

@@ -23,6 +23,8 @@ package struct ClientSettings {
   package var dialTimeout = TimeSpan.zero
   /// Connects at once, and again after each failure. Otherwise only calls make connections.
   package var staysConnected = false
+  /// Asks the endpoints whether they can serve, and prefers those that can.
+  package var checksHealth: Bool = false
   /// Waits between attempts to connect: the first one, and the longest.
   package var firstBackoffSeconds = 1.0
   package var longestBackoffSeconds = Limits.Client.backoffSeconds

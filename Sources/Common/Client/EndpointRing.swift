@@ -13,6 +13,7 @@ package struct EndpointRing: Sendable {
     var state = State.idle
     /// Failures since the last success.
     var failures = 0
+    var isServing: Bool = true
     var facts = EndpointPreference.Facts()
   }
 
@@ -48,10 +49,17 @@ package struct EndpointRing: Sendable {
     places = former.map { $0.map { places[$0] } ?? Place() }
   }
 
-  /// The ready endpoint for the next call.
+  package var hasServing: Bool { places.contains { $0.state == .ready && $0.isServing } }
+
+  package mutating func checked(_ index: Int, isServing: Bool) { places[index].isServing = isServing }
+
+  /// The ready endpoint for the next call. One that cannot serve gets it only if none can.
   package mutating func next() -> Int? {
     let places = places
-    return preference.choose(among: places.count) { places[$0].state == .ready ? places[$0].facts : nil }
+    let hasServing: Bool = hasServing
+    return preference.choose(among: places.count) {
+      places[$0].state == .ready && places[$0].isServing == hasServing ? places[$0].facts : nil
+    }
   }
 
   /// The endpoint has this address.

@@ -31,6 +31,7 @@ final class MemberPool {
     self.log = log
     var settings = settings
     settings.staysConnected = true
+    settings.checksHealth = true
     // Pings a member that sends nothing for this long while calls are open.
     settings.keepaliveTime = max(settings.keepaliveTime, Limits.Client.pingInterval)
     settings.firstBackoffSeconds = Limits.GRPCProxy.firstBackoffSeconds
@@ -110,6 +111,12 @@ extension MemberPool: BalancerObserver {
     silent.remove(channel.endpoint.text)
     log(.info, "connected to a member", LogField("endpoint", channel.endpoint.text))
     reportLeft()
+  }
+
+  func healthChanged(_ channel: Channel, problem: String?) {
+    let endpoint: LogField = LogField("endpoint", channel.endpoint.text)
+    guard let problem else { return log(.info, "a member serves again", endpoint) }
+    log(.warning, "a member gets no calls while others serve", endpoint, LogField("error", problem))
   }
 
   func failed(_ channel: Channel, _ reason: String) {

@@ -352,6 +352,7 @@ extension ClientSettings {
   fileprivate var forMirror: ClientSettings {
     var settings = self
     settings.staysConnected = true
+    settings.checksHealth = true
     settings.keepaliveTime = Limits.Client.pingInterval
     settings.firstBackoffSeconds = Limits.GRPCProxy.firstBackoffSeconds
     settings.longestBackoffSeconds = Limits.Mirror.longestBackoffSeconds

@@ -1,6 +1,12 @@
 extension Limits {
   /// The client library, which `etcdctl` and the gRPC proxy use.
   package enum Client {
+    /// A proxy with several members asks each this often whether it can serve.
+    package static let healthInterval: TimeSpan = .milliseconds(250)
+    /// A member that sends nothing for this long after that gets no new calls.
+    package static let silentTime: TimeSpan = .seconds(1)
+    /// After this long without a leader or an answer its open calls end too, if another member serves. An election is shorter.
+    package static let unhealthyTime: TimeSpan = .seconds(2)
     /// Largest request. As etcd 3.4: clientv3/options.go.
     package static let sendBytes = 2 * 1024 * 1024
     /// Largest reply.
