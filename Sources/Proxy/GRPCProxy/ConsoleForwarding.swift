@@ -2,20 +2,26 @@ import Base
 import HTTP
 import Telemetry
 
-/// Forwards the requests of the console at a proxy that forwards no other pages. It connects to members with the first of them.
+/// Forwards `/version` and the requests of the console at a proxy that forwards no other pages. It connects to members with the first of them.
 final class ConsoleForwarding: ProxyPart {
   /// Nil before the first request.
   private(set) var forwarder: Forwarder?
   private let makeForwarder: () throws -> Forwarder
   private let log: Log
 
-  init(_ makeForwarder: @escaping () throws -> Forwarder, log: Log) {
+  /// `--enable-console`.
+  let hasConsole: Bool
+
+  init(_ makeForwarder: @escaping () throws -> Forwarder, hasConsole: Bool, log: Log) {
+    self.hasConsole = hasConsole
     self.makeForwarder = makeForwarder
     self.log = log
   }
 
   override func requestBegan(_ exchange: Exchange) {
-    guard Self.isWanted(exchange) else { return PlainText.notFound(exchange) }
+    guard exchange.isPage(Self.version) || hasConsole && Self.isWanted(exchange) else {
+      return PlainText.notFound(exchange)
+    }
     do {
       let forwarder = try forwarder ?? makeForwarder()
       self.forwarder = forwarder
@@ -34,6 +40,7 @@ final class ConsoleForwarding: ProxyPart {
     return exchange.target == root || exchange.target.starts(with: console) || exchange.isPage(diagnosis)
   }
 
+  private static let version: Bytes = "/version".bytes
   private static let root = "/".bytes
   private static let gateway = "/v3/".bytes
   private static let console = "/console/".bytes

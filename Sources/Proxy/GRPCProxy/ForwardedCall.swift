@@ -34,12 +34,12 @@ class ForwardedCall: PendingRequest, BalancedCall, CallHandler {
   private var owedToMember = OwedWindow()
 
   init(
-    _ exchange: Exchange, _ pool: MemberPool, _ method: Wire.Method, limits: MessageLimits,
+    _ exchange: Exchange, _ pool: MemberPool, path: String, limits: MessageLimits,
     _ rewriting: Rewriting
   ) {
     self.pool = pool
     self.rewriting = rewriting
-    path = method.path
+    self.path = path
     replyLimit = limits.receive
     replies = GRPCDeframer(limit: replyLimit)
     gauge = FrameGauge(limit: replyLimit)

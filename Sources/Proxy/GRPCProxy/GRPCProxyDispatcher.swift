@@ -49,7 +49,7 @@ final class GRPCProxyDispatcher: ProxyPart {
     }
     if let mirror = proxy.mirror {
       mirrored = MirrorServices(mirror, forwarding: forwarding, pages: pages, loop: proxy.loop)
-    } else if forwarder != nil || parts.console != nil, proxy.changesCalls {
+    } else if forwarder != nil || parts.console?.hasConsole == true, proxy.changesCalls {
       jsonCalls = JSONCalls(forwarding, pages: pages, loop: proxy.loop)
     }
     if let json { next = json }
@@ -77,15 +77,21 @@ final class GRPCProxyDispatcher: ProxyPart {
     guard exchange.method == .post else {
       return exchange.replyError(13, "http2Server.operateHeaders parsed a :method field which should be POST")
     }
-    guard let method = routes[Key(exchange.target)] else {
-      if exchange.path == LoopCheck.path { proxy.pool.checked(by: exchange.headers) }
-      // It may be a newer member's.
-      if let forwarder { return forwarder.requestBegan(exchange) }
-      return refuseUnknown(exchange)
-    }
+    guard let method = routes[Key(exchange.target)] else { return beginUnknown(exchange) }
     if let fault = GRPC.fault(forEncodingIn: exchange.headers) { return exchange.replyError(fault) }
     counts[method.id] += 1
     exchange.userData = pendingRequest(exchange, method)
+  }
+
+  /// A later member may know the call. But it could name keys outside the name space, or change keys that have an owner.
+  private func beginUnknown(_ exchange: Exchange) {
+    if exchange.path == LoopCheck.path { proxy.pool.checked(by: exchange.headers) }
+    let isHealth: Bool = exchange.path.hasPrefix("/grpc.health.")
+    if let forwarder, isHealth || !proxy.changesCalls { return forwarder.requestBegan(exchange) }
+    if isHealth || proxy.changesCalls { return refuseUnknown(exchange) }
+    let relay: Relay = Relay(exchange, proxy.pool, nil, limits: proxy.pool.limits)
+    exchange.userData = relay
+    relay.begin()
   }
 
   private func beginOther(_ exchange: Exchange) {

@@ -40,7 +40,7 @@ class KVCall: ForwardedCall {
     self.proxy = proxy
     self.kind = kind
     requests = GRPCDeframer(limit: proxy.pool.limits.send, request: exchange)
-    super.init(exchange, proxy.pool, method, limits: proxy.pool.limits, rewriting)
+    super.init(exchange, proxy.pool, path: method.path, limits: proxy.pool.limits, rewriting)
   }
 
   // MARK: The client

@@ -23,15 +23,16 @@ final class Relay: ForwardedCall {
   /// Called when the call is over, whatever its outcome.
   var onEnd: (() -> Void)?
 
-  override init(
-    _ exchange: Exchange, _ pool: MemberPool, _ method: Wire.Method, limits: MessageLimits,
+  /// - Parameter method: nil for one that this proxy does not know. It may stream both ways.
+  init(
+    _ exchange: Exchange, _ pool: MemberPool, _ method: Wire.Method?, limits: MessageLimits,
     _ rewriting: Rewriting = Rewriting()
   ) {
     requests = GRPCDeframer(limit: limits.send, request: exchange)
     gauge = FrameGauge(limit: limits.send)
-    isUnary = !method.kind.streamsRequests
+    isUnary = method?.kind.streamsRequests == false
     if isUnary { resendable = [] }
-    super.init(exchange, pool, method, limits: limits, rewriting)
+    super.init(exchange, pool, path: method?.path ?? exchange.path, limits: limits, rewriting)
   }
 
   /// Holds a unary call until its message is complete: a client that never finishes it then costs no member anything. Long

@@ -64,8 +64,10 @@ final class GRPCProxyCommand {
     let forwarder = settings.forwardsPages ? try makeForwarder(metrics) : nil
     // The page of metrics stays as it is without the console.
     let console =
-      settings.clientPorts.enableConsole && !settings.forwardsPages
-      ? ConsoleForwarding({ try makeForwarder(MetricsPage(loop)) }, log: log) : nil
+      settings.forwardsPages
+      ? nil
+      : ConsoleForwarding(
+        { try makeForwarder(MetricsPage(loop)) }, hasConsole: settings.clientPorts.enableConsole, log: log)
     engine = ProxyEngine(
       loop, http,
       .init(
