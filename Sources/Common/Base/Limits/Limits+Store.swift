@@ -24,8 +24,9 @@ extension Limits {
     package static let readers: UInt32 = 126
     /// Longer keys of small buckets go to a table of their own. LMDB accepts 511 bytes.
     package static let keyBytes = 500
-    /// Rows per transaction when a whole store is loaded, so that few pages are dirty.
+    /// Rows and bytes per transaction when a whole store is loaded. Its pages stay in memory until the commit.
     package static let rowsPerLoadTransaction = 16_384
+    package static let bytesPerLoadTransaction: Int = 16 * 1024 * 1024
     /// A batch of writes goes to the commit thread when it has this size, if that thread is free.
     package static let batchBytes = 16 * 1024 * 1024
     /// A batch keeps this much memory for its next use.

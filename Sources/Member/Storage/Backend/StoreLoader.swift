@@ -33,20 +33,17 @@ struct StoreLoader {
     _ bucket: Bucket, after: Bytes?, _ scan: (_ after: Bytes?, Visit) throws(BackendError) -> Void
   ) throws(BackendError) {
     var last = after
-    var count: Int
-    repeat {
-      let slice = try loadSlice(bucket, after: last, scan)
-      count = slice.count
-      last = slice.last
-    } while count == Limits.Store.rowsPerLoadTransaction
+    repeat { last = try loadSlice(bucket, after: last, scan) } while last != nil
   }
 
+  /// Returns the last key of a full slice, and nil at the end of the bucket.
   private func loadSlice(
     _ bucket: Bucket, after: Bytes?, _ scan: (_ after: Bytes?, Visit) throws(BackendError) -> Void
-  ) throws(BackendError) -> (count: Int, last: Bytes?) {
+  ) throws(BackendError) -> Bytes? {
     let writer = try LMDBWriter(environment)
     var count = 0
-    var last = after
+    var bytes: Int = 0
+    var last: Bytes?
     var failure: BackendError?
     try scan(after) { key, value in
       do throws(BackendError) { try writer.load(bucket, key, value) } catch {
@@ -54,12 +51,15 @@ struct StoreLoader {
         return false
       }
       count += 1
-      if count < Limits.Store.rowsPerLoadTransaction { return true }
+      bytes += key.count + value.count
+      if count < Limits.Store.rowsPerLoadTransaction, bytes < Limits.Store.bytesPerLoadTransaction {
+        return true
+      }
       last = Bytes(key)
       return false
     }
     if let failure { throw failure }
     try writer.commit()
-    return (count, last)
+    return last
   }
 }
