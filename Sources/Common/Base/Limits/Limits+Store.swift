@@ -14,6 +14,8 @@ extension Limits {
     package static let diskReserveBytes: Int64 = 4 * 1024 * 1024
     /// Interval between attempts to write to a full disk.
     package static let fullDiskRetryInterval = TimeSpan.milliseconds(200)
+    /// A write of the store that fails with EIO, although the disk has space, is repeated this often. Then the disk counts as broken.
+    package static let repeatedWrites: Int = 3
     /// Writes that a follower holds in memory while its disk is full, before it stops all writes.
     package static let fullDiskHeldBytes = 128 * 1024 * 1024
     /// Address space reserved for the store, so that the map never has to grow. Halved until the system grants it.

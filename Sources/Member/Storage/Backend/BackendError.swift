@@ -33,6 +33,11 @@ package enum BackendError: Error, Equatable, CustomStringConvertible {
     return code == ENOSPC || code == EDQUOT || code == MDB_MAP_FULL
   }
 
+  /// True if the write may have met a full disk that has space again by now.
+  package var mayBeOutOfSpace: Bool {
+    if case .failed(_, _, EIO) = self { true } else { isOutOfSpace }
+  }
+
   /// What an operator can do. Appended to the text, empty if unknown. Acknowledged writes are in the log.
   package var remedy: String {
     isOutOfSpace ? " (free some space on this file system and start again; nothing acknowledged was lost)" : ""

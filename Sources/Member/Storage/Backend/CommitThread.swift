@@ -10,8 +10,8 @@ final class CommitThread: Sendable {
   enum Order: Sendable {
     case commit(Batch)
     case defragment(unsafeNoSync: Bool)
-    /// From the helper thread that copied the store. The copy lacks only later commits.
-    case copied(Result<LMDBEnvironment, BackendError>)
+    /// From the helper thread that copied the store.
+    case copied
   }
   enum Report: Sendable {
     case committed(seconds: Double, sizes: StoreSizes)
@@ -19,6 +19,8 @@ final class CommitThread: Sendable {
     case defragmentFailed(BackendError)
     /// A commit waits for disk space and is repeated until it succeeds.
     case outOfSpace(BackendError)
+    /// The file had to be opened anew. Commits go on when nobody reads through the former environment any more.
+    case reopened(LMDBEnvironment)
     case failed(BackendError)
   }
 
@@ -57,9 +59,18 @@ private final class CommitWorker {
   private let orders: Mailbox<CommitThread.Order>
   private let stopFlag: AtomicFlag
   private let report: (CommitThread.Report) -> Void
-  /// Batches committed since a copy began. Nil while there is none.
-  private var committedSinceCopy: [Batch]?
-  private var copier: Thread?
+  private var copy: Copy?
+  /// An environment that has failed, while it still has readers.
+  private weak var failed: LMDBEnvironment?
+
+  /// A defragmentation under way.
+  private struct Copy {
+    var thread: Thread
+    var stopFlag: AtomicFlag
+    var result: Mailbox<Result<LMDBEnvironment, BackendError>>
+    /// Committed since the copy began.
+    var batches: [Batch] = []
+  }
 
   init(
     _ environment: LMDBEnvironment, orders: Mailbox<CommitThread.Order>, stopFlag: AtomicFlag,
@@ -75,9 +86,7 @@ private final class CommitWorker {
     while let next = orders.waitForAll() {
       for order in next { execute(order) }
     }
-    copier?.join()
-    // The copy may just have been completed. It is no longer needed.
-    for case .copied(.success(let copy)) in orders.takeAll() { StoreFile.discard(copy) }
+    discardCopy()
   }
 
   private func execute(_ order: CommitThread.Order) {
@@ -85,7 +94,7 @@ private final class CommitWorker {
       switch order {
       case .commit(let batch): try commitWhenThereIsSpace(batch)
       case .defragment(let unsafeNoSync): try beginCopy(unsafeNoSync: unsafeNoSync)
-      case .copied(let result): try finishCopy(result)
+      case .copied: finishCopy()
       }
     } catch {
       report(.failed(error))
@@ -95,25 +104,46 @@ private final class CommitWorker {
   /// A full disk waits for the operator. The batch is in the log too, so nothing is lost if the process ends before
   /// there is space: LMDB drops the written part of a failed commit.
   private func commitWhenThereIsSpace(_ batch: Batch) throws(BackendError) {
-    var hasReported = false
-    while true {
-      do throws(BackendError) { return try commit(batch) } catch {
-        guard error.isOutOfSpace else { throw error }
-        if !hasReported { report(.outOfSpace(error)) }
-        hasReported = true
-        if stopFlag.isRaised { return }
-        usleep(UInt32(Limits.Store.fullDiskRetryInterval.milliseconds) * 1_000)
+    let before: Int = environment.lastTransaction
+    var retry: FullDiskRetry = FullDiskRetry()
+    var isRepeated: Bool = false
+    while !(isRepeated && stopFlag.isRaised) {
+      do throws(BackendError) {
+        if isRepeated, try !reopenIfNeeded() { return }
+        return try commit(batch, after: before)
+      } catch {
+        if error.isOutOfSpace { report(.outOfSpace(error)) }
+        // Writes need the space more than a copy does.
+        if discardCopy() { report(.defragmentFailed(error)) }
+        try retry.pause(after: error)
+        isRepeated = true
       }
     }
   }
 
-  private func commit(_ batch: Batch) throws(BackendError) {
+  /// Replaces an environment that has failed, and waits for its last reader. False if the store closes meanwhile.
+  private func reopenIfNeeded() throws(BackendError) -> Bool {
+    if environment.hasFailed {
+      failed = environment
+      environment = try environment.successor()
+      report(.reopened(environment))
+    }
+    while failed != nil, !stopFlag.isRaised { FullDiskRetry.pause() }
+    return failed == nil
+  }
+
+  private func commit(_ batch: Batch, after transaction: Int) throws(BackendError) {
     let start = cshim_monotonic_now()
-    let writer = try LMDBWriter(environment)
-    try writer.write(batch)
-    try writer.commit()
+    if environment.lastTransaction == transaction {
+      let writer = try LMDBWriter(environment)
+      try writer.write(batch)
+      try writer.commit()
+    } else {
+      // The meta page of a failed attempt has reached the file after all.
+      try environment.sync()
+    }
     let seconds = Double(cshim_monotonic_now() - start) / 1e9
-    committedSinceCopy?.append(batch)
+    copy?.batches.append(batch)
     report(.committed(seconds: seconds, sizes: try environment.sizes()))
   }
 
@@ -122,22 +152,32 @@ private final class CommitWorker {
     let view = try LMDBView(environment)
     let path = environment.storePath
     let orders = self.orders
-    let stopFlag = self.stopFlag
-    committedSinceCopy = []
-    copier = Thread(name: "defragment") {
-      orders.post(.copied(StoreFile.copy(view, path: path, unsafeNoSync: unsafeNoSync, unless: stopFlag)))
+    let stopFlag: AtomicFlag = AtomicFlag()
+    let result: Mailbox<Result<LMDBEnvironment, BackendError>> = Mailbox()
+    let thread: Thread = Thread(name: "defragment") {
+      result.post(StoreFile.copy(view, path: path, unsafeNoSync: unsafeNoSync, unless: stopFlag))
+      orders.post(.copied)
     }
+    copy = Copy(thread: thread, stopFlag: stopFlag, result: result)
+  }
+
+  /// False if there was none.
+  @discardableResult
+  private func discardCopy() -> Bool {
+    guard let copy = copy.take() else { return false }
+    copy.stopFlag.raise()
+    copy.thread.join()
+    for case .success(let made) in copy.result.takeAll() { StoreFile.discard(made) }
+    return true
   }
 
   /// Applies later commits to the copy and replaces the store with it. A failed copy changes nothing.
-  private func finishCopy(_ result: Result<LMDBEnvironment, BackendError>) throws(BackendError) {
-    copier?.join()
-    copier = nil
-    let batches = committedSinceCopy ?? []
-    committedSinceCopy = nil
+  private func finishCopy() {
+    guard let result = copy?.result.takeAll().first, let finished = copy.take() else { return }
+    finished.thread.join()
     do throws(BackendError) {
       let copy = try result.get()
-      for batch in batches {
+      for batch in finished.batches {
         let writer = try LMDBWriter(copy)
         try writer.write(batch)
         try writer.commit()

@@ -272,6 +272,7 @@ package final class LMDBBackend: Backend {
       isDefragmenting = false
       defragmentResult = .failure(error)
     case .outOfSpace(let error): shortage = error
+    case .reopened(let environment): replaceEnvironment(with: environment)
     case .failed(let error): stop(because: error)
     }
   }
@@ -284,7 +285,7 @@ package final class LMDBBackend: Backend {
 
   private func replaceEnvironment(with copy: LMDBEnvironment) {
     do throws(BackendError) { openReader = try LMDBReader(copy) } catch {
-      broken("the defragmented store cannot be read: \(error)")
+      broken("the store cannot be read: \(error)")
     }
     reader.rest()
   }

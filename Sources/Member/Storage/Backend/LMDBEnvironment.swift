@@ -2,10 +2,11 @@ import Base
 import CLMDB
 import CShim
 import Glibc
+import Synchronization
 
 /// An open LMDB file with its tables. It closes when the last transaction that refers to it is gone.
 final class LMDBEnvironment: @unchecked Sendable {
-  // `@unchecked` is right here: everything is constant after `init`, and several threads may use LMDB's handles as
+  // `@unchecked` is right here: everything is constant after `init` or locked, and several threads may use LMDB's handles as
   // long as each transaction is used by one at a time.
   let handle: OpaquePointer
   let path: String
@@ -16,19 +17,31 @@ final class LMDBEnvironment: @unchecked Sendable {
   /// An exclusive flock on the file while it is open. LMDB itself would let a second process write.
   private let lock: Int32
 
+  private let flags: Int32
+  /// Serves readers once this environment has failed.
+  private let standby: Mutex<LMDBEnvironment?> = Mutex(nil)
+
   /// Opens or creates the file. The directory must exist.
-  init(path: String, unsafeNoSync: Bool, mapBytes: Int = Limits.Store.mapBytes) throws(BackendError) {
+  convenience init(path: String, unsafeNoSync: Bool, mapBytes: Int = Limits.Store.mapBytes) throws(BackendError)
+  {
     // Lock first: merely opening a second environment in one process would destroy the first one's table of readers.
-    lock = try lockFile(at: path, creating: true)
+    try self.init(
+      path, lock: try lockFile(at: path, creating: true), flags: unsafeNoSync ? MDB_NOSYNC : 0,
+      mapBytes: mapBytes)
+  }
+
+  private init(_ path: String, lock: Int32, flags: Int32, mapBytes: Int) throws(BackendError) {
+    self.lock = lock
+    self.flags = flags
     let handle: OpaquePointer
     do throws(BackendError) {
-      handle = try Self.openHandle(path, unsafeNoSync: unsafeNoSync, mapBytes: mapBytes)
+      handle = try Self.openHandle(path, flags: flags, mapBytes: mapBytes)
     } catch {
       close(lock)
       throw error
     }
     do throws(BackendError) {
-      (tables, longTable) = try Self.openTables(handle, path)
+      (tables, longTable) = try Self.openTables(handle, path, flags: flags & MDB_RDONLY)
     } catch {
       mdb_env_close(handle)
       close(lock)
@@ -50,7 +63,9 @@ final class LMDBEnvironment: @unchecked Sendable {
     handle: OpaquePointer, rows: OpaquePointer
   ) {
     var begun: OpaquePointer?
-    try check(mdb_txn_begin(handle, nil, UInt32(flags), &begun), call, path)
+    let result: Int32 = mdb_txn_begin(handle, nil, UInt32(flags), &begun)
+    if result == MDB_PANIC, flags == MDB_RDONLY { return try forReaders().begin(flags, call) }
+    try check(result, call, path)
     guard let transaction = begun else { throw .failed(call: call, path: path, code: MDB_BAD_TXN) }
     var opened: OpaquePointer?
     let code = mdb_cursor_open(transaction, table(.key), &opened)
@@ -60,6 +75,49 @@ final class LMDBEnvironment: @unchecked Sendable {
     }
     return (transaction, rows)
   }
+
+  // MARK: After a failed write of the meta page
+
+  /// LMDB then begins no transaction any more. Open ones go on, and the file is intact.
+  var hasFailed: Bool {
+    var begun: OpaquePointer?
+    let code: Int32 = mdb_txn_begin(handle, nil, 0, &begun)
+    if code == 0 { mdb_txn_abort(begun) }
+    return code == MDB_PANIC
+  }
+
+  /// The file, opened for reading. That needs no disk space, and no table of readers while nobody writes.
+  private func forReaders() throws(BackendError) -> LMDBEnvironment {
+    try standby.withLock { standby throws(BackendError) in
+      let opened: LMDBEnvironment =
+        if let standby { standby } else { try openAgain(flags: MDB_RDONLY | MDB_NOLOCK) }
+      standby = opened
+      return opened
+    }
+  }
+
+  /// The file, opened anew with a table of readers of its own. It must not be written while this environment has readers.
+  func successor() throws(BackendError) -> LMDBEnvironment {
+    unlink(storePath + "-lock")
+    return try openAgain(flags: flags)
+  }
+
+  private func openAgain(flags: Int32) throws(BackendError) -> LMDBEnvironment {
+    let shared: Int32 = fcntl(lock, F_DUPFD_CLOEXEC, 0)
+    guard shared >= 0 else { throw .failed(call: "dup", path: path, code: errno) }
+    return try LMDBEnvironment(storePath, lock: shared, flags: flags, mapBytes: Limits.Store.mapBytes)
+  }
+
+  /// Grows with each commit that the file shows.
+  var lastTransaction: Int {
+    var info: MDB_envinfo = MDB_envinfo()
+    mdb_env_info(handle, &info)
+    return info.me_last_txnid
+  }
+
+  func sync() throws(BackendError) { try check(mdb_env_sync(handle, 1), "sync", path) }
+
+  // MARK: Opening
 
   /// LMDB writes to its table of readers through a map. On a full disk, a page without a block would end the process.
   /// The first page holds sixty readers.
@@ -73,10 +131,10 @@ final class LMDBEnvironment: @unchecked Sendable {
   }
 
   /// Reserves the map once, as large as the system grants: growing it under readers is not safe.
-  private static func openHandle(_ path: String, unsafeNoSync: Bool, mapBytes: Int) throws(BackendError)
+  private static func openHandle(_ path: String, flags: Int32, mapBytes: Int) throws(BackendError)
     -> OpaquePointer
   {
-    try reserveReaders(path)
+    if flags & MDB_NOLOCK == 0 { try reserveReaders(path) }
     var mapBytes = mapBytes
     while true {
       var made: OpaquePointer?
@@ -85,8 +143,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       mdb_env_set_maxdbs(handle, UInt32(Bucket.allCases.count + 2))
       mdb_env_set_maxreaders(handle, Limits.Store.readers)
       mdb_env_set_mapsize(handle, mapBytes)
-      let flags = MDB_NOSUBDIR | MDB_NOTLS | (unsafeNoSync ? MDB_NOSYNC : 0)
-      let code = mdb_env_open(handle, path, UInt32(flags), 0o600)
+      let code = mdb_env_open(handle, path, UInt32(MDB_NOSUBDIR | MDB_NOTLS | flags), 0o600)
       if code == 0 { return handle }
       mdb_env_close(handle)
       guard code == ENOMEM || code == EINVAL, mapBytes / 2 >= Limits.Store.smallestMapBytes else {
@@ -99,11 +156,13 @@ final class LMDBEnvironment: @unchecked Sendable {
   }
 
   /// Opens the tables. Creates them in a new file.
-  private static func openTables(_ handle: OpaquePointer, _ path: String) throws(BackendError) -> (
-    [MDB_dbi], MDB_dbi
-  ) {
+  private static func openTables(_ handle: OpaquePointer, _ path: String, flags: Int32) throws(BackendError)
+    -> (
+      [MDB_dbi], MDB_dbi
+    )
+  {
     var begun: OpaquePointer?
-    try check(mdb_txn_begin(handle, nil, 0, &begun), "open", path)
+    try check(mdb_txn_begin(handle, nil, UInt32(flags), &begun), "open", path)
     guard let transaction = begun else { throw .failed(call: "open", path: path, code: ENOMEM) }
     var isCommitted = false
     defer { if !isCommitted { mdb_txn_abort(transaction) } }

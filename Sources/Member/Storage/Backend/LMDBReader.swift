@@ -8,8 +8,8 @@ import Synchronization
 /// If LMDB cannot read (a damaged page, for example), an invariant is broken: any result could be wrong.
 final class LMDBReader {
   let environment: LMDBEnvironment
-  let handle: OpaquePointer
-  private let rows: OpaquePointer
+  private(set) var handle: OpaquePointer
+  private var rows: OpaquePointer
   private var isResting = false
   /// The row at the cursor's position, if `row(at:)` moved it there.
   private var standsOn: Revision?
@@ -41,9 +41,20 @@ final class LMDBReader {
 
   private func wake() {
     if !isResting { return }
-    expect(mdb_txn_renew(handle))
-    expect(mdb_cursor_renew(handle, rows))
     isResting = false
+    let code: Int32 = mdb_txn_renew(handle)
+    if code == MDB_PANIC { return beginAnew() }
+    expect(code)
+    expect(mdb_cursor_renew(handle, rows))
+  }
+
+  /// The environment has failed on a full disk. It begins new transactions elsewhere.
+  private func beginAnew() {
+    mdb_cursor_close(rows)
+    mdb_txn_abort(handle)
+    do throws(BackendError) { (handle, rows) = try environment.begin(MDB_RDONLY, "read") } catch {
+      broken("the store cannot be read: \(error)")
+    }
   }
 
   /// The row at `revision`. The key of a tombstone has one more byte, so the first key not below the plain one is one

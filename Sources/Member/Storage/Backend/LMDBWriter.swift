@@ -21,10 +21,12 @@ struct LMDBWriter: ~Copyable {
     isOpen = false
     // A cursor of a write transaction must be closed before the transaction ends.
     mdb_cursor_close(rows)
-    var code = mdb_txn_commit(handle)
-    // LMDB reports a partial write as EIO. It is a full disk if there is no space.
-    if code == EIO, Self.isFull(environment.path) { code = ENOSPC }
-    try check(code, "commit", environment.path)
+    try checkWrite(mdb_txn_commit(handle), "commit")
+  }
+
+  /// LMDB reports a partial write as EIO. It is a full disk if there is no space. A large transaction writes before its commit.
+  private func checkWrite(_ code: Int32, _ call: String = "write") throws(BackendError) {
+    try check(code == EIO && Self.isFull(environment.path) ? ENOSPC : code, call, environment.path)
   }
 
   /// True if even the smallest write fails for lack of space. This tries it, since a quota does not show in the free
@@ -50,7 +52,7 @@ struct LMDBWriter: ~Copyable {
       return mdb_cursor_put(rows, &key, &value, UInt32(MDB_APPEND))
     }
     invariant(code != MDB_KEYEXIST, "row \(revision) is not above the rows of the store")
-    try check(code, "write", environment.path)
+    try checkWrite(code)
   }
 
   /// Missing rows are ignored.
@@ -61,7 +63,7 @@ struct LMDBWriter: ~Copyable {
       var key = MDB_val(UnsafeRawBufferPointer(rebasing: bytes[..<count]))
       return mdb_del(handle, environment.table(.key), &key, nil)
     }
-    if code != MDB_NOTFOUND { try check(code, "write", environment.path) }
+    if code != MDB_NOTFOUND { try checkWrite(code) }
   }
 
   func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) throws(BackendError) {
@@ -73,14 +75,14 @@ struct LMDBWriter: ~Copyable {
 
   private func put(_ table: MDB_dbi, _ key: Bytes, _ value: Bytes) throws(BackendError) {
     let code = key.withValue { k in value.withValue { v in mdb_put(handle, table, &k, &v, 0) } }
-    try check(code, "write", environment.path)
+    try checkWrite(code)
   }
 
   func delete(_ bucket: Bucket, _ key: Bytes) throws(BackendError) {
     let isLong = LongKey.isLong(key)
     let table = isLong ? environment.longTable : environment.table(bucket)
     let code = (isLong ? LongKey.name(bucket, key) : key).withValue { mdb_del(handle, table, &$0, nil) }
-    if code != MDB_NOTFOUND { try check(code, "write", environment.path) }
+    if code != MDB_NOTFOUND { try checkWrite(code) }
   }
 
   /// Writes a whole batch.

@@ -111,7 +111,7 @@ enum StoreFile {
     do throws(BackendError) {
       let environment = try LMDBEnvironment(path: path, unsafeNoSync: unsafeNoSync)
       try fill(StoreLoader(environment))
-      try check(mdb_env_sync(environment.handle, 1), "sync", path)
+      try environment.sync()
       return environment
     } catch {
       remove(path)
