@@ -12,6 +12,9 @@ private final class FakeDisk: StorageSpace {
   var freeBytes: Int64? = .max
   var storeShortage: String?
   var unwrittenBytes = 0
+  var isInstallWaiting = false
+  var isStalled = false
+  func setStalled(_ isStalled: Bool) { self.isStalled = isStalled }
   private(set) var tasks: [DiskTask] = []
   func post(_ task: DiskTask) { tasks.append(task) }
 }
@@ -20,7 +23,9 @@ private final class FakeDisk: StorageSpace {
   private let replica = MemoryReplica()
   private let disk = FakeDisk()
 
-  private func monitor(passLeadership: @escaping () -> Bool = { false }) -> SpaceMonitor {
+  private func monitor(passLeadership: @escaping (Int, @escaping () -> Void) -> Bool = { _, _ in false })
+    -> SpaceMonitor
+  {
     SpaceMonitor(
       replica.stateMachine, proposer: replica, status: replica, storage: disk, log: .silent,
       passLeadership: passLeadership)
@@ -50,25 +55,35 @@ private final class FakeDisk: StorageSpace {
 
   @Test func `a leader without space first passes its leadership on, and raises the alarm if it leads again`() {
     replica.isAlone = false
-    var transfers = 0
-    let monitor = monitor {
-      transfers += 1
-      return true
+    var transfers: [() -> Void] = []
+    let monitor = monitor { successor, done in
+      if successor < 2 { transfers.append(done) }
+      return successor < 2
     }
-    fillDisk(monitor)
-    #expect(transfers == 1 && !hasAlarm)
+    for count in 1...2 {
+      fillDisk(monitor)
+      monitor.logSpaceChanged(.short)
+      #expect(transfers.count == count && !hasAlarm)
+      transfers.last?()
+    }
     monitor.check(isBusy: false)
-    #expect(transfers == 1 && hasAlarm)
+    #expect(transfers.count == 2 && hasAlarm)
   }
 
-  @Test func `a follower without space only falls behind, until its unwritten changes fill the memory`() {
+  @Test func `a follower without space serves until its memory or its log is full, and stops nobody else`() {
     replica.isLeader = false
     let monitor = monitor()
     fillDisk(monitor)
-    #expect(!hasAlarm)
+    #expect(!hasAlarm && !disk.isStalled)
+    disk.storeShortage = "full"
     disk.unwrittenBytes = Limits.Store.fullDiskHeldBytes + 1
     monitor.check(isBusy: false)
-    #expect(hasAlarm)
+    #expect(!hasAlarm && disk.isStalled)
+    disk.storeShortage = nil
+    monitor.check(isBusy: false)
+    #expect(!disk.isStalled)
+    monitor.logSpaceChanged(.full)
+    #expect(!hasAlarm && disk.isStalled)
   }
 
   @Test func `an alarm that somebody else raised for this member stays`() {

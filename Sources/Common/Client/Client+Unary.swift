@@ -129,9 +129,9 @@ private final class RetryingCall {
     attempt += 1
     if failure.isPastDeadline || attempt >= Limits.Client.attempts { return done(.failure(failure)) }
     if needsToken(failure) { return signIn() }
-    // A learner did nothing, and another endpoint may be a voter. With a single endpoint, a retry reaches the same learner.
+    // A learner or a member with a full disk did nothing, and another endpoint may serve. A single endpoint would refuse again.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
-    if failure.means(.notSupportedForLearner) {
+    if failure.means(.notSupportedForLearner) || failure.means(.diskFull) {
       return client.settings.endpoints.count > 1 ? startLater() : done(.failure(failure))
     }
     let isCutShort = failure.status.code == .deadlineExceeded || failure.status.code == .cancelled

@@ -99,6 +99,11 @@ extension RPCStatus {
   package static let timeoutAppliedIndex = etcd(
     .unavailable, "request timed out, waiting for the applied index took too long")
   package static let unhealthy = etcd(.unavailable, "unhealthy cluster")
+  /// Ours alone. Nothing was done, so the request may go to another member.
+  package static let diskFull: RPCStatus = etcd(.unavailable, "this member's disk is full")
+  /// The same for a write that was proposed already, and may still be applied.
+  package static let timeoutDiskFull: RPCStatus = etcd(
+    .unavailable, "request timed out, this member's disk is full")
   package static let corrupt = etcd(.dataLoss, "corrupt cluster")
 
   // MARK: Downgrades (as 3.5)

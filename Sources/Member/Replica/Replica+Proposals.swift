@@ -15,6 +15,7 @@ extension Replica {
     _ data: Bytes, id: UInt64, by caller: (any ReplicaCaller)?, isOwn: Bool = false, now: Instant
   ) throws(RPCStatus) {
     if isStopped { throw .stopped }
+    if isStalled { throw .diskFull }
     if node.log.committed > node.log.applied + Limits.Replica.unappliedEntries { throw .tooManyRequests }
     if data.count > options.maxRequestBytes, !isOwn { throw .requestTooLarge }
     if canReachLeader(now: now) {

@@ -46,6 +46,8 @@ package final class Replica {
   /// Committed entries that `applyNext` has not applied yet.
   var applying: ArraySlice<Entry> = []
   package private(set) var isStopped = false
+  /// The disk takes nothing more, so no further entry can be applied here. See `setStalled`.
+  package private(set) var isStalled: Bool = false
 
   package init(_ start: ReplicaStart, options: ReplicaOptions, log: Log) {
     id = MemberID(start.node.id)
@@ -88,6 +90,8 @@ package final class Replica {
 
   /// Handles a message of another member. Throws if Raft refuses it. A proposal that needs a leader is kept.
   package func receive(_ message: RaftMessage, now: Instant) throws(RaftError) {
+    // Entries would only fill the memory. The leader sends them again.
+    if isStalled, message.type == .app { return }
     if message.type == .prop, mustWait(message, now: now) { return }
     do throws(RaftError) { try node.step(message) } catch {
       let needsLeader = message.type == .prop && (node.lead == 0 || node.leadTransferee != 0)
@@ -101,6 +105,14 @@ package final class Replica {
 
   /// The leader's process has ended: an election may begin at once.
   package func leaderIsGone() { node.leaderIsGone() }
+
+  /// While the replica is stalled, its callers fail at once instead of at their timeouts. A leader still serves reads.
+  package func setStalled(_ isStalled: Bool) {
+    self.isStalled = isStalled
+    guard isStalled else { return }
+    for waiting in proposals.removeAll() { output.failures.append((waiting.caller, .timeoutDiskFull)) }
+    if !isLeader { for waiting in reads.removeAll() { output.failures.append((waiting.caller, .diskFull)) } }
+  }
 
   /// Refuses new requests, and fails every caller that waits.
   package func stop(_ status: RPCStatus) {

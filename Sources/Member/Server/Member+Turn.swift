@@ -44,7 +44,7 @@ extension Member {
     services.watch.deliver()
     v2API?.watches.deliver()
     services.locks.settle()
-    services.updateHealth()
+    services.updateHealth(isStalled: replica.isStalled)
     clients.server.flush()
     peers.server.flush()
     driver.store.endTurn()

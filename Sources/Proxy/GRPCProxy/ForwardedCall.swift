@@ -151,6 +151,11 @@ class ForwardedCall: PendingRequest, BalancedCall, CallHandler {
   func callEnded(_ call: Call) {
     guard !isOver, call === self.call else { return }
     self.call = nil
+    if !exchange.didSendHead, attempts < pool.balancer.endpointCount, RPCStatus(call.grpcStatus) == .diskFull,
+      isRetryable(call, .notProcessed)
+    {
+      return sendToMember()
+    }
     finish()
     exchange.end(like: call)
   }

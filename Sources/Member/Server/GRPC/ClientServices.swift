@@ -132,11 +132,11 @@ final class ClientServices {
 
   // MARK: Health
 
-  /// With `--experimental-stop-grpc-service-on-defrag`, health checks fail during a defragmentation. Call it every turn.
+  /// Health checks fail while a full disk stalls the member, and with `--experimental-stop-grpc-service-on-defrag` during a
+  /// defragmentation. Call it every turn.
   /// As etcd 3.5: etcdserver/api/v3rpc/health.go.
-  func updateHealth() {
-    guard settings.stopsServingToDefragment else { return }
-    let isServing = metrics.defragmentsUnderWay == 0
+  func updateHealth(isStalled: Bool = false) {
+    let isServing: Bool = !isStalled && (metrics.defragmentsUnderWay == 0 || !settings.stopsServingToDefragment)
     guard health.set(isServing: isServing) else { return }
     log.named("etcdserver/api/v3rpc")(
       isServing ? .info : .warning, "grpc service status changed", LogField("service", ""),

@@ -52,7 +52,7 @@ final class Housekeeping {
       batchRows: settings.compactionBatchRows, sliceInterval: settings.compactionPause, loop: loop, log: log)
     space = SpaceMonitor(
       state, proposer: requests, status: driver, storage: driver, log: log,
-      passLeadership: { members.passLeadership() })
+      passLeadership: { members.passLeadership(to: $0, $1) })
     publisher = Publisher(
       proposer: requests, status: driver, membership: state.membership, settings: settings, log: log,
       published: published)

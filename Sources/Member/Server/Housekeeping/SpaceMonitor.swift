@@ -13,6 +13,10 @@ protocol StorageSpace: AnyObject {
   /// Bytes of changes that the store has not written yet.
   var unwrittenBytes: Int { get }
   func post(_ task: DiskTask)
+  /// A received snapshot cannot be installed for lack of space.
+  var isInstallWaiting: Bool { get }
+  /// Refuses requests and further entries, or accepts them again.
+  func setStalled(_ isStalled: Bool)
 }
 
 /// Watches the quota and the disks: warns before the quota is reached, refuses writes without space, and raises and ends this
@@ -22,8 +26,8 @@ final class SpaceMonitor {
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
   private unowned let storage: any StorageSpace
-  /// Transfers the leadership to another voter; false if none is connected.
-  private let passLeadership: () -> Bool
+  /// Transfers the leadership to the connected voter with this number, and calls back at the end. False if there are not that many.
+  private let passLeadership: (_ successor: Int, _ done: @escaping () -> Void) -> Bool
   private let log: Log
 
   private var disk = DiskSpace()
@@ -32,12 +36,12 @@ final class SpaceMonitor {
   /// This member raised its alarm itself, so it may disarm it too.
   private var ownsAlarm = false
   private var didWarnOfQuota = false
-  /// This leader had no disk space and began a leadership transfer.
-  private var didPassLeadership = false
+  /// Leadership transfers for lack of space: how many began, whether one is under way, and the checks since this member led.
+  private var transfers: (count: Int, isUnderWay: Bool, checksAsFollower: Int) = (0, false, 0)
 
   init(
     _ stateMachine: StateMachine, proposer: any Proposer, status: any ReplicaStatus, storage: any StorageSpace,
-    log: Log, passLeadership: @escaping () -> Bool
+    log: Log, passLeadership: @escaping (Int, @escaping () -> Void) -> Bool
   ) {
     self.stateMachine = stateMachine
     self.proposer = proposer
@@ -50,7 +54,7 @@ final class SpaceMonitor {
   // MARK: Writes
 
   /// Writes are refused before they are proposed: even an entry that is refused when it is applied takes space in the log.
-  var refusesWrites: Bool { disk.isShort && ownsAlarm }
+  var refusesWrites: Bool { disk.isShort && ownsAlarm && (status.isLeader || isProposing || hasAlarm) }
 
   /// Refuses a write that the store has no space for, and raises the alarm.
   /// As etcd 3.4: api/v3rpc/quota.go.
@@ -137,7 +141,13 @@ final class SpaceMonitor {
     if disk.measure(freeBytes: free) { storage.post(.giveUpNextFile) }
     if disk.log == .short { storage.post(.checkSpace) }
     if disk.isShort != wasShort { logChange(freeBytes: free) }
-    if disk.isShort { endWrites() } else { didPassLeadership = false }
+    // A store that cannot be written is in memory, and the member serves from there for a while.
+    let holdsTooMuch: Bool =
+      disk.isStoreFull && !status.isLeader && storage.unwrittenBytes > Limits.Store.fullDiskHeldBytes
+    storage.setStalled(disk.log == .full || holdsTooMuch || storage.isInstallWaiting)
+    transfers.checksAsFollower = status.isLeader ? 0 : transfers.checksAsFollower + 1
+    if !disk.isShort || transfers.checksAsFollower > Limits.Store.handOverChecks { transfers.count = 0 }
+    if disk.isShort, status.isLeader, !transfers.isUnderWay { endWrites() }
   }
 
   private func logChange(freeBytes: Int64) {
@@ -149,16 +159,11 @@ final class SpaceMonitor {
         + "refused until there is room; nothing acknowledged was lost")
   }
 
-  /// The cluster continues with the members that have space, so a leader without space transfers its leadership. If it cannot,
-  /// or becomes leader again because the others have no space either, it raises the alarm, which ends all writes. A follower
-  /// only falls behind. But if its log still grows while its store cannot, the difference fills the memory, so it raises the
-  /// alarm too.
+  /// The cluster continues with the members that have space, so a leader without space transfers its leadership. If it has tried each other
+  /// voter and still leads, they have no space either. Then it raises the alarm, which ends all writes.
   private func endWrites() {
-    guard status.isLeader || storage.unwrittenBytes > Limits.Store.fullDiskHeldBytes else { return }
-    if status.isLeader, !status.isAlone, !didPassLeadership, passLeadership() {
-      didPassLeadership = true
-      return
-    }
+    transfers.isUnderWay = passLeadership(transfers.count) { [unowned self] in transfers.isUnderWay = false }
+    if transfers.isUnderWay { return transfers.count += 1 }
     if disk.log != .full { raiseAlarm() } else { ownsAlarm = true }
   }
 }

@@ -50,7 +50,7 @@ extension Member {
       log(.info, words, zap: ZapLine(.info, words, LogField("local-member-id", driver.id.hex)))
       return false
     }
-    if members.longestConnected == nil {
+    if members.successors.isEmpty {
       let reason = RPCStatus.unhealthy.message
       log(
         .warning, "\(driver.id.hex) failed to transfer leadership (\(reason))",
@@ -59,7 +59,7 @@ extension Member {
           LogField("error", reason)
         ))
     }
-    return members.longestConnected != nil
+    return !members.successors.isEmpty
   }
 
   /// Stops a leaving member when another one leads and no caller waits. Call once per turn.

@@ -63,7 +63,8 @@ final class Publisher {
 
   private func failed(_ reason: String) {
     state = .waiting
-    guard !status.isStopping else { return }
+    // A full disk is logged already, and would fail each tick.
+    guard !status.isStopping, reason != RPCStatus.diskFull.message else { return }
     log(.warning, "failed to publish local member to cluster: \(reason); trying again")
   }
 

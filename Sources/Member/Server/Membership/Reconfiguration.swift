@@ -138,17 +138,17 @@ final class Reconfiguration: ClusterChanges {
     replica.transferLeadership(to: target, now: loop.now, done)
   }
 
-  /// The voter that has been connected longest.
-  var longestConnected: MemberID? {
+  /// The other voters that are connected, those with the oldest links first.
+  var successors: [MemberID] {
     replica.confState.voters.map { MemberID($0) }
       .compactMap { id in network.transport.activeSince(id).map { (id, $0) } }
-      .min { $0.1 < $1.1 }?.0
+      .sorted { $0.1 < $1.1 }.map(\.0)
   }
 
-  /// Transfers the leadership to another voter; false if none is connected.
-  func passLeadership() -> Bool {
-    guard let target = longestConnected else { return false }
-    transferLeadership(to: target) { _ in }
+  /// Transfers the leadership to one of the `successors`; false if there are not that many.
+  func passLeadership(to successor: Int = 0, _ done: @escaping () -> Void = {}) -> Bool {
+    guard let target = successors.dropFirst(successor).first else { return false }
+    transferLeadership(to: target) { _ in done() }
     return true
   }
 }

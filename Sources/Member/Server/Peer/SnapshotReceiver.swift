@@ -4,6 +4,7 @@ import Event
 import Glibc
 import HTTP
 import Raft
+import Replica
 import StateMachine
 import Storage
 import Telemetry
@@ -77,6 +78,7 @@ final class SnapshotReceiver {
     guard message.to == messages.driver.id.rawValue, message.isValid else {
       return refuse(400, "a snapshot that no member sends")
     }
+    if messages.replica.isStalled { return refuse(500, RPCStatus.diskFull.message) }
     if let earlier = messages.network.snapshotReceiver {
       // A leader sends one at a time, so it has given the earlier one up. The end of that connection may never arrive.
       if message.from == messages.driver.leaderID {

@@ -50,4 +50,5 @@ extension ReplicaDriver: StorageSpace {
   var directory: String { snapshots.directory }
   var freeBytes: Int64? { try? SystemDisk().freeBytes(at: directory) }
   var unwrittenBytes: Int { store.pendingBytes }
+  func setStalled(_ isStalled: Bool) { replica.setStalled(isStalled) }
 }

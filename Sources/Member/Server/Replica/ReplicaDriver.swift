@@ -56,6 +56,7 @@ final class ReplicaDriver {
   private var loneWrites = LoneWrites()
   private var knownCommits: UInt64 = 0
   private var snapshotEncoding = TimeSpan.zero
+  private(set) var isInstallWaiting: Bool = false
 
   init(
     _ start: MemberStart, _ options: ReplicaOptions, _ longWork: LongWork, skipsSync: Bool, loop: EventLoop,
@@ -253,7 +254,10 @@ final class ReplicaDriver {
     _ = Base.Thread(name: "etcd-install") {
       let result: Result<TransferBox<ReceivedStore>, BackendError>
       do throws(BackendError) {
-        let file = try ImportedStore(image: image, path: path, unsafeNoSync: unsafeNoSync)
+        let file = try ImportedStore.whenThereIsSpace(image: image, path: path, unsafeNoSync: unsafeNoSync) {
+          error in
+          loopTasks.post { member in member.driver.installWaits(error) }
+        }
         let backend = try LMDBBackend(of: file, onCommitted: { wake.signal() })
         let state = LoadedSnapshot(backend: backend, options: options)
         result = .success(TransferBox(ReceivedStore(file: file, backend: backend, state: state)))
@@ -262,7 +266,13 @@ final class ReplicaDriver {
     }
   }
 
+  private func installWaits(_ error: BackendError) {
+    if !isInstallWaiting { log(.error, "the received snapshot waits for disk space: \(error)") }
+    isInstallWaiting = true
+  }
+
   private func install(_ snapshot: RaftSnapshot, _ result: Result<TransferBox<ReceivedStore>, BackendError>) {
+    isInstallWaiting = false
     guard !replica.isStopped else { return }
     let index = snapshot.metadata.index
     do {

@@ -16,6 +16,21 @@ package final class ImportedStore: Sendable {
     environment = try StoreFile.importImage(image, into: path, unsafeNoSync: unsafeNoSync, isChecked: true)
   }
 
+  /// The same, but waits on a full disk: once the log has a snapshot, its store must follow. `waits` hears of each failed attempt.
+  package static func whenThereIsSpace(
+    image: String, path: String, unsafeNoSync: Bool, waits: (BackendError) -> Void
+  ) throws(BackendError) -> ImportedStore {
+    var retry: FullDiskRetry = FullDiskRetry()
+    while true {
+      do throws(BackendError) {
+        return try ImportedStore(image: image, path: path, unsafeNoSync: unsafeNoSync)
+      } catch {
+        try retry.pause(after: error)
+        waits(error)
+      }
+    }
+  }
+
   deinit { if !isInPlace.isRaised { StoreFile.discard(environment) } }
 
   /// Replaces the store at the path. A backend that has it open must be closed before. Frozen views of it stay
