@@ -121,6 +121,17 @@ groups:
           summary: "A commit of the store takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
           description: Requests do not wait for it, but memory holds what is not committed.
 
+      - alert: etcdDiskLowSpace
+        expr: |
+          etcd_disk_free_bytes{job=~".*etcd.*"} < 500e6
+          or etcd_disk_free_bytes{job=~".*etcd.*"} < etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcddisklowspace
+          summary: "{{ $labels.instance }} has {{ $value | humanize }}B of free disk space."
+          description: On a full disk the member stops taking writes. Free some space; no restart is needed.
+
       - alert: etcdDatabaseQuotaLowSpace
         expr: |
           100 * last_over_time(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"}[5m])

@@ -46,10 +46,14 @@ extension Member {
     return facts
   }
 
-  private var diskFacts: DiskFacts? {
-    guard let space = try? SystemDisk().space(at: driver.directory) else { return nil }
+  /// Of the disk with the store, or of that with the log if it has less space.
+  var diskFacts: DiskFacts? {
+    guard var space = try? SystemDisk().space(at: driver.directory) else { return nil }
     var facts = DiskFacts()
     facts.directory = settings.dataDirectory
+    if let other = try? SystemDisk().space(at: settings.walDirectory), other.free < space.free {
+      (space, facts.directory) = (other, settings.walDirectory)
+    }
     facts.freeBytes = space.free
     facts.totalBytes = space.total
     facts.syncMedian = housekeeping.syncs.percentile(0.5, of: metrics.syncTimes)

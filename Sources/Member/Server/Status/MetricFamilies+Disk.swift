@@ -30,6 +30,13 @@ extension MetricFamily {
     .gauge(
       "etcd_disk_defrag_inflight", "Whether or not defrag is active on the member. 1 means active, 0 means not."
     ) { Double($0.counters.defragmentsUnderWay) },
+    // Ours alone.
+    .gauge("etcd_disk_free_bytes", "Free space on the disk of the store or of the WAL, whichever has less.") {
+      Double($0.diskFreeBytes)
+    },
+    .gauge("etcd_disk_size_bytes", "Size of the disk that etcd_disk_free_bytes is about.") {
+      Double($0.diskBytes)
+    },
     // A commit of LMDB writes and syncs; it neither rebalances nor spills, so those two stay empty.
     .histogram(
       "etcd_debugging_disk_backend_commit_write_duration_seconds",

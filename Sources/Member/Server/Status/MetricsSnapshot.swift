@@ -32,6 +32,8 @@ struct MetricsSnapshot {
   var replicaCounters = ReplicaCounters()
   var alarms: [AlarmMember] = []
   var authRevision: UInt64 = 0
+  var diskFreeBytes: Int64 = 0
+  var diskBytes: Int64 = 0
 
   // Backups.
   var backupBytes: UInt64 = 0
@@ -123,6 +125,7 @@ extension Member {
     snapshot.storeBytesInUse = driver.store.sizeInUseBytes
     snapshot.storeReaders = driver.store.openReaders
     snapshot.quotaBytes = settings.quotaBytes ?? 0
+    if let disk = diskFacts { (snapshot.diskFreeBytes, snapshot.diskBytes) = (disk.freeBytes, disk.totalBytes) }
     snapshot.collect(stateMachine)
     if let status = backups?.status {
       snapshot.backupBytes = status.progress.bytes
