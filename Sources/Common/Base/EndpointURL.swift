@@ -18,10 +18,9 @@ package struct EndpointURL: Hashable, Comparable, Sendable {
   }
 
   package let scheme: Scheme
-  /// `host:port` as written, IPv6 in brackets. For unix sockets, the whole text is the socket's file name in the working
-  /// directory, including the colon, as in etcd.
+  /// `host:port` as written, IPv6 in brackets. For unix sockets, the whole text is the socket's path, including any colon, as in etcd.
   package let authority: String
-  /// Host without brackets; may be empty (`http://:2380`).
+  /// Host without brackets, its zone decoded; may be empty (`http://:2380`).
   package let host: String
   /// Digits, or empty (`http://127.0.0.1:`).
   package let port: String
@@ -44,7 +43,7 @@ package struct EndpointURL: Hashable, Comparable, Sendable {
     self.scheme = scheme
     self.host = host
     self.port = port
-    authority = host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    authority = host.contains(":") ? "[\(host.replacing("%", with: "%25"))]:\(port)" : "\(host):\(port)"
     user = ""
     suffix = ""
   }
@@ -56,14 +55,16 @@ package struct EndpointURL: Hashable, Comparable, Sendable {
     guard let scheme = Scheme(rawValue: parts.scheme) else {
       throw Failure(text: "URL scheme must be http, https, unix, or unixs: \(text)")
     }
-    guard let (host, port) = splitHostPort(parts.host) else {
+    // As etcd 3.6: any path may name a socket.
+    let isPath: Bool = scheme.isUnix && !(parts.host + parts.path).isEmpty
+    guard let (host, port) = splitHostPort(parts.host) ?? (isPath ? ("localhost", "") : nil) else {
       throw Failure(text: "URL address does not have the form \"host:port\": \(text)")
     }
-    guard parts.path.isEmpty else { throw Failure(text: "URL must not contain a path: \(text)") }
+    guard parts.path.isEmpty || isPath else { throw Failure(text: "URL must not contain a path: \(text)") }
     self.scheme = scheme
-    self.host = host
+    self.host = decodingZone(host)
     self.port = port
-    authority = parts.host
+    authority = parts.host + parts.path
     user = parts.user
     suffix = parts.suffix
   }
@@ -85,7 +86,7 @@ package struct EndpointURL: Hashable, Comparable, Sendable {
   }
 
   /// True if the host is an IP address, as listening requires.
-  package var hasAddress: Bool { isAddress(host) }
+  package var hasAddress: Bool { isAddress(withoutZone(host)) }
 }
 
 extension [EndpointURL] {
@@ -97,6 +98,16 @@ extension [EndpointURL] {
 package func isAddress(_ text: String) -> Bool {
   var address = in6_addr()
   return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1
+}
+
+/// The host of a URL as the system knows it: `fe80::1%25eth0` is `fe80::1%eth0`.
+package func decodingZone(_ host: String) -> String {
+  host.hasSuffix("%25") ? host : host.replacing("%25", with: "%", maxReplacements: 1)
+}
+
+/// An IPv6 address without its zone, which means something on this machine only.
+package func withoutZone(_ host: String) -> String {
+  host.utf8.contains(UInt8(ascii: "%")) ? String(host.prefix { $0 != "%" }) : host
 }
 
 /// Splits `host:port` or `[host]:port`; nil for any other form. As Go: net.SplitHostPort.

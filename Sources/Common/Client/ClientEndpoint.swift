@@ -37,7 +37,9 @@ package struct ClientEndpoint: Equatable, Sendable {
   /// The `:authority` of requests.
   package var requestAuthority: String { isUnixSocket ? "localhost" : authority }
   /// The host without brackets. The whole authority if there is no port.
-  package var host: String { isUnixSocket ? "localhost" : splitHostPort(authority)?.host ?? authority }
+  package var host: String {
+    isUnixSocket ? "localhost" : decodingZone(splitHostPort(authority)?.host ?? authority)
+  }
   package var port: UInt16? { splitHostPort(authority).flatMap { UInt16($0.port) } }
 }
 

@@ -87,7 +87,7 @@ package final class Listener {
       (descriptor, address) = (inherited, wanted)
     } else {
       ownsPath = true
-      (descriptor, address) = try Self.bind(wanted, reusesPort: reusesPort)
+      (descriptor, address) = try Self.bindEveryFamily(wanted, reusesPort: reusesPort)
     }
     if descriptor >= 0 {
       if wanted.family != AF_UNIX { setTCPOptions(descriptor) }
@@ -104,18 +104,38 @@ package final class Listener {
   package static func obstacle(to wanted: SocketAddress, reusesPort: Bool = false) -> EventError? {
     if case .unix = wanted.kind { return nil }
     do throws(EventError) {
-      Glibc.close(try bind(wanted, reusesPort: reusesPort, listens: false).0)
+      Glibc.close(try bindEveryFamily(wanted, reusesPort: reusesPort, listens: false).0)
       return nil
     } catch { return error }
   }
 
-  private static func bind(
+  /// As in Go, `0.0.0.0` and `::` both mean all addresses, of IPv6 too where the system has it.
+  private static func bindEveryFamily(
     _ wanted: SocketAddress, reusesPort: Bool, listens: Bool = true
+  ) throws(EventError) -> (Int32, SocketAddress) {
+    guard wanted.isWildcard else { return try bind(wanted, reusesPort: reusesPort, listens: listens) }
+    do throws(EventError) {
+      return try bind(.ip(SocketAddress.anyIPv6, port: wanted.port), reusesPort: reusesPort, listens: listens)
+    } catch {
+      // Another listener may have the port on an IPv6 address.
+      guard wanted.family == AF_INET || error.errno == EAFNOSUPPORT else { throw error }
+      return try bind(.ip([0, 0, 0, 0], port: wanted.port), reusesPort: reusesPort, listens: listens)
+    }
+  }
+
+  private static func bind(
+    _ wanted: SocketAddress, reusesPort: Bool, listens: Bool
   ) throws(EventError) -> (Int32, SocketAddress) {
     let action = "listen \(wanted.network) \(wanted)"
     let descriptor = socket(wanted.family, SOCK_STREAM_ | SOCK_NONBLOCK_ | SOCK_CLOEXEC_, 0)
     guard descriptor >= 0 else { throw EventError(action, call: "socket", errno: errno) }
-    if case .unix(let path) = wanted.kind { unlink(path) }
+    // Only a socket or an empty file: a mistyped path must not cost a file.
+    var status: stat = stat()
+    if case .unix(let path) = wanted.kind, lstat(path, &status) == 0,
+      status.st_mode & S_IFMT == S_IFSOCK || status.st_size == 0
+    {
+      unlink(path)
+    }
     var one: Int32 = 1
     setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &one, 4)
     if reusesPort { setsockopt(descriptor, SOL_SOCKET, SO_REUSEPORT, &one, 4) }

@@ -11,7 +11,10 @@ package enum ListeningSockets {
 
   /// A socket from outside that is bound to this address; nil if there is none. The caller owns it.
   static func take(_ address: SocketAddress) -> Int32? {
-    guard let descriptor = inherited.first(where: { self.address(of: $0) == address }) else { return nil }
+    let fits: (SocketAddress) -> Bool = {
+      $0 == address || $0.isWildcard && address.isWildcard && $0.port == address.port
+    }
+    guard let descriptor = inherited.first(where: { fits(self.address(of: $0)) }) else { return nil }
     _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
     return descriptor

@@ -18,7 +18,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 
   package init(kind: Kind) { self.kind = kind }
 
-  /// A literal address (`127.0.0.1`, `::1`, with or without brackets); nil for names. Empty means all interfaces.
+  /// A literal address (`127.0.0.1`, `::1`, `fe80::1%eth0`, with or without brackets); nil for names. Empty means all interfaces.
   package init?(literal host: String, port: UInt16) {
     var host = host
     if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
@@ -30,8 +30,11 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     var v6 = in6_addr()
     if inet_pton(AF_INET, host, &v4) == 1 {
       self = .ip(withUnsafeBytes(of: v4) { Bytes($0) }, port: port)
-    } else if inet_pton(AF_INET6, host, &v6) == 1 {
-      self = .ip(withUnsafeBytes(of: v6) { Bytes($0) }, port: port)
+    } else if inet_pton(AF_INET6, withoutZone(host), &v6) == 1 {
+      let zone: String = String(host.drop { $0 != "%" }.dropFirst())
+      kind = .ip(
+        withUnsafeBytes(of: v6) { Bytes($0) }, port: port,
+        scope: zone.isEmpty ? 0 : UInt32(zone) ?? if_nametoindex(zone))
     } else {
       return nil
     }
@@ -54,6 +57,11 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     case .unix(let path): path
     case .ip(let bytes, _, _): Self.text(bytes)
     }
+  }
+
+  /// `0.0.0.0` or `::`.
+  package var isWildcard: Bool {
+    if case .ip(let bytes, _, _) = kind { bytes.allSatisfy { $0 == 0 } } else { false }
   }
 
   package var isLoopback: Bool {

@@ -27,7 +27,8 @@ package struct Request {
   ) {
     self.method = method
     self.path = path
-    self.authority = authority
+    // The path of a unix socket is no host.
+    self.authority = authority.utf8.contains(UInt8(ascii: "/")) ? "localhost" : authority
     self.scheme = scheme
     self.headers = headers
     self.body = body

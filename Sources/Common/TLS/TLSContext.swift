@@ -103,7 +103,8 @@ package final class TLSContext {
       let revoked: Result<RevocationList?, TLSError>
       do throws(TLSError) { revoked = .success(try revocations()) } catch { revoked = .failure(error) }
       return TLSSession(
-        self, ssl, host: settings.serverName.isEmpty ? host : settings.serverName, revoked: revoked)
+        self, ssl, host: settings.serverName.isEmpty ? withoutZone(host) : settings.serverName, revoked: revoked
+      )
     }
   }
 

@@ -119,6 +119,13 @@ package final class HTTPServer: ConnectionOwner {
     _ url: EndpointURL, context: ServerContext, tls: TLSContext?, isReserved: Bool = false
   ) throws(ListenError) {
     let address = try Self.address(of: url)
+    // `0.0.0.0` has the port on the IPv6 addresses too, which may be listed beside it.
+    let wildcard: Port? = ports.first {
+      $0.address.isWildcard && $0.address.port == address.port && $0.context === context
+    }
+    if let wildcard, url.host.contains(":"), url.scheme.isSecure ? wildcard.tls != nil : wildcard.takesPlain {
+      return
+    }
     let tls = url.scheme.isSecure ? tls : nil
     // As etcd's cmux: one address may serve http and https. The first byte tells them apart.
     if !isReserved, let port = ports.first(where: { $0.address == address && $0.context === context }) {
