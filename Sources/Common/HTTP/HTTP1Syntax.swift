@@ -18,23 +18,24 @@ enum HTTP1Syntax {
     var position = 0
   }
 
-  /// Length of the head including its empty line; nil if it is incomplete. Lines must end in CR LF.
+  /// Length of the head including its empty line; nil if it is incomplete. Lines end in CR LF or in LF (RFC 9112, 2.2).
   static func headCount(_ bytes: UnsafeRawBufferPointer, _ scan: inout Scan) throws(HTTP1Fault) -> Int? {
     while scan.position < bytes.count, let base = bytes.baseAddress,
       let found = memchr(base + scan.position, 0x0A, bytes.count - scan.position)
     {
       let end = UnsafeRawPointer(found) - base
-      guard end > scan.lineStart, bytes[end - 1] == 0x0D else { throw .badRequest }
-      if end == scan.lineStart + 1 { return end + 1 }
+      if end == scan.lineStart || end == scan.lineStart + 1 && bytes[end - 1] == 0x0D { return end + 1 }
       scan.lineStart = end + 1
       scan.position = end + 1
     }
     scan.position = bytes.count
+    // Another protocol, such as TLS, would never complete a head.
+    if let first = bytes.first, first != 0x0D, !isTokenCharacter(first) { throw .badRequest }
     if bytes.count > Limits.Request.headerBytes { throw .headTooLarge }
     return nil
   }
 
-  /// Calls `line` with each line of a head, without its CR LF. Leaves out the empty last line.
+  /// Calls `line` with each line of a head, without its end. Leaves out the empty last line.
   static func eachLine(
     _ head: UnsafeRawBufferPointer, _ line: (UnsafeRawBufferPointer) throws(HTTP1Fault) -> Void
   ) throws(HTTP1Fault) {
@@ -42,7 +43,7 @@ enum HTTP1Syntax {
     while start < head.count - 2, let base = head.baseAddress {
       guard let found = memchr(base + start, 0x0A, head.count - start) else { throw .badRequest }
       let end = UnsafeRawPointer(found) - base
-      try line(UnsafeRawBufferPointer(rebasing: head[start..<(end - 1)]))
+      try line(UnsafeRawBufferPointer(rebasing: head[start..<(head[end - 1] == 0x0D ? end - 1 : end)]))
       start = end + 1
     }
   }
