@@ -133,6 +133,7 @@ struct ConfigFile {
     // YAML reads unquoted `on` and `off` as booleans. etcd 3.4 refuses them; we accept them.
     case ("string", .flag(let value)) where flag.file == .proxy: text = value ? "on" : "off"
     case ("string", _), ("bool", _), ("[]string", _): throw Self.mismatch(value.kind, field + goType)
+    case (_, .text(let word)) where flag.flag.bytes(inSize: word) != nil: text = word
     case (_, .number(let number)):
       guard Self.fits(number, goType) else { throw Self.mismatch("number \(number)", field + goType) }
       text = goType == "time.Duration" ? number + "ns" : number

@@ -273,7 +273,9 @@ extension TLSSession {
     let settings = context.settings
     let isAllowed =
       if !settings.allowedCNs.isEmpty {
+        // In etcd 3.4 the flag is one name, which may have commas.
         settings.allowedCNs.contains(names.commonName)
+          || settings.allowedCNs.joined(separator: ",") == names.commonName
       } else if !settings.allowedHostnames.isEmpty {
         settings.allowedHostnames.contains { names.isGood(for: $0) }
       } else {

@@ -85,6 +85,7 @@ extension Flag {
   package func set(
     _ text: String, on target: inout Target, _ dialect: FlagDialect = .go, isRepeated: Bool = false
   ) throws(InvalidFlagValue) {
+    let text: String = bytes(inSize: text) ?? text
     switch kind {
     case .text(let path): target[keyPath: path] = text
     case .choice(let path, let words):
@@ -104,7 +105,7 @@ extension Flag {
     case .origins(let path):
       target[keyPath: path] = text == "*" ? ["*"] : text.isEmpty ? [] : try readURLs(text).map(\.text)
     case .list(let path):
-      let words = text.isEmpty ? [] : commaSeparated(text)
+      let words: [String] = text.isEmpty ? [] : dialect == .pflag ? listedWords(text) : commaSeparated(text)
       if isRepeated, dialect == .pflag {
         target[keyPath: path] += words
       } else {
@@ -119,6 +120,11 @@ extension Flag {
     case .featureGates(let path): target[keyPath: path] = try FeatureGates(parsing: text)
     case .ignored: break
     }
+  }
+
+  /// The digits for a size with a unit, such as `8GB` or `1.5GiB`. Nil for other texts, and for flags that count no bytes.
+  func bytes(inSize text: String) -> String? {
+    name.hasSuffix("-bytes") ? parseSize(text).map { String($0) } : nil
   }
 
   /// The value in the form that the command line accepts.
@@ -152,6 +158,15 @@ extension Flag {
     case .duration: "time.Duration"
     case .list, .repeated: "[]string"
     }
+  }
+}
+
+/// Words between commas, without the quotation marks that env files and manifests leave around one of them or around all. Go's pflag
+/// reads CSV; no word here has a comma of its own.
+package func listedWords(_ text: String) -> [String] {
+  commaSeparated(text).map { word in
+    let rest: Substring = word.trimmingPrefix("\"")
+    return String(rest.hasSuffix("\"") ? rest.dropLast() : rest)
   }
 }
 

@@ -57,7 +57,7 @@ extension MemberFlag {
       "Files of the write-ahead log that are kept; 0 keeps all."),
     MemberFlag(
       "quota-backend-bytes", .int64(\.quotaBackendBytes), "0", .member,
-      "Size of the store at which writing stops and an alarm is raised; 0 means 2 GiB, a negative number no bound."
+      "Size of the store at which writing stops and an alarm is raised; 0 means 2 GiB, a negative number no bound. Sizes may have a unit: 8GB, 8GiB."
     ),
     MemberFlag(
       "backend-batch-interval", .duration(\.backendBatchInterval), "0s", .member,

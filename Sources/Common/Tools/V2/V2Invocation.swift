@@ -109,8 +109,8 @@ final class V2Invocation {
       : discovered.joined(separator: ",")
     let text = given ?? "http://127.0.0.1:2379,http://127.0.0.1:4001"
     var endpoints: [EndpointURL] = []
-    for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-      let written = part.contains("://") ? String(part) : "http://\(part)"
+    for part in listedWords(text) {
+      let written = part.contains("://") ? part : "http://\(part)"
       do throws(EndpointURL.Failure) { endpoints.append(try EndpointURL(parsing: written)) } catch {
         throw .plain(error.text)
       }
