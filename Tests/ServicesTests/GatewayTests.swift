@@ -147,7 +147,7 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
   @Test(arguments: [
     (StatusCode.invalidArgument, "400 Bad Request"), (.notFound, "404 Not Found"),
     (.permissionDenied, "403 Forbidden"),
-    (.resourceExhausted, "429 Too Many Requests"), (.failedPrecondition, "412 Precondition Failed"),
+    (.resourceExhausted, "429 Too Many Requests"), (.failedPrecondition, "400 Bad Request"),
     (.outOfRange, "400 Bad Request"), (.unauthenticated, "401 Unauthorized"),
     (.unavailable, "503 Service Unavailable"),
     (.unimplemented, "501 Not Implemented"), (.deadlineExceeded, "504 Gateway Timeout"),

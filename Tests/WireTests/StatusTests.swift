@@ -37,7 +37,7 @@ import Testing
 
   @Test("the gateway's HTTP status follows from the code")
   func http() {
-    let expected: [Int] = [200, 408, 500, 400, 504, 404, 409, 403, 429, 412, 409, 400, 501, 500, 503, 500, 401]
+    let expected: [Int] = [200, 408, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401]
     for (code, status) in expected.enumerated() {
       #expect(StatusCode(rawValue: UInt32(code)).httpStatus == status)
     }

@@ -36,13 +36,12 @@ package struct StatusCode: RawRepresentable, Hashable, Sendable {
   package var httpStatus: Int {
     switch self {
     case .ok: 200
-    case .invalidArgument, .outOfRange: 400
+    case .invalidArgument, .failedPrecondition, .outOfRange: 400
     case .unauthenticated: 401
     case .permissionDenied: 403
     case .notFound: 404
     case .cancelled: 408
     case .alreadyExists, .aborted: 409
-    case .failedPrecondition: 412
     case .resourceExhausted: 429
     case .unimplemented: 501
     case .unavailable: 503
