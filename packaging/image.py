@@ -88,7 +88,7 @@ def main(archive, directory, version):
     architecture = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
     config = {
         "architecture": architecture, "os": "linux",
-        "config": {"Cmd": ["/usr/local/bin/etcd"], "Env": ["PATH=/usr/local/bin", "ETCD_DATA_DIR=/var/lib/etcd"], "WorkingDir": "/",
+        "config": {"Cmd": ["/usr/local/bin/etcd"], "Env": ["PATH=/usr/local/bin", "ETCD_DATA_DIR=/var/lib/etcd", "DEFAULT_ETCD_DATA_DIR=/var/lib/etcd"], "WorkingDir": "/",
                    "ExposedPorts": {"2379/tcp": {}, "2380/tcp": {}}, "Volumes": {"/var/lib/etcd": {}}},
         "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(files).hexdigest()]}}
     manifest = {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",

@@ -4,9 +4,11 @@ import Glibc
 extension ConfigInput {
   /// The input of this process. Reads the clock now; reads files and the default route only on demand.
   package static func ofThisProcess() -> ConfigInput {
-    ConfigInput(
+    var input: ConfigInput = ConfigInput(
       arguments: Array(ProcessArguments.texts.dropFirst()), environment: allVariables(),
       now: WallTime.now(), readFile: { readWholeFile($0) }, defaultHost: { defaultRouteAddress() })
+    input.mayExist = { access($0, F_OK) == 0 || errno == EACCES }
+    return input
   }
 
   private static func allVariables() -> [String] {

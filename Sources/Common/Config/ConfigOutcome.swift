@@ -68,6 +68,8 @@ package struct ConfigInput: Sendable {
   package var readFile: @Sendable (String) -> Result<Bytes, FileFailure>
   /// Called only if a listener is bound to every address and no address is advertised.
   package var defaultHost: @Sendable () -> DefaultHost
+  /// False only if the path is known not to exist.
+  package var mayExist: @Sendable (String) -> Bool = { _ in false }
 
   package init(
     arguments: [String], environment: [String] = [], now: WallTime = WallTime(nanoseconds: 0),

@@ -76,6 +76,7 @@ private struct ConfigReader {
     if settings.configFile.isEmpty {
       try readEnvironment()
       applyDependentDefaults()
+      findEarlierData()
     } else {
       failure = readFile()
     }
@@ -154,6 +155,7 @@ private struct ConfigReader {
       let name = String(entry.prefix { $0 != "=" })
       if used.contains(name) { continue }
       if shadowed.contains(name) {
+        if isUnitDefault(name) { continue }
         throw .conflict(
           "conflicting environment variable \(goQuoted(name)) is shadowed by corresponding command-line flag (either unset environment variable or disable flag)"
         )
@@ -163,6 +165,31 @@ private struct ConfigReader {
         notes.append(.init(.warning, "pkg/flags", "unrecognized environment variable \(entry)\(meant)"))
       }
     }
+  }
+
+  /// A unit file marks its own value of `ETCD_X` by the same value in `DEFAULT_ETCD_X`. A flag may override such a variable.
+  private func isUnitDefault(_ variable: String) -> Bool {
+    input.variable("DEFAULT_" + variable).map { $0 == input.variable(variable) } ?? false
+  }
+
+  /// A unit without a data directory has left the data in `NAME.etcd`. The default of a later unit must not start an empty member beside it.
+  private mutating func findEarlierData() {
+    guard !given.contains("data-dir"), isUnitDefault("ETCD_DATA_DIR"), settings.text(ofFlag: "proxy") == "off"
+    else { return }
+    let names: [String] =
+      [settings.name] + (isUnitDefault("ETCD_NAME") && !given.contains("name") ? [Settings.defaults.name] : [])
+    guard let earlier = names.map({ "\($0).etcd" }).first(where: { input.mayExist($0 + "/member") }) else {
+      return
+    }
+    if !input.mayExist(settings.dataDirectory + "/member") {
+      settings.dataDirectory = earlier
+      settings.origins["data-dir"] = .derived("the data that is there")
+    }
+    notes.append(
+      .init(
+        .warning, "etcdmain",
+        "found a member's data in ./\(earlier); using \(settings.dataDirectory). Set ETCD_DATA_DIR, or move the data"
+      ))
   }
 
   private static let variables = MemberFlag.all.filter { $0.group != .ignored }.flatMap(\.variables)
