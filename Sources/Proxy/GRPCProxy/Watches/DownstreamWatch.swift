@@ -179,7 +179,10 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     let watch = Watch(
       id: id, knownRevision: create.startRevision == proxy.revisionOfNow + 1 ? proxy.revisionOfNow : 0,
       selection: selection, wantsFragments: create.fragment)
-    proxy.watches.watch(self, range, start: create.startRevision, wantsProgress: create.progressNotify) {
+    proxy.watches.watch(
+      self, range, start: create.startRevision, wantsProgress: create.progressNotify,
+      needsPreviousPairs: create.prevKv
+    ) {
       watcher in
       if let id { ids[id] = watcher }
       watches[watcher] = watch

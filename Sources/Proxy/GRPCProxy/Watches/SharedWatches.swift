@@ -63,11 +63,13 @@ final class SharedWatches {
 
   func watch(
     _ owner: any WatchOwner, _ range: WatchTable.Range, start: Int64, wantsProgress: Bool,
+    needsPreviousPairs: Bool = true,
     _ adopt: (WatchTable.WatcherID) -> Void
   ) {
     // Shared watches of the mirror are then as far as the mirror.
     mirrored?.deliver()
-    let (id, effects) = table.add(range, start: start, wantsProgress: wantsProgress)
+    let (id, effects) = table.add(
+      range, start: start, wantsProgress: wantsProgress, needsPreviousPairs: needsPreviousPairs)
     owners[id] = owner
     adopt(id)
     perform(effects)
@@ -186,7 +188,7 @@ final class SharedWatches {
     namespace.into(&create)
     create.startRevision = start
     create.progressNotify = true
-    create.prevKv = true
+    create.prevKv = range.hasPreviousPairs
     // The group's own number, so that replies need no second table.
     create.watchID = group
     return WatchRequest(requestUnion: .createRequest(create))

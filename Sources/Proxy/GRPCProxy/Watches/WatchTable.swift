@@ -12,6 +12,8 @@ struct WatchTable {
     var requiresLeader: Bool
     /// The mirror must not serve it: the cluster has compacted its start, or its client needs one source for all its watchers.
     var needsMember = false
+    /// Its events have the previous pairs, so that it serves all watchers. A member ends such a watch if a pair is compacted.
+    var hasPreviousPairs: Bool = true
   }
   typealias WatcherID = Int
   typealias GroupID = Int64
@@ -38,6 +40,7 @@ struct WatchTable {
     var group: GroupID?
     var wasCreated = false
     var wantsProgress: Bool
+    var needsPreviousPairs: Bool
   }
   private struct Group {
     var range: Range
@@ -82,9 +85,12 @@ struct WatchTable {
 
   // MARK: Watchers
 
-  mutating func add(_ range: Range, start: Int64, wantsProgress: Bool) -> (WatcherID, [Effect]) {
+  mutating func add(_ range: Range, start: Int64, wantsProgress: Bool, needsPreviousPairs: Bool = true) -> (
+    WatcherID, [Effect]
+  ) {
     lastWatcher += 1
-    watchers[lastWatcher] = Watcher(range: range, next: start, wantsProgress: wantsProgress)
+    watchers[lastWatcher] = Watcher(
+      range: range, next: start, wantsProgress: wantsProgress, needsPreviousPairs: needsPreviousPairs)
     return (lastWatcher, place(lastWatcher))
   }
 
@@ -187,6 +193,12 @@ struct WatchTable {
       guard let watcher = watchers[id] else { continue }
       watchers[id]?.group = nil
       if revision > 0, watcher.next >= revision {
+        effects += place(id)
+      } else if revision > 1, watcher.next == revision - 1, watcher.range.hasPreviousPairs,
+        !watcher.needsPreviousPairs
+      {
+        // Perhaps only the previous pair of its next event is gone.
+        watchers[id]?.range.hasPreviousPairs = false
         effects += place(id)
       } else {
         effects.append(watcher.wasCreated ? .ended(id) : .refused(id))
