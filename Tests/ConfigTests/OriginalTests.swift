@@ -32,7 +32,7 @@ struct OriginalTests {
       ["--listen-peer-urls=http://[::1]80"], ["--listen-peer-urls=127.0.0.1:80"], ["--listen-peer-urls=:80"],
       ["--listen-peer-urls=http://a b:80"], ["--listen-peer-urls=http://%zz:80"],
       ["--listen-peer-urls=http://a:1,,"],
-      ["--listen-peer-urls=http://1.1.1.1:80/"], ["--listen-peer-urls=unix:///tmp/x:1"],
+      ["--listen-peer-urls=http://1.1.1.1:80/"], ["--listen-peer-urls=unix://"],
       ["--listen-peer-urls=http:1.1.1.1:80"], ["--listen-peer-urls=http://"],
       ["--listen-peer-urls=//1.1.1.1:80"],
       ["--listen-peer-urls=http://1.1.1.1:80:90"], ["--listen-peer-urls=http://a<b:80"],

@@ -426,7 +426,7 @@ def post(server, path, body, headers=(), context=None):
             status, text = reply.status, reply.read().decode()
     except urllib.error.HTTPError as failure:
         status, text = failure.code, failure.read().decode()
-    return status, re.sub(r'"(cluster_id|member_id|raft_term|token)":"[^"]*"', r'"\1":""', text)
+    return gateway_status(server, status), re.sub(r'"(cluster_id|member_id|raft_term|token)":"[^"]*"', r'"\1":""', text)
 
 
 def gateway(pair, tokens):

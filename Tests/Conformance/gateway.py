@@ -79,7 +79,7 @@ class Gateway:
         text = blank(content.decode("utf-8", "replace"))
         if path.endswith("/alarm") and release(GO) == "3.4":  # there since 3.5
             text = re.sub(r'"header":\{[^}]*\},?', "", text)
-        return status, kept, text, trailers
+        return gateway_status(self.server, status), kept, text, trailers
 
     def post(self, path, body):
         """The reply of a request that must succeed."""

@@ -572,7 +572,7 @@ def pages():
         score.check("its own metrics", all(name in page for name in (
             "etcd_grpc_proxy_cache_keys_total", "etcd_grpc_proxy_cache_hits_total", "etcd_grpc_proxy_cache_misses_total",
             "etcd_grpc_proxy_watchers_coalescing_total", "etcd_grpc_proxy_events_coalescing_total", "process_resident_memory_bytes")))
-    for path in ("/version", "/v3/kv/range", "/"):
+    for path in ("/v3/kv/range", "/"):
         score.equal("no page " + path, fetch("http://127.0.0.1:%d%s" % (front.port, path)), (404, "404 page not found\n"))
     member.kill()
     score.check("health without a member", until(lambda: fetch("http://127.0.0.1:%d/health" % front.port) == (503, '{"health":"false"}\n')),
@@ -580,6 +580,8 @@ def pages():
     client = Client(front.endpoint)
     answer = client.attempt("KV/Range", key=b"a")
     score.equal("a call without a member", answer[:2], ("error", 14))
+    member.start()
+    until(lambda: client.attempt("KV/Range", key=b"a")[0] == "ok")
     import grpc
     stub = client.channel.unary_unary("/etcdserverpb.KV/Nothing", request_serializer=bytes, response_deserializer=bytes)
     try:

@@ -138,6 +138,11 @@ def release(program):
     return re.search(r"etcd Version: (\d+\.\d+)\.", run([program, "--version"])[1])[1]
 
 
+def gateway_status(server, status):
+    """Debian's 3.4 is built with a library that answers 412 for FailedPrecondition. Etcd's own releases answer 400."""
+    return 400 if status == 412 and server.binary != OURS else status
+
+
 def resident(pid):
     """Resident memory in MiB."""
     with open("/proc/%d/status" % pid) as f:

@@ -39,12 +39,12 @@ def reads():
         client.call("KV/Put", key=b"k%02d" % n, value=b"v")
     score.check("reads: it follows", until(lambda: is_following(front)), front.tail())
     ranges = lambda: member.metric("etcd_mvcc_range_total") or member.metric("etcd_debugging_mvcc_range_total")
-    before, began = ranges(), time.time()
-    for n in range(1000):
-        reply = client.call("KV/Range", key=b"k%02d" % (n % 100))
-        assert reply.count == 1
+    before = ranges()
+    code, out, err = run(["h2load", "-n", "4000", "-m", "200", *grpc_options(message("RangeRequest")(key=b"k00")),
+                          "http://%s/etcdserverpb.KV/Range" % front.endpoint], timeout=90)
+    assert "4000 succeeded" in out and client.call("KV/Range", key=b"k00").count == 1, out
     spent = ranges() - before
-    score.check("reads: a member sees few of them", spent < 110 * (time.time() - began) + 20, spent)
+    score.check("reads: a member sees few of many at once", spent < 400, spent)
     streams = [client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k", range_end=b"l"))]))
                for _ in range(20)]
     for stream in streams:

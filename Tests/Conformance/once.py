@@ -141,7 +141,8 @@ def farewells(score):
         for reason, flood in floods.items():
             for _ in range(3):
                 client, twice = GoClient(port), 0
-                for before in (b"", flood(client.connection), b""):
+                for is_flooded in (False, True, False):
+                    before = flood(client.connection) if is_flooded else b""
                     twice += not created(client.call("KV/Txn", creation(b"%s%08d" % (prefix, number)), before))
                     number += 1
                 score.equal("%s, %s: creations that found their key" % (name, reason), twice, 0)

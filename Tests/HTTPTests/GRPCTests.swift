@@ -53,8 +53,8 @@ import Testing
   @Test func `Encodings are refused by name`() {
     #expect(GRPC.fault(forEncodingIn: ["grpc-encoding": "identity"]) == nil)
     #expect(
-      GRPC.fault(forEncodingIn: ["grpc-encoding": "gzip"])
-        == GRPC.Fault(code: 12, message: "grpc: Decompressor is not installed for grpc-encoding \"gzip\""))
+      GRPC.fault(forEncodingIn: ["grpc-encoding": "snappy"])
+        == GRPC.Fault(code: 12, message: "grpc: Decompressor is not installed for grpc-encoding \"snappy\""))
   }
 
   @Test func `Percent-encoding goes both ways`() {

@@ -217,13 +217,17 @@ extension Bench {
     }
     let call = try pair.open(Request("GET", "/", authority: "h"))
     pair.run()
+    #expect(pair.caller.body.count == Limits.HTTP2.firstReplyWindowBytes)
+    // The window of a long reply widens when its reader goes on.
+    call.consumed(1)
+    pair.run()
     // The client's window took most of it: there is room again, and the producer is told.
     #expect(pair.recorder.events.last == "drained")
     let exchange = pair.recorder.exchanges[0]
     while exchange.canSend { exchange.send(Bytes(repeating: 2, count: 10_000)) }
     pair.run()
     #expect(pair.recorder.events.filter { $0 == "drained" }.count == 1)
-    #expect(pair.caller.body.count == Int(Limits.HTTP2.streamWindowBytes))
+    #expect(pair.caller.body.count == Int(Limits.HTTP2.streamWindowBytes) + 1)
     call.consumed(Int(Limits.HTTP2.streamWindowBytes))
     pair.caller.consumes = true
     pair.run()

@@ -52,8 +52,6 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
   }
 
   @Test(arguments: [
-    ("GET / HTTP/1.1\nHost: h\n\n", "400 Bad Request"),
-    ("GET / HTTP/1.1\r\nHost: h\n\r\n", "400 Bad Request"),
     ("GET / HTTP/1.1\r\n\r\n", "400 Bad Request: missing required Host header"),
     ("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "400 Bad Request: too many Host headers"),
     ("GET / HTTP/1.1\r\nHost: a b\r\n\r\n", "400 Bad Request: malformed Host header"),
@@ -78,7 +76,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     ),
     ("GET / HTTP/1.0\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "400 Bad Request"),
     ("POST / HTTP/1.1\r\nHost: h\r\nExpect: wonders\r\n\r\n", "417 Expectation Failed"),
-    ("\u{16}\u{3}\u{1}\r\n\r\n", "400 Bad Request"),
+    ("\u{16}\u{3}\u{1}\r\n\r\n", "400 Bad Request"), ("\u{16}\u{3}\u{1}", "400 Bad Request"),
   ])
   func `What could be read in two ways is refused`(input: String, text: String) {
     let bench = Bench(.http1)

@@ -72,28 +72,26 @@ import Wire
       cluster.run()
       cluster.advance(.milliseconds(900))
     }
-    /// Reads one after the other, as fast as they are answered.
-    func read(for span: TimeSpan) -> (reads: Int, waited: Int) {
-      let end = cluster.now + span
-      var (reads, waited) = (0, 0)
-      while cluster.now < end {
-        let reader = Reader()
-        cluster.mirror.wait(reader, revision: 0, now: cluster.now)
+    /// Reads in rounds, as fast as they are answered. Returns the milliseconds that they waited.
+    func read(rounds: Int, of count: Int) -> Int {
+      var waited = 0
+      for _ in 0..<rounds {
+        let readers = (0..<count).map { _ in Reader() }
+        for reader in readers { cluster.mirror.wait(reader, revision: 0, now: cluster.now) }
         cluster.run()
-        if reader.outcome == nil { waited += 1 }
-        while reader.outcome == nil {
+        while readers.last?.outcome == nil, waited < 10_000 {
           cluster.advance(.milliseconds(1))
           cluster.run()
+          waited += 1
         }
-        reads += 1
       }
-      return (reads, waited)
+      return waited
     }
-    let first = read(for: .milliseconds(1))
-    #expect(first.reads == 22 && first.waited == 1)
+    #expect(read(rounds: 200, of: 1) == 0)
+    _ = read(rounds: 30, of: 400)
     let before = cluster.confirmations
-    _ = read(for: .seconds(10))
-    #expect((320...350).contains(cluster.confirmations - before))
+    #expect((2_900...3_100).contains(read(rounds: 100, of: 400)))
+    #expect(cluster.confirmations - before == 100)
   }
 
   @Test func aRevisionIsAppliedWhenAllRangesHavePassedIt() {

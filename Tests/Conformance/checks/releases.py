@@ -4,7 +4,6 @@ For each difference its row in docs/differences.md, then the cases and the numbe
 all releases. What differs from all stands in the case itself, as `ours`.
 """
 HASHES = "HashKV at the revision of a compaction"
-ZIPPED = "compressed gRPC requests"
 CUT_SHORT = "code and text for a gRPC request that is cut short or has no valid path"
 
 LIKE_35 = {
@@ -25,7 +24,6 @@ LIKE_35 = {
 }
 LIKE_34 = {
     HASHES: {"KV-22 physical compaction": {6}, "KV-23 a compaction keeps the newest below it": {4}, "MAINT-10 hashes at revisions": {13}},
-    ZIPPED: {"GRPC-21 compression that is not spoken": {2, 3}},
     "Status": {"MAINT-02, 14 what is everyone's": {1}},
 }
 # What later releases answer differently.
