@@ -34,13 +34,13 @@ final class CommitThread: Sendable {
     let reports = self.reports
     self.orders = orders
     let stopFlag = self.stopFlag
-    thread = Thread(name: "commit") {
-      let worker = CommitWorker(environment, orders: orders, stopFlag: stopFlag) {
+    // The thread must not capture the environment: a replaced one has to close, and give its file's space back.
+    let worker: TransferBox<CommitWorker> = TransferBox(
+      CommitWorker(environment, orders: orders, stopFlag: stopFlag) {
         reports.post($0)
         onReport()
-      }
-      worker.run()
-    }
+      })
+    thread = Thread(name: "commit") { worker.value.run() }
   }
 
   func post(_ order: Order) { orders.post(order) }
