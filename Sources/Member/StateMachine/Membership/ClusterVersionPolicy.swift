@@ -33,10 +33,10 @@ package struct ClusterVersionPolicy {
     return lowest < own && lowest.isJustBefore(current) ? lowest : nil
   }
 
-  /// True when every member is of the version that the cluster was taken down to.
+  /// True when every member is of the version that the cluster was taken down to, or calls itself by an earlier one, as ours do.
   package func hasReachedTarget(_ versions: some Sequence<SemanticVersion>, current: SemanticVersion?) -> Bool {
     guard let target, target == current else { return false }
-    return versions.allSatisfy { $0.clusterVersion == target }
+    return versions.allSatisfy { $0.clusterVersion <= target }
   }
 }
 
