@@ -25,7 +25,8 @@ final class MaintenanceService: Service {
   private let log: Log
 
   /// Bounded by `Limits.Snapshot.clients`.
-  private var downloads: [SnapshotDownload] = []
+  /// Only the call owns its download, so the view ends with the call. While a view is open, the store reuses no page.
+  private var snapshotCalls: [ServerCall] = []
   /// Calls that wait for the running defragmentation.
   private var defragmentCalls: [ServerCall] = []
   private var defragmentBegan = Instant(nanoseconds: 0)
@@ -66,7 +67,7 @@ final class MaintenanceService: Service {
   }
 
   func cancelled(_ call: ServerCall) {
-    downloads.removeAll { $0.call === call }
+    snapshotCalls.removeAll { $0 === call }
     defragmentCalls.removeAll { $0 === call }
   }
 
@@ -199,7 +200,7 @@ final class MaintenanceService: Service {
       let download = SnapshotDownload(
         captured, call, version: storageVersion, loop: loop, metrics: metrics, log: log)
       call.state = download
-      downloads.append(download)
+      snapshotCalls.append(call)
       scheduler.resume(download)
     }
   }
@@ -207,7 +208,8 @@ final class MaintenanceService: Service {
   /// Each download holds a view of the store, and the number of views is limited. One more ends the slowest download of the
   /// connection that has most, so that no client can end the downloads of others by starting many.
   private func limitDownloads() {
-    downloads.removeAll { $0.call.isFinished }
+    snapshotCalls.removeAll { $0.isFinished }
+    let downloads: [SnapshotDownload] = snapshotCalls.compactMap { $0.state as? SnapshotDownload }
     guard downloads.count >= Limits.Snapshot.clients else { return }
     let connections = downloads.map { $0.call.exchange.connection.map { ObjectIdentifier($0) } }
     let counts = Dictionary(connections.map { ($0, 1) }, uniquingKeysWith: +)
@@ -216,7 +218,7 @@ final class MaintenanceService: Service {
     guard let slowest = candidates.min(by: { downloads[$0].lastProgress < downloads[$1].lastProgress }) else {
       return
     }
-    downloads.remove(at: slowest).call.fail(.tooManyRequests)
+    downloads[slowest].call.fail(.tooManyRequests)
   }
 
   // MARK: The cluster version
