@@ -36,7 +36,7 @@ final class MirrorFiles {
     lastNumber = numbers.max() ?? 0
     var kept: LMDBBackend?
     for number in numbers.sorted(by: >) {
-      if kept == nil, let backend = try? open(number) {
+      if kept == nil, let backend = openOrExplain(number) {
         if Mirror.holdsCopy(backend) {
           kept = backend
           continue
@@ -46,6 +46,14 @@ final class MirrorFiles {
       remove(path(number))
     }
     return kept
+  }
+
+  /// A copy that cannot be opened, such as one of a later release, is no loss: the members have its keys.
+  private func openOrExplain(_ number: Int) -> LMDBBackend? {
+    do throws(BackendError) { return try open(number) } catch {
+      log(.warning, "the mirror is loaded anew: \(error)")
+      return nil
+    }
   }
 
   func create() throws(BackendError) -> LMDBBackend {
