@@ -111,6 +111,18 @@ class Cluster:
             time.sleep(0.05)
         raise AssertionError("no agreed leader after %d s\n%s" % (seconds, self.tails()))
 
+    def lead(self, member):
+        """Makes a member the leader."""
+        if self.leader() is not member:
+            self.leader().call("Maintenance/MoveLeader", targetID=member.member_id)
+            self.leader()
+
+    def restart(self, member, binary):
+        """Starts a program from a member's data directory."""
+        member.stop()
+        member.binary = binary
+        member.start()
+
     def tails(self, lines=15):
         return "\n".join("== %s (%s)\n%s" % (m.name, m.binary, m.tail(lines)) for m in self.members)
 

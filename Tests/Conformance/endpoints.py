@@ -5,10 +5,13 @@ that answers there. `GO` may be any release of etcd.
 
 Scripts with cases of their own call `ours()` for the server that is compared with Go's; it takes `--at KIND` too.
 """
+import re
+import sys
 import urllib.request
+
 from clusters import Cluster
 from fronts import FrontProcess, proxy
-from lib import *
+from lib import GO, OURS, Server, free_port, scratch, until
 from proxies import Proxy
 from table import Twin
 
@@ -60,9 +63,7 @@ class Follower:
         self.binary = self.follows
         self.cluster = Cluster([self.leads, self.follows], flags=flags)
         leader, follower = self.cluster.members
-        if self.cluster.leader() is follower:
-            follower.call("Maintenance/MoveLeader", targetID=leader.member_id)
-            self.cluster.leader()
+        self.cluster.lead(leader)
         # Its version is the last thing that a new cluster writes for itself.
         until(lambda: not any(re.search('etcdcluster":"(not_decided|3.0.0)"', m.get("/version")) for m in self.cluster.members))
         self.served = follower.endpoint

@@ -29,6 +29,10 @@ class Relay:
             for one, other in ((front, back), (back, front)):
                 threading.Thread(target=self.pump, args=(one, other, self.count, one is back), daemon=True).start()
 
+    def swallows(self, piece, connection, is_reply):
+        """Whether these bytes are lost on the way."""
+        return False
+
     def passed(self, piece, connection, is_reply):
         """Bytes went through, of the connection with that number."""
 
@@ -38,6 +42,8 @@ class Relay:
                 piece = one.recv(65536)
                 if not piece:
                     break
+                if self.swallows(piece, connection, is_reply):
+                    continue
                 other.sendall(piece)
                 self.passed(piece, connection, is_reply)
         except OSError:

@@ -244,4 +244,5 @@ def login(member):
     return (("token", Client(member.endpoint).call("Auth/Authenticate", name="root", password="root").token),)
 
 
-Score("rolling").run([from_34, from_35, leaders, downgrades, held, users])
+if __name__ == "__main__":
+    Score("rolling").run([from_34, from_35, leaders, downgrades, held, users])
