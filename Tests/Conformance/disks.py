@@ -5,9 +5,10 @@ usage: disks.py [part] ...   only some of the parts
 A full disk ends writes and nothing else: the member answers reads, and goes on by itself when there is room. Small file systems
 are mounted for this, which takes the rights to do so.
 """
-import contextlib, shutil, sys
+import contextlib, hashlib, shutil, sys
 from clusters import *
 from mounts import may_mount, mounted, resize
+from rolling import Application
 
 need(OURS, "our etcd")
 V3 = {"ETCDCTL_API": "3"}
@@ -164,15 +165,102 @@ def read_only(score):
         frozen.kill()
 
 
+def faulty(variable):
+    """A member, and the file that switches a fault of disk_faults.c on."""
+    library, fault = scratch("faults") + ".so", scratch("fault")
+    code, out, err = run([shutil.which("cc") or "clang", "-shared", "-fPIC", "-o", library, os.path.join(HERE, "disk_faults.c"), "-ldl"])
+    assert code == 0, err
+    return Server(OURS, env=dict(os.environ, LD_PRELOAD=library, **{variable: fault})), fault
+
+
+def meta_page(score):
+    """The store's meta page cannot be written, while a snapshot is being read."""
+    server, fault = faulty("META_FAULT")
+    client = Client(server.endpoint)
+    fill(client, limit=40)
+    download = Client(server.endpoint).download("Maintenance/Snapshot", message("SnapshotRequest")())
+    image = next(download).blob
+    open(fault, "w").close()
+    client.call("KV/Put", key=b"fx")
+    score.check("meta page: writes are refused", until(lambda: client.attempt("KV/Put", key=b"other")[:2] == ("error", 8)))
+    score.equal("meta page: reads go on", len(client.call("KV/Range", key=b"f00001").kvs[0].value), 500000)
+    image += b"".join(reply.blob for reply in download)
+    score.check("meta page: the snapshot is whole", hashlib.sha256(image[:-32]).digest() == image[-32:])
+    score.check("meta page: reads go on while the store is opened again and again",
+                not until(lambda: client.attempt("KV/Range", key=b"f00001")[0] != "ok", 2))
+    os.remove(fault)
+    score.check("meta page: the store is committed", until(lambda: "room on the disk again" in server.tail()))
+    goes_on(score, "meta page", server, client, 41)
+
+
+def after_snapshot(score):
+    """A snapshot that was read to its end keeps no page from being used again."""
+    server = Server(OURS)
+    client = Client(server.endpoint)
+    list(client.download("Maintenance/Snapshot", message("SnapshotRequest")()))
+    for _ in range(40):
+        client.call("KV/Compact", revision=client.call("KV/Put", key=b"k", value=bytes(MIB)).header.revision, physical=True)
+    size = client.call("Maintenance/Status").dbSize // MIB
+    score.check("a value of 1 MiB, replaced 40 times after a snapshot, takes %d MiB" % size, size < 15)
+
+
+def copy_memory(score):
+    """A copy of a store with large values does not hold them in memory."""
+    server = Server(OURS)
+    client = Client(server.endpoint)
+    fill(client, size=MIB, limit=200)
+
+    def anonymous():
+        with open("/proc/%d/status" % server.process.pid) as status:
+            return int(re.search(r"RssAnon:\s*(\d+)", status.read())[1]) / 1024
+    copy, sizes = threading.Thread(target=client.call, args=["Maintenance/Defragment"], kwargs={"timeout": 120}), [anonymous()]
+    copy.start()
+    while copy.is_alive():
+        sizes.append(anonymous())
+        copy.join(0.005)
+    score.check("a defragmentation of 200 MiB takes %.0f MiB" % (max(sizes) - sizes[0]), max(sizes) - sizes[0] < 60)
+    score.check("the former file is closed", until(lambda: "db (deleted)" not in open("/proc/%d/maps" % server.process.pid).read(), 5))
+
+
+def again_and_again(score, rounds=20):
+    """One disk of three is filled and freed under load: as leader, as follower, and during defragmentations."""
+    with mounted(700) as place:
+        cluster = Cluster([OURS] * 3, places={0: os.path.join(place, "data")}, flags=["--max-wals", "1", "--snapshot-count", "500"])
+        small, load, filler = cluster.members[0], Application(cluster), os.path.join(place, "filler")
+        direct, other = Client(small.endpoint), Client(cluster.members[1].endpoint)
+        for number in range(rounds):
+            # Files of the log are removed only twice a minute.
+            resize(place, shutil.disk_usage(place).used // MIB + 200)
+            if number % 2:
+                cluster.lead(small)
+            if number % 3 == 0:
+                threading.Thread(target=direct.attempt, args=["Maintenance/Defragment"]).start()
+
+            def is_refusing():
+                with contextlib.suppress(OSError), open(filler, "ab", buffering=0) as file:
+                    while True:
+                        file.write(bytes(MIB))
+                for _ in range(4):
+                    other.attempt("KV/Put", key=b"large", value=bytes(MIB))
+                return direct.attempt("KV/Put", key=b"a", timeout=2) == ("error", 14, "etcdserver: this member's disk is full")
+            score.check("round %d: the member says so" % number, until(is_refusing, 60))
+            score.check("round %d: the cluster goes on" % number, load.resumes())
+            score.equal("round %d: so does etcdctl" % number, run([OURCTL, "--endpoints", cluster.endpoints, "put", "a", "b"])[0], 0)
+            score.check("round %d: the metric shows it" % number, small.metric("etcd_disk_free_bytes") < small.metric("etcd_disk_size_bytes") * 0.95)
+            os.remove(filler)
+            score.check("round %d: the member goes on" % number, until(lambda: direct.attempt("KV/Put", key=b"a")[0] == "ok", 30))
+            direct.call("KV/Compact", revision=direct.call("KV/Range", key=b"a").header.revision, physical=True, timeout=60)
+        load.stop()
+        score.equal("no process has ended", cluster.up(), cluster.members)
+        score.equal("no error but retries", load.errors, [])
+        score.check("nothing is lost", not any(map(load.lost, cluster.members)) and cluster.is_equal())
+        print("%d puts, longest pause %.1f s" % (load.count, load.gap))
+        cluster.kill()
+
+
 def broken(score):
     """A sync that failed: the process ends, and what it acknowledged before is there."""
-    compiler = shutil.which("cc") or shutil.which("clang")
-    if not compiler:
-        return print("SKIPPED: no C compiler")
-    library, fault = scratch("faults") + ".so", scratch("fault")
-    code, out, err = run([compiler, "-shared", "-fPIC", "-o", library, os.path.join(HERE, "disk_faults.c"), "-ldl"])
-    assert code == 0, err
-    server = Server(OURS, env=dict(os.environ, LD_PRELOAD=library, DISK_FAULT=fault))
+    server, fault = faulty("DISK_FAULT")
     client = Client(server.endpoint)
     client.call("KV/Put", key=b"f1")
     open(fault, "w").close()
@@ -184,12 +272,12 @@ def broken(score):
     server.kill()
 
 
-PARTS = [full_by_writes, full_by_others, one_of_three, less_than_a_file, own_disks, read_only, broken]
+PARTS = [full_by_writes, full_by_others, one_of_three, less_than_a_file, own_disks, read_only, broken, meta_page, after_snapshot]
 
 
 def main():
     if may_mount():
-        Score("disks").run(PARTS, sys.argv[1:])
+        Score("disks").run(PARTS, sys.argv[1:], also={"again_and_again": again_and_again, "copy_memory": copy_memory})
 
 
 if __name__ == "__main__":
