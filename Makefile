@@ -33,6 +33,7 @@ PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
 PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \
 	protobuf-compiler python3-etcd3gw python3-etcd golang-cfssl etcd-discovery dnsmasq-base iproute2 curl strace prometheus zsh \
 	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium $(PACKAGERS)
+LINTED := $(patsubst %,Tests/Conformance/%.py,endpoints followers mixed spellings transport upgrades upstream)
 
 .PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint install package clean libraries peers
 
@@ -61,6 +62,7 @@ test: peers lint unit conformance
 # What takes long: the release build, costs and times against their bounds, series of crashes and losses, the simulator.
 proof: peers build
 	$(PYTHON) Tests/Conformance/packages.py --prepare
+	$(PYTHON) Tests/Conformance/upgrades.py build
 	$(PYTHON) Tests/Conformance/run.py --proof
 	$(MAKE) simulate
 
@@ -77,6 +79,8 @@ cluster: build
 
 lint:
 	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
+	$(call installed,flake8)
+	$(PYTHON) -m flake8 --max-line-length 160 $(LINTED)
 
 debug: libraries
 	$(SWIFT) build $(DEBUG) --build-tests

@@ -19,23 +19,27 @@ SIDE_BY_SIDE = 5 * (os.cpu_count() or 1)
 # A process that takes longer is stuck.
 SECONDS_A_PROCESS = 600
 # Each case of these is a process of its own. Longest first, so that none is left alone at the end.
-SPLIT = ["backups", "rolling", "leasing", "mirror", "cluster", "grpcproxy", "proxy", "srv", "auth", "etcdctl", "etcdctl_cluster", "etcdctl_v2", "peers", "v2_cluster", "discovery", "documents", "doctor", "kubernetes", "repair", "packages"]
+SPLIT = ["backups", "rolling", "leasing", "mirror", "cluster", "grpcproxy", "proxy", "srv", "auth", "etcdctl", "etcdctl_cluster", "etcdctl_v2", "peers", "v2_cluster", "discovery", "documents", "doctor", "kubernetes", "repair", "packages",
+         "followers", "upstream", "transport", "upgrades"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.
-WHOLE = ["checks", "checks --at follower", "checks --at grpc-proxy", "checks --at mirror", "v2", "pages", "concurrency", "gateway", "exchange", "etcdutl", "damage", "disks", "lines", "gateway_tcp", "certificates", "services", "once",
-         "later", "space", "console keys hostile off", "outside", "client_ports", "guide", "flags"]
-# Long, or much the same as others: of `--proof`, side by side.
-# The cases about keys at the kinds of endpoints (`endpoints.py`) that `make test` leaves out, beside each release, and asked by many at once.
+WHOLE = ["checks", "checks --at follower LEASE", "checks --at grpc-proxy WATCH", "checks --at mirror KV", "v2", "pages", "concurrency", "gateway", "exchange", "etcdutl", "damage", "disks", "lines", "gateway_tcp", "certificates", "services", "once",
+         "later", "space", "console keys hostile off", "outside", "client_ports", "guide", "flags", "mixed", "spellings"]
+# The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["checks %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
-MATRIX += ["checks --at http-proxy", "checks --at gateway"]
+MATRIX += ["checks --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
 MATRIX += ["checks --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % kind for kind in (
     "member", "follower", "follower-of-go", "go-follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
 MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
     "v2 keys fields random history", "services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "gateway GW-04 GW-08 GW-11")]
-LONG = MATRIX + ["backups bucket", "doctor changes", "console state keyboard full rights fronts million", "packages", "rolling", "leasing together", "leasing sequence", "v2_cluster snapshots", "tools", "tools @3.5", "etcdctl @3.5 steps", "checks @3.5", "services @3.5", "pages @3.5", "crash 200", "live --seconds 2", "workloads 1200 12"]
+MIXED = ["mixed @3.6 there_and_back"] + ["mixed @3.7 " + case for case in ("upgraded", "founded", "joining", "downgraded")]
+# Long, or much the same as others: of `--proof`, side by side.
+LONG = MIXED + MATRIX + ["upgrades rolling", "transport readers large_reads"]
+LONG += ["backups bucket", "doctor changes", "console state keyboard full rights fronts million", "packages", "rolling", "leasing together", "leasing sequence", "v2_cluster snapshots", "tools", "tools @3.5", "etcdctl @3.5 steps", "checks @3.5", "services @3.5", "pages @3.5", "crash 200", "live --seconds 2", "workloads 1200 12"]
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
-PROOF = ["auth guessing load", "console cost", "grpcproxy profiles", "costs", "ranges", "slow_readers", "connections", "abuse", "losses", "threads"]
+PROOF = ["auth guessing load", "console cost", "grpcproxy profiles", "costs", "ranges", "slow_readers", "connections", "abuse", "losses", "threads",
+         "followers cost", "upstream paces", "disks copy_memory again_and_again"]
 
 
 class Job:
