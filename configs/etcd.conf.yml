@@ -54,7 +54,7 @@ max-snapshots: 5
 max-wals: 5
 
 # Size of the store at which writing stops and an alarm is raised; 0 means 2 GiB, a negative
-# number no bound.
+# number no bound. Sizes may have a unit: 8GB, 8GiB.
 quota-backend-bytes: 0
 
 # Longest time until changes are committed to the store's file; 0 means 100ms.
