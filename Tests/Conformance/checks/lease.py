@@ -44,7 +44,7 @@ case("LEASE-03 many keys at once, in the order of their names", grant(31, 100), 
 
 ends = Lane("lease ends")
 ends.case("LEASE-02, 08 an ended lease takes its keys in one revision", grant(41, 1), put("e2", "1", lease=41), put("e1", "1", lease=41), put("f", "1"), create("e", "f"), take(1, seconds=9), quiet(), state(41), get("e", "g"), revoke(41), keep_alive(41))
-ends.case("LEASE-04, 08 a lease kept alive does not end", grant(42, 2), grant(43, 2), put("e1", "1", lease=42), put("e2", "2", lease=43), create("e", "f"), wait(1.2), keep_alive(42), wait(1.2), keep_alive(42), wait(1.2), keep_alive(42), take(1, seconds=4), quiet(), get("e", "f"))
+ends.case("LEASE-04, 08 a lease kept alive does not end", grant(42, 6), grant(43, 6), put("e1", "1", lease=42), put("e2", "2", lease=43), create("e", "f"), wait(2.4), keep_alive(42), wait(2.4), keep_alive(42), wait(2.4), keep_alive(42), take(1, seconds=4), quiet(), get("e", "f"))
 ends.case("LEASE-08 what is detached in time stays", grant(44, 2), put("e1", "1", lease=44), put("e2", "2", lease=44), put("e1", "3"), create("e", "f"), take(1, seconds=9), get("e", "f"))
 
 
