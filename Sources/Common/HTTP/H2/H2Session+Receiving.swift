@@ -85,9 +85,15 @@ extension H2Session {
     case Kind.pushPromise: fail(.protocolError)
     case Kind.priority where head.stream == 0: fail(.protocolError)
     case Kind.priority where payload.count != 5: fail(.frameSizeError)
+    case Kind.priority where dependsOnItself(head, payload, at: 0): fail(.protocolError)
     // Priorities are not used, and unknown kinds are ignored.
     default: noteIdleFrame()
     }
+  }
+
+  /// RFC 7540, section 5.3.1, forbids it.
+  private func dependsOnItself(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer, at start: Int) -> Bool {
+    Int32(payload.bigEndian(at: start) & UInt32(Int32.max)) == head.stream
   }
 
   /// True if the peer or we have opened the stream, whether it is still open or not.
@@ -110,6 +116,7 @@ extension H2Session {
     }
     if head.has(Flag.priority) { start += 5 }
     guard start <= end else { return fail(.protocolError) }
+    if head.has(Flag.priority), dependsOnItself(head, payload, at: start - 5) { return fail(.protocolError) }
     let block = UnsafeRawBufferPointer(rebasing: payload[start..<end])
     let isEnd = head.has(Flag.endStream)
     if head.has(Flag.endHeaders) { return blockReceived(head.stream, block, isEnd: isEnd) }
