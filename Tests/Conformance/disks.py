@@ -7,6 +7,7 @@ are mounted for this, which takes the rights to do so.
 """
 import contextlib, hashlib, shutil, sys
 from clusters import *
+from fronts import Watch
 from mounts import may_mount, mounted, resize
 from rolling import Application
 
@@ -235,6 +236,7 @@ def again_and_again(score, rounds=20):
                 cluster.lead(small)
             if number % 3 == 0:
                 threading.Thread(target=direct.attempt, args=["Maintenance/Defragment"]).start()
+            watch = Watch(small.endpoint, [("hasleader", "true")])
 
             def is_refusing():
                 with contextlib.suppress(OSError), open(filler, "ab", buffering=0) as file:
@@ -245,6 +247,7 @@ def again_and_again(score, rounds=20):
                 return direct.attempt("KV/Put", key=b"a", timeout=2) == ("error", 14, "etcdserver: this member's disk is full")
             score.check("round %d: the member says so" % number, until(is_refusing, 60))
             score.check("round %d: the cluster goes on" % number, load.resumes())
+            score.check("round %d: a watch that requires a leader ends" % number, "no leader" in str(watch.next()))
             score.equal("round %d: so does etcdctl" % number, run([OURCTL, "--endpoints", cluster.endpoints, "put", "a", "b"])[0], 0)
             score.check("round %d: the metric shows it" % number, small.metric("etcd_disk_free_bytes") < small.metric("etcd_disk_size_bytes") * 0.95)
             os.remove(filler)

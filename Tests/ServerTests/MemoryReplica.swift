@@ -19,6 +19,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var isAlone = true
   var isLearner = false
   var isStopping = false
+  var isStalledFollower = false
   var leaderID: UInt64 = 0x8e9e_05c5_2164_694d
   var term: UInt64 = 2
   private(set) var appliedIndex: UInt64 = 4

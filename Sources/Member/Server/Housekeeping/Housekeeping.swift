@@ -109,9 +109,8 @@ final class Housekeeping {
     driver.replica.tick(now: now)
     services.endExpiredCalls(now: now)
     peers.leader.tick()
-    if let since = driver.replica.leaderlessSince, now - since > settings.electionTimeout {
-      services.endLeaderBoundCalls()
-    }
+    let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
+    if isLeaderLost || driver.isStalledFollower { services.endLeaderBoundCalls() }
     services.locks.tick(now: now)
     compactions.tick(now: now)
     publish()

@@ -14,6 +14,8 @@ protocol ReplicaStatus: ServerStatus {
   var isLearner: Bool { get }
   /// Shutdown has begun: new requests are refused.
   var isStopping: Bool { get }
+  /// This member takes no entries from its leader, because its disk is full. To a client that requires a leader, it has none.
+  var isStalledFollower: Bool { get }
   /// Zero while no leader is known.
   var leaderID: UInt64 { get }
   var term: UInt64 { get }
@@ -33,7 +35,7 @@ extension ReplicaStatus {
   func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? {
     if isStopping { return .stopped }
     if isLearner, !method.isServedByLearner { return .notSupportedForLearner }
-    if leaderID == 0, exchange.headers.has("hasleader", "true") { return .noLeader }
+    if leaderID == 0 || isStalledFollower, exchange.headers.has("hasleader", "true") { return .noLeader }
     return nil
   }
 }

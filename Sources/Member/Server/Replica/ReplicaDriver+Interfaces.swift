@@ -14,6 +14,7 @@ extension ReplicaDriver: ReplicaStatus {
   var isAlone: Bool { replica.node.isOnlyVoter }
   var isLearner: Bool { replica.isLearner }
   var isStopping: Bool { replica.isStopped }
+  var isStalledFollower: Bool { replica.isStalled && !replica.isLeader }
   var leaderID: UInt64 { replica.node.lead }
   var term: UInt64 { replica.node.term }
   var committedIndex: UInt64 { replica.node.log.committed }
