@@ -248,7 +248,7 @@ def again_and_again(score, rounds=20):
             score.check("round %d: the member says so" % number, until(is_refusing, 60))
             score.check("round %d: the cluster goes on" % number, load.resumes())
             score.check("round %d: a watch that requires a leader ends" % number, "no leader" in str(watch.next()))
-            score.equal("round %d: so does etcdctl" % number, run([OURCTL, "--endpoints", cluster.endpoints, "put", "a", "b"])[0], 0)
+            score.equal("round %d: etcdctl finds another member" % number, run([OURCTL, "--endpoints", cluster.endpoints, "put", "a", "b"])[0], 0)
             score.check("round %d: the metric shows it" % number, small.metric("etcd_disk_free_bytes") < small.metric("etcd_disk_size_bytes") * 0.95)
             os.remove(filler)
             score.check("round %d: the member goes on" % number, until(lambda: direct.attempt("KV/Put", key=b"a")[0] == "ok", 30))

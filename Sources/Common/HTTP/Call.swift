@@ -132,7 +132,6 @@ package final class Call: MessageStream {
     client.cancel(self)
   }
 
-  ///
   /// - Parameter windowBytes: how far the server may be ahead from now on.
   package func consumed(_ count: Int, windowBytes: Int = Int(Limits.HTTP2.streamWindowBytes)) {
     guard let client, !isClosed, count > 0 else { return }

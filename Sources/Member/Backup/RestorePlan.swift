@@ -97,7 +97,7 @@ package struct RestorePlan: Sendable {
     return (entries.last { $0.through.nanoseconds <= time } ?? snapshot).revision
   }
 
-  /// Another member ran beside this one, and was further by that time than this one's files reach.
+  /// True if the other member ran beside this one, and had passed this chain's last revision by the moment.
   private func isOvertaken(by other: RestorePlan, at moment: RestoreMoment) -> Bool {
     guard case .time = moment else { return false }
     return began <= other.known && end.revision < other.revision(by: moment)

@@ -274,7 +274,7 @@ final class MirrorHost {
     }
   }
 
-  /// Whether a client without a name may read these keys: calls `done` with the refusal, or with nil.
+  /// Whether a client without a name may read these keys.
   func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
     let caller = RightsCallback(done)
     guard let verdict = rights.check(key, rangeEnd, token: [], now: loop.now, caller) else {

@@ -91,7 +91,7 @@ extension H2Session {
     }
   }
 
-  /// RFC 7540, section 5.3.1, forbids it.
+  /// A stream must not depend on itself (RFC 7540, 5.3.1).
   private func dependsOnItself(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer, at start: Int) -> Bool {
     Int32(payload.bigEndian(at: start) & UInt32(Int32.max)) == head.stream
   }
@@ -308,7 +308,7 @@ extension H2Session {
 
   // MARK: Windows for received data
 
-  /// As our settings tell it.
+  /// The first window of each stream, as our SETTINGS announce it.
   var streamWindowBytes: Int {
     role == .client ? Limits.HTTP2.firstReplyWindowBytes : Int(Limits.HTTP2.streamWindowBytes)
   }

@@ -36,8 +36,8 @@ struct PasswordQueue<Task> {
 
   var count: Int { waiting.count }
 
-  /// Adds a task. If too many wait, in all or for its user, removes and returns the last of them whose sources have most. It may be the
-  /// new one.
+  /// Adds a task. If too many wait in all or for its user, removes and returns one of them. That is the newest task of the busiest sources,
+  /// and may be the new one.
   mutating func add(_ task: Task, from sources: [PasswordSource]) -> Task? {
     let own: [Load] = sources.map { source in
       let load: Load = loads[source] ?? Load()

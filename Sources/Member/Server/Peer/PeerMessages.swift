@@ -111,7 +111,7 @@ final class PeerMessages: PeerTransportOwner {
     } catch { log(.warning, "cannot note the release of member \(peer.hex): \(error)") }
   }
 
-  /// What has broken the streams has most likely broken a snapshot too, whose own time limit may be long.
+  /// Ends snapshots to this peer at once. Their connections are most likely broken too, and their time limits may be long.
   func peerBecameInactive(_ peer: MemberID) {
     for sender in network.snapshotSenders where sender.message.to == peer.rawValue {
       sender.fail("the link was lost")

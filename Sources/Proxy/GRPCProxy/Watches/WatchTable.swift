@@ -163,7 +163,7 @@ struct WatchTable {
     watchers[id]?.group.flatMap { groups[$0]?.isCreated == true ? $0 : nil }
   }
 
-  /// The watcher has or wants no event up to this revision.
+  /// The revision before the first one that the watcher still needs.
   func position(of id: WatcherID) -> Int64 { (watchers[id]?.next ?? 0) &- 1 }
 
   // MARK: Events of members
