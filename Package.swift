@@ -103,13 +103,13 @@ let package = Package(
       "etcd", "Member/etcd",
       uses: ["Base", "Config", "Event", "Storage", "Telemetry", "Transport", "Discovery", "Server", "Proxy"]),
     module(
-      "Tools", "Common/Tools",
+      "Tools", "Member/Tools",
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Client", "Storage",
         "StateMachine", "Discovery", "Diagnosis", "Backup",
       ]),
-    program("etcdctl", "Common/etcdctl", uses: ["Tools"]),
-    program("etcdutl", "Common/etcdutl", uses: ["Tools"]),
+    program("etcdctl", "Member/etcdctl", uses: ["Tools"]),
+    program("etcdutl", "Member/etcdutl", uses: ["Tools"]),
     program("wiregen", "Common/wiregen", uses: ["Base"]),
 
     tests("BaseTests", uses: ["Base", "CShim"]),

@@ -54,7 +54,7 @@ enum Project {
     ("TLS", "Common/TLS"), ("HTTP", "Common/HTTP"), ("Console", "Common/Console"),
     ("Transport", "Common/Transport"),
     ("Telemetry", "Common/Telemetry"),
-    ("Client", "Common/Client"), ("Tools", "Common/Tools"), ("Fetch", "Common/Fetch"),
+    ("Client", "Common/Client"), ("Tools", "Member/Tools"), ("Fetch", "Common/Fetch"),
     ("Discovery", "Discovery"), ("Backup", "Member/Backup"),
     ("Raft", "Member/Raft"), ("Storage", "Member/Storage"), ("StateMachine", "Member/StateMachine"),
     ("Replica", "Member/Replica"), ("Services", "Member/Services"), ("Server", "Member/Server"),
@@ -103,7 +103,7 @@ enum Project {
 
   @Test("Foundation is imported by the tools only")
   func foundation() {
-    let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Common/Tools/") }
+    let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
     #expect(Project.places(others, ["Foundation"]) { $0.contains("import Foundation") } == [])
   }
 
@@ -158,7 +158,7 @@ enum Project {
 
   @Test("no async code in the member: it has one loop")
   func async() {
-    let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Common/Tools/") }
+    let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
     #expect(
       Project.places(others, [" async ", "await "]) { $0.contains(" async ") || $0.contains("await ") } == [])
   }
