@@ -53,13 +53,6 @@ import Testing
     #expect(Instant(nanoseconds: .max) - Instant(nanoseconds: -1) == most)
   }
 
-  @Test("a command line is read as the kernel gives it")
-  func commandLine() {
-    #expect(ProcessArguments.split([]) == [])
-    #expect(ProcessArguments.split("etcd\0--version\0".bytes) == ["etcd".bytes, "--version".bytes])
-    #expect(ProcessArguments.split("etcd\0\0x\0\0".bytes) == ["etcd".bytes, [], "x".bytes, []])
-  }
-
   @Test("revisions are ordered by their main number first")
   func revisions() {
     let row = [Revision(main: 1), Revision(main: 1, sub: 1), Revision(main: 2), Revision(main: 10, sub: 0)]

@@ -1,6 +1,7 @@
 import Base
 import CShim
 import Glibc
+import Platform
 import Testing
 
 @testable import Discovery

@@ -3,6 +3,7 @@ import Config
 import Event
 import HTTP
 import MemoryNetwork
+import Platform
 import Replica
 import Services
 import StateMachine

@@ -3,6 +3,7 @@ import Config
 import Event
 import HTTP
 import MemoryNetwork
+import Platform
 import Services
 import StateMachine
 import Telemetry

@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import Platform
 import Testing
 
 @testable import Storage

@@ -1,6 +1,7 @@
 import Base
 import Config
 import Glibc
+import Platform
 import Testing
 
 @testable import Telemetry

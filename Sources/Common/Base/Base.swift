@@ -1,6 +1,6 @@
-// Base: the types that all modules share: bytes, time, identifiers, JSON, log lines, limits, and messages between threads.
+// Base: the values that all modules share: bytes, time, identifiers, JSON, log lines and limits.
 //
-// It imports no other module of ours. It opens no socket, reads no clock and has no source of randomness: callers pass the time
+// It imports no other module of ours. It has no socket, file, thread, clock or source of randomness: callers pass the time
 // as an `Instant` and random numbers as a `SeededRandom`.
 
 /// Bytes that own their storage. Parsers read from spans; use this for bytes that outlive the read.

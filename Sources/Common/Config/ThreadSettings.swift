@@ -1,4 +1,5 @@
 import Base
+import Platform
 
 /// How many threads serve clients.
 package struct ThreadSettings: Sendable {

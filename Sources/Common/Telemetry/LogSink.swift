@@ -1,6 +1,7 @@
 import Base
 import Config
 import Glibc
+import Platform
 import Synchronization
 
 /// The log of a running program. Writes lines to standard error, standard output, files or systemd's journal.

@@ -1,6 +1,7 @@
 import Base
 import Event
 import Glibc
+import Platform
 import TLS
 
 /// A client whose TLS handshake begins.

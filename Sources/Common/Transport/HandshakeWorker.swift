@@ -1,5 +1,6 @@
 import Base
 import Event
+import Platform
 import TLS
 
 /// The part of a thread for handshakes that runs on it.

@@ -1,4 +1,5 @@
 import Base
+import Platform
 import Storage
 
 /// A directory, or `s3://BUCKET/PREFIX`.

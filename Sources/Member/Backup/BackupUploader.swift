@@ -1,4 +1,5 @@
 import Base
+import Platform
 import Storage
 
 /// How the backups of a member stand after a step.

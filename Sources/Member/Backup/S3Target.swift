@@ -1,6 +1,7 @@
 import Base
 import Fetch
 import Glibc
+import Platform
 import Storage
 
 /// Backups in a bucket of an S3-compatible store. Large files are sent in parts, so only one part is in memory.

@@ -2,6 +2,7 @@ import Base
 import Config
 import Discovery
 import Event
+import Platform
 import Raft
 import StateMachine
 import Storage

@@ -3,6 +3,7 @@ import Config
 import Discovery
 import Event
 import Glibc
+import Platform
 import Proxy
 import Telemetry
 import Transport

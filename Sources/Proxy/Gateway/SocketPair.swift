@@ -1,5 +1,6 @@
 import Base
 import Event
+import Platform
 
 /// The two sockets of a connection through the gateway. Copies the bytes of each to the other one.
 ///

@@ -1,6 +1,7 @@
 import Base
 import Event
 import Mirror
+import Platform
 import StateMachine
 import Storage
 

@@ -1,4 +1,5 @@
 import Base
+import Platform
 
 /// One word of the command line. Bytes, not text: keys and values may hold any bytes.
 package struct Argument: Equatable, Sendable, ExpressibleByStringLiteral {

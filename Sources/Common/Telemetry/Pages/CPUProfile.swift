@@ -2,6 +2,7 @@ import Base
 import CShim
 import Event
 import Glibc
+import Platform
 
 /// Records a CPU profile for some seconds.
 ///

@@ -3,6 +3,7 @@ import CShim
 import Event
 import Glibc
 import HTTP
+import Platform
 
 /// The pages below `/debug/pprof/`, which developers' tools read. Enabled by `--enable-pprof`, and on members also by `--debug`.
 ///

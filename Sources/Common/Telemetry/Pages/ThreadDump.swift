@@ -2,6 +2,7 @@ import Base
 import CShim
 import Event
 import Glibc
+import Platform
 
 /// A thread of this process, as the kernel lists it.
 struct ProcessThread {

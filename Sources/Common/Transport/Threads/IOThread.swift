@@ -1,6 +1,7 @@
 import Base
 import Event
 import Glibc
+import Platform
 import TLS
 
 /// An I/O thread, as the loop sees it.

@@ -1,5 +1,6 @@
 import Base
 import Event
+import Platform
 
 /// A connection whose socket an I/O thread can have.
 protocol CarriedConnection: AnyObject {

@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import Platform
 import StateMachine
 import Storage
 import TLS

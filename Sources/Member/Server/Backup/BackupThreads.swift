@@ -2,6 +2,7 @@ import Backup
 import Base
 import CShim
 import Glibc
+import Platform
 import Storage
 import Synchronization
 import Wire

@@ -1,6 +1,7 @@
 import Base
 import Event
 import HTTP
+import Platform
 import Services
 import StateMachine
 import Storage

@@ -1,6 +1,7 @@
 import Base
 import CShim
 import HTTP
+import Platform
 import Raft
 import Services
 import Telemetry

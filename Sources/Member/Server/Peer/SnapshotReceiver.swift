@@ -3,6 +3,7 @@ import CShim
 import Event
 import Glibc
 import HTTP
+import Platform
 import Raft
 import Replica
 import StateMachine

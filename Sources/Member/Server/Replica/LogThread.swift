@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import Platform
 import Storage
 
 /// The thread that owns the write-ahead log and the raft snapshots. While it syncs, the loop gathers the next writes.

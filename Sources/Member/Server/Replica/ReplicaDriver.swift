@@ -2,6 +2,7 @@ import Base
 import CShim
 import Event
 import Glibc
+import Platform
 import Raft
 import Replica
 import StateMachine

@@ -2,6 +2,7 @@ import Base
 import CLMDB
 import CShim
 import Glibc
+import Platform
 
 /// The thread that makes batches durable, one LMDB transaction each, and defragments the store on request.
 ///

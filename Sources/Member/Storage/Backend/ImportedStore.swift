@@ -1,4 +1,5 @@
 import Base
+import Platform
 
 /// A store made from a bbolt image, not installed yet.
 ///

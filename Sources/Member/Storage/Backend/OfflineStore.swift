@@ -1,6 +1,7 @@
 import Base
 import CShim
 import Glibc
+import Platform
 
 /// Tools for a store that no member has open.
 package enum OfflineStore {

@@ -2,6 +2,7 @@ import Base
 import CLMDB
 import CShim
 import Glibc
+import Platform
 
 /// The store as a file: detects its format, creates, converts and replaces it.
 ///

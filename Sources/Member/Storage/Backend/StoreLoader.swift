@@ -1,4 +1,5 @@
 import Base
+import Platform
 
 /// Fills an empty store, in transactions of limited size.
 struct StoreLoader {

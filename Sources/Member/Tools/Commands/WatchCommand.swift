@@ -3,6 +3,7 @@ import Client
 import Config
 import Event
 import Glibc
+import Platform
 import Wire
 
 // watch. As etcd 3.4: etcdctl/ctlv3/command/watch_command.go.

@@ -1,6 +1,7 @@
 import Base
 import Config
 import Diagnosis
+import Platform
 
 // doctor: says what is wrong with the cluster. Etcd has no such command.
 

@@ -1,6 +1,7 @@
 import Base
 import Discovery
 import Event
+import Platform
 import TLS
 
 /// Follows the client endpoints that DNS names, for the gateway and the gRPC proxy.

@@ -1,6 +1,7 @@
 import Base
 import Discovery
 import Event
+import Platform
 
 /// Follows the peer URLs that DNS names, for the HTTP proxy.
 final class PeerDiscovery {

@@ -1,4 +1,5 @@
 import Base
+import Platform
 import Testing
 
 /// A number that threads may count up; letters to a mailbox are the counting.

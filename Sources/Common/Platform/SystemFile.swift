@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// The content of a file of `/proc` or `/sys`, whose size is not known in advance. Empty if it cannot be read.

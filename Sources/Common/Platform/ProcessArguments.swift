@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// The command-line arguments of this process, the program's name first.

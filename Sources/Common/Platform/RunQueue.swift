@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// How long a thread has waited for a processor.

@@ -1,3 +1,4 @@
+import Base
 import Synchronization
 
 /// A number that threads share.
@@ -20,4 +21,12 @@ package final class AtomicInstant: Sendable {
 
   package var value: Instant { Instant(nanoseconds: nanoseconds.load(ordering: .acquiring)) }
   package func set(_ instant: Instant) { nanoseconds.store(instant.nanoseconds, ordering: .releasing) }
+}
+
+/// A flag that any thread may raise once and any thread may read.
+package final class AtomicFlag: Sendable {
+  private let raised = Atomic(false)
+  package init() {}
+  package var isRaised: Bool { raised.load(ordering: .relaxed) }
+  package func raise() { raised.store(true, ordering: .relaxed) }
 }

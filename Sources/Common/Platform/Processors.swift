@@ -1,3 +1,4 @@
+import Base
 import CShim
 
 /// The processors that this process may use, at least one. A container or service with a limit of one and a half processors has two.
