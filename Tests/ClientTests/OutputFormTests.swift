@@ -39,7 +39,7 @@ import Wire
 
   @Test("Bytes are quoted as Go's %q does")
   func quoting() {
-    #expect(GoText.quoted("a\"\\\n\u{7F}é\u{200B}".bytes + [0xFF, 0xC3]) == #""a\"\\\n\x7fé\u200b\xff\xc3""#)
+    #expect(goQuoted("a\"\\\n\u{7F}é\u{200B}".bytes + [0xFF, 0xC3]) == #""a\"\\\n\x7fé\u200b\xff\xc3""#)
     var text: Substring = #""a\x01\té\101") = x"#
     #expect(GoText.readQuoted(&text) == "a\u{1}\téA".bytes)
     #expect(text == ") = x")

@@ -199,7 +199,7 @@ extension Entry {
       } else {
         payload = "undecodable"
       }
-    default: payload = quoted(data ?? [])
+    default: payload = goQuoted(data ?? [])
     }
     return "\(term)/\(index) \(type.name)\(payload.isEmpty ? "" : " " + payload)"
   }
@@ -233,39 +233,5 @@ extension Ready {
     }
     if !messages.isEmpty { text += "Messages:\n" + messages.map { $0.described + "\n" }.joined() }
     return text.isEmpty ? "<empty Ready>" : "Ready MustSync=\(mustSync):\n\(text)"
-  }
-}
-
-/// Bytes in double quotes, with Go's escapes (`%q`) for what is not printable text.
-func quoted(_ bytes: Bytes) -> String {
-  var text = "\""
-  var place = 0
-  while place < bytes.count {
-    var parser = Unicode.UTF8.ForwardParser()
-    var rest = bytes[place...].makeIterator()
-    if case .valid(let encoded) = parser.parseScalar(from: &rest) {
-      text += escaped(Unicode.UTF8.decode(encoded))
-      place += encoded.count
-    } else {
-      text += "\\x" + Base.hex([bytes[place]])
-      place += 1
-    }
-  }
-  return text + "\""
-}
-
-private func escaped(_ scalar: Unicode.Scalar) -> String {
-  switch scalar {
-  case "\"": "\\\""
-  case "\\": "\\\\"
-  case "\u{7}": "\\a"
-  case "\u{8}": "\\b"
-  case "\u{c}": "\\f"
-  case "\n": "\\n"
-  case "\r": "\\r"
-  case "\t": "\\t"
-  case "\u{b}": "\\v"
-  case "\u{0}"..."\u{1f}", "\u{7f}": "\\x" + Base.hex([UInt8(scalar.value)])
-  default: String(Character(scalar))
   }
 }

@@ -1,59 +1,7 @@
 import Base
 
-/// Formats and parses text as Go's fmt does.
+/// Parses text as Go's fmt does.
 enum GoText {
-  /// As `%q`: printable characters are kept, others escaped. Invalid UTF-8 becomes `\xNN`. As Go: strconv.Quote.
-  static func quoted(_ bytes: Bytes) -> String {
-    var out = "\""
-    var rest = bytes[...]
-    while let first = rest.first {
-      let count = first < 0x80 ? 1 : first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : 2
-      if let text = String(validating: rest.prefix(count), as: UTF8.self),
-        let scalar = text.unicodeScalars.first,
-        text.unicodeScalars.count == 1
-      {
-        out += escaped(scalar)
-        rest = rest.dropFirst(count)
-      } else {
-        out += "\\x" + hex([first])
-        rest = rest.dropFirst()
-      }
-    }
-    return out + "\""
-  }
-
-  private static func escaped(_ scalar: Unicode.Scalar) -> String {
-    switch scalar {
-    case "\"": return "\\\""
-    case "\\": return "\\\\"
-    case "\u{07}": return "\\a"
-    case "\u{08}": return "\\b"
-    case "\u{0C}": return "\\f"
-    case "\n": return "\\n"
-    case "\r": return "\\r"
-    case "\t": return "\\t"
-    case "\u{0B}": return "\\v"
-    default: break
-    }
-    if isPrintable(scalar) { return String(scalar) }
-    let digits = String(scalar.value, radix: 16)
-    if scalar.value < 0x80 { return "\\x" + padded(digits, 2) }
-    return scalar.value < 0x10000 ? "\\u" + padded(digits, 4) : "\\U" + padded(digits, 8)
-  }
-
-  private static func padded(_ digits: String, _ count: Int) -> String {
-    String(repeating: "0", count: max(0, count - digits.count)) + digits
-  }
-
-  /// As Go: unicode.IsPrint.
-  private static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
-    switch scalar.properties.generalCategory {
-    case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator, .paragraphSeparator: false
-    case .spaceSeparator: scalar == " "
-    default: true
-    }
-  }
-
   /// Parses a quoted string at the start of `text`: in double quotes with escapes, or in back quotes. Returns nil if
   /// there is none.
   static func readQuoted(_ text: inout Substring) -> Bytes? {

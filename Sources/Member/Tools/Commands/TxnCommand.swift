@@ -65,7 +65,7 @@ enum TxnLines {
     guard let key, let value, !sign.isEmpty else {
       throw Failure(
         .invalidInput,
-        "malformed comparison: \(line); got \(target)(\(GoText.quoted(key ?? []))) \(sign) \(GoText.quoted(value ?? []))"
+        "malformed comparison: \(line); got \(target)(\(goQuoted(key ?? []))) \(sign) \(goQuoted(value ?? []))"
       )
     }
     guard let result = result(sign) else {

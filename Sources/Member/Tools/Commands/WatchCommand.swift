@@ -146,7 +146,7 @@ private final class Watcher {
         environment: [
           "ETCD_WATCH_REVISION=\(reply.header?.revision ?? 0)",
           "ETCD_WATCH_EVENT_TYPE=\(goQuoted(event.typeName))",
-          "ETCD_WATCH_KEY=\(GoText.quoted(kv.key))", "ETCD_WATCH_VALUE=\(GoText.quoted(kv.value))",
+          "ETCD_WATCH_KEY=\(goQuoted(kv.key))", "ETCD_WATCH_VALUE=\(goQuoted(kv.value))",
         ])
     }
   }

@@ -9,7 +9,7 @@ struct FieldsPrinter: Printer {
   private func field(_ name: String, _ value: some CustomStringConvertible) {
     Output.line("\"\(name)\" : \(value)")
   }
-  private func quoted(_ name: String, _ value: Bytes) { field(name, GoText.quoted(value)) }
+  private func quoted(_ name: String, _ value: Bytes) { field(name, goQuoted(value)) }
   private func quoted(_ name: String, _ value: String) { quoted(name, value.bytes) }
 
   func header(_ header: ResponseHeader?) {
@@ -197,6 +197,6 @@ struct FieldsPrinter: Printer {
 
   func roleList(_ reply: AuthRoleListResponse) {
     header(reply.header)
-    Output.line("\"Roles\" :" + reply.roles.map { " \(GoText.quoted($0.bytes))" }.joined())
+    Output.line("\"Roles\" :" + reply.roles.map { " \(goQuoted($0.bytes))" }.joined())
   }
 }

@@ -71,7 +71,7 @@ struct SpaceReport {
     guard let keys else { return [] }
     let share = { (bytes: Int64) in keys.liveBytes > 0 ? "\(bytes * 100 / keys.liveBytes)%" : "0%" }
     var rows = keys.prefixes.map {
-      [GoText.quoted($0.prefix), "\($0.keys)", sizeText($0.bytes), share($0.bytes)]
+      [goQuoted($0.prefix), "\($0.keys)", sizeText($0.bytes), share($0.bytes)]
     }
     if keys.rest.keys > 0 {
       rows.append(["others", "\(keys.rest.keys)", sizeText(keys.rest.bytes), share(keys.rest.bytes)])
