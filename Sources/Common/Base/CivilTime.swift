@@ -50,6 +50,25 @@ package struct CivilTime: Hashable, Sendable {
     return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear - 719_468
   }
 
+  /// Appends `2026-11-23T09:25:40.117`, without a zone.
+  /// - Parameter decimals: the digits after the seconds, 0 to 9.
+  package func append(to out: inout Bytes, separator: Unicode.Scalar = "T", decimals: Int) {
+    appendDate(to: &out)
+    out.append(UInt8(ascii: separator))
+    appendClock(to: &out)
+    guard decimals > 0 else { return }
+    out.append(UInt8(ascii: "."))
+    out.append(digits: nanosecond, width: 9)
+    out.removeLast(9 - decimals)
+  }
+
+  /// `2026-11-23T09:25:40.117Z`, for a time in UTC.
+  package func text(decimals: Int) -> String {
+    var out = Bytes()
+    append(to: &out, decimals: decimals)
+    return String(utf8: out) + "Z"
+  }
+
   /// Appends `2026-11-23`.
   package func appendDate(to out: inout Bytes) {
     appendDigits(year, 4, to: &out)

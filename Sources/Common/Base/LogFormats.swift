@@ -41,7 +41,7 @@ package enum LogFormat: String, Sendable, CaseIterable {
   private static func appendCapnslog(
     to out: inout Bytes, _ level: LogLevel, package: String, message: String, at time: WallTime
   ) {
-    appendTime(time, between: 0x20, to: &out)
+    appendTime(time, between: " ", to: &out)
     out.append(0x20)
     out.append(level.letter)
     out.append(contentsOf: " | ".utf8)
@@ -85,7 +85,7 @@ package enum LogFormat: String, Sendable, CaseIterable {
     out.append(contentsOf: "{\"level\":\"".utf8)
     out.append(contentsOf: level.zapName.utf8)
     out.append(contentsOf: "\",\"ts\":\"".utf8)
-    appendTime(time, between: UInt8(ascii: "T"), to: &out)
+    appendTime(time, between: "T", to: &out)
     appendZone(time.offsetSeconds, to: &out)
     out.append(contentsOf: "\",\"caller\":".utf8)
     appendJSON(package, to: &out)
@@ -106,7 +106,7 @@ package enum LogFormat: String, Sendable, CaseIterable {
     to out: inout Bytes, _ level: LogLevel, package: String, message: String, fields: [LogField],
     at time: WallTime
   ) {
-    appendTime(time, between: UInt8(ascii: "T"), to: &out)
+    appendTime(time, between: "T", to: &out)
     appendZone(time.offsetSeconds, to: &out)
     for column in [level.zapName, package, singleLine(message)] {
       out.append(0x09)
@@ -122,13 +122,9 @@ package enum LogFormat: String, Sendable, CaseIterable {
   }
 
   /// `2026-11-23 09:25:40.117796`, with `separator` between date and time.
-  private static func appendTime(_ time: WallTime, between separator: UInt8, to out: inout Bytes) {
+  private static func appendTime(_ time: WallTime, between separator: Unicode.Scalar, to out: inout Bytes) {
     let shown = CivilTime(nanoseconds: time.nanoseconds, offsetSeconds: time.offsetSeconds)
-    shown.appendDate(to: &out)
-    out.append(separator)
-    shown.appendClock(to: &out)
-    out.append(0x2E)
-    out.append(digits: shown.nanosecond / 1_000, width: 6)
+    shown.append(to: &out, separator: separator, decimals: 6)
   }
 
   private static func appendZone(_ offset: Int, to out: inout Bytes) {

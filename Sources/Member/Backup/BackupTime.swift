@@ -25,31 +25,10 @@ package struct BackupTime: Hashable, Comparable, Sendable {
   }
 
   /// For names of files.
-  package var name: String {
-    let time = CivilTime(nanoseconds: nanoseconds)
-    var out = Bytes()
-    out.append(digits: time.year, width: 4)
-    out.append(digits: time.month, width: 2)
-    out.append(digits: time.day, width: 2)
-    out.append(UInt8(ascii: "T"))
-    for part in [time.hour, time.minute, time.second] { out.append(digits: part, width: 2) }
-    out.append(digits: time.nanosecond / 1_000_000, width: 3)
-    out.append(UInt8(ascii: "Z"))
-    return String(utf8: out)
-  }
+  package var name: String { text.filter { !"-:.".contains($0) } }
 
   /// For people, and for `--at`: `2026-12-01T03:00:00.123Z`.
-  package var text: String {
-    let time = CivilTime(nanoseconds: nanoseconds)
-    var out = Bytes()
-    time.appendDate(to: &out)
-    out.append(UInt8(ascii: "T"))
-    time.appendClock(to: &out)
-    out.append(UInt8(ascii: "."))
-    out.append(digits: time.nanosecond / 1_000_000, width: 3)
-    out.append(UInt8(ascii: "Z"))
-    return String(utf8: out)
-  }
+  package var text: String { CivilTime(nanoseconds: nanoseconds).text(decimals: 3) }
 
   /// Nil if `name` is no such time.
   package init?(name: some StringProtocol) {

@@ -8,9 +8,7 @@ package enum V2Time {
   package static func text(_ nanoseconds: Int64) -> String {
     let time = CivilTime(nanoseconds: nanoseconds)
     var out = Bytes()
-    time.appendDate(to: &out)
-    out.append(UInt8(ascii: "T"))
-    time.appendClock(to: &out)
+    time.append(to: &out, decimals: 0)
     appendFraction(time.nanosecond, to: &out)
     out.append(UInt8(ascii: "Z"))
     return String(utf8: out)
