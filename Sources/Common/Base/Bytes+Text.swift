@@ -4,6 +4,11 @@ extension String {
 
   /// Decodes UTF-8. Replaces invalid bytes by U+FFFD.
   package init(utf8 bytes: some Collection<UInt8>) { self = String(decoding: bytes, as: UTF8.self) }
+
+  /// The text before and after the first `separator`, such as the two parts of `NAME:PASSWORD`. Nil without one.
+  package func cut(at separator: Character) -> (before: String, after: String)? {
+    firstIndex(of: separator).map { (String(self[..<$0]), String(self[index(after: $0)...])) }
+  }
 }
 
 extension String {

@@ -95,9 +95,13 @@ extension [EndpointURL] {
 }
 
 /// True for an IPv4 or IPv6 address without a zone. As Go: net.ParseIP.
-package func isAddress(_ text: String) -> Bool {
-  var address = in6_addr()
-  return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1
+package func isAddress(_ text: String) -> Bool { addressBytes(text) != nil }
+
+/// The four or sixteen bytes of an IP address; nil for any other text.
+package func addressBytes(_ text: String) -> Bytes? {
+  var bytes = Bytes(repeating: 0, count: 16)
+  if inet_pton(AF_INET, text, &bytes) == 1 { return Bytes(bytes[..<4]) }
+  return inet_pton(AF_INET6, text, &bytes) == 1 ? bytes : nil
 }
 
 /// The host of a URL as the system knows it: `fe80::1%25eth0` is `fe80::1%eth0`.

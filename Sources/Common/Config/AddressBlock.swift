@@ -1,5 +1,4 @@
 import Base
-import Glibc
 
 /// A network such as `10.0.0.0/8`, or a single address.
 package struct AddressBlock: Sendable, Equatable {
@@ -10,18 +9,11 @@ package struct AddressBlock: Sendable, Equatable {
   /// Nil if the text is neither.
   package init?(_ text: String) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-    guard let bytes = Self.address(parts[0]) else { return nil }
+    guard let bytes = addressBytes(parts[0]) else { return nil }
     let prefixBits = parts.count == 1 ? bytes.count * 8 : Int(parts[1])
     guard let prefixBits, (0...bytes.count * 8).contains(prefixBits) else { return nil }
     self.bytes = bytes
     self.prefixBits = prefixBits
-  }
-
-  private static func address(_ text: String) -> Bytes? {
-    var v4 = in_addr()
-    if inet_pton(AF_INET, text, &v4) == 1 { return withUnsafeBytes(of: v4) { Bytes($0) } }
-    var v6 = in6_addr()
-    return inet_pton(AF_INET6, text, &v6) == 1 ? withUnsafeBytes(of: v6) { Bytes($0) } : nil
   }
 
   /// - Parameter address: four or sixteen bytes.

@@ -63,12 +63,7 @@ extension PeerCertificate {
   }
 
   /// The bytes of an address literal; nil for a name.
-  static func address(_ host: String) -> Bytes? {
-    let host = withoutBrackets(host)
-    var bytes = Bytes(repeating: 0, count: 16)
-    if inet_pton(AF_INET, host, &bytes) == 1 { return Bytes(bytes[..<4]) }
-    return inet_pton(AF_INET6, host, &bytes) == 1 ? bytes : nil
-  }
+  static func address(_ host: String) -> Bytes? { addressBytes(withoutBrackets(host)) }
 
   /// Compares addresses. An IPv4 address equals its IPv4-mapped IPv6 form.
   static func isSame(_ a: Bytes, _ b: Bytes) -> Bool {
