@@ -80,25 +80,26 @@ let package = Package(
       uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "Client", "Fetch", "CResolver", "CShim"]),
     module("Raft", "Member/Raft", uses: ["Base", "Wire"]),
     module("Storage", "Member/Storage", uses: ["Base", "Platform", "Wire", "COpenSSL", "CLMDB", "CShim"]),
-    module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage"]),
-    module("Replica", "Member/Replica", uses: ["Base", "Wire", "Raft", "Storage", "StateMachine"]),
+    module("V2Tree", "Member/V2Tree", uses: ["Base", "Wire"]),
+    module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree"]),
+    module("Replica", "Member/Replica", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine"]),
     module(
       "Services", "Member/Services",
-      uses: ["Base", "Wire", "StateMachine", "Event", "TLS", "HTTP", "Telemetry", "Transport"]),
+      uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "StateMachine"]),
     module("Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage"]),
     module(
       "Server", "Member/Server",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Console", "Telemetry",
-        "Transport", "Discovery", "Raft", "Storage", "StateMachine", "Replica", "Services", "Backup", "CCrypt",
-        "CShim",
+        "Transport", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup",
+        "CCrypt", "CShim",
       ]),
-    module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "StateMachine"]),
+    module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     module(
       "Proxy", "Proxy",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Console", "Client", "Telemetry",
-        "Transport", "Discovery", "Storage", "StateMachine", "Services", "Mirror", "CShim",
+        "Transport", "Discovery", "Storage", "V2Tree", "StateMachine", "Services", "Mirror", "CShim",
       ], exclude: ["Mirror"]),
     program(
       "etcd", "Member/etcd",
@@ -110,7 +111,7 @@ let package = Package(
       "Tools", "Member/Tools",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Client", "Telemetry",
-        "Transport", "Discovery", "Storage", "StateMachine", "Backup",
+        "Transport", "Discovery", "Storage", "V2Tree", "StateMachine", "Backup",
       ]),
     program("etcdctl", "Member/etcdctl", uses: ["Tools"]),
     program("etcdutl", "Member/etcdutl", uses: ["Tools"]),
@@ -119,6 +120,12 @@ let package = Package(
     tests("BaseTests", uses: ["Base", "CShim"]),
     tests("PlatformTests", uses: ["Base", "Platform"]),
     tests("WireTests", uses: ["Base", "Wire"]),
+    tests(
+      "ToolsTests",
+      uses: [
+        "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Client", "StateMachine", "Tools",
+        "MemoryNetwork",
+      ]),
     tests("DiagnosisTests", uses: ["Base", "Diagnosis"]),
     tests("ConfigTests", uses: ["Base", "Config"]),
     tests("EventTests", uses: ["Base", "Platform", "Event"]),
@@ -128,9 +135,7 @@ let package = Package(
     tests(
       "TelemetryTests",
       uses: ["Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "Transport", "MemoryNetwork"]),
-    tests(
-      "ClientTests",
-      uses: ["Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Client", "StateMachine", "Tools"]),
+    tests("ClientTests", uses: ["Base", "Wire", "Event", "HTTP", "Client", "MemoryNetwork"]),
     tests("DiscoveryTests", uses: ["Base", "Platform", "Wire", "Config", "Discovery", "CShim"]),
     .target(name: "Golden", path: "Tests/Support/Golden", swiftSettings: settings),
     .target(
@@ -139,8 +144,8 @@ let package = Package(
     tests("BackupTests", uses: ["Base", "Platform", "Wire", "Storage", "Backup"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage"]),
-    tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "StateMachine", "Replica"]),
-    tests("StateMachineTests", uses: ["Base", "Wire", "Storage", "StateMachine"]),
+    tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
+    tests("StateMachineTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     tests(
       "ServicesTests",
       uses: [
@@ -150,24 +155,25 @@ let package = Package(
       "ServerTests",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
-        "Storage", "StateMachine", "Replica", "Services", "Backup", "Server", "MemoryNetwork",
+        "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup", "Server", "MemoryNetwork",
       ]),
     tests(
       "ProxyTests",
       uses: [
         "Base", "Wire", "Config", "Event", "HTTP", "Transport", "Client", "Discovery", "Proxy", "MemoryNetwork",
       ]),
-    tests("MirrorTests", uses: ["Base", "Wire", "Storage", "StateMachine", "Mirror"]),
+    tests("MirrorTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Mirror"]),
     tests("ProjectTests", uses: []),
     .target(
       name: "FuzzTargets",
-      dependencies: ["Base", "Wire", "Config", "HTTP", "Storage", "StateMachine", "Discovery"],
+      dependencies: ["Base", "Wire", "Config", "HTTP", "Storage", "V2Tree", "StateMachine", "Discovery"],
       path: "Tests/Fuzz/Targets", swiftSettings: settings),
     .executableTarget(
       name: "fuzz", dependencies: ["Base", "FuzzTargets"], path: "Tests/Fuzz/Program", swiftSettings: settings),
     tests("FuzzTests", uses: ["Base", "FuzzTargets"]),
     .executableTarget(
-      name: "simulate", dependencies: ["Base", "Wire", "Raft", "Storage", "StateMachine", "Replica", "Mirror"],
+      name: "simulate",
+      dependencies: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Mirror"],
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),
   ],

@@ -5,6 +5,7 @@ import Testing
 import Wire
 
 @testable import Client
+@testable import MemoryNetwork
 
 @Suite struct CallTests {
   private let loop = EventLoop()

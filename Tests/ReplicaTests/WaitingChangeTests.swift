@@ -3,6 +3,7 @@ import Raft
 import StateMachine
 import Storage
 import Testing
+import V2Tree
 import Wire
 
 @testable import Replica

@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Testing
+import V2Tree
 import Wire
 
 @testable import Server

@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Testing
+import V2Tree
 
 @testable import Server
 

@@ -6,6 +6,7 @@ import Services
 import StateMachine
 import Storage
 import Telemetry
+import V2Tree
 import Wire
 
 @testable import Server

@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 /// A state machine that is fed with entries, as in a member.
 private final class Replica {

@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 @Suite struct ClusterMembershipTests {
   private let tree = V2Store()

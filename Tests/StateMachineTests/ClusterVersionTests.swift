@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 @Suite struct ClusterVersionPolicyTests {
   private func version(_ text: String) -> SemanticVersion? { SemanticVersion(text + ".0") }

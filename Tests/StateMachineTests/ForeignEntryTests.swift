@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 /// Entries that no member proposes. Any client of the peer port can put them into the log of all members, where they
 /// stay.

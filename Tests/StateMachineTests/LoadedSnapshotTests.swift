@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 /// A leader's store replaces that of a member.
 @Suite struct LoadedSnapshotTests {

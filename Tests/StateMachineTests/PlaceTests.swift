@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 /// Members of etcd 3.5 and 3.6 expect term and members beside the consistent index.
 struct PlaceTests {

@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 /// A snapshot of another member is checked before it is installed.
 @Suite struct SnapshotValidatorTests {

@@ -2,6 +2,7 @@ import Base
 import Testing
 
 @testable import StateMachine
+@testable import V2Tree
 
 private let second: Int64 = 1_000_000_000
 

@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import StateMachine
+@testable import V2Tree
 
 @Suite struct V2TranscriptTests {
   private struct Call {

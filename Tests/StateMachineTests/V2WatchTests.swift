@@ -2,6 +2,7 @@ import Base
 import Testing
 
 @testable import StateMachine
+@testable import V2Tree
 
 @Suite struct V2WatchTests {
   private let store = V2Store()

@@ -104,3 +104,24 @@ package struct JSONWriter {
     raw(0x22)
   }
 }
+
+extension JSONWriter {
+  /// Starts a member of an object. The first one opens the object.
+  package mutating func member(_ name: StaticString, _ isFirst: inout Bool) {
+    raw(isFirst ? "{\"" : ",\"")
+    raw(name)
+    raw("\":")
+    isFirst = false
+  }
+
+  package mutating func endObject(_ isEmpty: Bool) { raw(isEmpty ? "{}" : "}") }
+
+  package mutating func array<Element>(_ elements: [Element], _ write: (Element, inout JSONWriter) -> Void) {
+    raw("[")
+    for (place, element) in elements.enumerated() {
+      if place > 0 { raw(",") }
+      write(element, &self)
+    }
+    raw("]")
+  }
+}

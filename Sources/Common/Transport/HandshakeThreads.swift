@@ -90,7 +90,7 @@ private final class HandshakeThread {
     let mailboxes = HandshakeWorker.Mailboxes(loopWake: loopWake)
     self.mailboxes = mailboxes
     // Clients that have a connection go before those that come.
-    _ = Base.Thread(name: "etcd-tls", givesWay: true) { [servedUntil] in
+    _ = Thread(name: "etcd-tls", givesWay: true) { [servedUntil] in
       HandshakeWorker(mailboxes, servedUntil, log).run()
     }
   }

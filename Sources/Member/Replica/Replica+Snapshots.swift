@@ -2,6 +2,7 @@ import Base
 import Raft
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 // Raft snapshots: own ones, so that older log can be removed; those for members that are too far behind; and received ones.

@@ -2,6 +2,7 @@ import Base
 import Raft
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 /// Waits for a result of the replica: a client's call, or a part of the member itself.

@@ -7,6 +7,7 @@ import Raft
 import StateMachine
 import Storage
 import TLS
+import V2Tree
 import Wire
 
 /// The opened and checked parts that a member starts with.

@@ -35,7 +35,7 @@ final class LongWork {
       current = job
       let loopTasks = loopTasks
       let this = TransferBox(self)
-      _ = Base.Thread(name: "etcd-long-work") {
+      _ = Thread(name: "etcd-long-work") {
         let result = work()
         loopTasks.post { _ in this.value.ended(result) }
       }

@@ -1,6 +1,7 @@
 import Base
 import Config
 import Event
+import Platform
 import Raft
 import Replica
 import Services

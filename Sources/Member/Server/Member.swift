@@ -2,6 +2,7 @@ import Base
 import Config
 import Event
 import HTTP
+import Platform
 import Raft
 import Replica
 import Services

@@ -4,6 +4,7 @@ import Raft
 import Replica
 import Services
 import StateMachine
+import V2Tree
 import Wire
 
 /// Passes clients' requests to the replica, and those of the member itself.

@@ -1,5 +1,6 @@
 import Base
 import Storage
+import V2Tree
 import Wire
 
 /// Checks a snapshot of another member before it is installed.

@@ -1,5 +1,6 @@
 import Base
 import Storage
+import V2Tree
 import Wire
 
 // StateMachine: the replicated state, and how entries change it.

@@ -1,6 +1,7 @@
 import Base
 import Event
 import HTTP
+import Platform
 import Transport
 
 /// One client's connection on its way to a member. A `SocketPair` copies the bytes then, here or on a thread of its own.

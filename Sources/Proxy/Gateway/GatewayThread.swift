@@ -1,5 +1,6 @@
 import Base
 import Event
+import Platform
 import Transport
 
 /// A thread that copies the bytes of its share of the connections. The gateway's loop chooses their members and connects them.
@@ -15,7 +16,7 @@ final class GatewayThread {
 
   let totals = GatewayTotals()
   private let mailboxes: Mailboxes
-  private let thread: Base.Thread
+  private let thread: Thread
   private var watch: WakeWatch?
   private var lastNumber = 0
   private var onEnd: [Int: () -> Void] = [:]
@@ -24,7 +25,7 @@ final class GatewayThread {
     let loopWake = Wake()
     let mailboxes = Mailboxes(loopWake: loopWake)
     self.mailboxes = mailboxes
-    thread = Base.Thread(name: "etcd-gateway") { [totals] in Copier(totals, mailboxes).run() }
+    thread = Thread(name: "etcd-gateway") { [totals] in Copier(totals, mailboxes).run() }
     watch = loopWake.watch(on: loop) { [unowned self] in
       for number in mailboxes.toLoop.takeAll() { onEnd.removeValue(forKey: number)?() }
     }

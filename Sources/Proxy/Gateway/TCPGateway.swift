@@ -1,6 +1,7 @@
 import Base
 import Event
 import HTTP
+import Platform
 import Telemetry
 import Transport
 

@@ -35,13 +35,13 @@ final class ProxyThread {
   /// Clients that the thread has, and those on their way to it.
   private let clients = AtomicCount()
   private let tasks: Mailbox<Task>
-  private let thread: Base.Thread
+  private let thread: Thread
 
   init(_ start: Start) {
     let wake = Wake()
     let tasks = Mailbox<Task> { wake.signal() }
     self.tasks = tasks
-    thread = Base.Thread(name: "etcd-proxy") { [clients] in Runner(start, clients).run(tasks, wake) }
+    thread = Thread(name: "etcd-proxy") { [clients] in Runner(start, clients).run(tasks, wake) }
   }
 
   var clientCount: Int { clients.value }

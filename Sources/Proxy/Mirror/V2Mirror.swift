@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import V2Tree
 import Wire
 
 /// A copy of the cluster's v2 keys in a proxy, which answers reads and watches itself.

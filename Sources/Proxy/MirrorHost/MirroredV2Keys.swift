@@ -6,6 +6,7 @@ import Services
 import StateMachine
 import Telemetry
 import Transport
+import V2Tree
 import Wire
 
 /// Answers reads and watches of `/v2/keys` from the mirror, with the code of a member. The next part gets everything else.

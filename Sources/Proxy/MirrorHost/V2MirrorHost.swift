@@ -4,6 +4,7 @@ import HTTP
 import Mirror
 import StateMachine
 import TLS
+import V2Tree
 
 /// Runs a proxy's `V2Mirror`: calls the members for it, and gives it the time.
 final class V2MirrorHost {

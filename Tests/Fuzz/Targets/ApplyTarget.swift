@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 // Two members apply the same entries, which the input chooses. One of them is restarted at chosen points, also

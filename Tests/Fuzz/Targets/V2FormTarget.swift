@@ -1,6 +1,7 @@
 import Base
 import HTTP
 import StateMachine
+import V2Tree
 import Wire
 
 /// A form and a query to `/v2/keys`, and the resulting request. The first byte chooses the method. A zero byte ends

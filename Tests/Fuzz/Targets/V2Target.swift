@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import V2Tree
 import Wire
 
 /// The v2 tree from a `.snap` file. A recovered tree must survive saving and recovering, and then accept any request.

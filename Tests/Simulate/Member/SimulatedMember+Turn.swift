@@ -3,6 +3,7 @@ import Raft
 import Replica
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 // One turn: carries out what the replica asks for, and holds it against what really happened.

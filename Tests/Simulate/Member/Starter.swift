@@ -3,6 +3,7 @@ import Raft
 import Replica
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 /// Opens what a host has on disk, as `Server/Bootstrap` does: founds, joins, or takes up where the last process ended.

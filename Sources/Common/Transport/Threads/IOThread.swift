@@ -15,7 +15,7 @@ final class IOThread {
   }
 
   private let shared: Shared
-  private let thread: Base.Thread
+  private let thread: Thread
   /// For the thread, at the end of the turn.
   private var output = CarriedEvents()
   private var spare = SpareEvents()
@@ -25,7 +25,7 @@ final class IOThread {
   init(loopWake: Wake) {
     let shared = Shared(mailboxes: ThreadMailboxes(loopWake: loopWake))
     self.shared = shared
-    thread = Base.Thread(name: "etcd-io") { Carrier(shared).run() }
+    thread = Thread(name: "etcd-io") { Carrier(shared).run() }
   }
 
   var connectionCount: Int { links.count }

@@ -167,7 +167,7 @@ final class PasswordPool {
       mailboxes.append(mailbox)
       idleThreads.append(index)
       // Not joined at the end: a costly hash takes minutes, and nothing depends on it any more.
-      _ = Base.Thread(name: "etcd-passwords") {
+      _ = Thread(name: "etcd-passwords") {
         while let tasks = mailbox.waitForAll() {
           for task in tasks {
             report(Completion(id: task.id, outcome: Self.perform(task.work, key.value), thread: index))

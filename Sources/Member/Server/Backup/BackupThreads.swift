@@ -64,9 +64,9 @@ final class BackupThreads: Sendable {
   }
 
   /// Returns the thread that writes. It ends after `stop`.
-  func start() -> Base.Thread {
-    _ = Base.Thread(name: "etcd-upload") { [self] in copyAll() }
-    return Base.Thread(name: "etcd-backup") { [self] in writeAll() }
+  func start() -> Thread {
+    _ = Thread(name: "etcd-upload") { [self] in copyAll() }
+    return Thread(name: "etcd-backup") { [self] in writeAll() }
   }
 
   // MARK: Called on the loop
@@ -87,7 +87,7 @@ final class BackupThreads: Sendable {
   /// Writes what waits, and gives the target a moment to take it. What it does not take is copied after the next start.
   ///
   /// - Parameter isReachable: otherwise nothing is waited for.
-  func stop(_ writer: Base.Thread, isReachable: Bool) {
+  func stop(_ writer: Thread, isReachable: Bool) {
     writes.close()
     writer.join()
     copies.close()

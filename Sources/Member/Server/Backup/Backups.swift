@@ -2,6 +2,7 @@ import Backup
 import Base
 import Config
 import Event
+import Platform
 import Raft
 import Replica
 import StateMachine
@@ -15,7 +16,7 @@ final class Backups {
   private let threads: BackupThreads
   private let loop: EventLoop
   private let log: Log
-  private var writer: Base.Thread?
+  private var writer: Thread?
   private var timers: [Timer] = []
 
   /// Entries that were applied since the last batch.

@@ -1,6 +1,7 @@
 import Base
 import Event
 import StateMachine
+import V2Tree
 import Wire
 
 /// As leader, removes expired keys of the v2 tree with a log entry that carries the time; only while some key has a TTL.

@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import V2Tree
 import Wire
 
 /// Proposes requests that belong to no gRPC call. Each `done` is called exactly once: with the result, or with the reason why

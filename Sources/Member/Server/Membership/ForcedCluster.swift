@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import V2Tree
 import Wire
 
 /// Disaster recovery after the majority is lost: makes a one-member cluster from one member's data.

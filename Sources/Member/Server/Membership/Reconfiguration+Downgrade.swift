@@ -1,6 +1,7 @@
 import Base
 import Replica
 import StateMachine
+import V2Tree
 import Wire
 
 // Takes the cluster down to the version before, or holds it there, so that members of that version can join.

@@ -3,6 +3,7 @@ import Event
 import HTTP
 import StateMachine
 import Telemetry
+import V2Tree
 import Wire
 
 /// `/members` and `/raft/probing` of the peer port.

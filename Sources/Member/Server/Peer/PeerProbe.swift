@@ -4,6 +4,7 @@ import HTTP
 import StateMachine
 import Telemetry
 import Transport
+import V2Tree
 
 /// Probes another member every few seconds: is the link healthy, how long is a round trip, do the clocks agree?
 /// As etcd 3.4: etcdserver/api/rafthttp/probing_status.go and xiang90/probing, prober.go. Go probes over two connections,

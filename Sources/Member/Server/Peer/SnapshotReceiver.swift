@@ -104,7 +104,7 @@ final class SnapshotReceiver {
     let snapshots = TransferBox(messages.driver.snapshots)
     let loopTasks = messages.driver.loopTasks
     let this = TransferBox(self)
-    _ = Base.Thread(name: "etcd-receive") {
+    _ = Thread(name: "etcd-receive") {
       let outcome = Self.write(mailbox, snapshots.value, message.snapshot) { count in
         loopTasks.post { _ in this.value.exchange.consumed(count) }
       }

@@ -11,7 +11,7 @@ final class LogThread {
   /// Tasks that the thread has not finished. While there are any, only the thread uses the writer.
   private let unfinished = AtomicCount()
   private let tasks = Mailbox<DiskTask>()
-  private var thread: Base.Thread?
+  private var thread: Thread?
   private let stopFlag = AtomicFlag()
 
   /// - Parameter report: called on the log's thread.
@@ -26,7 +26,7 @@ final class LogThread {
       LogWriter(
         wal: wal, snapshots: snapshots, disk: disk, log: log, waitForSpace: waitForSpace, report: report))
     self.writer = writer
-    thread = Base.Thread(name: "etcd-disk") { [tasks, unfinished] in
+    thread = Thread(name: "etcd-disk") { [tasks, unfinished] in
       while let waiting = tasks.waitForAll() {
         guard writer.value.perform(waiting) else { return }
         unfinished.add(-waiting.count)

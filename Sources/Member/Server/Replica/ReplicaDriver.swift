@@ -8,6 +8,7 @@ import Replica
 import StateMachine
 import Storage
 import Telemetry
+import V2Tree
 import Wire
 
 /// Receives the replica's events. All calls come on the loop.
@@ -252,7 +253,7 @@ final class ReplicaDriver {
     let loopTasks = loopTasks
     let wake = wake
     let options = replica.stateMachine.lessor.options
-    _ = Base.Thread(name: "etcd-install") {
+    _ = Thread(name: "etcd-install") {
       let result: Result<TransferBox<ReceivedStore>, BackendError>
       do throws(BackendError) {
         let file = try ImportedStore.whenThereIsSpace(image: image, path: path, unsafeNoSync: unsafeNoSync) {
@@ -306,7 +307,7 @@ final class ReplicaDriver {
   /// Frees the old store on a thread: removing its file takes a tenth of a second, and freeing its index as long.
   private func release(_ replaced: ReplacedStore, through index: UInt64) {
     let given = TransferBox((replaced: replaced, snapshots: snapshots, log: log))
-    _ = Base.Thread(name: "etcd-install") {
+    _ = Thread(name: "etcd-install") {
       given.value.replaced.release()
       do throws(SnapError) { try given.value.snapshots.releaseDatabases(before: index + 1) } catch {
         given.value.log(.warning, "cannot remove received stores that are in use already: \(error)")

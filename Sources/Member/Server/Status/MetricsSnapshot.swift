@@ -11,6 +11,7 @@ import StateMachine
 import Storage
 import Telemetry
 import Transport
+import V2Tree
 import Wire
 
 /// All values of one `/metrics` page.

@@ -6,6 +6,7 @@ import Services
 import StateMachine
 import Telemetry
 import Transport
+import V2Tree
 import Wire
 
 /// The v2 API of the client ports (`--enable-v2`): its pages and their common parts.

@@ -6,6 +6,7 @@ import StateMachine
 import TLS
 import Telemetry
 import Transport
+import V2Tree
 import Wire
 
 /// A discovery service on the client port (`--serve-discovery`), with the paths of the public one: `/new?size=N` makes a token,

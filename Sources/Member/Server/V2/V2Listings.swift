@@ -4,6 +4,7 @@ import HTTP
 import Services
 import StateMachine
 import Telemetry
+import V2Tree
 import Wire
 
 /// Sends very large directories of the v2 API.

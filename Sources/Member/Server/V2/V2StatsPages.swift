@@ -4,6 +4,7 @@ import Event
 import HTTP
 import Services
 import StateMachine
+import V2Tree
 
 /// `/v2/stats/store`, `/v2/stats/self` and `/v2/stats/leader`. As etcd 3.4: v2http/client.go and api/v2stats.
 struct V2StatsPages {

@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import StateMachine
+import V2Tree
 import Wire
 
 /// What `/v2/keys` needs of its server. A member serves its own tree, a proxy a copy.

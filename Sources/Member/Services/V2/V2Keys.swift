@@ -3,6 +3,7 @@ import Event
 import HTTP
 import StateMachine
 import Telemetry
+import V2Tree
 import Wire
 
 /// `/v2/keys`. Reads are served from the tree at once, everything else goes through the log.

@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import StateMachine
+import V2Tree
 import Wire
 
 /// Long polls and streams of `/v2/keys?wait=true`. The tree decides which watchers get an event; this type sends it.

@@ -1,5 +1,6 @@
 import Base
 import Storage
+import V2Tree
 import Wire
 
 // The version that the cluster agreed on, and the way back to an earlier one.

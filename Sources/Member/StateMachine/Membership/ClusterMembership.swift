@@ -1,5 +1,6 @@
 import Base
 import Storage
+import V2Tree
 import Wire
 
 /// The members of the cluster, the removed ones, and the version that they agreed on.

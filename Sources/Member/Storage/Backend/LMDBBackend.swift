@@ -1,6 +1,7 @@
 import Base
 import CLMDB
 import Glibc
+import Platform
 import Synchronization
 
 /// The durable backend: an LMDB file below a batch in memory, and a commit thread between them.

@@ -2,6 +2,7 @@ import Backup
 import Base
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 /// Applies the entries of a backup to its snapshot, through the state machine of the members.

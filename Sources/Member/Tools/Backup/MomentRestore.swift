@@ -4,6 +4,7 @@ import Config
 import Event
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 /// `snapshot restore --from`: makes a snapshot of the wanted moment, and restores that.

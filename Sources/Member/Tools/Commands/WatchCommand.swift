@@ -203,12 +203,12 @@ private final class Watcher {
 private final class LineReader {
   private let lines = Mailbox<String?>()
   private let watch: WakeWatch
-  private let thread: Base.Thread
+  private let thread: Thread
 
   init(_ loop: EventLoop) {
     let wake = Wake()
     watch = wake.watch(on: loop) {}
-    thread = Base.Thread(name: "lines") { [lines] in
+    thread = Thread(name: "lines") { [lines] in
       while case .line(let line) = Terminal.line() {
         lines.post(line)
         wake.signal()

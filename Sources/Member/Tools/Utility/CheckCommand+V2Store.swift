@@ -2,6 +2,7 @@ import Config
 import Glibc
 import StateMachine
 import Storage
+import V2Tree
 
 extension Command {
   /// Etcd 3.6 does not start with keys of the v2 API. As etcd 3.5: etcdutl/etcdutl/check_command.go. That one looks at the last raft

@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 /// What the log of a stopped member says about its cluster: members, version and v2 keys, as of the last entry in its store.

@@ -4,6 +4,7 @@ import Event
 import Glibc
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 /// Creates the data directory of a new member from a snapshot: the store without the old cluster's members, a log that

@@ -3,6 +3,7 @@ import Config
 import Event
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 extension Command {

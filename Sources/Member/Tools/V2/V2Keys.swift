@@ -1,5 +1,6 @@
 import Base
 import Config
+import V2Tree
 
 /// Commands for keys and directories. As etcd 3.4: etcdctl/ctlv2/command and client/keys.go.
 enum V2Keys {

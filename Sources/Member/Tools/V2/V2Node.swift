@@ -2,6 +2,7 @@ import Base
 import HTTP
 import Telemetry
 import Transport
+import V2Tree
 
 /// A key or directory of the v2 store, from a reply.
 struct V2Node {

@@ -1,6 +1,7 @@
 import Base
 import HTTP
 import StateMachine
+import V2Tree
 import Wire
 
 /// Users and roles of the v2 API, stored below `/2` of the tree as Go's members store them. Changes go through the log, and so

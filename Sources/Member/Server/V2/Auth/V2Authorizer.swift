@@ -7,6 +7,7 @@ import StateMachine
 import TLS
 import Telemetry
 import Transport
+import V2Tree
 import Wire
 
 /// Identifies the caller of a v2 page, and checks its rights. The name comes from basic authentication, else from the client's

@@ -36,5 +36,5 @@ extension String {
   }
 
   /// True if the bytes of `prefix` come first, even if they end inside a character.
-  func startsWithBytes(of prefix: String) -> Bool { utf8.starts(with: prefix.utf8) }
+  package func startsWithBytes(of prefix: String) -> Bool { utf8.starts(with: prefix.utf8) }
 }

@@ -6,6 +6,7 @@ import Testing
 import Wire
 
 @testable import Client
+@testable import MemoryNetwork
 @testable import Tools
 
 /// Keys with their history, as slow and plain as can be.

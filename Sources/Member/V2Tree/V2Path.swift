@@ -5,7 +5,7 @@ package enum V2Path {
   private static let slash = UInt8(ascii: "/")
 
   /// The parts between slashes, without empty ones.
-  static func parts(_ path: String) -> [Substring] {
+  package static func parts(_ path: String) -> [Substring] {
     path.utf8.split(separator: slash).map { Substring($0) }
   }
 
@@ -14,7 +14,7 @@ package enum V2Path {
   }
 
   /// Directory (with its slash) and name of a clean path.
-  static func split(_ path: String) -> (directory: String, name: String) {
+  package static func split(_ path: String) -> (directory: String, name: String) {
     let bytes = path.utf8
     guard let slash = bytes.lastIndex(of: slash) else { return ("", path) }
     let after = bytes.index(after: slash)

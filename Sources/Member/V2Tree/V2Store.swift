@@ -125,7 +125,9 @@ package final class V2Store {
     return node
   }
 
-  func failure(_ code: V2Error.Code, _ cause: String) -> V2Error { V2Error(code, cause: cause, index: index) }
+  package func failure(_ code: V2Error.Code, _ cause: String) -> V2Error {
+    V2Error(code, cause: cause, index: index)
+  }
 
   // MARK: Expiry
 

@@ -124,24 +124,3 @@ extension V2Event {
     etcdIndex = node.modifiedIndex
   }
 }
-
-extension JSONWriter {
-  /// Starts a member of an object. The first one opens the object.
-  mutating func member(_ name: StaticString, _ isFirst: inout Bool) {
-    raw(isFirst ? "{\"" : ",\"")
-    raw(name)
-    raw("\":")
-    isFirst = false
-  }
-
-  mutating func endObject(_ isEmpty: Bool) { raw(isEmpty ? "{}" : "}") }
-
-  mutating func array<Element>(_ elements: [Element], _ write: (Element, inout JSONWriter) -> Void) {
-    raw("[")
-    for (place, element) in elements.enumerated() {
-      if place > 0 { raw(",") }
-      write(element, &self)
-    }
-    raw("]")
-  }
-}

@@ -1,17 +1,17 @@
 /// A heap with the smallest element first.
-struct BinaryHeap<Element: Comparable> {
+package struct BinaryHeap<Element: Comparable> {
   private var elements: [Element] = []
 
-  init() {}
-  init(_ elements: [Element]) {
+  package init() {}
+  package init(_ elements: [Element]) {
     self.elements = elements
     for index in stride(from: elements.count / 2 - 1, through: 0, by: -1) { sink(index) }
   }
 
-  var count: Int { elements.count }
-  var first: Element? { elements.first }
+  package var count: Int { elements.count }
+  package var first: Element? { elements.first }
 
-  mutating func push(_ element: Element) {
+  package mutating func push(_ element: Element) {
     elements.append(element)
     var child = elements.count - 1
     while child > 0, elements[child] < elements[(child - 1) / 2] {
@@ -21,7 +21,7 @@ struct BinaryHeap<Element: Comparable> {
   }
 
   @discardableResult
-  mutating func pop() -> Element? {
+  package mutating func pop() -> Element? {
     guard let last = elements.popLast() else { return nil }
     guard let first = elements.first else { return last }
     elements[0] = last
@@ -44,10 +44,10 @@ struct BinaryHeap<Element: Comparable> {
 
 extension BinaryHeap {
   /// About `count` elements, evenly spread over the heap.
-  func sample(_ count: Int) -> [Element] {
+  package func sample(_ count: Int) -> [Element] {
     stride(from: 0, to: elements.count, by: max(1, elements.count / count)).map { elements[$0] }
   }
 
   /// Drops the elements that do not pass.
-  mutating func keep(_ isWanted: (Element) -> Bool) { self = BinaryHeap(elements.filter(isWanted)) }
+  package mutating func keep(_ isWanted: (Element) -> Bool) { self = BinaryHeap(elements.filter(isWanted)) }
 }

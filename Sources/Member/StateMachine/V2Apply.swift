@@ -1,4 +1,5 @@
 import Base
+import V2Tree
 import Wire
 
 /// The result of an applied v2 request.
