@@ -4,6 +4,7 @@ import Event
 import MemoryNetwork
 import StateMachine
 import Testing
+import V2Tree
 import Wire
 
 @testable import Server

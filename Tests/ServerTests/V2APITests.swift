@@ -8,6 +8,7 @@ import Services
 import StateMachine
 import Telemetry
 import Testing
+import V2Tree
 import Wire
 
 @testable import Server

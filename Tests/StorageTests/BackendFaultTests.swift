@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import Platform
 import Testing
 
 @testable import Storage
