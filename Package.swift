@@ -185,3 +185,8 @@ let package = Package(
 if Context.environment["ONLY_PROGRAMS"] != nil {
   package.targets.removeAll { $0.name == "wiregen" || $0.path?.hasPrefix("Tests/") == true }
 }
+
+// All unit tests are one product, which takes minutes to build. This variable names the test targets to keep, with commas between them.
+if let kept: [Substring] = Context.environment["ONLY_TESTS"]?.split(separator: ",") {
+  package.targets.removeAll { $0.isTest && !kept.contains($0.name[...]) }
+}
