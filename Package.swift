@@ -26,6 +26,13 @@ func program(_ name: String, _ path: String, uses: [String]) -> Target {
     swiftSettings: settings)
 }
 
+/// Code that tests share.
+func support(_ name: String, uses: [String]) -> Target {
+  .target(
+    name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Tests/Support/\(name)",
+    swiftSettings: settings)
+}
+
 func tests(_ name: String, uses: [String]) -> Target {
   .testTarget(
     name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Tests/\(name)",
@@ -34,9 +41,11 @@ func tests(_ name: String, uses: [String]) -> Target {
 
 /// `pkgConfig` is nil where the headers lie in the usual place: then a program is linked with the library only if one of its
 /// modules uses it.
-func system(_ name: String, pkgConfig: String? = nil, apt: String) -> Target {
+func system(_ name: String, in folder: String = "Common/System", pkgConfig: String? = nil, apt: String)
+  -> Target
+{
   .systemLibrary(
-    name: name, path: "Sources/Common/System/\(name)", pkgConfig: pkgConfig,
+    name: name, path: "Sources/\(folder)/\(name)", pkgConfig: pkgConfig,
     providers: [.apt([apt])])
 }
 
@@ -50,7 +59,7 @@ let package = Package(
   targets: [
     system("CLibevent", pkgConfig: "libevent_core", apt: "libevent-dev"),
     system("COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
-    system("CLMDB", pkgConfig: "lmdb", apt: "liblmdb-dev"),
+    system("CLMDB", in: "Member/Storage/LMDB", pkgConfig: "lmdb", apt: "liblmdb-dev"),
     system("CLibyaml", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
     system("CCrypt", apt: "libcrypt-dev"),
     system("CZlib", apt: "zlib1g-dev"),
@@ -79,7 +88,9 @@ let package = Package(
       "Discovery", "Discovery",
       uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "Client", "Fetch", "CResolver", "CShim"]),
     module("Raft", "Member/Raft", uses: ["Base", "Wire"]),
-    module("Storage", "Member/Storage", uses: ["Base", "Platform", "Wire", "COpenSSL", "CLMDB", "CShim"]),
+    module(
+      "Storage", "Member/Storage", uses: ["Base", "Platform", "Wire", "COpenSSL", "CLMDB", "CShim"],
+      exclude: ["LMDB/CLMDB"]),
     module("V2Tree", "Member/V2Tree", uses: ["Base", "Wire"]),
     module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree"]),
     module("Replica", "Member/Replica", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine"]),
@@ -137,10 +148,9 @@ let package = Package(
       uses: ["Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "Transport", "MemoryNetwork"]),
     tests("ClientTests", uses: ["Base", "Wire", "Event", "HTTP", "Client", "MemoryNetwork"]),
     tests("DiscoveryTests", uses: ["Base", "Platform", "Wire", "Config", "Discovery", "CShim"]),
-    .target(name: "Golden", path: "Tests/Support/Golden", swiftSettings: settings),
-    .target(
-      name: "MemoryNetwork", dependencies: ["Base", "Event", "HTTP"], path: "Tests/Support/MemoryNetwork",
-      swiftSettings: settings),
+    support("Golden", uses: []),
+    support("MemoryNetwork", uses: ["Base", "Event", "HTTP"]),
+    support("MemoryStore", uses: ["Base", "Storage"]),
     tests("BackupTests", uses: ["Base", "Platform", "Wire", "Storage", "Backup"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage"]),

@@ -26,7 +26,7 @@ extension Limits {
     package static let smallestMapBytes = 1 << 30
     /// Read transactions at one time: the loop's own and the frozen views.
     package static let readers: UInt32 = 126
-    /// Longer keys of small buckets go to a table of their own. LMDB accepts 511 bytes.
+    /// Longer keys of small buckets go to a table of their own. The engine accepts 511 bytes.
     package static let keyBytes = 500
     /// Rows and bytes per transaction when a whole store is loaded. Its pages stay in memory until the commit.
     package static let rowsPerLoadTransaction = 16_384

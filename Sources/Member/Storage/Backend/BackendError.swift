@@ -1,5 +1,4 @@
 import Base
-import CLMDB
 import Glibc
 
 /// Why a store could not be opened, imported or written.
@@ -11,8 +10,10 @@ package enum BackendError: Error, Equatable, CustomStringConvertible {
   /// The file has one of the two formats, but its content breaks a rule.
   case damaged(path: String, rule: String)
   case laterRelease(LaterRelease)
-  /// A system call or a call of LMDB failed with `code` (errno, or one of LMDB's negative codes).
+  /// A system call failed with the error number `code`.
   case failed(call: String, path: String, code: Int32)
+  /// A call of the store's engine failed for a reason of its own.
+  case engine(call: String, path: String, reason: String, isOutOfSpace: Bool)
   /// The work was cancelled because the store closes.
   case stopped(path: String)
 
@@ -24,13 +25,17 @@ package enum BackendError: Error, Equatable, CustomStringConvertible {
     case .laterRelease(let file): file.description
     case .stopped(let path): "\(path) was not completed: the store closes"
     case .failed(let call, let path, let code): "\(call) of \(path) failed: \(Self.text(of: code))"
+    case .engine(let call, let path, let reason, _): "\(call) of \(path) failed: \(reason)"
     }
   }
 
-  /// True if the disk (or the reserved map) was full.
+  /// True if the disk (or the space that the engine reserved) was full.
   package var isOutOfSpace: Bool {
-    guard case .failed(_, _, let code) = self else { return false }
-    return code == ENOSPC || code == EDQUOT || code == MDB_MAP_FULL
+    switch self {
+    case .failed(_, _, let code): code == ENOSPC || code == EDQUOT
+    case .engine(_, _, _, let isOutOfSpace): isOutOfSpace
+    default: false
+    }
   }
 
   /// True if the write may have met a full disk that has space again by now.
@@ -47,8 +52,7 @@ package enum BackendError: Error, Equatable, CustomStringConvertible {
     switch code {
     case ENOSPC: "no space left on device"
     case EDQUOT: "disk quota exceeded"
-    case MDB_MAP_FULL: "the address space reserved for the store is used up"
-    default: String(cString: mdb_strerror(code))
+    default: String(cString: strerror(code))
     }
   }
 }

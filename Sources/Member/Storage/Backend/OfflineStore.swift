@@ -1,21 +1,17 @@
 import Base
-import CShim
 import Glibc
-import Platform
 
 /// Tools for a store that no member has open.
 package enum OfflineStore {
   /// Rewrites the store at `path` densely in its own format: ours, or a bbolt file for Go's etcd. A crash leaves the
   /// old store or the new one. Refused while another process has it open.
-  package static func defragment(_ path: String) throws(BackendError) {
-    switch try StoreFile.kind(of: path) {
+  package static func defragment(_ path: String, engine: any StoreEngine = defaultStoreEngine)
+    throws(BackendError)
+  {
+    switch try StoreFile.kind(of: path, engine) {
     case .missing: throw .failed(call: "open", path: path, code: ENOENT)
     case .foreign: throw .foreign(path: path)
-    case .ours:
-      let store = try LMDBEnvironment(path: path, unsafeNoSync: false)
-      let view = try LMDBView(store)
-      let copy = try StoreFile.copy(view, path: path, unsafeNoSync: false, unless: AtomicFlag()).get()
-      try StoreFile.replace(with: copy)
+    case .ours: try engine.defragment(path: path)
     case .bolt: try defragmentBolt(path)
     }
   }
@@ -32,12 +28,14 @@ package enum OfflineStore {
   }
 
   /// The consistent index of the store at `path`. 0 if there is no store. Refused while another process has it open.
-  package static func consistentIndex(of path: String) throws -> UInt64 {
-    switch try StoreFile.kind(of: path) {
+  package static func consistentIndex(of path: String, engine: any StoreEngine = defaultStoreEngine) throws
+    -> UInt64
+  {
+    switch try StoreFile.kind(of: path, engine) {
     case .missing, .foreign: return 0  // opening a foreign one reports the error
     case .bolt: return try SnapshotFile(path: path).consistentIndex()
     case .ours:
-      let store = try LMDBBackend(path: path) {}
+      let store = try engine.open(path: path, unsafeNoSync: false, log: .silent) {}
       defer { store.close() }
       return store.consistentIndex
     }
@@ -46,7 +44,8 @@ package enum OfflineStore {
   /// The cluster's version in a store of Go's etcd. Nil in any other, and before the cluster has one. A damaged file is reported when it is
   /// opened.
   package static func versionOfGoCluster(at path: String) -> String? {
-    guard (try? StoreFile.kind(of: path)) == .bolt, let file = try? SnapshotFile(path: path) else { return nil }
+    guard (try? StoreFile.kind(of: path, defaultStoreEngine)) == .bolt, let file = try? SnapshotFile(path: path)
+    else { return nil }
     return (try? file.image.value(.cluster, Key("clusterVersion"))).flatMap { $0 }.map { String(utf8: $0) }
   }
 
@@ -93,7 +92,7 @@ package enum OfflineStore {
       throw backendError(error, file.path)
     }
     guard rename(copy, file.path) == 0 else { throw .failed(call: "rename", path: copy, code: errno) }
-    unlink(file.path + "-lock")  // LMDB's, of the store that is gone
+    defaultStoreEngine.removeRemains(of: file.path)
     try StoreFile.syncDirectory(of: file.path)
   }
 

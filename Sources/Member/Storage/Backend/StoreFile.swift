@@ -1,27 +1,27 @@
 import Base
-import CLMDB
 import CShim
 import Glibc
-import Platform
 
-/// The store as a file: detects its format, creates, converts and replaces it.
-///
-/// A new file is always written beside the store under another name, and renamed when it is durable, so that a crash
-/// is safe at any step. LMDB's lock file is named after the data file and renamed with it: two open environments must
-/// never share one.
+/// The file of a store, whatever its format.
 enum StoreFile {
   enum Kind: Equatable {
     case missing, ours, bolt, foreign
   }
 
   static let copySuffix = ".defrag"
-  static let importSuffix = ".import"
 
-  /// Both formats have their magic number behind a page header of sixteen bytes.
-  static func kind(of path: String) throws(BackendError) -> Kind {
+  static func kind(of path: String, _ engine: any StoreEngine) throws(BackendError) -> Kind {
+    if try engine.hasStore(at: path) { return .ours }
+    guard let magic: UInt32 = try magic(of: path) else { return .missing }
+    // bbolt accepts one damaged meta page. The other one is the second page.
+    return magic == BoltPage.magic || BoltFile.hasMeta(path) ? .bolt : .foreign
+  }
+
+  /// The number behind a page header of sixteen bytes. Nil if there is no store.
+  static func magic(of path: String) throws(BackendError) -> UInt32? {
     let descriptor = cshim_open(path, O_RDONLY, 0)
     if descriptor < 0 {
-      if errno == ENOENT { return .missing }
+      if errno == ENOENT { return nil }
       throw .failed(call: "open", path: path, code: errno)
     }
     defer { close(descriptor) }
@@ -29,151 +29,25 @@ enum StoreFile {
     let count = pread(descriptor, &start, start.count, 0)
     if count < 0 { throw .failed(call: "read", path: path, code: errno) }
     // A crash during the very first start leaves an empty file.
-    if count == 0 { return .missing }
-    switch start.withUnsafeBytes({ $0.loadUnaligned(fromByteOffset: 16, as: UInt32.self).littleEndian }) {
-    case LMDBMeta.magic: return .ours
-    case BoltPage.magic: return .bolt
-    default:
-      // bbolt accepts one damaged meta page. The other one is the second page.
-      return BoltFile.hasMeta(path) ? .bolt : .foreign
-    }
-  }
-
-  /// Opens the store at `path`. A missing one is created, a bbolt file is converted.
-  static func open(_ path: String, unsafeNoSync: Bool, log: Log) throws(BackendError) -> LMDBEnvironment {
-    remove(path + copySuffix)
-    remove(path + importSuffix)
-    switch try kind(of: path) {
-    case .ours: return try LMDBEnvironment(path: path, unsafeNoSync: unsafeNoSync)
-    case .missing:
-      let environment = try LMDBEnvironment(path: path, unsafeNoSync: unsafeNoSync)
-      try syncDirectory(of: path)
-      return environment
-    case .bolt: return try takeOver(path, unsafeNoSync: unsafeNoSync, log: log)
-    case .foreign: throw .foreign(path: path)
-    }
-  }
-
-  /// Replaces a bbolt file with a store made from it. The bbolt file stays beside it as `db.bbolt-<n>`.
-  private static func takeOver(_ path: String, unsafeNoSync: Bool, log: Log) throws(BackendError)
-    -> LMDBEnvironment
-  {
-    let lock = try lockFile(at: path)  // refused while a Go member has it open
-    defer { close(lock) }
-    log(.info, "taking over a bbolt file", LogField("path", path))
-    let made = try importImage(path, into: path, unsafeNoSync: unsafeNoSync, isChecked: false)
-    let kept = try keep(path)
-    try replace(with: made)
-    log(
-      .info, "took over a bbolt file; the original is kept and may be removed", LogField("path", path),
-      LogField("original", kept))
-    return made
-  }
-
-  /// Makes a store from the bbolt image at `image`, durable under the name `path` + ".import".
-  ///
-  /// - Parameter isChecked: the pairs in it are known to be readable, as those of a received snapshot.
-  static func importImage(
-    _ image: String, into path: String, unsafeNoSync: Bool, isChecked: Bool
-  ) throws(BackendError) -> LMDBEnvironment {
-    do {
-      let reader = try BoltReader(BoltFile(path: image))
-      try reader.check()
-      if !isChecked { try reader.checkContent() }
-      return try make(path + importSuffix, unsafeNoSync: unsafeNoSync) {
-        (loader) throws(BackendError) in try loader.load(reader, path: image)
-      }
-    } catch let error as BoltError {
-      throw .damaged(path: image, rule: error.description)
-    } catch let error as BackendError {
-      throw error
-    } catch {
-      broken("an error of no known type: \(error)")
-    }
-  }
-
-  /// A new, dense copy of a frozen view, durable under the name `path` + ".defrag". Cancelled soon after `stop` was
-  /// raised.
-  static func copy(_ view: any FrozenView, path: String, unsafeNoSync: Bool, unless stop: AtomicFlag) -> Result<
-    LMDBEnvironment, BackendError
-  > {
-    do throws(BackendError) {
-      return .success(
-        try make(path + copySuffix, unsafeNoSync: unsafeNoSync) { (loader) throws(BackendError) in
-          try loader.load(view, unless: stop)
-        })
-    } catch { return .failure(error) }
-  }
-
-  private static func make(
-    _ path: String, unsafeNoSync: Bool, _ fill: (StoreLoader) throws(BackendError) -> Void
-  ) throws(BackendError) -> LMDBEnvironment {
-    remove(path)
-    do throws(BackendError) {
-      let environment = try LMDBEnvironment(path: path, unsafeNoSync: unsafeNoSync)
-      try fill(StoreLoader(environment))
-      try environment.sync()
-      return environment
-    } catch {
-      remove(path)
-      throw error
-    }
-  }
-
-  /// Renames a new store over the old one. It stays open: neither LMDB nor the flock is affected.
-  ///
-  /// Throws only while the old store is still in place. After the rename there is no way back.
-  static func replace(with made: LMDBEnvironment) throws(BackendError) {
-    let path = made.storePath
-    guard rename(made.path, path) == 0 else { throw .failed(call: "rename", path: made.path, code: errno) }
-    // If a crash loses this rename, the next start creates a new lock file.
-    rename(made.path + "-lock", path + "-lock")
-    do throws(BackendError) { try syncDirectory(of: path) } catch {
-      broken("the replaced store is not known to be durable: \(error)")
-    }
-  }
-
-  static func discard(_ made: LMDBEnvironment) { remove(made.path) }
-
-  /// Gives the original a second name. A rename would leave no store for a moment.
-  private static func keep(_ path: String) throws(BackendError) -> String {
-    var number = 1
-    while true {
-      let name = "\(path).bbolt-\(number)"
-      if link(path, name) == 0 { return name }
-      guard errno == EEXIST else { throw .failed(call: "link", path: path, code: errno) }
-      // An earlier conversion, interrupted by a crash, has created the name already.
-      if identity(of: name) == identity(of: path) { return name }
-      number += 1
-    }
-  }
-
-  private static func identity(of path: String) -> UInt64? {
-    var status = stat()
-    return lstat(path, &status) == 0 ? UInt64(status.st_ino) : nil
-  }
-
-  private static func remove(_ path: String) {
-    unlink(path)
-    unlink(path + "-lock")
+    return count == 0 ? nil : start.withUnsafeBytes { $0.u32(16) }
   }
 
   static func syncDirectory(of path: String) throws(BackendError) {
-    let end = path.utf8.lastIndex(of: UInt8(ascii: "/"))
-    let directory = end.map { String(path[..<$0]) } ?? "."
-    let descriptor = cshim_open(directory.isEmpty ? "/" : directory, O_RDONLY | O_DIRECTORY, 0)
-    guard descriptor >= 0 else { throw .failed(call: "open", path: directory, code: errno) }
-    defer { close(descriptor) }
-    if fsync(descriptor) != 0 { throw .failed(call: "sync", path: directory, code: errno) }
+    do throws(DiskError) { try SystemDisk().syncDirectory(parentPath(of: path)) } catch {
+      throw .failed(call: error.operation == .open ? "open" : "sync", path: error.path, code: error.code)
+    }
   }
 }
 
-extension LMDBEnvironment {
-  /// The path of the store that this file belongs to: its own path, without the suffix of a new file.
-  var storePath: String {
-    for suffix in [StoreFile.copySuffix, StoreFile.importSuffix] where path.hasSuffix(suffix) {
-      return String(path.dropLast(suffix.utf8.count))
-    }
-    return path
+/// Takes an exclusive flock, which ends when the descriptor closes. Go's etcd takes the same lock.
+func lockFile(at path: String, creating: Bool = false) throws(BackendError) -> Int32 {
+  let descriptor = cshim_open(path, creating ? O_RDWR | O_CREAT : O_RDONLY, 0o600)
+  guard descriptor >= 0 else { throw .failed(call: "open", path: path, code: errno) }
+  guard cshim_flock_exclusive(descriptor) == 0 else {
+    let code = errno
+    close(descriptor)
+    if code == EWOULDBLOCK { throw .locked(path: path) }
+    throw .failed(call: "flock", path: path, code: code)
   }
+  return descriptor
 }

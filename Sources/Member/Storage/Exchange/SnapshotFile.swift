@@ -60,21 +60,17 @@ package final class SnapshotFile {
   deinit { close(lock) }
 
   private static func image(_ file: BoltFile, _ path: String) throws(SnapshotError) -> any StoreImage {
-    do {
-      if LMDBImage.isStore(file.bytes) {
-        try LMDBImage.checkVersion(file.bytes, path)
-        return try LMDBImage(file)
-      }
-      let image = try BoltReader(file)
-      try V2TreeCopy.checkVersion(in: image, path)
-      return image
-    } catch let error as BoltError {
+    if let image: any StoreImage = try defaultStoreEngine.image(of: file, path: path) { return image }
+    let image: BoltReader
+    do throws(BoltError) { image = try BoltReader(file) } catch { throw .damaged(path: path, error) }
+    do { try V2TreeCopy.checkVersion(in: image, path) } catch let error as BoltError {
       throw .damaged(path: path, error)
     } catch let error as LaterRelease {
       throw .laterRelease(error)
     } catch {
       broken("an error of no known type: \(error)")
     }
+    return image
   }
 
   /// If the file system has no locks, the file is read without one.

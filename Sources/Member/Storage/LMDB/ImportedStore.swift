@@ -1,20 +1,15 @@
 import Base
 import Platform
 
-/// A store made from a bbolt image, not installed yet.
-///
-/// Making it takes about a second for a million rows, so another thread does it while the loop continues with the old
-/// store. Installing it is a rename. If it is never installed, the file is removed. The file stays open at least as
-/// long as this object exists.
-package final class ImportedStore: Sendable {
+/// A file of LMDB made from a bbolt image. Installing it is a rename. It stays open at least as long as this object exists.
+package final class ImportedStore: StagedStore {
   let environment: LMDBEnvironment
   let unsafeNoSync: Bool
   private let isInPlace = AtomicFlag()
 
-  /// Checks the image and converts it to a durable store beside `path`. One at a time for each path.
   package init(image: String, path: String, unsafeNoSync: Bool = false) throws(BackendError) {
     self.unsafeNoSync = unsafeNoSync
-    environment = try StoreFile.importImage(image, into: path, unsafeNoSync: unsafeNoSync, isChecked: true)
+    environment = try LMDBFile.importImage(image, into: path, unsafeNoSync: unsafeNoSync, isChecked: true)
   }
 
   /// The same, but waits on a full disk: once the log has a snapshot, its store must follow. `waits` hears of each failed attempt.
@@ -32,13 +27,15 @@ package final class ImportedStore: Sendable {
     }
   }
 
-  deinit { if !isInPlace.isRaised { StoreFile.discard(environment) } }
+  deinit { if !isInPlace.isRaised { LMDBFile.discard(environment) } }
 
-  /// Replaces the store at the path. A backend that has it open must be closed before. Frozen views of it stay
-  /// readable.
+  package func open(onCommitted: @escaping @Sendable () -> Void) throws(BackendError) -> any DurableStore {
+    try LMDBBackend(of: self, onCommitted: onCommitted)
+  }
+
   package func install() throws(BackendError) {
     invariant(!isInPlace.isRaised, "an imported store is installed twice")
-    try StoreFile.replace(with: environment)
+    try LMDBFile.replace(with: environment)
     isInPlace.raise()
   }
 }

@@ -7,7 +7,7 @@ import Synchronization
 /// The durable backend: an LMDB file below a batch in memory, and a commit thread between them.
 ///
 /// The file is `DATA/member/snap/db`. If a Go member left a bbolt file there, it is converted on opening.
-package final class LMDBBackend: Backend {
+package final class LMDBBackend: DurableStore {
   private let committer: CommitThread
   private let unsafeNoSync: Bool
 
@@ -24,7 +24,6 @@ package final class LMDBBackend: Backend {
   /// A defragmentation may keep the batch until its end. Then it must not be emptied here.
   private var isCommittingKept = false
   private var isClosing = false
-  /// Set while a commit waits for disk space. It is repeated until it succeeds, and writes collect behind it.
   package private(set) var shortage: BackendError?
   /// An empty batch whose memory the next one uses.
   private var spare: Batch?
@@ -33,27 +32,19 @@ package final class LMDBBackend: Backend {
   /// The consistent index of the last sealed batch. The current one may be higher.
   private var sealedIndex: UInt64
 
-  /// Duration of the last commit in seconds. Nil before the first one.
   package private(set) var lastCommitSeconds: Double?
-  /// Commits since the store was opened.
   package private(set) var commits: UInt64 = 0
   package private(set) var isDefragmenting = false
   private var defragmentResult: Result<Void, BackendError>?
 
-  /// Opens the store at `path`, whose directory must exist. A missing store is created, with all ten buckets.
-  ///
-  /// `onCommitted` runs on the commit thread after each commit and at the end of a defragmentation. It should only
-  /// wake the loop, which then calls `reapCommit`.
   package convenience init(
     path: String, unsafeNoSync: Bool = false, log: Log = .silent,
     onCommitted: @escaping @Sendable () -> Void
   ) throws(BackendError) {
-    let environment = try StoreFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
+    let environment = try LMDBFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
     try self.init(environment, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
   }
 
-  /// Opens a store made from a bbolt image (a snapshot received from a peer), installed or not. Nothing may be
-  /// written before it is installed.
   package convenience init(
     of imported: ImportedStore, onCommitted: @escaping @Sendable () -> Void
   ) throws(BackendError) {
@@ -77,8 +68,6 @@ package final class LMDBBackend: Backend {
 
   deinit { if openReader != nil { committer.stop() } }
 
-  /// Makes everything durable, ends the commit thread and closes the file when no frozen view needs it. With a full
-  /// disk it does not wait for space: the log has the missing writes. The backend must not be used afterwards.
   package func close() {
     isClosing = true
     commitAndWait()
@@ -114,7 +103,6 @@ package final class LMDBBackend: Backend {
     }
   }
 
-  /// Sets the index after the log was numbered anew. Durable when it returns.
   package func renumber(consistentIndex newIndex: UInt64) {
     index = newIndex
     commitAndWait()
@@ -203,7 +191,6 @@ package final class LMDBBackend: Backend {
 
   package func endTurn() { reader.rest() }
 
-  /// Number of open read transactions: the loop's own and those of frozen views.
   package var openReaders: Int { LMDBReader.count.load(ordering: .relaxed) }
 
   package func frozenView() -> any FrozenView {
@@ -215,7 +202,6 @@ package final class LMDBBackend: Backend {
   // MARK: Commits
 
   package var pendingOperations: Int { running.operations }
-  /// Size of the writes not sealed yet, in memory and later in the file.
   package var pendingBytes: Int { running.estimatedBytes }
   package var isCommitting: Bool { committing != nil }
   /// True if a commit would write anything. Entries that change nothing still raise the consistent index.
@@ -303,9 +289,6 @@ package final class LMDBBackend: Backend {
     sizes.inUseBytes + Int64(running.estimatedBytes + (committing?.estimatedBytes ?? 0))
   }
 
-  /// Starts to rewrite the store densely into a new file, on another thread and without blocking writes or commits.
-  /// False if that is in progress already. The end is reported like that of a commit: after `reapCommit`,
-  /// `takeDefragmentResult` returns the result.
   package func beginDefragment() -> Bool {
     if isDefragmenting { return false }
     isDefragmenting = true
@@ -314,7 +297,5 @@ package final class LMDBBackend: Backend {
     return true
   }
 
-  /// Result of the last defragmentation, returned once. Nil while it runs. A failure, such as a full disk, leaves the
-  /// store unchanged.
   package func takeDefragmentResult() -> Result<Void, BackendError>? { defragmentResult.take() }
 }

@@ -66,12 +66,12 @@ final class LMDBEnvironment: @unchecked Sendable {
     let result: Int32 = mdb_txn_begin(handle, nil, UInt32(flags), &begun)
     if result == MDB_PANIC, flags == MDB_RDONLY { return try forReaders().begin(flags, call) }
     try check(result, call, path)
-    guard let transaction = begun else { throw .failed(call: call, path: path, code: MDB_BAD_TXN) }
+    guard let transaction = begun else { throw .lmdb(call: call, path: path, code: MDB_BAD_TXN) }
     var opened: OpaquePointer?
     let code = mdb_cursor_open(transaction, table(.key), &opened)
     guard code == 0, let rows = opened else {
       mdb_txn_abort(transaction)
-      throw .failed(call: call, path: path, code: code)
+      throw .lmdb(call: call, path: path, code: code)
     }
     return (transaction, rows)
   }
@@ -149,7 +149,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       guard code == ENOMEM || code == EINVAL, mapBytes / 2 >= Limits.Store.smallestMapBytes else {
         if code == MDB_INVALID { throw .foreign(path: path) }
         if code == MDB_VERSION_MISMATCH { throw .laterRelease(LaterRelease(path, .store)) }
-        throw .failed(call: "open", path: path, code: code)
+        throw .lmdb(call: "open", path: path, code: code)
       }
       mapBytes /= 2
     }
@@ -190,7 +190,7 @@ final class LMDBEnvironment: @unchecked Sendable {
     var table: MDB_dbi = 0
     let code = mdb_dbi_open(transaction, "format", 0, &table)
     if code == 0 { return table }
-    guard code == MDB_NOTFOUND else { throw .failed(call: "open", path: path, code: code) }
+    guard code == MDB_NOTFOUND else { throw .lmdb(call: "open", path: path, code: code) }
     var root: MDB_dbi = 0
     try check(mdb_dbi_open(transaction, nil, 0, &root), "open", path)
     var statistics = MDB_stat()
@@ -209,7 +209,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       var value = MDB_val()
       let code = mdb_get(transaction, table, &key, &value)
       if code == 0 { return found = Bytes(value.bytes) }
-      guard code == MDB_NOTFOUND else { throw .failed(call: "open", path: path, code: code) }
+      guard code == MDB_NOTFOUND else { throw .lmdb(call: "open", path: path, code: code) }
       var written = key
       let version = String(DiskFormat.store.version).bytes
       let versionCode = version.withValue { mdb_put(transaction, table, &written, &$0, 0) }
@@ -247,22 +247,23 @@ struct StoreSizes: Sendable {
   var inUseBytes: Int64
 }
 
-/// Throws for any code but success.
-func check(_ code: Int32, _ call: String, _ path: String) throws(BackendError) {
-  if code != 0 { throw .failed(call: call, path: path, code: code) }
+extension BackendError {
+  /// LMDB returns error numbers of the system, and negative ones of its own.
+  static func lmdb(call: String, path: String, code: Int32) -> BackendError {
+    if code > 0 { return .failed(call: call, path: path, code: code) }
+    return .engine(call: call, path: path, reason: lmdbText(of: code), isOutOfSpace: code == MDB_MAP_FULL)
+  }
 }
 
-/// Takes an exclusive flock, which ends when the descriptor closes. Go's etcd takes the same lock.
-func lockFile(at path: String, creating: Bool = false) throws(BackendError) -> Int32 {
-  let descriptor = cshim_open(path, creating ? O_RDWR | O_CREAT : O_RDONLY, 0o600)
-  guard descriptor >= 0 else { throw .failed(call: "open", path: path, code: errno) }
-  guard cshim_flock_exclusive(descriptor) == 0 else {
-    let code = errno
-    close(descriptor)
-    if code == EWOULDBLOCK { throw .locked(path: path) }
-    throw .failed(call: "flock", path: path, code: code)
-  }
-  return descriptor
+func lmdbText(of code: Int32) -> String {
+  if code > 0 { return BackendError.text(of: code) }
+  return code == MDB_MAP_FULL
+    ? "the address space reserved for the store is used up" : String(cString: mdb_strerror(code))
+}
+
+/// Throws for any code but success.
+func check(_ code: Int32, _ call: String, _ path: String) throws(BackendError) {
+  if code != 0 { throw .lmdb(call: call, path: path, code: code) }
 }
 
 extension MDB_val {

@@ -120,7 +120,7 @@ final class LMDBReader {
         if !visit(decoded, value.bytes) { return }
         code = mdb_cursor_get(rows, &key, &value, MDB_NEXT)
       }
-      invariant(code == MDB_NOTFOUND, "the store cannot be read: \(BackendError.text(of: code))")
+      invariant(code == MDB_NOTFOUND, "the store cannot be read: \(lmdbText(of: code))")
     }
   }
 
@@ -206,11 +206,11 @@ final class LMDBReader {
       if !visit(key.bytes, value.bytes) { return }
       code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
     }
-    invariant(code == MDB_NOTFOUND, "the store cannot be read: \(BackendError.text(of: code))")
+    invariant(code == MDB_NOTFOUND, "the store cannot be read: \(lmdbText(of: code))")
   }
 
   private func expect(_ code: Int32) {
-    invariant(code == 0, "the store cannot be read: \(BackendError.text(of: code))")
+    invariant(code == 0, "the store cannot be read: \(lmdbText(of: code))")
   }
 }
 

@@ -156,7 +156,7 @@ private final class CommitWorker {
     let stopFlag: AtomicFlag = AtomicFlag()
     let result: Mailbox<Result<LMDBEnvironment, BackendError>> = Mailbox()
     let thread: Thread = Thread(name: "defragment") {
-      result.post(StoreFile.copy(view, path: path, unsafeNoSync: unsafeNoSync, unless: stopFlag))
+      result.post(LMDBFile.copy(view, path: path, unsafeNoSync: unsafeNoSync, unless: stopFlag))
       orders.post(.copied)
     }
     copy = Copy(thread: thread, stopFlag: stopFlag, result: result)
@@ -168,7 +168,7 @@ private final class CommitWorker {
     guard let copy = copy.take() else { return false }
     copy.stopFlag.raise()
     copy.thread.join()
-    for case .success(let made) in copy.result.takeAll() { StoreFile.discard(made) }
+    for case .success(let made) in copy.result.takeAll() { LMDBFile.discard(made) }
     return true
   }
 
@@ -183,11 +183,11 @@ private final class CommitWorker {
         try writer.write(batch)
         try writer.commit()
       }
-      try StoreFile.replace(with: copy)
+      try LMDBFile.replace(with: copy)
       environment = copy
       report(.defragmented(copy, sizes: try copy.sizes()))
     } catch {
-      if case .success(let copy) = result, copy !== environment { StoreFile.discard(copy) }
+      if case .success(let copy) = result, copy !== environment { LMDBFile.discard(copy) }
       report(.defragmentFailed(error))
     }
   }

@@ -5,7 +5,7 @@ import Base
 /// LMDB itself would write to the file, and does not check what it reads. A copy may be truncated, or mix pages of
 /// different commits if the member was writing meanwhile. So every offset is checked before it is followed, and
 /// counts, order and revisions are compared. A bad file gives a `BoltError`, never a trap.
-package final class LMDBImage: StoreImage {
+final class LMDBImage: StoreImage {
   private let file: BoltFile
   private let pages: LMDBPages
   private let tables: [Bytes: LMDBTable]
@@ -43,12 +43,12 @@ package final class LMDBImage: StoreImage {
     bytes.count >= 20 && bytes.u32(LMDBPages.headerBytes) == LMDBMeta.magic
   }
 
-  package let bucketNames = Bucket.allCases.map { $0.name.bytes }
-  package var sizeBytes: Int64 { Int64(file.bytes.count) }
+  let bucketNames = Bucket.allCases.map { $0.name.bytes }
+  var sizeBytes: Int64 { Int64(file.bytes.count) }
   /// The whole file was checked when it was opened.
-  package func check() {}
+  func check() {}
 
-  package func scan(
+  func scan(
     _ bucket: Int, after: Bytes?,
     _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
   ) throws(BoltError) {

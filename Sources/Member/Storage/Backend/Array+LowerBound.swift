@@ -1,0 +1,12 @@
+extension Array {
+  /// Position of the first element for which `isBelow` is false. The elements must be ordered accordingly.
+  func lowerBound(_ isBelow: (Element) -> Bool) -> Int {
+    var low = 0
+    var high = count
+    while low < high {
+      let middle = (low + high) / 2
+      if isBelow(self[middle]) { low = middle + 1 } else { high = middle }
+    }
+    return low
+  }
+}

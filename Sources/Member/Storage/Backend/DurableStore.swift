@@ -1,0 +1,31 @@
+import Base
+
+/// A backend that outlives the process: what its owner needs beside the reads and writes of the state machine.
+///
+/// A `StoreEngine` opens it. Everything is called on the loop thread.
+package protocol DurableStore: Backend {
+  /// Size of the writes not sealed yet, in memory and later on disk.
+  var pendingBytes: Int { get }
+  /// Commits since the store was opened.
+  var commits: UInt64 { get }
+  /// Duration of the last commit. Nil before the first one.
+  var lastCommitSeconds: Double? { get }
+  /// Set while a commit waits for disk space. It is repeated until it succeeds, and writes collect behind it.
+  var shortage: BackendError? { get }
+  /// Number of open read transactions: the loop's own and those of frozen views.
+  var openReaders: Int { get }
+
+  /// Starts to rewrite the store densely, without blocking writes or commits. False if that is in progress already.
+  /// The end is reported like that of a commit: after `reapCommit`, `takeDefragmentResult` returns the result.
+  func beginDefragment() -> Bool
+  var isDefragmenting: Bool { get }
+  /// Result of the last defragmentation, returned once. Nil while it runs. A failure, such as a full disk, leaves the
+  /// store unchanged.
+  func takeDefragmentResult() -> Result<Void, BackendError>?
+
+  /// Sets the index after the log was numbered anew. It may fall. Durable when it returns.
+  func renumber(consistentIndex: UInt64)
+  /// Makes everything durable and closes the store. Frozen views stay readable. With a full disk it does not wait for
+  /// space: the log has the missing writes. The store must not be used afterwards.
+  func close()
+}

@@ -1,0 +1,52 @@
+import Base
+
+/// One way to keep a store on disk. Another store is another conformer, named in `defaultStoreEngine`.
+///
+/// Members exchange stores as bbolt images, so the format of an engine concerns only the member that uses it.
+package protocol StoreEngine: Sendable {
+  /// Opens the store at `path`, whose directory must exist. A missing store is created, with all ten buckets. A bbolt
+  /// file of a Go member is converted. Refused while another process has it open.
+  ///
+  /// `onCommitted` may run on any thread, after each commit and at the end of a defragmentation. It should only wake
+  /// the loop, which then calls `reapCommit`.
+  func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
+    throws(BackendError) -> any DurableStore
+  /// Converts a bbolt image whose pairs are known to be readable to a durable store beside `path`. One at a time for
+  /// each path. It takes about a second for a million rows, so the loop leaves it to another thread.
+  func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore
+
+  // For stores that nobody has open.
+
+  /// True if there is a store of this engine at `path`.
+  func hasStore(at path: String) throws(BackendError) -> Bool
+  /// Rewrites a store of this engine densely. A crash leaves the old store or the new one.
+  func defragment(path: String) throws(BackendError)
+  /// Reads a copy of a store, which may be damaged. Nil if the file has another format.
+  func image(of file: BoltFile, path: String) throws(SnapshotError) -> (any StoreImage)?
+  /// Removes the files that the engine keeps beside a store that is gone.
+  func removeRemains(of path: String)
+}
+
+/// A store made from a bbolt image, not installed yet. If it is never installed, it is removed.
+package protocol StagedStore: AnyObject, Sendable {
+  /// Opens it, installed or not. Nothing may be written before it is installed.
+  func open(onCommitted: @escaping @Sendable () -> Void) throws(BackendError) -> any DurableStore
+  /// Replaces the store at the path, which must be closed before. Frozen views of that one stay readable.
+  func install() throws(BackendError)
+}
+
+extension StoreEngine {
+  /// As `stage`, but waits on a full disk: once the log has a snapshot, its store must follow. `waits` hears of each
+  /// failed attempt.
+  package func stageWhenThereIsSpace(
+    image: String, path: String, unsafeNoSync: Bool, waits: (BackendError) -> Void
+  ) throws(BackendError) -> any StagedStore {
+    var retry: FullDiskRetry = FullDiskRetry()
+    while true {
+      do throws(BackendError) { return try stage(image: image, path: path, unsafeNoSync: unsafeNoSync) } catch {
+        try retry.pause(after: error)
+        waits(error)
+      }
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import Base
+import Glibc
+import Platform
+
+/// The engine of members, mirrors and tools. No other place names one.
+package let defaultStoreEngine: any StoreEngine = LMDBEngine()
+
+/// Keeps a store in one file of LMDB, with a lock file beside it.
+struct LMDBEngine: StoreEngine {
+  func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
+    throws(BackendError) -> any DurableStore
+  { try LMDBBackend(path: path, unsafeNoSync: unsafeNoSync, log: log, onCommitted: onCommitted) }
+
+  func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore {
+    try ImportedStore(image: image, path: path, unsafeNoSync: unsafeNoSync)
+  }
+
+  func hasStore(at path: String) throws(BackendError) -> Bool {
+    try StoreFile.magic(of: path) == LMDBMeta.magic
+  }
+
+  func defragment(path: String) throws(BackendError) {
+    let view: LMDBView = try LMDBView(LMDBEnvironment(path: path, unsafeNoSync: false))
+    try LMDBFile.replace(with: LMDBFile.copy(view, path: path, unsafeNoSync: false, unless: AtomicFlag()).get())
+    // The old store stays locked until it is replaced.
+    withExtendedLifetime(view) {}
+  }
+
+  func image(of file: BoltFile, path: String) throws(SnapshotError) -> (any StoreImage)? {
+    guard LMDBImage.isStore(file.bytes) else { return nil }
+    do throws(LaterRelease) { try LMDBImage.checkVersion(file.bytes, path) } catch {
+      throw .laterRelease(error)
+    }
+    do throws(BoltError) { return try LMDBImage(file) } catch { throw .damaged(path: path, error) }
+  }
+
+  func removeRemains(of path: String) { unlink(path + "-lock") }
+}
