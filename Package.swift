@@ -77,7 +77,7 @@ let package = Package(
     module("TLS", "Common/TLS", uses: ["Base", "Platform", "COpenSSL", "CShim"]),
     module("Compression", "Common/Compression", uses: ["Base", "CZlib"]),
     module("HTTP", "Common/HTTP", uses: ["Base", "Compression"]),
-    module("Console", "Common/Console", uses: ["Base", "CShim", "HTTP"], exclude: ["Web"]),
+    module("Console", "Common/Console", uses: ["Base", "HTTP", "CShim"], exclude: ["Web"]),
     module("Client", "Common/Client", uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Transport"]),
     module(
       "Telemetry", "Common/Telemetry",
@@ -99,11 +99,48 @@ let package = Package(
       uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "StateMachine"]),
     module("Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage"]),
     module(
+      "Monitoring", "Member/Monitoring",
+      uses: [
+        "Base", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Raft",
+        "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup", "CShim",
+      ]),
+    module(
+      "Interfaces", "Member/Interfaces",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Storage", "V2Tree", "StateMachine", "Replica",
+        "Services", "Monitoring",
+      ]),
+    module(
+      "API", "Member/API",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
+        "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "CCrypt",
+      ]),
+    module(
+      "Peers", "Member/Peers",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
+        "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "CShim",
+      ]),
+    module(
+      "MemberPages", "Member/MemberPages",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
+        "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "API",
+        "Peers", "CShim",
+      ]),
+    module(
+      "Bootstrap", "Member/Bootstrap",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
+        "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Peers", "CShim",
+      ]),
+    module(
       "Server", "Member/Server",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Console", "Telemetry",
-        "Transport", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup",
-        "CCrypt", "CShim",
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
+        "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup", "Monitoring",
+        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "CShim",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     module(
@@ -159,18 +196,49 @@ let package = Package(
     tests(
       "ServicesTests",
       uses: [
-        "Base", "Wire", "Storage", "StateMachine", "Event", "HTTP", "Telemetry", "Services", "MemoryNetwork",
+        "Base", "Wire", "Event", "HTTP", "Telemetry", "Storage", "StateMachine", "Services", "MemoryNetwork",
       ]),
+    support(
+      "MemoryMember",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "Storage", "V2Tree", "StateMachine",
+        "Replica", "Services", "Monitoring", "Interfaces", "API", "MemoryNetwork",
+      ]),
+    tests(
+      "MonitoringTests",
+      uses: [
+        "Base", "Wire", "Telemetry", "Transport", "StateMachine", "Services", "Monitoring", "MemoryNetwork",
+      ]),
+    tests(
+      "APITests",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "V2Tree", "StateMachine",
+        "Services", "Monitoring", "Interfaces", "API", "MemoryNetwork", "MemoryMember",
+      ]),
+    tests(
+      "PeersTests",
+      uses: [
+        "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "Raft", "Storage",
+        "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "Peers", "MemoryNetwork",
+        "MemoryMember",
+      ]),
+    tests(
+      "MemberPagesTests",
+      uses: [
+        "Base", "Wire", "Event", "HTTP", "Console", "Telemetry", "StateMachine", "Monitoring", "Interfaces",
+        "MemberPages", "MemoryNetwork", "MemoryMember",
+      ]),
+    tests("BootstrapTests", uses: ["Base", "Wire", "V2Tree", "StateMachine", "Bootstrap"]),
     tests(
       "ServerTests",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
-        "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup", "Server", "MemoryNetwork",
+        "Base", "Wire", "Config", "Diagnosis", "Event", "Storage", "V2Tree", "StateMachine", "Backup",
+        "Monitoring", "Interfaces", "API", "Server", "MemoryNetwork", "MemoryMember",
       ]),
     tests(
       "ProxyTests",
       uses: [
-        "Base", "Wire", "Config", "Event", "HTTP", "Transport", "Client", "Discovery", "Proxy", "MemoryNetwork",
+        "Base", "Wire", "Config", "Event", "HTTP", "Client", "Transport", "Discovery", "Proxy", "MemoryNetwork",
       ]),
     tests("MirrorTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Mirror"]),
     tests("ProjectTests", uses: []),

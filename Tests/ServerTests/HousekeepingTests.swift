@@ -1,12 +1,16 @@
 import Base
-import Config
 import Event
+import Interfaces
 import MemoryNetwork
+import Monitoring
 import StateMachine
 import Testing
 import V2Tree
 import Wire
 
+@testable import API
+@testable import Config
+@testable import MemoryMember
 @testable import Server
 
 @Suite struct PublisherTests {
@@ -18,9 +22,7 @@ import Wire
     var settings = Settings.defaults
     settings.name = "a"
     var published = 0
-    let publisher = Publisher(
-      proposer: replica, status: replica, membership: replica.stateMachine.membership, settings: settings,
-      log: .silent, published: { published += 1 })
+    let publisher = Publisher(replica.context(settings)) { published += 1 }
     replica.leaderID = 0
     #expect(!publisher.step())
     replica.leaderID = 1
@@ -39,15 +41,8 @@ import Wire
     let replica = MemoryReplica(
       members: (1...members).map { MemberRecord(id: MemberID(UInt64($0)), peerURLs: ["http://a:\($0)"]) })
     replica.isLeader = isLeader
-    let network = PeerNetwork(
-      status: replica, releases: replica.releases, settings: .defaults,
-      loop: EventLoop(), log: .silent)
     let membership = replica.stateMachine.membership
-    ClusterVersion(
-      proposer: replica, status: replica, membership: membership, network: network,
-      downgradeInterval: .seconds(5), log: .silent
-    )
-    .setWhenAlone()
+    ClusterVersion(replica.context()) { $0([:]) }.setWhenAlone()
     #expect(membership.version?.short == version)
   }
 }
@@ -60,7 +55,7 @@ import Wire
       _ in
     }
     #expect(tree.value(at: "/1/a") == "b")
-    let expiry = TreeExpiry(tree, proposer: replica, status: replica, loop: EventLoop())
+    let expiry = TreeExpiry(replica.context())
     replica.isLeader = false
     expiry.step()
     #expect(tree.value(at: "/1/a") == "b")
@@ -79,13 +74,14 @@ import Wire
     bench = try ServiceBench()
     let replica = bench.replica
     let responder = try #require(replica.responder)
+    var settings = Settings.defaults
+    settings.autoCompaction = .revision(1)
     compactions = Compactions(
-      requests: replica, status: replica, storage: replica, store: replica.stateMachine.store,
-      hashes: CompactionHashes(store: replica.stateMachine.store, isEnabled: false, log: .silent),
-      responder: responder,
-      costs: CostLog(bench.metrics, seed: 1, settings: .defaults, loop: bench.loop, log: .silent),
-      automatic: AutoCompactor(.revision(1), log: .silent), batchRows: 1000, sliceInterval: .milliseconds(1),
-      loop: bench.loop, log: .silent)
+      replica.context(settings, loop: bench.loop), storage: replica,
+      CompactionHashes(store: replica.stateMachine.store, isEnabled: false, log: .silent), responder,
+      CostLog(bench.metrics, seed: 1, settings: .defaults, loop: bench.loop, log: .silent))
+    replica.replyWhenRemoved = compactions.replyWhenRemoved
+    replica.whenIdle = compactions.whenIdle
   }
 
   private func put(_ count: Int) { for _ in 0..<count { _ = bench.post("/v3/kv/put", #"{"key":"YQ=="}"#) } }
@@ -105,7 +101,6 @@ import Wire
 
   @Test func `a physical compaction gets its reply when its rows are removed`() {
     put(3)
-    bench.replica.compactions = compactions
     let client = bench.client()
     let body = #"{"revision":"3","physical":true}"#
     #expect(client.request("POST", "/v3/kv/compaction", body: body.bytes).status == 0)
@@ -117,7 +112,6 @@ import Wire
 
   @Test func `a defragmentation begins when the rows of a compaction are removed`() throws {
     put(3)
-    bench.replica.compactions = compactions
     bench.replica.lackOfSpaceForCopy = nil
     let store = bench.replica.stateMachine.store
     try store.compact(at: 3)

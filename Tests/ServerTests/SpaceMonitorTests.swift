@@ -1,9 +1,12 @@
 import Base
+import Interfaces
+import Monitoring
 import StateMachine
 import Storage
 import Testing
 import Wire
 
+@testable import MemoryMember
 @testable import Server
 
 /// A disk with as many free bytes as the test says.
@@ -22,13 +25,14 @@ private final class FakeDisk: StorageSpace {
 @Suite struct SpaceMonitorTests {
   private let replica = MemoryReplica()
   private let disk = FakeDisk()
+  private let admission: WriteAdmission
+
+  init() { admission = WriteAdmission(replica.context()) }
 
   private func monitor(passLeadership: @escaping (Int, @escaping () -> Void) -> Bool = { _, _ in false })
     -> SpaceMonitor
   {
-    SpaceMonitor(
-      replica.stateMachine, proposer: replica, status: replica, storage: disk, log: .silent,
-      passLeadership: passLeadership)
+    SpaceMonitor(replica.context(), admission, storage: disk, passLeadership: passLeadership)
   }
 
   private var hasAlarm: Bool { replica.stateMachine.alarms.isActive(.nospace) }
@@ -42,15 +46,15 @@ private final class FakeDisk: StorageSpace {
   @Test func `a member alone refuses writes on a full disk, and disarms its alarm when there is space`() throws
   {
     let monitor = monitor()
-    try monitor.admit(cost: 100)
+    try admission.admit(cost: 100)
     fillDisk(monitor)
-    #expect(hasAlarm && monitor.refusesWrites && disk.tasks.count == 1)
-    #expect(throws: RPCStatus.noSpace) { try monitor.admit(cost: 100) }
+    #expect(hasAlarm && admission.refusesWrites && disk.tasks.count == 1)
+    #expect(throws: RPCStatus.noSpace) { try admission.admit(cost: 100) }
     // What frees space has no cost.
-    try monitor.admit(cost: 0)
+    try admission.admit(cost: 0)
     disk.freeBytes = .max
     monitor.check(isBusy: false)
-    #expect(!hasAlarm && !monitor.refusesWrites)
+    #expect(!hasAlarm && !admission.refusesWrites)
   }
 
   @Test func `a leader without space first passes its leadership on, and raises the alarm if it leads again`() {
@@ -93,7 +97,7 @@ private final class FakeDisk: StorageSpace {
     monitor.check(isBusy: false)
     #expect(hasAlarm)
     // After a restart it counts as the member's own.
-    monitor.recallAlarm()
+    admission.recallAlarm()
     monitor.check(isBusy: false)
     #expect(!hasAlarm)
   }

@@ -46,15 +46,6 @@ import Wire
     #expect(watch.messages.count == 2 && progress.watchID == -1 && progress.header?.revision == 2)
   }
 
-  @Test func `the server can end all watch streams`() {
-    let client = MemoryGRPCClient(server.dispatcher)
-    let watch = watch("a", client)
-    server.watch.endStreams(.noLeader)
-    client.run()
-    #expect(watch.status?.code == 14)
-    #expect(server.hub.counters.streams == 0)
-  }
-
   @Test func `health checks and their watchers learn that the server stops serving`() throws {
     let client = MemoryGRPCClient(server.dispatcher)
     func statuses(_ messages: [Bytes]) throws -> [HealthCheckResponse.ServingStatus] {

@@ -1,53 +1,59 @@
+import API
 import Base
+import Bootstrap
 import Config
 import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
 import Platform
 import Raft
 import Replica
 import Services
 import StateMachine
 import Storage
+import Telemetry
 import Transport
+import V2Tree
 import Wire
 
 // One turn of the loop: requests that gathered are proposed, written, applied and replied to together.
 
-/// Work that another thread gives to the loop.
-typealias LoopTask = @Sendable (Member) -> Void
-
 extension Member {
-  /// Handles reports and tasks of other threads.
+  /// Handles the reports and results of other threads.
   func handleWake() {
-    driver.receiveReports()
-    services.maintenance.finishDefragment()
-    for task in driver.loopTasks.takeAll() { task(self) }
+    driver.receiveReports(handle)
+    services.finishDefragment()
+    context.completions.deliver()
   }
 
   /// Called at the end of each turn of the loop.
   func endTurn() {
     let replica = driver.replica
+    if let verdict = peers.input.verdict { stop(verdict == .removed ? .removed : .failure) }
     if exit == nil {
-      services.renewals.step()
-      driver.run()
+      services.sendRenewals()
+      driver.run(apply: applyCommitted, handle)
       settleGracefulExit()
       requests.responder.scheduler.step()
       catchWatchersUp()
       // Before the next slice of a compaction, which may remove key-value pairs that events need.
-      services.watch.deliver()
-      housekeeping.compactions.step(hasWaitingCallers: replica.hasWaitingCallers)
-      services.hashes.step()
-      if driver.store.pendingOperations >= settings.backendBatch.limit
+      services.deliverEvents()
+      requests.compactions.step(hasWaitingCallers: replica.hasWaitingCallers)
+      hashes.step()
+      if driver.store.pendingOperations >= context.settings.backendBatch.limit
         || driver.store.pendingBytes >= Limits.Store.batchBytes
       {
         driver.store.seal()
       }
     }
-    services.watch.deliver()
+    services.deliverEvents()
     v2API?.watches.deliver()
-    services.locks.settle()
-    services.updateHealth(isStalled: replica.isStalled)
-    clients.server.flush()
-    peers.server.flush()
+    services.settle(isStalled: replica.isStalled)
+    ports.clients.flush()
+    ports.peers.flush()
     driver.store.endTurn()
     requests.responder.endTurn()
     // Requests made after `driver.run` must not wait for the next event of the loop.
@@ -60,30 +66,34 @@ extension Member {
     hub.catchUp(from: stateMachine.store, into: &hub.output)
     if hub.hasCatchingUp { loop.post {} }
   }
-}
 
-// MARK: - Events of the replica
+  // MARK: Entries
 
-extension Member: ReplicaDriverOwner {
-  func send(_ messages: [RaftMessage]) { self.messages.send(messages) }
-
-  func becameLeader() {
-    peers.appendStats.becameLeader(driver.id, wall: loop.wallNanoseconds, clock: loop.clock)
+  /// Applies the committed entries, and gives each caller its result.
+  private func applyCommitted(now: Instant) {
+    stateMachine.v2.unixNow = loop.wallNanoseconds
+    var began: Instant = loop.clock
+    var hasApplied: Bool = false
+    while let entry = driver.replica.applyNext(now: now) {
+      hasApplied = true
+      applied(entry)
+      entry.caller?.applied(entry.applied.result)
+      let end: Instant = loop.clock
+      costs.record(entry.applied, entry.entry, changes: stateMachine.changes, took: end - began)
+      began = end
+    }
+    guard hasApplied else { return }
+    backups?.finishedApplying()
+    changeLog.finishedApplying()
+    housekeeping.finishedApplying()
   }
 
-  func leaderChanged() {
-    peers.heartbeats.reset()
-    peers.leader.abandon()
-    backups?.leaderChanged()
-    if driver.leaderID != 0 { metrics.leaderChanges += 1 }
-  }
-
-  func applied(_ entry: AppliedEntry) {
+  private func applied(_ entry: AppliedEntry) {
     backups?.applied(entry.entry)
     if let verdict = entry.applied.change, verdict.isAccepted { changed(verdict.change) }
     changeLog.applied(entry.applied, entry.entry)
     if case .failed(let status) = entry.applied.result {
-      if status == .noSpace { housekeeping.space.exceededByOthers() }
+      if status == .noSpace { requests.admission.exceededByOthers() }
       if status == .unreadableEntry { log(.error, "an entry of the log is no request and was passed over") }
     }
     if entry.isFirstOfTerm, driver.isLeader { housekeeping.becameLeader() }
@@ -94,29 +104,29 @@ extension Member: ReplicaDriverOwner {
     let id = MemberID(change.nodeID)
     let record = stateMachine.membership[id]
     changeLog.changed(change, record)
-    if id != driver.id { return messages.changed(id, record) }
+    if id != driver.id { return peers.changed(id, record) }
     // Waits an election timeout before the end: the others must learn of the removal, from this member if it leads.
     if change.type == .removeNode {
       housekeeping.once(after: settings.electionTimeout) { [unowned self] in stop(.removed) }
     }
   }
 
-  func measured(_ entry: AppliedEntry, took: TimeSpan) {
-    costs.record(entry.applied, entry.entry, changes: stateMachine.changes, took: took)
+  // MARK: Events of the replica
+
+  func handle(_ event: ReplicaDriver.Event) {
+    switch event {
+    case .send(let messages): peers.send(messages)
+    case .becameLeader:
+      peers.input.appendStats.becameLeader(driver.id, wall: loop.wallNanoseconds, clock: loop.clock)
+    case .leaderChanged:
+      peers.leaderChanged()
+      backups?.leaderChanged()
+      if driver.leaderID != 0 { context.metrics.leaderChanges += 1 }
+    case .snapshotInstalled:
+      peers.linkPeers()
+      changeLog.installed()
+    case .logSpace(let space): housekeeping.space.logSpaceChanged(space)
+    case .diskFailed: stop(.failure)
+    }
   }
-
-  func finishedApplying() {
-    backups?.finishedApplying()
-    changeLog.finishedApplying()
-    housekeeping.finishedApplying()
-  }
-
-  func snapshotInstalled() {
-    messages.linkPeers()
-    changeLog.installed()
-  }
-
-  func logSpaceChanged(_ space: LogSpace) { housekeeping.space.logSpaceChanged(space) }
-
-  func diskFailed() { stop(.failure) }
 }

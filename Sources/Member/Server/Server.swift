@@ -1,18 +1,29 @@
+import API
 import Base
+import Bootstrap
 import CShim
 import Config
 import Discovery
 import Event
 import Glibc
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
 import Storage
 import TLS
 import Telemetry
 import Transport
+import Wire
 
-// Server: connects the member's modules, and gives them sockets, threads and timers.
+// Server: assembles a member from the other modules, drives its turns, and keeps house.
 //
-// It decides as little as possible: `Replica` decides what is replicated, `StateMachine` what an entry does, `HTTP` what bytes
-// mean. It never imports the proxy.
+// It decides as little as possible: `Replica` decides what is replicated, `StateMachine` what an entry does, `API` what a client gets.
+// No other module knows `Member`: each part gets the interfaces that it needs when it is made.
 
 /// Runs a member until it ends.
 ///
@@ -27,7 +38,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
   let isUsed = WAL.exists(
     SystemDisk(), in: DataDirectory(settings.dataDirectory, wal: settings.walDirectory).wal)
   announceStart(settings, isUsed: isUsed, log.named("embed"))
-  describe(settings, log.named("embed"))
+  if settings.enableProfiling { log.named("embed")(.notice, "pprof is enabled under /debug/pprof") }
   if let problem = HTTPServer.tooFewDescriptors() {
     log.named("embed")(.critical, problem)
     return .ended(.code(1))
@@ -39,24 +50,28 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
         + "memlock (LimitMEMLOCK=infinity, ulimit -l unlimited)")
     return .ended(.code(1))
   }
-  let clock: () -> Instant = { Instant(nanoseconds: cshim_monotonic_now()) }
+  let wake: Wake = Wake()
   let member: Member
   let accessLog: AccessLog?
   do {
     accessLog = try AccessLog.open(settings.clientPorts, loop, log.named("embed"))
     let settings = isUsed ? settings : try settingsWithSRVMembers(settings, log.named("embed"))
-    let tls = try makeTLS(settings, log.named("embed"))
-    let peerTLS = try makePeerTLS(settings, log.named("embed"))
+    let tls: MemberTLS = (
+      try makeTLS(settings, log.named("embed")), try makePeerTLS(settings, log.named("embed"))
+    )
     let tokens = try TokenProvider(settings, log.named("auth"))
-    let bootstrap = Bootstrap(
-      settings: settings, peerTLS: peerTLS.client, tokens: tokens.kind, log: log.named("etcdserver"),
-      seed: seed,
-      now: clock)
-    member = Member(try bootstrap.openOrAdvise(), settings: settings, tokens: tokens, loop: loop, log: log)
-    member.clients.server.onRequestEnd = accessLog?.record
+    var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
+    bootstrap.seed = seed
+    bootstrap.tokens = tokens.kind
+    bootstrap.hashPassword = { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) }
+    bootstrap.onCommitted = { wake.signal() }
+    member = Member(
+      try bootstrap.openOrAdvise(), settings, tokens, tls, seed: seed, wake: wake, loop: loop,
+      log: log.named("etcdserver"))
+    member.ports.clients.onRequestEnd = accessLog?.record
     announceQuota(settings, log.named("etcdserver"))
-    if isUsed { try member.checkHashesAtStart(bootstrap.remoteCluster) }
-    try member.start(tls: tls, peerTLS: peerTLS)
+    if isUsed { try member.housekeeping.corruption.checkAtStart(bootstrap.remoteCluster) }
+    try member.start(tls)
     announceServing(settings, member: member.driver.id.hex, log.named("embed"))
   } catch BootstrapError.discovery(let failure) {
     // Only etcd 3.6 knows the other kind of token, and it has no such proxy.
@@ -70,9 +85,8 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     logFailedStart(error, settings, main)
     return .ended(.code(1))
   }
-  let signals = ProgramSignals(loop, accessLog, main) { signal, _ in member.exitGracefully(.signal(signal)) }
-  loop.run()
-  member.close()
+  let signals = ProgramSignals(loop, accessLog, main) { signal, _ in member.exitGracefully(signal: signal) }
+  member.run(wake)
   accessLog?.close()
   if settings.logFormat == .zap {
     log.named("embed")(.info, "closed etcd server", LogField("name", settings.name))
@@ -87,8 +101,4 @@ package enum MemberEnd: Sendable, Equatable {
   /// The discovered cluster is complete already, and `--discovery-fallback` is `proxy`: start a proxy with the same settings.
   /// Nothing was written, and nothing is open.
   case clusterIsFull
-}
-
-private func describe(_ settings: Settings, _ log: Log) {
-  if settings.enableProfiling { log(.notice, "pprof is enabled under /debug/pprof") }
 }

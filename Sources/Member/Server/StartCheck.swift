@@ -1,10 +1,21 @@
+import API
 import Base
+import Bootstrap
 import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
 import StateMachine
 import Storage
 import TLS
 import Telemetry
 import Transport
+import Wire
 
 /// The reasons why a member would refuse to start, one sentence each; empty if it would start. For `--check-config`: it leaves
 /// no files, opens no port and does not read the data directory.
@@ -30,10 +41,7 @@ package func obstaclesToMember(_ settings: Settings) -> [String] {
     var settings = settings
     settings.discoveryTimeout = .zero
     if !WAL.exists(SystemDisk(), in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
-    let bootstrap = Bootstrap(
-      settings: settings, peerTLS: peers.client, tokens: .none, log: .silent, seed: 1,
-      now: { Instant(nanoseconds: 0) })
-    try bootstrap.check()
+    try Bootstrap(settings, peerTLS: peers.client, log: .silent).check()
   }
   return found
 }

@@ -1,10 +1,24 @@
+import API
 import Backup
 import Base
+import Bootstrap
 import CShim
+import Config
+import Event
 import Glibc
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
 import Platform
+import Raft
+import Replica
+import StateMachine
 import Storage
 import Synchronization
+import Telemetry
+import Transport
 import Wire
 
 /// The two threads behind `Backups`: one writes applied entries to the member's own disk, the other copies files to the target. So the
@@ -48,7 +62,8 @@ final class BackupThreads: Sendable {
 
   private let settings: Settings
   private let log: Log
-  private let report: @Sendable (Report) -> Void
+  /// From either thread. The loop looks ten times a second.
+  let reports: Mailbox<Report> = Mailbox()
   private let writes = Mailbox<WriteTask>()
   private let copies = Mailbox<CopyTask>()
   /// Bytes of entries that are not written yet.
@@ -56,11 +71,9 @@ final class BackupThreads: Sendable {
   private let stopFlag = AtomicFlag()
   private let isCopied = AtomicFlag()
 
-  /// - Parameter report: called on either thread.
-  init(_ settings: Settings, log: Log, report: @escaping @Sendable (Report) -> Void) {
+  init(_ settings: Settings, log: Log) {
     self.settings = settings
     self.log = log
-    self.report = report
   }
 
   /// Returns the thread that writes. It ends after `stop`.
@@ -113,7 +126,7 @@ final class BackupThreads: Sendable {
             copies.post(.entries)
           case .snapshot: _ = try spool.close()
           }
-        } catch { report(.failed(BackupError("entries are missing in the backups: \(error)"), .writing)) }
+        } catch { reports.post(.failed(BackupError("entries are missing in the backups: \(error)"), .writing)) }
         // Also if the file could not be closed: a snapshot needs no entries before it.
         if case .snapshot(let file, let view, let v2) = task { copies.post(.snapshot(file, view, v2)) }
         if case .add(let batch) = task { queued.subtract(batch.bytes, ordering: .relaxed) }
@@ -167,7 +180,7 @@ final class BackupThreads: Sendable {
         try settings.target.open(stop: stopFlag), settings.options, SystemDisk(), spool: spool,
         folder: settings.folder, log: log, stop: stopFlag)
     } catch {
-      report(.failed(error, .copying))
+      reports.post(.failed(error, .copying))
       return nil
     }
   }
@@ -176,6 +189,6 @@ final class BackupThreads: Sendable {
     _ work: Work, _ uploader: BackupUploader?, _ body: (BackupUploader) throws(BackupError) -> Report
   ) {
     guard let uploader, !stopFlag.isRaised else { return }
-    do throws(BackupError) { report(try body(uploader)) } catch { report(.failed(error, work)) }
+    do throws(BackupError) { reports.post(try body(uploader)) } catch { reports.post(.failed(error, work)) }
   }
 }

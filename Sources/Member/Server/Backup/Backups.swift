@@ -1,12 +1,21 @@
+import API
 import Backup
 import Base
+import Bootstrap
 import Config
 import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
 import Platform
 import Raft
 import Replica
 import StateMachine
 import Storage
+import Telemetry
+import Transport
 import Wire
 
 /// The backups that this member makes by itself, with `--backup-dir`. Gathers applied entries on the loop, requests snapshots when
@@ -30,32 +39,33 @@ final class Backups {
   private var retryAt: Instant?
   private var nextNotice = Instant(nanoseconds: 0)
 
-  init?(_ start: MemberStart, _ driver: ReplicaDriver, settings: Settings, loop: EventLoop, log: Log) {
+  /// - Parameter replayedThrough: the last entry that was in the log at the start.
+  init?(_ member: MemberContext, _ driver: ReplicaDriver, replayedThrough: UInt64) {
+    let settings: Settings = member.settings
     let wanted = settings.backup
     if wanted.target.isEmpty { return nil }
     self.driver = driver
-    self.loop = loop
-    self.log = log.named("backup")
+    loop = member.loop
+    log = member.log.named("backup")
     let location: BackupLocation
     do throws(BackupError) {
       location = try BackupLocation(
         wanted.target, endpoint: wanted.endpoint, region: wanted.region, credentialsFile: wanted.credentialsFile
       )
     } catch {
-      self.log(.critical, "no backups are made: \(error)")
+      log(.critical, "no backups are made: \(error)")
       return nil
     }
     status.startedWall = loop.wallNanoseconds
-    let loopTasks = start.loopTasks
     threads = BackupThreads(
       .init(
         spool: DataDirectory(settings.dataDirectory).member + "/backup",
-        folder: BackupChain.folder(cluster: start.clusterID, member: settings.name),
-        metadata: WALMetadata(nodeID: start.id.rawValue, clusterID: start.clusterID.rawValue),
-        replayedThrough: start.raftLog.lastIndex, passwordCost: settings.bcryptCost,
+        folder: BackupChain.folder(cluster: driver.clusterID, member: settings.name),
+        metadata: WALMetadata(nodeID: driver.id.rawValue, clusterID: driver.clusterID.rawValue),
+        replayedThrough: replayedThrough, passwordCost: settings.bcryptCost,
         options: .init(interval: wanted.interval, retention: wanted.retention),
         target: location),
-      log: self.log, report: { result in loopTasks.post { member in member.backups?.received(result) } })
+      log: log)
   }
 
   func start() {
@@ -111,6 +121,7 @@ final class Backups {
   }
 
   private func step() {
+    for report in threads.reports.takeAll() { received(report) }
     pass()
     let now = loop.now
     if let since = openSince, now - since >= Limits.Backup.entriesTime {
@@ -144,7 +155,7 @@ final class Backups {
 
   // MARK: Reports
 
-  fileprivate func received(_ report: BackupThreads.Report) {
+  private func received(_ report: BackupThreads.Report) {
     switch report {
     case .copied(let progress): succeeded(progress)
     case .savedSnapshot(let progress):

@@ -1,14 +1,27 @@
+import API
 import Base
+import Bootstrap
+import Config
 import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
 import Services
 import StateMachine
+import Storage
+import Telemetry
+import Transport
 import Wire
 
 /// Proposes automatic compactions, removes the rows of all compactions in slices, and replies to the callers that wait for that.
 final class Compactions {
   private let store: Store
   private let hashes: CompactionHashes
-  private unowned let requests: any MemberRequests
+  private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
   private unowned let storage: any StoreMaintenance
   private let responder: Responder
@@ -29,23 +42,21 @@ final class Compactions {
   private var waitsSince: Instant?
 
   init(
-    requests: any MemberRequests, status: any ReplicaStatus, storage: any StoreMaintenance, store: Store,
-    hashes: CompactionHashes, responder: Responder, costs: CostLog, automatic: AutoCompactor?, batchRows: Int,
-    sliceInterval: TimeSpan,
-    loop: EventLoop, log: Log
+    _ member: MemberContext, storage: any StoreMaintenance, _ hashes: CompactionHashes, _ responder: Responder,
+    _ costs: CostLog
   ) {
-    self.requests = requests
-    self.status = status
+    proposer = member.proposer
+    status = member.status
     self.storage = storage
-    self.store = store
+    store = member.stateMachine.store
     self.hashes = hashes
     self.responder = responder
     self.costs = costs
-    self.loop = loop
-    self.log = log
-    self.automatic = automatic
-    self.batchRows = batchRows
-    self.sliceInterval = sliceInterval
+    loop = member.loop
+    log = member.log
+    automatic = AutoCompactor(member.settings.autoCompaction, log: log.named("compactor"))
+    batchRows = member.settings.compactionBatchRows
+    sliceInterval = member.settings.compactionPause
     pause = Timer(loop) {}
   }
 
@@ -54,7 +65,7 @@ final class Compactions {
     guard status.isLeader, let revision = automatic?.due(now: now, revision: store.currentRevision) else {
       return
     }
-    requests.proposeOwn(.compaction(CompactionRequest(revision: revision))) { [unowned self] result in
+    proposer.proposeOwn(.compaction(CompactionRequest(revision: revision))) { [unowned self] result in
       switch result {
       case .failed(let status) where status != .compacted:
         log(.warning, "failed auto-compaction at revision \(revision): \(status.message)")

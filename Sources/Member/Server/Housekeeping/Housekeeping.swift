@@ -1,73 +1,69 @@
+import API
 import Base
+import Bootstrap
 import Config
 import Event
 import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Platform
+import Raft
 import Replica
 import Services
 import StateMachine
 import Storage
+import Telemetry
 import Transport
+import Wire
 
 /// What a member does from time to time: ticks of Raft, expiry of leases and calls, commits of the store, compactions, alarms,
 /// versions.
 final class Housekeeping {
-  let compactions: Compactions
   let space: SpaceMonitor
-  private(set) var syncs: RecentSyncs
+  let corruption: CorruptionCheck
+  private let compactions: Compactions
   private let publisher: Publisher
   private let clusterVersion: ClusterVersion
-  private let corruption: CorruptionCheck
-  private let compactionHashCheck: CompactionHashCheck
   private let treeExpiry: TreeExpiry
   private let quorum: QuorumWatch
   private let driver: ReplicaDriver
   private let services: ClientServices
-  private let clients: ClientNetwork
-  private let peers: PeerNetwork
+  private let v2API: V2API?
+  private let ports: Ports
+  private let leader: LeaderCalls
   private let costs: CostLog
   private let settings: Settings
   private let loop: EventLoop
   private var timers: [Timer] = []
 
-  /// - Parameter published: called once, when the cluster knows this member.
   init(
-    _ driver: ReplicaDriver, _ requests: Requests, _ members: Reconfiguration, _ services: ClientServices,
-    _ clients: ClientNetwork, _ peers: PeerNetwork, _ costs: CostLog, settings: Settings, loop: EventLoop,
-    log: Log,
-    published: @escaping () -> Void
+    _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests, _ members: Reconfiguration,
+    _ services: ClientServices, _ v2API: V2API?, _ hashes: HashQueue, _ ports: Ports, _ peers: PeerNetwork,
+    _ costs: CostLog
   ) {
     self.driver = driver
     self.services = services
-    self.clients = clients
-    self.peers = peers
+    self.v2API = v2API
+    self.ports = ports
     self.costs = costs
-    self.settings = settings
-    self.loop = loop
-    syncs = RecentSyncs(now: loop.now)
-    let state = driver.replica.stateMachine
-    compactions = Compactions(
-      requests: requests, status: driver, storage: driver, store: state.store,
-      hashes: services.hashes.ofCompactions, responder: requests.responder,
-      costs: costs, automatic: AutoCompactor(settings.autoCompaction, log: log.named("compactor")),
-      batchRows: settings.compactionBatchRows, sliceInterval: settings.compactionPause, loop: loop, log: log)
-    space = SpaceMonitor(
-      state, proposer: requests, status: driver, storage: driver, log: log,
-      passLeadership: { members.passLeadership(to: $0, $1) })
-    publisher = Publisher(
-      proposer: requests, status: driver, membership: state.membership, settings: settings, log: log,
-      published: published)
-    clusterVersion = ClusterVersion(
-      proposer: requests, status: driver, membership: state.membership, network: peers,
-      initial: SemanticVersion(settings.initialClusterVersion + ".0"),
-      downgradeInterval: settings.downgradeCheckTime, log: log)
-    corruption = CorruptionCheck(
-      requests: requests, status: driver, stateMachine: state, hashes: services.hashes, network: peers,
-      interval: settings.corruptCheckTime, log: log)
-    compactionHashCheck = CompactionHashCheck(
-      requests: requests, status: driver, membership: state.membership, hashes: services.hashes.ofCompactions,
-      network: peers, interval: settings.compactHashCheck ? settings.compactHashCheckTime : .zero, log: log)
-    treeExpiry = TreeExpiry(state.v2, proposer: requests, status: driver, loop: loop)
-    quorum = QuorumWatch(driver.replica, peers, log: log)
+    leader = peers.leader
+    settings = member.settings
+    loop = member.loop
+    compactions = requests.compactions
+    space = SpaceMonitor(member, requests.admission, storage: driver, passLeadership: members.passLeadership)
+    // The cluster knows this member, and the log of earlier runs is applied: clients may come.
+    publisher = Publisher(member) {
+      requests.admission.recallAlarm()
+      ports.openToClients()
+      Notify.ready()
+      ProgramPages.releaseAfterStart(member.loop)
+    }
+    clusterVersion = ClusterVersion(member, fetchVersions: peers.transport.fetchVersions)
+    corruption = CorruptionCheck(member, hashes, peers.transport)
+    treeExpiry = TreeExpiry(member)
+    quorum = QuorumWatch(peers)
   }
 
   func start() {
@@ -107,31 +103,23 @@ final class Housekeeping {
   private func tick() {
     let now = loop.now
     driver.replica.tick(now: now)
-    services.endExpiredCalls(now: now)
-    peers.leader.tick()
     let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
-    if isLeaderLost || driver.isStalledFollower { services.endLeaderBoundCalls() }
-    services.locks.tick(now: now)
+    services.tick(now: now, lacksLeader: isLeaderLost || driver.isStalledFollower)
+    leader.tick()
     compactions.tick(now: now)
     publish()
   }
 
   private func everySecond() {
     let now = loop.now
-    let seconds = loop.wallNanoseconds / 1_000_000_000
-    clients.setDate(unixSeconds: seconds)
-    peers.context.setDate(unixSeconds: seconds)
-    clients.server.tick(at: now)
-    peers.server.tick(at: now)
+    ports.tick(now: now)
     clusterVersion.step(now: now)
     driver.replica.stateMachine.auth.tokens.expire(now: now)
-    services.deferredMessages.release()
+    services.releaseDeferredMessages()
     quorum.step(now: now)
     corruption.step(now: now)
-    compactionHashCheck.step(now: now)
     space.check(isBusy: driver.replica.isBusy)
-    costs.tick(now: now)
-    syncs.tick(costs.metrics.syncTimes, now: now)
+    costs.tick(now: now, v2: v2API?.metrics)
   }
 
   /// As etcd 3.4: etcdserver/server.go, purgeFile.
@@ -143,7 +131,7 @@ final class Housekeeping {
   func becameLeader() { clusterVersion.checkSoon() }
 
   func finishedApplying() {
-    services.deferredMessages.release()
+    services.releaseDeferredMessages()
     publish()
   }
 

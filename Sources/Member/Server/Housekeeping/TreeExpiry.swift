@@ -1,6 +1,19 @@
+import API
 import Base
+import Bootstrap
+import Config
 import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
 import StateMachine
+import Storage
+import Telemetry
+import Transport
 import V2Tree
 import Wire
 
@@ -14,11 +27,11 @@ final class TreeExpiry {
   /// An entry is proposed and not applied yet.
   private var isProposing = false
 
-  init(_ tree: V2Store, proposer: any Proposer, status: any ReplicaStatus, loop: EventLoop) {
-    self.tree = tree
-    self.proposer = proposer
-    self.status = status
-    self.loop = loop
+  init(_ member: MemberContext) {
+    tree = member.stateMachine.v2
+    proposer = member.proposer
+    status = member.status
+    loop = member.loop
   }
 
   func step() {

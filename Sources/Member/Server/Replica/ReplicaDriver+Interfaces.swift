@@ -1,8 +1,19 @@
+import API
 import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
 import Raft
 import Replica
 import StateMachine
 import Storage
+import Telemetry
+import Transport
 import Wire
 
 // What the services and the housekeeping see of the replica and its store.
@@ -48,8 +59,8 @@ extension ReplicaDriver: StoreMaintenance {
 }
 
 extension ReplicaDriver: StorageSpace {
-  var directory: String { snapshots.directory }
-  var freeBytes: Int64? { try? SystemDisk().freeBytes(at: directory) }
+  var directory: String { files.snapshots.directory }
+  var freeBytes: Int64? { try? files.disk.freeBytes(at: directory) }
   var unwrittenBytes: Int { store.pendingBytes }
   func setStalled(_ isStalled: Bool) { replica.setStalled(isStalled) }
 }

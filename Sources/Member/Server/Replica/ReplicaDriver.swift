@@ -1,57 +1,54 @@
+import API
 import Base
+import Bootstrap
 import CShim
+import Config
 import Event
 import Glibc
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
 import Platform
 import Raft
 import Replica
 import StateMachine
 import Storage
 import Telemetry
+import Transport
 import V2Tree
 import Wire
-
-/// Receives the replica's events. All calls come on the loop.
-protocol ReplicaDriverOwner: AnyObject {
-  /// To other members, at once.
-  func send(_ messages: [RaftMessage])
-  /// An entry was applied. Its caller gets the result afterwards.
-  func applied(_ entry: AppliedEntry)
-  /// Time on the loop that an entry and its reply took.
-  func measured(_ entry: AppliedEntry, took: TimeSpan)
-  /// All entries that are committed so far are applied.
-  func finishedApplying()
-  func becameLeader()
-  func leaderChanged()
-  func snapshotInstalled()
-  func logSpaceChanged(_ space: LogSpace)
-  /// The log or the store can no longer be trusted: the member must stop. The reason is logged already.
-  func diskFailed()
-}
 
 /// Runs the replica with real threads: carries out its output, and reports what the disk has done.
 ///
 /// The log has a thread, the store's commits have another, and a received snapshot is opened on a third. All of them report to
 /// the loop by messages.
 final class ReplicaDriver {
+  /// What the rest of the member has to act on. Each step of the driver takes a handler for these.
+  enum Event {
+    /// To other members, at once.
+    case send([RaftMessage])
+    case becameLeader, leaderChanged, snapshotInstalled
+    case logSpace(LogSpace)
+    /// The log or the store can no longer be trusted: the member must stop. The reason is logged already.
+    case diskFailed
+  }
+  typealias Handler = (Event) -> Void
+
   let replica: Replica
   /// Replaced when a leader's snapshot is installed.
-  private(set) var store: LMDBBackend
-  let snapshots: SnapStore
+  private(set) var store: any DurableStore
+  let files: DataFiles
   private let logThread: LogThread
   private let reports: Mailbox<DiskReport>
-  /// Work that other threads give to the loop.
-  let loopTasks: Mailbox<LoopTask>
-  /// Keeps other processes away from the data directory.
-  private let lock: any DiskLock
+  private let installs: Mailbox<InstallReport>
   private let wake: Wake
   private let skipsSync: Bool
   private let longWork: LongWork
   private let loop: EventLoop
   private let log: Log
   private let metrics: Metrics
-  /// Set before the first turn.
-  unowned var owner: (any ReplicaDriverOwner)!
   /// An empty output whose memory is used again.
   private var spareOutput = ReplicaOutput()
   private var readyReads: [Reads.Waiting] = []
@@ -60,42 +57,48 @@ final class ReplicaDriver {
   private var snapshotEncoding = TimeSpan.zero
   private(set) var isInstallWaiting: Bool = false
 
+  /// Whoever watches `wake` must call `receiveReports`.
   init(
-    _ start: MemberStart, _ options: ReplicaOptions, _ longWork: LongWork, skipsSync: Bool, loop: EventLoop,
-    log: Log, metrics: Metrics
+    _ start: MemberStart, _ settings: Settings, wake: Wake, longWork: LongWork, metrics: Metrics,
+    loop: EventLoop, log: Log
   ) {
-    let requestIDs = RequestIDs(member: start.id, unixMilliseconds: loop.wallNanoseconds / 1_000_000)
+    var options: ReplicaOptions = ReplicaOptions(
+      electionTimeout: settings.electionTimeout, heartbeatInterval: settings.heartbeatInterval,
+      snapshotCount: UInt64(settings.snapshotCount), maxRequestBytes: settings.maxRequestBytes)
+    options.catchUpEntries = UInt64(settings.snapshotCatchUpEntries)
+    let requestIDs = RequestIDs(
+      member: MemberID(start.node.id), unixMilliseconds: loop.wallNanoseconds / 1_000_000)
     replica = Replica(
       ReplicaStart(
         node: start.node, entries: start.raftLog, stateMachine: start.stateMachine, confState: start.confState,
         snapshotIndex: start.snapshotIndex, requestIDs: requestIDs), options: options, log: log)
-    store = start.backend
-    snapshots = start.snapshots
-    reports = start.reports
-    loopTasks = start.loopTasks
-    wake = start.wake
-    lock = start.lock
-    self.skipsSync = skipsSync
+    store = start.store
+    files = start.files
+    reports = Mailbox(onFirst: { wake.signal() })
+    installs = Mailbox(onFirst: { wake.signal() })
+    self.wake = wake
+    skipsSync = settings.skipsSync
     self.longWork = longWork
     self.loop = loop
     self.log = log
     self.metrics = metrics
-    let reports = start.reports
     logThread = LogThread(
-      wal: start.wal, snapshots: start.snapshots, disk: start.disk, log: log.named("wal"),
-      report: { reports.post($0) })
+      wal: start.wal, snapshots: files.snapshots, disk: files.disk, log: log.named("wal"),
+      report: { [reports] in reports.post($0) })
   }
 
   // MARK: Turns
 
   /// Runs the replica until it has no work left or the turn has taken long enough. Call once at the end of each turn.
-  func run() {
+  ///
+  /// - Parameter apply: must call `Replica.applyNext` until that returns nil.
+  func run(apply: (Instant) -> Void, _ handler: Handler) {
     let now = loop.now
     replica.beginTurn(now: now)
     let began = loop.clock
     while replica.advance(now: now) {
-      carryOut()
-      applyCommitted(now: now)
+      carryOut(handler)
+      apply(now)
       // The rest of a burst is applied in the next turn, so that reads and connections are served in between.
       if loop.clock - began > Limits.Replica.applyTimePerTurn {
         loop.post {}
@@ -106,38 +109,23 @@ final class ReplicaDriver {
     for read in readyReads { read.caller.canRead() }
     readyReads.removeAll(keepingCapacity: true)
     replica.settleWaiters(now: now)
-    carryOut()
-  }
-
-  private func applyCommitted(now: Instant) {
-    replica.stateMachine.v2.unixNow = loop.wallNanoseconds
-    var began = loop.clock
-    var hasApplied = false
-    while let entry = replica.applyNext(now: now) {
-      hasApplied = true
-      owner.applied(entry)
-      entry.caller?.applied(entry.applied.result)
-      let end = loop.clock
-      owner.measured(entry, took: end - began)
-      began = end
-    }
-    if hasApplied { owner.finishedApplying() }
+    carryOut(handler)
   }
 
   /// Carries out the replica's output. Repeats, because a caller that gets its result may make new requests.
-  func carryOut() {
+  func carryOut(_ handler: Handler) {
     while !replica.output.isEmpty {
       // A local one: a caller may stop the member, which carries out what is left.
       var output = ReplicaOutput()
       swap(&output, &spareOutput)
       swap(&output, &replica.output)
       write(output.diskTasks)
-      if !output.messages.isEmpty { owner.send(output.messages) }
+      if !output.messages.isEmpty { handler(.send(output.messages)) }
       for failure in output.failures {
         metrics.proposalsFailed += 1
         failure.caller.failed(failure.status)
       }
-      for event in output.events { handle(event) }
+      for event in output.events { handle(event, handler) }
       output.removeAll()
       swap(&output, &spareOutput)
     }
@@ -155,17 +143,17 @@ final class ReplicaDriver {
   private func writeAtOnce(_ task: DiskTask) -> Bool {
     switch logThread.writeAtOnce(task) {
     case .unsuitable: return false
-    case .written(let batch, let work): handle(.written(batch: batch, taskCount: 1, work: work))
+    case .written(let batch, let work): written(batch, taskCount: 1, work)
     case .kept(let batch): logThread.post(.write(batch: batch, entries: [], state: nil, mustSync: true))
     }
     loneWrites.wrote(until: loop.clock)
     return true
   }
 
-  private func handle(_ event: ReplicaEvent) {
+  private func handle(_ event: ReplicaEvent, _ handler: Handler) {
     switch event {
-    case .becameLeader: owner.becameLeader()
-    case .leaderChanged: owner.leaderChanged()
+    case .becameLeader: handler(.becameLeader)
+    case .leaderChanged: handler(.leaderChanged)
     case .leaseExpired: metrics.leasesExpired += 1
     case .encodeSnapshot(let image, let index): encodeSnapshot(image, index)
     case .installSnapshot(let snapshot): openReceivedStore(snapshot)
@@ -175,31 +163,40 @@ final class ReplicaDriver {
   // MARK: The disk
 
   /// Handles what other threads report. Call when the loop is woken.
-  func receiveReports() {
-    for report in reports.takeAll() { handle(report) }
+  func receiveReports(_ handler: Handler) {
+    for report in reports.takeAll() { handle(report, handler) }
     if store.isCommitting || store.isDefragmenting { reapCommit() }
+    for report in installs.takeAll() {
+      switch report {
+      case .waits(let error): installWaits(error)
+      case .opened(let snapshot, let result): install(snapshot, result, handler)
+      }
+    }
   }
 
-  private func handle(_ report: DiskReport) {
+  private func written(_ batch: UInt64, taskCount: Int, _ work: WALWork) {
+    metrics.walBytes += UInt64(work.bytes)
+    metrics.walWrite.observe(work.writeTime)
+    if work.syncs > 0 {
+      metrics.walSync.observe(work.syncTime)
+      metrics.syncTimes.add(work.syncTime)
+      loneWrites.synced(work.syncTime, at: loop.clock)
+    }
+    replica.written(through: batch, taskCount: taskCount, byteCount: work.bytes)
+  }
+
+  private func handle(_ report: DiskReport, _ handler: Handler) {
     switch report {
-    case .written(let batch, let taskCount, let work):
-      metrics.walBytes += UInt64(work.bytes)
-      metrics.walWrite.observe(work.writeTime)
-      if work.syncs > 0 {
-        metrics.walSync.observe(work.syncTime)
-        metrics.syncTimes.add(work.syncTime)
-        loneWrites.synced(work.syncTime, at: loop.clock)
-      }
-      replica.written(through: batch, taskCount: taskCount, byteCount: work.bytes)
+    case .written(let batch, let taskCount, let work): written(batch, taskCount: taskCount, work)
     case .snapshotSaved(let index, let took):
       metrics.snapWrite.observe(took)
       metrics.snapSave.observe(took + snapshotEncoding)
       replica.snapshotSaved(index: index, now: loop.now)
     case .snapshotLeftOut(let index, let reason): replica.snapshotLeftOut(index: index, reason: reason)
-    case .logSpace(let space): owner.logSpaceChanged(space)
+    case .logSpace(let space): handler(.logSpace(space))
     case .failed(let reason):
       log(.critical, "the log cannot be written, so nothing more may be acknowledged: \(reason)")
-      owner.diskFailed()
+      handler(.diskFailed)
     }
   }
 
@@ -223,7 +220,7 @@ final class ReplicaDriver {
     }
     logThread.stop()
     if keepsStore { store.close() }
-    lock.close()
+    files.lock.close()
   }
 
   // MARK: Own snapshots
@@ -247,24 +244,20 @@ final class ReplicaDriver {
     metrics.isApplyingSnapshot = true
     // The old store writes its last changes now, so that the loop need not wait for them later.
     if store.pendingOperations > 0 { store.seal() }
-    let image = snapshots.databasePath(index: index)
-    let path = snapshots.directory + "/db"
-    let unsafeNoSync = skipsSync
-    let loopTasks = loopTasks
-    let wake = wake
-    let options = replica.stateMachine.lessor.options
-    _ = Thread(name: "etcd-install") {
-      let result: Result<TransferBox<ReceivedStore>, BackendError>
+    let (image, path): (String, String) = (files.snapshots.databasePath(index: index), directory + "/db")
+    let options: LessorOptions = replica.stateMachine.lessor.options
+    _ = Thread(name: "etcd-install") { [engine = files.engine, skipsSync, installs, wake] in
       do throws(BackendError) {
-        let file = try ImportedStore.whenThereIsSpace(image: image, path: path, unsafeNoSync: unsafeNoSync) {
-          error in
-          loopTasks.post { member in member.driver.installWaits(error) }
+        let file: any StagedStore = try engine.stageWhenThereIsSpace(
+          image: image, path: path, unsafeNoSync: skipsSync
+        ) {
+          installs.post(.waits($0))
         }
-        let backend = try LMDBBackend(of: file, onCommitted: { wake.signal() })
-        let state = LoadedSnapshot(backend: backend, options: options)
-        result = .success(TransferBox(ReceivedStore(file: file, backend: backend, state: state)))
-      } catch { result = .failure(error) }
-      loopTasks.post { member in member.driver.install(snapshot, result) }
+        let backend: any DurableStore = try file.open { wake.signal() }
+        let state: LoadedSnapshot = LoadedSnapshot(backend: backend, options: options)
+        installs.post(
+          .opened(snapshot, .success(TransferBox(ReceivedStore(file: file, backend: backend, state: state)))))
+      } catch { installs.post(.opened(snapshot, .failure(error))) }
     }
   }
 
@@ -273,13 +266,15 @@ final class ReplicaDriver {
     isInstallWaiting = true
   }
 
-  private func install(_ snapshot: RaftSnapshot, _ result: Result<TransferBox<ReceivedStore>, BackendError>) {
+  private func install(
+    _ snapshot: RaftSnapshot, _ result: Result<TransferBox<ReceivedStore>, BackendError>, _ handler: Handler
+  ) {
     isInstallWaiting = false
     guard !replica.isStopped else { return }
     let index = snapshot.metadata.index
     do {
       let received = try result.get().value
-      let replaced = ReplacedStore(received.state, store, path: snapshots.directory + "/db")
+      let replaced = ReplacedStore(received.state, store, path: directory + "/db")
       store.close()
       try received.file.install()
       store = received.backend
@@ -289,10 +284,10 @@ final class ReplicaDriver {
     } catch {
       // The log has the snapshot already, but its store cannot be used. The next start tries again.
       log(.critical, "the snapshot at index \(index) cannot be installed: \(error)")
-      return owner.diskFailed()
+      return handler(.diskFailed)
     }
     metrics.isApplyingSnapshot = false
-    owner.snapshotInstalled()
+    handler(.snapshotInstalled)
     log(
       .info, "finished applying incoming snapshot at index \(index)", zap: zapLine("applied snapshot", snapshot)
     )
@@ -306,7 +301,7 @@ final class ReplicaDriver {
 
   /// Frees the old store on a thread: removing its file takes a tenth of a second, and freeing its index as long.
   private func release(_ replaced: ReplacedStore, through index: UInt64) {
-    let given = TransferBox((replaced: replaced, snapshots: snapshots, log: log))
+    let given = TransferBox((replaced: replaced, snapshots: files.snapshots, log: log))
     _ = Thread(name: "etcd-install") {
       given.value.replaced.release()
       do throws(SnapError) { try given.value.snapshots.releaseDatabases(before: index + 1) } catch {
@@ -316,10 +311,17 @@ final class ReplicaDriver {
   }
 }
 
+/// From the thread that opens a received store.
+private enum InstallReport: Sendable {
+  /// For disk space.
+  case waits(BackendError)
+  case opened(RaftSnapshot, Result<TransferBox<ReceivedStore>, BackendError>)
+}
+
 /// A store that a leader sent, opened but not installed yet, and its state in memory.
 private struct ReceivedStore {
-  var file: ImportedStore
-  var backend: LMDBBackend
+  var file: any StagedStore
+  var backend: any DurableStore
   var state: LoadedSnapshot
 }
 
@@ -331,7 +333,7 @@ private final class ReplacedStore {
   private let descriptor: Int32
 
   /// - Parameter state: the received state. The state machine swaps it with its own, so it holds the old state afterwards.
-  init(_ state: LoadedSnapshot, _ backend: LMDBBackend, path: String) {
+  init(_ state: LoadedSnapshot, _ backend: any DurableStore, path: String) {
     self.state = state
     view = backend.frozenView()
     descriptor = cshim_open(path, O_RDONLY, 0)

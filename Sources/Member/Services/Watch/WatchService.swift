@@ -178,14 +178,6 @@ package final class WatchService: Service {
     }
   }
 
-  /// Ends all streams of clients.
-  package func endStreams(_ status: RPCStatus) {
-    for call in calls.values {
-      cancelled(call)
-      call.fail(status)
-    }
-  }
-
   package func drained(_ call: ServerCall) {
     guard let stream = call.state as? Stream else { return }
     hub.setPaused(stream.id, false)

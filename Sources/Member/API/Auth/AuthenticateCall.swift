@@ -1,0 +1,99 @@
+import Base
+import Event
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import TLS
+import Wire
+
+/// One Authenticate call: waits for the read index, checks the password on another thread, then proposes an entry by which every
+/// member creates the token. Starts over if users changed meanwhile. As etcd 3.4: etcdserver/v3_server.go, Authenticate.
+///
+/// Neither the password nor the token may get into a log line or into the Raft log.
+final class AuthenticateCall {
+  private let service: AuthService
+  private let call: ServerCall
+  private let request: AuthenticateRequest
+  private var attempts = 0
+
+  init(_ service: AuthService, _ call: ServerCall, _ request: AuthenticateRequest) {
+    self.service = service
+    self.call = call
+    self.request = request
+  }
+
+  private var auth: AuthStore { service.authorizer.stateMachine.auth }
+
+  func begin() throws(RPCStatus) {
+    if service.status.isStopping { throw .stopped }
+    call.hold(request.name.utf8.count + request.password.utf8.count)
+    service.proposer.awaitReadIndex { [self] failure in
+      if let failure { call.fail(failure) } else { checkPassword() }
+    }
+  }
+
+  private func checkPassword() {
+    guard !call.isFinished else { return }
+    do throws(RPCStatus) {
+      let stored = try auth.passwordHash(of: request.name)
+      service.authorizer.checkPassword(
+        request.password, of: request.name, hash: stored?.hash, for: call.exchange
+      ) { [self] verdict in
+        switch (verdict, stored) {
+        case (.good, let stored?): createToken(checkedAt: stored.revision)
+        case (.busy, _): call.fail(.tooManyRequests)
+        default: refuse(.authFailed)
+        }
+      }
+    } catch { refuse(error) }
+  }
+
+  private func refuse(_ status: RPCStatus) {
+    if status != .authNotEnabled {
+      service.log(.warning, "invalid authentication request to user \(request.name) was issued")
+    }
+    call.fail(status)
+  }
+
+  private func createToken(checkedAt revision: UInt64) {
+    guard !call.isFinished else { return }
+    var prefix = ""
+    if case .simple = service.authorizer.tokens.kind { prefix = secureRandomLetters(16) }
+    let entry = InternalAuthenticateRequest(name: request.name, simpleToken: prefix)
+    service.proposer.proposeOwn(.authenticate(entry)) { [self] result in applied(result, checkedAt: revision) }
+  }
+
+  private func applied(_ result: ApplyResult, checkedAt revision: UInt64) {
+    switch result {
+    case .signedIn(let user, let token):
+      guard revision == auth.revision else { return retry() }
+      token.isEmpty ? sign(user) : reply(token)
+    case .failed(let status): call.fail(status)
+    default: call.fail(.missingResult)
+    }
+  }
+
+  private func retry() {
+    attempts += 1
+    if attempts < Limits.Auth.signInAttempts { checkPassword() } else { call.fail(.authOldRevision) }
+  }
+
+  private func sign(_ user: Credential) {
+    guard service.authorizer.tokens.key?.canSign == true else {
+      return call.fail(.unmapped("auth: token signing attempted with verify-only key"))
+    }
+    let now = service.loop.wallNanoseconds / 1_000_000_000
+    let expiry = now + service.authorizer.tokens.signedTTL.nanoseconds / 1_000_000_000
+    service.authorizer.passwords.begin(.sign(user, expiry: expiry)) { [self] outcome in
+      guard case .signed(let token?) = outcome else {
+        return call.fail(.unmapped("auth: a token could not be signed"))
+      }
+      reply(token)
+    }
+  }
+
+  private func reply(_ token: String) {
+    call.reply(AuthenticateResponse(header: service.status.header(), token: token))
+  }
+}

@@ -1,0 +1,73 @@
+import Base
+import HTTP
+import Interfaces
+import Monitoring
+import StateMachine
+import Telemetry
+import Transport
+import Wire
+
+/// Result of a password check.
+enum PasswordVerdict { case good, bad, busy }
+
+// Passwords in requests: of Authenticate, of the v2 API, of HTTP pages.
+
+extension Authorizer {
+  /// Checks a password against a user's stored hash, which is nil for an unknown user. `done` may run at once, and does not run
+  /// once the client has gone.
+  ///
+  /// An unknown user takes as long as a wrong password: the time must not tell which users exist.
+  func checkPassword(
+    _ password: String, of user: String, hash: Bytes?, for exchange: Exchange,
+    _ done: @escaping (PasswordVerdict) -> Void
+  ) {
+    guard let compared = hash ?? stateMachine.auth.rootPasswordHash(of: AuthStore.root) else {
+      return done(.bad)
+    }
+    let isUser = hash != nil
+    if isUser, passwords.isVerified(password, compared) { return done(.good) }
+    passwords.begin(
+      .check(password: password, hash: compared), from: .client(of: exchange, user: isUser ? user : nil),
+      isCancelled: { exchange.isClosed }
+    ) { outcome in
+      switch outcome {
+      case .checked(let isGood): done(isGood && isUser ? .good : .bad)
+      default: done(.busy)
+      }
+    }
+  }
+
+  /// Checks name and password of a v3 user with the role root, for requests that cannot carry a v3 token.
+  func checkRootPassword(
+    _ credentials: BasicCredentials, for exchange: Exchange, _ done: @escaping (PasswordVerdict) -> Void
+  ) {
+    checkPassword(
+      credentials.password, of: credentials.name,
+      hash: stateMachine.auth.rootPasswordHash(of: credentials.name),
+      for: exchange, done)
+  }
+
+  /// Runs `serve` if a page may be served: while authentication is on, only for root, with basic authentication or with a token.
+  package func requireRoot(_ request: PageRequest, _ serve: @escaping () -> Void) {
+    guard isEnabled else { return serve() }
+    let exchange = request.exchange
+    let field = exchange.headers["authorization"]
+    if let field, let user = credential(ofToken: field, for: exchange) {
+      do throws(RPCStatus) { try stateMachine.auth.checkAdmin(user) } catch {
+        // Another user can open the page, another password cannot.
+        return PlainText.reply(exchange, 403, "\(error.message)\n")
+      }
+      return serve()
+    }
+    guard let credentials = field.flatMap({ BasicCredentials($0) }) else {
+      return PlainText.reply(exchange, 401, "authentication is on: needs name and password of root\n")
+    }
+    checkRootPassword(credentials, for: exchange) { verdict in
+      switch verdict {
+      case .good: serve()
+      case .bad: PlainText.reply(exchange, 401, "authentication is on: needs name and password of root\n")
+      case .busy: PlainText.reply(exchange, 503, "too many requests\n")
+      }
+    }
+  }
+}

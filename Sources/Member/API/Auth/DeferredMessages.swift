@@ -1,0 +1,103 @@
+import Base
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import Wire
+
+/// Request messages that depend on entries which this member has not applied yet: the one that made the caller's token, or the
+/// one that gave the caller its right. Other members have applied them already, so these messages wait instead of failing.
+final class DeferredMessages: MessageDeferral {
+  /// A message whose token this member cannot know yet.
+  private struct Deferred {
+    /// The entry that made the token.
+    let index: UInt64
+    let deadline: Instant
+    let call: ServerCall
+    let message: Bytes
+  }
+
+  private let authorizer: Authorizer
+  private let loop: EventLoop
+  private unowned let proposer: any Proposer
+  private unowned let status: any ReplicaStatus
+  private let usesSimpleTokens: Bool
+  /// Bounded by `Limits.Auth.messagesAheadOfToken`.
+  private var waiting: [Deferred] = []
+
+  init(_ member: MemberContext, _ authorizer: Authorizer) {
+    self.authorizer = authorizer
+    proposer = member.proposer
+    status = member.status
+    loop = member.loop
+    if case .simple = authorizer.tokens.kind { usesSimpleTokens = true } else { usesSimpleTokens = false }
+  }
+
+  // MARK: Tokens
+
+  /// Defers a message whose token was made by an entry that is not applied here; true if it did. A simple token ends in the
+  /// number of that entry, from 3.5 on in that of the entry before. As etcd 3.4: auth/simple_token.go, isValidSimpleToken.
+  func deferUntilTokenIsKnown(_ message: UnsafeRawBufferPointer, _ call: ServerCall) throws(RPCStatus) -> Bool {
+    guard usesSimpleTokens, status.memberCount > 1, case .token(let token) = call.identity
+    else {
+      return false
+    }
+    let parts = token.split(separator: ".", omittingEmptySubsequences: false)
+    guard parts.count == 2, var index = UInt64(parts[1]) else { return false }
+    if !authorizer.stateMachine.membership.isBefore35, index < .max { index += 1 }
+    guard index > status.appliedIndex else { return false }
+    if waiting.count >= Limits.Auth.messagesAheadOfToken { throw .invalidAuthToken }
+    call.hold(message.count)
+    waiting.append(
+      Deferred(
+        index: index, deadline: loop.now + proposer.requestTimeout, call: call, message: Bytes(message)))
+    return true
+  }
+
+  /// Delivers, in order, the messages whose entries are applied now. Refuses those that waited too long.
+  func release() {
+    guard !waiting.isEmpty else { return }
+    let deferred = waiting
+    waiting = []
+    for message in deferred where !message.call.isFinished {
+      if message.deadline <= loop.now {
+        message.call.fail(.invalidAuthToken)
+      } else if message.index > status.appliedIndex {
+        waiting.append(message)
+      } else {
+        deliver(message.message, to: message.call)
+      }
+    }
+  }
+
+  private func deliver(_ message: Bytes, to call: ServerCall) {
+    call.hold(-message.count)
+    do throws(RPCStatus) {
+      try message.span.bytes.withUnsafeBytes { bytes throws(RPCStatus) in
+        try call.service.receive(bytes, for: call)
+      }
+    } catch { call.fail(error) }
+  }
+
+  // MARK: Rights
+
+  /// Retries a unary call that was refused for lack of a right, once, after this member has caught up; true if it will. A
+  /// follower may not have applied yet what gave the caller its right.
+  func retryWhenCaughtUp(
+    _ message: UnsafeRawBufferPointer, _ call: ServerCall, after refusal: RPCStatus
+  ) -> Bool {
+    guard authorizer.isEnabled, !status.isLeader, call.method.kind == .unary, !call.didRetry,
+      [.permissionDenied, .userEmpty, .userNotFound].contains(refusal)
+    else { return false }
+    call.didRetry = true
+    let message = Bytes(message)
+    call.hold(message.count)
+    proposer.awaitReadIndex { [self] failure in
+      if call.isFinished { return }
+      if failure == nil { deliver(message, to: call) } else { call.fail(refusal) }
+    }
+    return true
+  }
+}

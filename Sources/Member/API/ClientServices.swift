@@ -1,0 +1,136 @@
+import Base
+import Config
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import Wire
+
+/// The gRPC services of a member and the parts that they share. The client port and the peer port each have a dispatcher over
+/// them.
+package final class ClientServices {
+  let deferredMessages: DeferredMessages
+  let watch: WatchService
+  let maintenance: MaintenanceService
+  let locks: LockDispatcher
+  let renewals: LeaseRenewals
+  private let authorizer: Authorizer
+  private let health: HealthService = HealthService()
+  private let all: [any Service]
+  private var dispatchers: [CallDispatcher] = []
+  private let member: MemberContext
+  private let rights: CallerRights
+  private let messageLimit: Int
+
+  /// The objects behind the interfaces must outlive the services.
+  package init(
+    _ member: MemberContext, requests: any ClientRequests, leader: any LeaderClient,
+    changes: any ClusterChanges,
+    storage: any StoreMaintenance, _ authorizer: Authorizer, _ responder: Responder, _ hashes: HashQueue
+  ) {
+    let (state, settings): (StateMachine, Settings) = (member.stateMachine, member.settings)
+    let attempts: LeaderAttempts = LeaderAttempts(member, leader)
+    self.member = member
+    self.authorizer = authorizer
+    rights = CallerRights(users: state.auth, checks: authorizer)
+    messageLimit = settings.maxRequestBytes + Limits.Request.grpcOverheadBytes
+    deferredMessages = DeferredMessages(member, authorizer)
+    watch = WatchService(
+      store: state.store, hub: state.hub, rights: rights, status: member.status, loop: member.loop,
+      messageLimit: messageLimit, readIndex: member.proposer.awaitReadIndex)
+    renewals = LeaseRenewals(member, leader)
+    locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
+    maintenance = MaintenanceService(
+      member, requests, changes, storage, authorizer, responder.scheduler, hashes)
+    all = [
+      KVService(
+        requests: requests, status: member.status, responder: responder, store: state.store, rights: rights,
+        limits: .init(requestBytes: settings.maxRequestBytes, txnOperations: settings.maxTxnOps)),
+      watch,
+      LeaseService(member, requests, authorizer, attempts, renewals),
+      ClusterService(member, changes, authorizer, attempts),
+      maintenance,
+      AuthService(member, requests, authorizer),
+      health,
+      LockService(requests: requests, status: member.status, dispatcher: locks),
+      ElectionService(status: member.status, dispatcher: locks),
+    ]
+  }
+
+  // MARK: Dispatchers
+
+  /// Serves gRPC, and JSON unless `--enable-grpc-gateway=false`.
+  package func clientDispatcher(
+    pages: any ExchangeHandler, serving requests: CallDispatcher.Requests = .all
+  ) -> CallDispatcher {
+    dispatcher(
+      pages: pages, gateway: member.settings.enableGateway ? Gateway(messageLimit: messageLimit) : nil,
+      acceptsCertificateUsers: member.settings.clientTLS.requiresClientCertificate, serving: requests)
+  }
+
+  /// The peer port serves the same calls. As etcd 3.4 and 3.5: embed/etcd.go, servePeers.
+  package func peerDispatcher(pages: any ExchangeHandler) -> CallDispatcher {
+    dispatcher(pages: pages, gateway: nil, acceptsCertificateUsers: false)
+  }
+
+  private func dispatcher(
+    pages: any ExchangeHandler, gateway: Gateway?, acceptsCertificateUsers: Bool,
+    serving requests: CallDispatcher.Requests = .all
+  ) -> CallDispatcher {
+    let dispatcher = CallDispatcher(
+      services: all, pages: pages, gateway: gateway, status: member.status, rights: rights,
+      deferral: deferredMessages,
+      metrics: member.metrics.calls, loop: member.loop,
+      options: .init(
+        messageLimit: messageLimit, measuresCalls: member.settings.metrics == "extensive",
+        acceptsCertificateUsers: acceptsCertificateUsers,
+        slowCalls: SlowCallLog(member.settings.warningUnaryRequestDuration, member.log, at: member.loop.now) {
+          [unowned status = member.status] in status.leaderID == 0
+        }, requests: requests))
+    dispatchers.append(dispatcher)
+    return dispatcher
+  }
+
+  // MARK: Steps of a turn
+
+  /// Sends the lease renewals that have gathered.
+  package func sendRenewals() { renewals.step() }
+
+  package func deliverEvents() { watch.deliver() }
+
+  /// Gives locks to the next callers, and updates the health service.
+  ///
+  /// Health checks fail while a full disk stalls the member, and with `--experimental-stop-grpc-service-on-defrag` during a
+  /// defragmentation. As etcd 3.5: etcdserver/api/v3rpc/health.go.
+  package func settle(isStalled: Bool) {
+    locks.settle()
+    let isServing: Bool =
+      !isStalled && (member.metrics.defragmentsUnderWay == 0 || !member.settings.stopsServingToDefragment)
+    guard health.set(isServing: isServing) else { return }
+    member.log.named("etcdserver/api/v3rpc")(
+      isServing ? .info : .warning, "grpc service status changed", LogField("service", ""),
+      LogField("status", isServing ? "SERVING" : "NOT_SERVING"))
+  }
+
+  // MARK: Events of the member
+
+  /// Ends the calls whose deadline has passed and, without a leader, the streams of clients that require one.
+  package func tick(now: Instant, lacksLeader: Bool) {
+    for dispatcher in dispatchers { dispatcher.endExpiredCalls(now: now) }
+    if lacksLeader { for dispatcher in dispatchers { dispatcher.endLeaderBoundCalls() } }
+    locks.tick(now: now)
+  }
+
+  /// Call it when entries were applied, and once a second.
+  package func releaseDeferredMessages() { deferredMessages.release() }
+
+  /// Call it when the store's thread has reported.
+  package func finishDefragment() { maintenance.finishDefragment() }
+
+  package func stop() {
+    locks.failWaiting(.stopped)
+    authorizer.passwords.stop()
+  }
+}

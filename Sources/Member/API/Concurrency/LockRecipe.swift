@@ -1,0 +1,92 @@
+import Base
+import Interfaces
+import Monitoring
+import Wire
+
+/// The keys and requests behind Lock and Election, the same as those of etcd's client library. So locks taken here and locks
+/// taken by Go clients exclude each other. As etcd 3.4: clientv3/concurrency/{mutex,election}.go.
+enum LockRecipe {
+  /// Time to live of a lease that is granted for a call. As etcd 3.4: clientv3/concurrency/session.go, defaultSessionTTL.
+  static let sessionSeconds: Int64 = 60
+
+  static func prefix(_ name: Bytes) -> Bytes { name + [0x2F] }
+
+  /// The end of the prefix's range: its last byte, the slash, plus one.
+  static func prefixEnd(_ name: Bytes) -> Bytes { name + [0x30] }
+
+  /// As Go prints the lease ID: a negative number has a minus sign.
+  static func key(_ name: Bytes, lease: Int64) -> Bytes {
+    let digits = String(lease.magnitude, radix: 16)
+    return prefix(name) + Bytes((lease < 0 ? "-" + digits : digits).utf8)
+  }
+
+  // MARK: Transactions
+
+  /// Creates the key, or reads it if it exists. Also counts the keys below the prefix: one key means that no call is ahead. The
+  /// count needs the right to read the prefix.
+  static func entry(key: Bytes, name: Bytes, value: Bytes, lease: Int64) -> TxnRequest {
+    let others = RequestOp(request: .requestRange(count(name)))
+    return TxnRequest(
+      compare: [created(key, at: 0)],
+      success: [RequestOp(request: .requestPut(PutRequest(key: key, value: value, lease: lease))), others],
+      failure: [RequestOp(request: .requestRange(RangeRequest(key: key))), others])
+  }
+
+  /// The result of `entry`.
+  struct Entry {
+    /// The pair that existed before; nil if the key was created.
+    var found: KeyValue?
+    /// Keys below the prefix, this one included.
+    var count: Int64
+
+    init?(_ response: TxnResponse) {
+      guard response.responses.count == 2, case .responseRange(let others)? = response.responses[1].response
+      else {
+        return nil
+      }
+      count = others.count
+      if response.succeeded { return }
+      guard case .responseRange(let range)? = response.responses[0].response, let pair = range.kvs.first else {
+        return nil
+      }
+      found = pair
+    }
+  }
+
+  /// Sets a new value if the key is still the one created at `revision`.
+  static func proclamation(key: Bytes, revision: Int64, value: Bytes, lease: Int64) -> TxnRequest {
+    TxnRequest(
+      compare: [created(key, at: revision)],
+      success: [RequestOp(request: .requestPut(PutRequest(key: key, value: value, lease: lease)))])
+  }
+
+  /// Deletes the key if it is still the one created at `revision`.
+  static func removal(key: Bytes, revision: Int64) -> TxnRequest {
+    TxnRequest(
+      compare: [created(key, at: revision)],
+      success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
+  }
+
+  /// Counts the keys below the prefix.
+  static func count(_ name: Bytes) -> RangeRequest {
+    RangeRequest(key: prefix(name), rangeEnd: prefixEnd(name), countOnly: true)
+  }
+
+  private static func created(_ key: Bytes, at revision: Int64) -> Compare {
+    Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))
+  }
+
+  // MARK: Errors
+
+  /// The error of an inner request as the caller sees it: the text with code 2. In 3.4 such requests pass through a client inside
+  /// the member, whose errors have no code.
+  static func error(_ status: RPCStatus) -> RPCStatus { .unmapped(status.message) }
+}
+
+extension RPCStatus {
+  // As etcd 3.4: clientv3/concurrency/election.go, api/v3election/election.go; mutex.go of 3.5.
+  static let electionNotLeader = RPCStatus.unmapped("election: not leader")
+  static let electionNoLeader = RPCStatus.unmapped("election: no leader")
+  static let leaderMissing = RPCStatus.unmapped("\"leader\" field must be provided")
+  static let mutexSessionExpired = RPCStatus.unmapped("mutex: session is expired")
+}

@@ -1,0 +1,48 @@
+import Base
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import Wire
+
+/// The Lock RPCs. As etcd 3.4: etcdserver/api/v3lock/lock.go.
+final class LockService: Service {
+  static let name = "v3lockpb.Lock"
+  private unowned let requests: any ClientRequests
+  private unowned let status: any ReplicaStatus
+  private let dispatcher: LockDispatcher
+
+  init(requests: any ClientRequests, status: any ReplicaStatus, dispatcher: LockDispatcher) {
+    self.requests = requests
+    self.status = status
+    self.dispatcher = dispatcher
+  }
+
+  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+    switch call.method.name {
+    case "Lock":
+      let request = try decode(LockRequest.self, message)
+      dispatcher.begin(LockWaiter(.lock, name: request.name, lease: request.lease), for: call)
+    case "Unlock": unlock(try decode(UnlockRequest.self, message), call)
+    default: throw .unknownMethod(call.method.name, of: Self.name)
+    }
+  }
+
+  func cancelled(_ call: ServerCall) { dispatcher.cancelled(call) }
+
+  /// Succeeds for a key that does not exist, too.
+  private func unlock(_ request: UnlockRequest, _ call: ServerCall) {
+    let delete = DeleteRangeRequest(key: request.key)
+    do throws(RPCStatus) {
+      try RequestChecks.check(delete)
+      try requests.propose(.deleteRange(delete), for: call) { [unowned status] result in
+        switch result {
+        case .deleteRange(let result):
+          call.reply(UnlockResponse(header: status.header(revision: result.revision)))
+        case .failed(let status): call.fail(LockRecipe.error(status))
+        default: call.fail(.missingResult)
+        }
+      }
+    } catch { call.fail(LockRecipe.error(error)) }
+  }
+}

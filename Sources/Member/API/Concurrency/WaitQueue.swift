@@ -1,0 +1,136 @@
+import Base
+import Interfaces
+import Monitoring
+import StateMachine
+
+/// The keys below one prefix in order of creation, and the calls that wait until their key is the oldest. Keys of calls to other
+/// members and of clients with their own locks are in the same order.
+///
+/// A turn passes on in constant time, however many calls wait: the deleted key leaves `live`, the next living key moves to the
+/// front, and its waiters are found by its revision.
+///
+/// At first the queue scans the existing keys in slices, while changes arrive. A change to a key that was scanned counts at once;
+/// for any other key, the scan will find its result.
+struct WaitQueue {
+  struct Waiter {
+    var token: Int
+    var key: Key
+  }
+
+  /// News for a waiter, by token. It is not in the queue any more.
+  enum Notice: Equatable {
+    /// Its key is the oldest.
+    case turn(Int)
+    /// Its key was deleted.
+    case lost(Int)
+  }
+
+  private struct CreatedKey {
+    var created: Int64
+    var key: Key
+  }
+
+  /// Every existing key and the revision that created it.
+  private var live: [Key: Int64] = [:]
+  /// By revision, the oldest at `front`. Deleted keys stay until they come to the front.
+  private var order: [CreatedKey] = []
+  private var front = 0
+  /// By the revision that created their key. Calls with the same lease share a key.
+  private var waiters: [Int64: [Waiter]] = [:]
+  private(set) var waiterCount = 0
+  /// Where the scan continues; nil once all keys are known.
+  private(set) var unscanned: Key?
+  /// Waiters whose key was deleted, for the next notices.
+  private var lost: [(token: Int, created: Int64)] = []
+
+  /// - Parameter start: the first possible key below the prefix.
+  init(from start: Bytes) { unscanned = Key(start) }
+
+  var keyCount: Int { live.count }
+
+  // MARK: Keys
+
+  /// The scan found a key.
+  mutating func found(_ key: Bytes, created: Int64) { add(Key(key), created) }
+
+  /// The scan has reached `next`, or the end if that is nil. The order is known only at the end.
+  mutating func scanned(to next: Bytes?) {
+    unscanned = next.map { Key($0) }
+    if next != nil { return }
+    order.sort { $0.created < $1.created }
+    // Neither the scan nor the changes show a key that was deleted before the scan reached it.
+    for (created, waiting) in waiters {
+      for waiter in waiting where live[waiter.key] != created { lost.append((waiter.token, created)) }
+    }
+  }
+
+  /// Starts over, since changes were missed.
+  mutating func restart(from start: Bytes) {
+    live.removeAll()
+    order.removeAll()
+    front = 0
+    unscanned = Key(start)
+  }
+
+  mutating func changed(_ change: Change) {
+    let key = Key(change.key)
+    if let unscanned, unscanned <= key { return }
+    if change.isDelete {
+      remove(key)
+    } else if change.isCreate {
+      add(key, change.revision.main)
+    }
+  }
+
+  private mutating func add(_ key: Key, _ created: Int64) {
+    if live.updateValue(created, forKey: key) == created { return }
+    order.append(CreatedKey(created: created, key: key))
+  }
+
+  private mutating func remove(_ key: Key) {
+    guard let created = live.removeValue(forKey: key) else { return }
+    for waiter in waiters[created] ?? [] where waiter.key == key { lost.append((waiter.token, created)) }
+  }
+
+  // MARK: Waiters
+
+  mutating func enqueue(_ token: Int, key: Bytes, created: Int64) {
+    waiters[created, default: []].append(Waiter(token: token, key: Key(key)))
+    waiterCount += 1
+  }
+
+  /// Returns false if the waiter is not in the queue any more.
+  @discardableResult
+  mutating func leave(_ token: Int, created: Int64) -> Bool {
+    guard var waiting = waiters[created], let index = waiting.firstIndex(where: { $0.token == token }) else {
+      return false
+    }
+    waiting.remove(at: index)
+    waiters[created] = waiting.isEmpty ? nil : waiting
+    waiterCount -= 1
+    return true
+  }
+
+  /// The news for waiters, in order. Call it once all changes so far were received.
+  mutating func takeNotices() -> [Notice] {
+    if unscanned != nil { return [] }
+    var notices: [Notice] = []
+    for (token, created) in lost where leave(token, created: created) { notices.append(.lost(token)) }
+    lost.removeAll()
+    dropDeletedKeys()
+    guard front < order.count, let first = waiters.removeValue(forKey: order[front].created) else {
+      return notices
+    }
+    waiterCount -= first.count
+    notices += first.map { .turn($0.token) }
+    return notices
+  }
+
+  /// Moves an existing key to the front, and removes all deleted keys once they are the majority.
+  private mutating func dropDeletedKeys() {
+    while front < order.count, live[order[front].key] != order[front].created { front += 1 }
+    guard order.count > 2 * live.count + 64 else { return }
+    order = order[front...].filter { live[$0.key] == $0.created }
+    front = 0
+  }
+}

@@ -1,0 +1,46 @@
+import Base
+import Interfaces
+import Monitoring
+import Services
+import Wire
+
+/// The replies that one keep-alive stream waits for. They leave in the order of the requests, as etcd's do.
+final class KeepAliveReplies: RenewalCaller {
+  /// Strong reference: the call drops its state when it finishes.
+  private let call: ServerCall
+  /// An index is the ticket of its renewal.
+  private var replies: ArraySlice<(reply: LeaseKeepAliveResponse, isReady: Bool)> = []
+  /// The client has sent its last keep-alive: the stream ends with the last reply.
+  private var isClosing: Bool = false
+
+  init(_ call: ServerCall) { self.call = call }
+
+  var isEmpty: Bool { replies.isEmpty }
+  var isWaiting: Bool { !call.isFinished }
+
+  /// Keeps a reply that lacks its time to live, and returns its ticket.
+  func add(_ reply: LeaseKeepAliveResponse) -> Int {
+    replies.append((reply, false))
+    call.hold(Limits.Lease.waitingRenewalBytes)
+    return replies.endIndex - 1
+  }
+
+  func renewed(ticket: Int, ttl: Int64) {
+    guard isWaiting else { return }
+    replies[ticket].reply.ttl = ttl
+    replies[ticket].isReady = true
+    while let first = replies.first, first.isReady {
+      replies.removeFirst()
+      call.hold(-Limits.Lease.waitingRenewalBytes)
+      call.send(first.reply)
+    }
+    if isClosing, isEmpty { call.finish() }
+  }
+
+  func failed(_ status: RPCStatus) { call.fail(status) }
+
+  func close() {
+    isClosing = true
+    if isEmpty { call.finish() }
+  }
+}

@@ -1,0 +1,120 @@
+import Base
+import Event
+import Interfaces
+import Monitoring
+import StateMachine
+import Wire
+
+/// Gets the results of its renewals.
+protocol RenewalCaller: AnyObject {
+  /// False once it needs no result any more.
+  var isWaiting: Bool { get }
+  /// `ttl` is in seconds, and 0 for an unknown lease.
+  func renewed(ticket: Int, ttl: Int64)
+  func failed(_ status: RPCStatus)
+}
+
+/// Renews leases at the leader, which may be this member. Only the leader ends leases, so only a renewal there counts.
+///
+/// Renewals gather while a request is under way, and go with the next one. Those without an answer are repeated, at the next leader too.
+/// They fail only when no leader has answered any renewal for the time of a request.
+final class LeaseRenewals {
+  private struct Renewal {
+    var lease: Int64
+    var caller: (any RenewalCaller)?
+    var ticket: Int
+    var since: Instant
+  }
+
+  private unowned let proposer: any Proposer
+  private unowned let status: any ReplicaStatus
+  private unowned let leader: any LeaderClient
+  private let loop: EventLoop
+  /// The next ones come first. Each caller counts its own against the memory of its connection.
+  private var waiting: ArraySlice<Renewal> = []
+  /// Requests that wait for their reply, or for their repetition.
+  private var underWay: Int = 0
+  private var lastAnswer: Instant = Instant(nanoseconds: 0)
+
+  init(_ member: MemberContext, _ leader: any LeaderClient) {
+    proposer = member.proposer
+    status = member.status
+    self.leader = leader
+    loop = member.loop
+  }
+
+  /// `caller` gets `ticket` back with the result.
+  func add(_ lease: Int64, for caller: (any RenewalCaller)? = nil, ticket: Int = 0) {
+    waiting.append(Renewal(lease: lease, caller: caller, ticket: ticket, since: loop.now))
+  }
+
+  /// Sends the renewals that have gathered. Call it at the end of each turn.
+  func step() {
+    while !waiting.isEmpty {
+      let isBatch: Bool = status.isLeader || leader.leaderLevel >= .first
+      guard underWay < (isBatch ? Limits.Lease.batchesUnderWay : Limits.Peer.leaderConnections) else { return }
+      let renewals: [Renewal] = removeNext(isBatch ? LeaseBatch.capacity : 1)
+      if renewals.isEmpty { continue }
+      underWay += 1
+      let leases: [Int64] = renewals.map(\.lease)
+      let done: ([Int64]?) -> Void = { [unowned self] in finish(renewals, $0) }
+      if status.isLeader {
+        proposer.renewOnceConfirmed(leases, done)
+      } else if isBatch {
+        sendBatch(leases, done)
+      } else {
+        sendSingle(leases[0], done)
+      }
+    }
+  }
+
+  private func removeNext(_ count: Int) -> [Renewal] {
+    let next: [Renewal] = waiting.prefix(count).filter(isStillWanted)
+    waiting = waiting.count > count ? waiting.dropFirst(count) : []
+    return next
+  }
+
+  /// Fails a renewal whose time is over.
+  private func isStillWanted(_ renewal: Renewal) -> Bool {
+    if renewal.caller?.isWaiting == false { return false }
+    let deadline: Instant = max(renewal.since, lastAnswer) + proposer.requestTimeout
+    guard let failure = status.failureOfLeaderCall(isLate: loop.now >= deadline) else { return true }
+    renewal.caller?.failed(failure)
+    return false
+  }
+
+  private func sendBatch(_ leases: [Int64], _ done: @escaping ([Int64]?) -> Void) {
+    leader.call(LeaderPost(path: LeaseBatch.path, body: LeaseBatch.encode(leases))) { outcome in
+      switch outcome.read(LeaseBatch.decode) {
+      case .answered(let ttls): done(ttls.count == leases.count ? ttls : nil)
+      case .refused, .noAnswer, .notUnderstood: done(nil)
+      }
+    }
+  }
+
+  /// As etcd 3.4: lease/leasehttp/http.go, RenewHTTP.
+  private func sendSingle(_ lease: Int64, _ done: @escaping ([Int64]?) -> Void) {
+    leader.call(LeaderPost(path: "/leases", body: LeaseKeepAliveRequest(id: lease).encoded())) { outcome in
+      switch outcome.read({ try? LeaseKeepAliveResponse(decoding: $0) }) {
+      case .answered(let reply): done(reply.id == lease ? [reply.ttl] : nil)
+      case .refused: done(outcome.isLeaseNotFound ? [0] : nil)
+      case .noAnswer, .notUnderstood: done(nil)
+      }
+    }
+  }
+
+  private func finish(_ renewals: [Renewal], _ ttls: [Int64]?) {
+    guard let ttls else {
+      return leader.whenWorthRepeating { [unowned self] in
+        underWay -= 1
+        waiting.insert(contentsOf: renewals, at: waiting.startIndex)
+        step()
+      }
+    }
+    underWay -= 1
+    lastAnswer = loop.now
+    for (renewal, ttl) in zip(renewals, ttls) { renewal.caller?.renewed(ticket: renewal.ticket, ttl: ttl) }
+    // This turn's `step` may be over.
+    if !waiting.isEmpty { loop.post {} }
+  }
+}

@@ -1,0 +1,152 @@
+import Base
+import Event
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import Telemetry
+import Transport
+import Wire
+
+/// Lease RPCs. As etcd 3.4: etcdserver/api/v3rpc/lease.go and etcdserver/v3_server.go.
+final class LeaseService: Service {
+  static let name = "etcdserverpb.Lease"
+  private unowned let requests: any ClientRequests
+  private unowned let proposer: any Proposer
+  private unowned let status: any ReplicaStatus
+  private let attempts: LeaderAttempts
+  private let renewals: LeaseRenewals
+  private let lessor: Lessor
+  private let authorizer: Authorizer
+  private let loop: EventLoop
+  private let longWork: LongWork
+
+  init(
+    _ member: MemberContext, _ requests: any ClientRequests, _ authorizer: Authorizer,
+    _ attempts: LeaderAttempts,
+    _ renewals: LeaseRenewals
+  ) {
+    self.requests = requests
+    proposer = member.proposer
+    status = member.status
+    self.attempts = attempts
+    self.renewals = renewals
+    lessor = member.stateMachine.lessor
+    self.authorizer = authorizer
+    loop = member.loop
+    longWork = member.longWork
+  }
+
+  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+    switch call.method.name {
+    case "LeaseGrant": try grant(decode(LeaseGrantRequest.self, message), call)
+    case "LeaseRevoke": try revoke(decode(LeaseRevokeRequest.self, message), call)
+    case "LeaseKeepAlive": try keepAlive(decode(LeaseKeepAliveRequest.self, message), call)
+    case "LeaseTimeToLive": try timeToLive(decode(LeaseTimeToLiveRequest.self, message), call)
+    case "LeaseLeases": try list(call)
+    default: throw .unknownMethod(call.method.name, of: Self.name)
+    }
+  }
+
+  private func grant(_ request: LeaseGrantRequest, _ call: ServerCall) throws(RPCStatus) {
+    try authorizer.requireUser(call)
+    var request = request
+    // The proposer chooses the ID, so that every member applies the same one.
+    if request.id == 0 { request.id = proposer.newLeaseID() }
+    try requests.propose(.leaseGrant(request), for: call)
+  }
+
+  private func revoke(_ request: LeaseRevokeRequest, _ call: ServerCall) throws(RPCStatus) {
+    try authorizer.requireUser(call)
+    try requests.propose(.leaseRevoke(request), for: call)
+  }
+
+  // MARK: Keep-alives
+
+  func requestsEnded(_ call: ServerCall) {
+    guard call.method.name == "LeaseKeepAlive" else { return }
+    if let replies = call.state as? KeepAliveReplies { replies.close() } else { call.finish() }
+  }
+
+  private func keepAlive(_ request: LeaseKeepAliveRequest, _ call: ServerCall) throws(RPCStatus) {
+    try authorizer.require(call) { [lessor] auth, user throws(RPCStatus) in
+      try auth.checkLeaseWrite(user, LeaseID(request.id), lessor)
+    }
+    // The header comes before the renewal, so that its revision is not newer than what the client may rely on.
+    var reply = LeaseKeepAliveResponse()
+    reply.header = status.header()
+    reply.id = request.id
+    let waiting: KeepAliveReplies? = call.state as? KeepAliveReplies
+    if status.isLeader, status.isAlone, waiting?.isEmpty ?? true {
+      reply.ttl = try proposer.renew(LeaseID(request.id)) ?? 0
+      return call.send(reply)
+    }
+    guard !call.isFinished else { return }
+    let replies: KeepAliveReplies = waiting ?? KeepAliveReplies(call)
+    call.state = replies
+    renewals.add(request.id, for: replies, ticket: replies.add(reply))
+  }
+
+  // MARK: Time to live
+
+  private func timeToLive(_ request: LeaseTimeToLiveRequest, _ call: ServerCall) throws(RPCStatus) {
+    try authorizer.require(call) { [lessor] auth, user throws(RPCStatus) in
+      if request.keys { try auth.checkLeaseRead(user, LeaseID(request.id), lessor) }
+    }
+    attempts.run(for: call) { [unowned self] in timeToLive(request, call, again: $0) }
+  }
+
+  /// As etcd 3.4: etcdserver/v3_server.go, LeaseTimeToLive.
+  private func timeToLive(_ request: LeaseTimeToLiveRequest, _ call: ServerCall, again: @escaping () -> Void) {
+    if status.isLeader {
+      return proposer.timeToLive(request, lessor, loop, failed: again) { [unowned self] in
+        reply($0, to: request, call)
+      }
+    }
+    let forwarded: Bytes = LeaseInternalRequest(leaseTimeToLiveRequest: request).encoded()
+    attempts.leader.call(LeaderPost(path: "/leases/internal", body: forwarded)) { [unowned self] outcome in
+      switch outcome.read({ (try? LeaseInternalResponse(decoding: $0))?.leaseTimeToLiveResponse }) {
+      case .answered(let lease): reply(lease, to: request, call)
+      case .refused where outcome.isLeaseNotFound: reply(nil, to: request, call)
+      case .refused, .noAnswer, .notUnderstood: again()
+      }
+    }
+  }
+
+  private func reply(_ lease: LeaseTimeToLiveResponse?, to request: LeaseTimeToLiveRequest, _ call: ServerCall)
+  {
+    var reply: LeaseTimeToLiveResponse = lease ?? LeaseTimeToLiveResponse(id: request.id, ttl: -1)
+    reply.header = status.header()
+    // The leader may know of keys that were not attached here yet when the rights were checked.
+    do throws(RPCStatus) {
+      try authorizer.require(call) { auth, user throws(RPCStatus) in
+        for key in reply.keys { try auth.checkRead(user, key: key, rangeEnd: []) }
+      }
+    } catch { return call.fail(error) }
+    call.reply(reply)
+  }
+
+  // MARK: Lists
+
+  private func list(_ call: ServerCall) throws(RPCStatus) {
+    try authorizer.require(call) { [lessor] auth, user throws(RPCStatus) in
+      try auth.checkLeaseList(user, lessor)
+    }
+    if lessor.count <= Limits.Lease.listedLeases {
+      return call.reply(LeaseLeasesResponse(lessor.leaseList, status.header()))
+    }
+    longWork.begin { [lessor, unowned status] in
+      if call.isFinished { return nil }
+      let (list, header) = (lessor.leaseList, status.header())
+      return { LeaseLeasesResponse(list, header).encoded() }
+    } _: { reply in
+      reply.withUnsafeBytes { call.reply(encoded: $0) }
+    }
+  }
+}
+
+extension LeaseLeasesResponse {
+  fileprivate init(_ list: LeaseList, _ header: ResponseHeader) {
+    self.init(header: header, leases: list.sorted.map { LeaseStatus(id: $0.rawValue) })
+  }
+}

@@ -1,0 +1,76 @@
+import Base
+import Interfaces
+import Monitoring
+import StateMachine
+import Wire
+
+/// With `--experimental-compact-hash-check-enabled`: hashes the keys at the revision of each compaction, before its rows go. All members
+/// do so, and the leader compares: see `CompactionHashCheck`. As etcd 3.5: mvcc/hash.go, hashStorage.
+package final class CompactionHashes {
+  private let store: Store
+  private let isEnabled: Bool
+  private let log: Log
+  /// By revision, ascending. Bounded by `Limits.Compaction.hashes`.
+  package private(set) var all: [KVHash] = []
+  private var computation: HashComputation?
+  /// The revision of the last compaction, whose rows are gone. Nil while unknown: then the next one is not hashed.
+  private var former: Int64?
+  private var generation: Int
+  /// The compaction that was hashed or passed over, and that has not begun yet.
+  private var settled: Int64?
+
+  init(store: Store, isEnabled: Bool, log: Log) {
+    self.store = store
+    self.isEnabled = isEnabled
+    self.log = log.named("mvcc")
+    generation = store.generation
+    former = store.isCompacting ? nil : store.compactRevision
+  }
+
+  /// Hashes a slice of the keys for the next compaction, which has to wait while this returns true.
+  package func step() -> Bool {
+    guard isEnabled, let revision = store.nextCompaction, revision != settled else { return false }
+    if computation == nil { computation = begin(revision) }
+    guard let running = computation else { return pass(revision) }
+    do throws(RPCStatus) {
+      guard let hash = try running.step(budgetRows: Limits.Store.hashedRowsPerTurn) else { return true }
+      keep(hash)
+    } catch {}  // an installed snapshot has replaced the store
+    return pass(revision)
+  }
+
+  private func begin(_ revision: Int64) -> HashComputation? {
+    if generation != store.generation {
+      generation = store.generation
+      former = nil
+      all = []
+    }
+    return former.map { HashComputation(store: store, beforeCompactionAt: revision, compactRevision: $0) }
+  }
+
+  /// Lets the compaction begin.
+  private func pass(_ revision: Int64) -> Bool {
+    computation = nil
+    former = revision
+    settled = revision
+    return false
+  }
+
+  private func keep(_ hash: KVHash) {
+    all.append(hash)
+    if all.count > Limits.Compaction.hashes { all.removeFirst() }
+    log(
+      .info, "storing new hash \(hash.hash) at revision \(hash.hashRevision)",
+      zap: ZapLine(
+        .info, "storing new hash", LogField("hash", UInt64(hash.hash)),
+        LogField("revision", .integer(hash.hashRevision)),
+        LogField("compact-revision", .integer(hash.compactRevision))))
+  }
+
+  /// The hash of a compaction at this revision, for which HashKV could compute none any more.
+  func hash(at revision: Int64) -> KVHash? {
+    guard var hash = all.first(where: { $0.hashRevision == revision }) else { return nil }
+    hash.currentRevision = store.currentRevision
+    return hash
+  }
+}

@@ -1,0 +1,67 @@
+import Base
+import Config
+import Event
+import Interfaces
+import Monitoring
+import StateMachine
+import Telemetry
+import Wire
+
+/// Computes HashKV hashes, a slice a turn and one after another: each slice is as much work as a turn can take.
+package final class HashQueue {
+  private struct Task {
+    let computation: HashComputation
+    let began: Instant
+    let isCancelled: () -> Bool
+    let done: (Result<KVHash, RPCStatus>) -> Void
+  }
+
+  package let ofCompactions: CompactionHashes
+  private let store: Store
+  private let loop: EventLoop
+  private let metrics: Metrics
+  /// Bounded by the calls that wait.
+  private var tasks: [Task] = []
+
+  package init(_ member: MemberContext) {
+    store = member.stateMachine.store
+    ofCompactions = CompactionHashes(store: store, isEnabled: member.settings.compactHashCheck, log: member.log)
+    loop = member.loop
+    metrics = member.metrics
+  }
+
+  package var count: Int { tasks.count }
+
+  /// The hash at a revision, 0 for the newest; that of a compaction is known if all of them are hashed. `done` may run at once,
+  /// and does not run once `isCancelled` returns true.
+  package func add(
+    at revision: Int64, isCancelled: @escaping () -> Bool = { false },
+    _ done: @escaping (Result<KVHash, RPCStatus>) -> Void
+  ) {
+    if let known = ofCompactions.hash(at: revision) { return done(.success(known)) }
+    do throws(RPCStatus) {
+      let computation: HashComputation = try HashComputation(store: store, revision: revision)
+      tasks.append(Task(computation: computation, began: loop.now, isCancelled: isCancelled, done: done))
+    } catch { done(.failure(error)) }
+  }
+
+  /// Computes one slice.
+  package func step() {
+    guard let task = tasks.first else { return }
+    if step(task) { tasks.removeFirst() }
+    if !tasks.isEmpty { loop.post {} }
+  }
+
+  /// Returns true once the task is over.
+  private func step(_ task: Task) -> Bool {
+    if task.isCancelled() { return true }
+    do throws(RPCStatus) {
+      guard let hash = try task.computation.step(budgetRows: Limits.Store.hashedRowsPerTurn) else {
+        return false
+      }
+      metrics.hashAtRevision.observe(loop.now - task.began)
+      task.done(.success(hash))
+    } catch { task.done(.failure(error)) }
+    return true
+  }
+}

@@ -1,0 +1,253 @@
+import Base
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Platform
+import Services
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Maintenance RPCs. As etcd 3.4: etcdserver/api/v3rpc/maintenance.go.
+final class MaintenanceService: Service {
+  static let name = "etcdserverpb.Maintenance"
+  private unowned let requests: any ClientRequests
+  private unowned let status: any ReplicaStatus
+  private unowned let changes: any ClusterChanges
+  private unowned let maintenance: any StoreMaintenance
+  private let stateMachine: StateMachine
+  private let authorizer: Authorizer
+  private let scheduler: ResponseScheduler
+  private let hashes: HashQueue
+  private let longWork: LongWork
+  private let metrics: Metrics
+  private let loop: EventLoop
+  private let log: Log
+
+  /// Bounded by `Limits.Snapshot.clients`.
+  /// Only the call owns its download, so the view ends with the call. While a view is open, the store reuses no page.
+  private var snapshotCalls: [ServerCall] = []
+  /// Calls that wait for the running defragmentation.
+  private var defragmentCalls: [ServerCall] = []
+  private var defragmentBegan = Instant(nanoseconds: 0)
+
+  init(
+    _ member: MemberContext, _ requests: any ClientRequests, _ changes: any ClusterChanges,
+    _ maintenance: any StoreMaintenance, _ authorizer: Authorizer, _ scheduler: ResponseScheduler,
+    _ hashes: HashQueue
+  ) {
+    self.requests = requests
+    status = member.status
+    self.changes = changes
+    self.maintenance = maintenance
+    stateMachine = member.stateMachine
+    self.authorizer = authorizer
+    self.scheduler = scheduler
+    self.hashes = hashes
+    longWork = member.longWork
+    metrics = member.metrics
+    loop = member.loop
+    log = member.log.named("etcdserver/api/v3rpc")
+  }
+
+  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+    try authorize(call)
+    switch call.method.name {
+    case "Status": status(call)
+    case "Alarm": try alarm(decode(AlarmRequest.self, message), call)
+    case "Defragment": defragment(call)
+    case "Hash": hash(call)
+    case "HashKV": hashKV(try decode(HashKVRequest.self, message), call)
+    case "Snapshot": snapshot(call)
+    case "MoveLeader": try moveLeader(decode(MoveLeaderRequest.self, message), call)
+    case "Downgrade": downgrade(try decode(DowngradeRequest.self, message), call)
+    default: throw .unknownMethod(call.method.name, of: Self.name)
+    }
+  }
+
+  func cancelled(_ call: ServerCall) {
+    snapshotCalls.removeAll { $0 === call }
+    defragmentCalls.removeAll { $0 === call }
+  }
+
+  func drained(_ call: ServerCall) { (call.state as? SnapshotDownload).map(scheduler.resume) }
+
+  /// Every user may see the status, root may do the rest. As etcd 3.4.45: authMaintenanceServer. Two things differ: all refusals
+  /// have the code that etcd's table gives them, and Status needs only a user, as in later versions.
+  private func authorize(_ call: ServerCall) throws(RPCStatus) {
+    switch call.method.name {
+    case "Status": try authorizer.requireUser(call)
+    case "Alarm": break
+    default: try authorizer.requireAdmin(call)
+    }
+  }
+
+  // MARK: Status and alarms
+
+  private func status(_ call: ServerCall) {
+    var reply = StatusResponse()
+    reply.header = status.header()
+    reply.version = etcdVersion
+    reply.dbSize = maintenance.storeSizeBytes
+    reply.dbSizeInUse = maintenance.storeSizeInUseBytes
+    reply.leader = status.leaderID
+    reply.raftIndex = status.committedIndex
+    reply.raftAppliedIndex = status.appliedIndex
+    reply.raftTerm = status.header().raftTerm
+    reply.isLearner = status.isLearner
+    reply.storageVersion = storageVersion
+    reply.dbSizeQuota = stateMachine.quota.limitBytes ?? 0
+    let target = stateMachine.membership.downgradeTarget
+    reply.downgradeInfo = DowngradeInfo(enabled: target != nil, targetVersion: target?.text ?? "")
+    if status.leaderID == 0 { reply.errors.append(RPCStatus.noLeader.message) }
+    for alarm in stateMachine.alarms.active() {
+      // As Go prints the message, with a space at its end.
+      reply.errors.append(
+        "memberID:\(alarm.memberID) alarm:\(alarm.kindName) ")
+    }
+    call.reply(reply)
+  }
+
+  /// The version whose members can read the store: that of the cluster. Empty until the first leader has set it.
+  private var storageVersion: String { stateMachine.membership.version?.text ?? "" }
+
+  private func alarm(_ request: AlarmRequest, _ call: ServerCall) throws(RPCStatus) {
+    if request.action == .get { try authorizer.requireUser(call) } else { try authorizer.requireAdmin(call) }
+    try requests.propose(.alarm(request), for: call)
+  }
+
+  // MARK: Defragmentation
+
+  /// Writes a compact copy beside the running store. Writes go on meanwhile; later calls wait for the same copy.
+  ///
+  /// A compaction comes first, also on disk, or the copy would have space for what it removes: clients defragment all members right after
+  /// a compaction.
+  private func defragment(_ call: ServerCall) {
+    if let problem = maintenance.lackOfSpaceForCopy { return call.fail(.unmapped(problem)) }
+    defragmentCalls.append(call)
+    requests.whenCompacted { [unowned self] in
+      maintenance.whenDurable { [unowned self] in beginDefragment() }
+    }
+  }
+
+  private func beginDefragment() {
+    guard !defragmentCalls.isEmpty, maintenance.beginDefragment() else { return }
+    defragmentBegan = loop.now
+    metrics.defragmentsUnderWay = 1
+    log(
+      .notice, "starting to defragment the storage backend...", zap: ZapLine(.info, "starting defragment"))
+  }
+
+  /// Replies once the defragmentation has ended. Call it when the backend reports progress.
+  func finishDefragment() {
+    guard let result = maintenance.takeDefragmentResult() else { return }
+    let calls = defragmentCalls
+    defragmentCalls = []
+    metrics.defragmentsUnderWay = 0
+    metrics.backendDefragment.observe(loop.now - defragmentBegan)
+    switch result {
+    case .success:
+      log(.notice, "finished defragmenting the storage backend", zap: ZapLine(.info, "finished defragment"))
+      for call in calls { call.reply(DefragmentResponse()) }
+    case .failure(let error):
+      log(.error, "failed to defragment the storage backend (\(error))")
+      for call in calls { call.fail(.unmapped("\(error)")) }
+    }
+  }
+
+  // MARK: Hashes
+
+  /// Hashes the whole store on a thread, since that reads every row.
+  private func hash(_ call: ServerCall) {
+    maintenance.whenDurable { [unowned self] in
+      let began = loop.now
+      longWork.begin {
+        if call.isFinished { return nil }
+        let view = TransferBox(self.maintenance.frozenView())
+        let header = self.status.header()
+        return { HashResponse(header: header, hash: StoreHash.maintenance(view.value)).encoded() }
+      } _: { reply in
+        self.metrics.hash.observe(self.loop.now - began)
+        reply.withUnsafeBytes { call.reply(encoded: $0) }
+      }
+    }
+  }
+
+  private func hashKV(_ request: HashKVRequest, _ call: ServerCall) {
+    hashes.add(at: request.revision, isCancelled: { call.isFinished }) { [unowned self] result in
+      switch result {
+      case .success(let hash):
+        call.reply(
+          HashKVResponse(
+            header: status.header(revision: hash.currentRevision), hash: hash.hash,
+            compactRevision: hash.compactRevision,
+            hashRevision: hash.hashRevision))
+      case .failure(let failure): call.fail(failure)
+      }
+    }
+  }
+
+  // MARK: Snapshots
+
+  private func snapshot(_ call: ServerCall) {
+    // A snapshot waits until the last writes are on disk. While the disk is full, that may take for ever.
+    if let shortage = maintenance.storeShortage { return call.fail(.unmapped("etcdserver: \(shortage)")) }
+    maintenance.captureState { [unowned self] captured in
+      guard !call.isFinished else { return }
+      limitDownloads()
+      let download = SnapshotDownload(
+        captured, call, version: storageVersion, loop: loop, metrics: metrics, log: log)
+      call.state = download
+      snapshotCalls.append(call)
+      scheduler.resume(download)
+    }
+  }
+
+  /// Each download holds a view of the store, and the number of views is limited. One more ends the slowest download of the
+  /// connection that has most, so that no client can end the downloads of others by starting many.
+  private func limitDownloads() {
+    snapshotCalls.removeAll { $0.isFinished }
+    let downloads: [SnapshotDownload] = snapshotCalls.compactMap { $0.state as? SnapshotDownload }
+    guard downloads.count >= Limits.Snapshot.clients else { return }
+    let connections = downloads.map { $0.call.exchange.connection.map { ObjectIdentifier($0) } }
+    let counts = Dictionary(connections.map { ($0, 1) }, uniquingKeysWith: +)
+    let most = counts.values.max()
+    let candidates = downloads.indices.filter { counts[connections[$0]] == most }
+    guard let slowest = candidates.min(by: { downloads[$0].lastProgress < downloads[$1].lastProgress }) else {
+      return
+    }
+    downloads[slowest].call.fail(.tooManyRequests)
+  }
+
+  // MARK: The cluster version
+
+  private func downgrade(_ request: DowngradeRequest, _ call: ServerCall) {
+    changes.downgrade(request) { [unowned self] result in
+      switch result {
+      case .success(var reply):
+        reply.header = status.header()
+        call.reply(reply)
+      case .failure(let error): call.fail(error)
+      }
+    }
+  }
+
+  // MARK: Leadership
+
+  private func moveLeader(_ request: MoveLeaderRequest, _ call: ServerCall) throws(RPCStatus) {
+    guard status.isLeader else { throw .notLeader }
+    let target = MemberID(request.targetID)
+    guard let record = stateMachine.membership[target], !record.isLearner else {
+      throw .badLeaderTransferee
+    }
+    if target == status.id { return call.reply(MoveLeaderResponse()) }
+    changes.transferLeadership(to: target) { isDone in
+      if isDone { return call.reply(MoveLeaderResponse()) }
+      // As etcd 3.4, whose table of codes does not contain this error.
+      call.fail(.unmapped("etcdserver: request timed out, leader transfer took too long"))
+    }
+  }
+}

@@ -1,0 +1,197 @@
+import Base
+import HTTP
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import V2Tree
+
+/// `/v2/auth/users`, `/v2/auth/roles` and `/v2/auth/enable`. As etcd 3.4: v2http/client_auth.go.
+struct V2AuthPages {
+  static let prefix = "/v2/auth"
+  unowned let api: V2API
+  private var store: V2AuthStore { api.auth }
+
+  // MARK: On and off
+
+  func enable(_ call: V2Call) {
+    if call.method == .get { return enableAsRoot(call) }
+    asRoot(call) { enableAsRoot(call) }
+  }
+
+  private func enableAsRoot(_ call: V2Call) {
+    call.clusterID = api.clusterID
+    switch call.method {
+    case .put: store.enable { reply(call, $0) }
+    case .delete: store.disable { reply(call, $0) }
+    default: call.replyJSON(200, "{\"enabled\":\(store.isEnabled)}\n".bytes)
+    }
+  }
+
+  private func asRoot(_ call: V2Call, _ body: @escaping () -> Void) {
+    api.authorizer.authorizeRoot(call) { isRoot in
+      guard isRoot else { return call.refuse(401, "Insufficient credentials") }
+      call.clusterID = api.clusterID
+      body()
+    }
+  }
+
+  /// The name after `/users/` or `/roles/`, empty for the list. Nil: the path is too long, and the call has its reply.
+  private func name(_ call: V2Call) -> String? {
+    let pieces = V2Path.trimmed(call.path, prefix: Self.prefix).cleanPath.utf8.split(
+      separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+    if pieces.count == 2 { return "" }
+    if pieces.count == 3 { return String(Substring(pieces[2])) }
+    call.refuse(400, "Invalid path")
+    return nil
+  }
+
+  // MARK: Roles
+
+  func roles(_ call: V2Call) {
+    guard let name = name(call) else { return }
+    if name.isEmpty { return list(call, roleList) }
+    guard allows(call) else { return }
+    asRoot(call) {
+      switch call.method {
+      case .put: putRole(name, call)
+      case .delete: store.deleteRole(name) { reply(call, $0) }
+      default: reply(call, Result { () throws(V2AuthStore.Failure) in try store.role(name).json })
+      }
+    }
+  }
+
+  private func roleList() throws(V2AuthStore.Failure) -> Bytes {
+    var writer = JSONWriter()
+    writer.raw("{\"roles\":[")
+    for (place, name) in store.roleNames.enumerated() {
+      if place > 0 { writer.raw(",") }
+      writer.raw(try store.role(name).json)
+    }
+    writer.raw("]}")
+    return writer.bytes
+  }
+
+  private func putRole(_ name: String, _ call: V2Call) {
+    guard let json = firstValue(call), let role = try? V2Role(json) else {
+      return call.refuse(400, "Invalid JSON in request body.")
+    }
+    guard role.name == name else {
+      return call.refuse(400, "Role JSON name does not match the name in the URL")
+    }
+    if !role.isChange { return store.create(role) { reply(call, $0.map(\.json), status: 201) } }
+    guard role.permissions.isEmpty else {
+      return call.refuse(400, "Role JSON contains both permissions and grant/revoke")
+    }
+    store.update(role) { reply(call, $0.map(\.json)) }
+  }
+
+  // MARK: Users
+
+  func users(_ call: V2Call) {
+    guard let name = name(call) else { return }
+    if name.isEmpty { return list(call, userList) }
+    guard allows(call) else { return }
+    asRoot(call) {
+      switch call.method {
+      case .put: putUser(name, call)
+      case .delete: store.deleteUser(name) { reply(call, $0) }
+      default: reply(call, Result { () throws(V2AuthStore.Failure) in try userWithRoles(name) })
+      }
+    }
+  }
+
+  private func userWithRoles(_ name: String) throws(V2AuthStore.Failure) -> Bytes {
+    let user = try store.user(name)
+    var roles: [V2Role] = []
+    for role in user.roles ?? [] { roles.append(try store.role(role)) }
+    return V2User.json(user.name, roles: roles)
+  }
+
+  /// Leaves out roles that no longer exist.
+  private func userList() throws(V2AuthStore.Failure) -> Bytes {
+    let names = store.userNames
+    if names.isEmpty { return "{\"users\":null}".bytes }
+    var writer = JSONWriter()
+    writer.raw("{\"users\":[")
+    for (place, name) in names.enumerated() {
+      if place > 0 { writer.raw(",") }
+      let user = try store.user(name)
+      writer.raw(V2User.json(user.name, roles: (user.roles ?? []).compactMap { try? store.role($0) }))
+    }
+    writer.raw("]}")
+    return writer.bytes
+  }
+
+  private func putUser(_ name: String, _ call: V2Call) {
+    guard let json = firstValue(call), let user = try? V2User(json) else {
+      return call.refuse(400, "Invalid JSON in request body.")
+    }
+    guard user.name == name else {
+      return call.refuse(400, "User JSON name does not match the name in the URL")
+    }
+    func told(_ outcome: V2AuthStore.Outcome<V2User>, _ status: Int) {
+      let shown = outcome.map { user in
+        var user = user
+        user.password = ""
+        return user.json
+      }
+      reply(call, shown, status: status)
+    }
+    if user.isChange {
+      if user.hasRoles { return call.refuse(400, "User JSON contains both roles and grant/revoke") }
+      store.update(user) { told($0, 200) }
+    } else if user.hasRoles {
+      store.create(user) { told($0, 200) }
+    } else {
+      store.createOrUpdate(user) { told($0, $1 ? 201 : 200) }
+    }
+  }
+
+  // MARK: Parts
+
+  private func list(_ call: V2Call, _ make: @escaping () throws(V2AuthStore.Failure) -> Bytes) {
+    guard call.method == .get else { return call.refusePlainly(405, "Method Not Allowed\n", ["allow": "GET"]) }
+    asRoot(call) { reply(call, Result(catching: make)) }
+  }
+
+  private func allows(_ call: V2Call) -> Bool {
+    if [.get, .put, .delete].contains(call.method) { return true }
+    call.refusePlainly(405, "Method Not Allowed\n", ["allow": "GET,PUT,DELETE"])
+    return false
+  }
+
+  /// The first JSON value of the body; the rest is ignored. As Go: json.Decoder.
+  private func firstValue(_ call: V2Call) -> JSONValue? {
+    if call.surplus > 0 { return nil }
+    return call.body.withUnsafeBytes { bytes in
+      var parser = JSONParser(bytes)
+      return (try? parser.next()) ?? nil
+    }
+  }
+
+  private func reply(_ call: V2Call, _ outcome: V2AuthStore.Outcome<Bytes>, status: Int = 200) {
+    switch outcome {
+    case .success(let body): call.replyJSON(status, body + [0x0a])
+    case .failure(let failure): fail(call, failure)
+    }
+  }
+
+  private func reply(_ call: V2Call, _ outcome: V2AuthStore.Outcome<Void>) {
+    switch outcome {
+    case .success: call.replyJSON(200, [])
+    case .failure(let failure): fail(call, failure)
+    }
+  }
+
+  private func fail(_ call: V2Call, _ failure: V2AuthStore.Failure) {
+    switch failure {
+    case .refused(let refusal): call.refuse(refusal.status, refusal.message)
+    // These pages have no code of their own for a request that the log did not accept.
+    case .store(let error) where error.code == .raftInternal: call.refuse(500, "Internal Server Error")
+    case .store(let error): call.fail(error)
+    case .unreadable: call.refuse(500, "Internal Server Error")
+    case .busy: call.refuse(503, "etcdserver: too many requests")
+    }
+  }
+}

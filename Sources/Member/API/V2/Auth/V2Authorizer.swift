@@ -1,0 +1,145 @@
+import Base
+import Config
+import Discovery
+import HTTP
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import TLS
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+/// Identifies the caller of a v2 page, and checks its rights. The name comes from basic authentication, else from the client's
+/// certificate; a caller without a name is a guest. As etcd 3.4: v2http/client_auth.go.
+///
+/// Stricter than etcd: with v3's authentication on, every write needs a name. It must be v3's root, or, with v2's authentication
+/// on too, a v2 user with the right.
+final class V2Authorizer {
+  private unowned let api: V2API
+  private unowned let passwords: any PasswordChecks
+  private var log: Log { api.log }
+
+  init(_ api: V2API, _ passwords: any PasswordChecks) {
+    self.api = api
+    self.passwords = passwords
+  }
+
+  private var store: V2AuthStore { api.auth }
+
+  private enum Caller {
+    case nobody
+    case user(V2User)
+    /// A v3 user with the role root.
+    case root
+    /// The password does not belong to the name.
+    case impostor
+    case busy
+  }
+
+  private var isV3Enabled: Bool { api.member.stateMachine.auth.isEnabled }
+
+  /// Checks access to a key; everything is allowed while authentication is off. If too many password checks are waiting, the
+  /// call ends with 503 and `done` is not called.
+  func authorize(
+    _ call: V2Call, toKey key: String, recursive: Bool, isWrite: Bool, _ done: @escaping (Bool) -> Void
+  ) {
+    let needsName = isV3Enabled && isWrite && !isRegistration(call, key)
+    guard store.isEnabled || needsName else { return done(true) }
+    caller(of: call) { [self] caller in
+      let roles: [String]
+      switch caller {
+      case .busy: return call.refuse(503, "etcdserver: too many requests")
+      case .root: return done(true)
+      case .impostor: return done(false)
+      case .nobody: roles = needsName ? [] : [V2Role.guest.name]
+      case .user(let user): roles = user.roles ?? []
+      }
+      let isAllowed = roles.contains { name in
+        (try? store.role(name))?.allows(key, isWrite: isWrite, recursive: recursive) ?? false
+      }
+      if !isAllowed { warn(caller, key) }
+      done(isAllowed)
+    }
+  }
+
+  /// Checks access to pages that are for root only.
+  func authorizeRoot(_ call: V2Call, _ done: @escaping (Bool) -> Void) {
+    guard store.isEnabled || isV3Enabled && call.isWrite else { return done(true) }
+    caller(of: call) { [self] caller in
+      switch caller {
+      case .busy: call.refuse(503, "etcdserver: too many requests")
+      case .root: done(true)
+      case .nobody, .impostor: done(false)
+      case .user(let user):
+        let isRoot = user.roles?.contains(V2Role.root.name) ?? false
+        if !isRoot {
+          log(.warning, "auth: user \(user.name) does not have the root role for resource \(call.path).")
+        }
+        done(isRoot)
+      }
+    }
+  }
+
+  /// With `--serve-discovery` a new member registers itself below a token. It has no user yet; knowing the token, which root has
+  /// created, is enough.
+  private func isRegistration(_ call: V2Call, _ key: String) -> Bool {
+    guard api.member.settings.servesDiscovery, call.method == .put,
+      let token = DiscoveryToken.ofRegistration(key)
+    else { return false }
+    return api.tree.value(at: V2KeyRequest.root + DiscoveryToken.sizeKey(token)) != nil
+  }
+
+  private func warn(_ caller: Caller, _ key: String) {
+    if case .user(let user) = caller {
+      log(.warning, "auth: invalid access for user \(user.name) on key \(key).")
+    } else {
+      log(.warning, "auth: invalid access for unauthenticated user on resource \(key).")
+    }
+  }
+
+  // MARK: Identification
+
+  private func caller(of call: V2Call, _ done: @escaping (Caller) -> Void) {
+    guard let field = call.exchange.headers["authorization"], !field.isEmpty else {
+      return done(certifiedUser(call).map { .user($0) } ?? .nobody)
+    }
+    guard let credentials = BasicCredentials(field) else {
+      log(.warning, "auth: malformed basic auth encoding")
+      return done(.impostor)
+    }
+    guard store.isEnabled, let user = try? store.user(credentials.name) else {
+      return checkRoot(credentials, call, done)
+    }
+    passwords.checkPassword(
+      credentials.password, of: user.name, hash: user.password.bytes, for: call.exchange
+    ) { [self] verdict in
+      switch verdict {
+      case .good: done(.user(user))
+      case .bad: checkRoot(credentials, call, done)
+      case .busy: done(.busy)
+      }
+    }
+  }
+
+  private func checkRoot(_ credentials: BasicCredentials, _ call: V2Call, _ done: @escaping (Caller) -> Void) {
+    passwords.checkRootPassword(credentials, for: call.exchange) { [log] verdict in
+      switch verdict {
+      case .good: done(.root)
+      case .bad:
+        log(.warning, "auth: incorrect password for user: \(credentials.name)")
+        done(.impostor)
+      case .busy: done(.busy)
+      }
+    }
+  }
+
+  private func certifiedUser(_ call: V2Call) -> V2User? {
+    guard store.isEnabled, api.member.settings.clientTLS.requiresClientCertificate,
+      let identity = call.exchange.connection?.userData as? ClientIdentity
+    else { return nil }
+    return try? store.user(identity.certificate.commonName)
+  }
+}

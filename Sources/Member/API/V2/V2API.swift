@@ -1,0 +1,149 @@
+import Base
+import Config
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Services
+import StateMachine
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+/// The v2 API of the client ports (`--enable-v2`): its pages and their common parts.
+/// As etcd 3.4: etcdserver/api/v2http.
+package final class V2API: V2KeyServer {
+  let member: MemberContext
+  let appendStats: AppendStats
+  let log: Log
+  unowned let members: any ClusterChanges
+  private unowned let requests: any ClientRequests
+  private let passwords: any PasswordChecks
+  private let passwordPool: PasswordPool
+  package var metrics: V2Metrics = V2Metrics()
+
+  // Lazy: each of these refers back to this object.
+  package private(set) lazy var watches: V2Watches = V2Watches(self)
+  private lazy var listings: V2Listings = V2Listings(self)
+  private(set) lazy var auth: V2AuthStore = V2AuthStore(
+    self, passwordPool, log: member.log.named("etcdserver/auth"))
+  private(set) lazy var authorizer: V2Authorizer = V2Authorizer(self, passwords)
+
+  /// The objects behind the interfaces must outlive this one.
+  package convenience init(
+    _ member: MemberContext, requests: any ClientRequests, members: any ClusterChanges,
+    _ authorizer: Authorizer,
+    _ appendStats: AppendStats
+  ) {
+    self.init(member, requests, members, authorizer, authorizer.passwords, appendStats)
+  }
+
+  init(
+    _ member: MemberContext, _ requests: any ClientRequests, _ members: any ClusterChanges,
+    _ passwords: any PasswordChecks, _ passwordPool: PasswordPool, _ appendStats: AppendStats
+  ) {
+    self.member = member
+    self.appendStats = appendStats
+    log = member.log.named("etcdserver/api/v2http")
+    self.members = members
+    self.requests = requests
+    self.passwords = passwords
+    self.passwordPool = passwordPool
+  }
+
+  package var loop: EventLoop { member.loop }
+  package var tree: V2Store { member.stateMachine.v2 }
+  package var clusterID: ClusterID { member.status.clusterID }
+  var keys: V2Keys { V2Keys(self, watches) }
+
+  // MARK: Pages
+
+  package func install(in table: inout PageTable) {
+    let formLimit =
+      member.settings.maxRequestBytes * Limits.V2.formBytesPerRequestByte + Limits.V2.formOverheadBytes
+    let keys = V2Page([.head, .get, .put, .post, .delete], bodyLimit: formLimit) { [unowned self] in
+      self.keys.handle($0)
+    }
+    for path in [V2Keys.prefix, V2Keys.prefix + "/"] { table[path] = Self.route(keys) }
+    installMembers(in: &table)
+    installStats(in: &table)
+    installAuth(in: &table)
+    if member.settings.servesDiscovery { V2DiscoveryService(self, bodyLimit: formLimit).install(in: &table) }
+  }
+
+  private func installMembers(in table: inout PageTable) {
+    let members = V2Page([.get, .post, .delete, .put], bodyLimit: Limits.Page.bodyBytes) { [unowned self] in
+      V2MembersPage(api: self).handle($0)
+    }
+    for path in [V2MembersPage.prefix, V2MembersPage.prefix + "/"] { table[path] = Self.route(members) }
+    table["/v2/machines"] = Self.route(
+      V2Page([.get, .head]) { [unowned self] in V2MembersPage(api: self).listClientURLs($0) })
+  }
+
+  private func installStats(in table: inout PageTable) {
+    table["/v2/stats/store"] = Self.route(
+      V2Page([.get]) { [unowned self] in V2StatsPages(api: self).store($0) })
+    table["/v2/stats/self"] = Self.route(V2Page([.get]) { [unowned self] in V2StatsPages(api: self).own($0) })
+    table["/v2/stats/leader"] = Self.route(
+      V2Page([.get]) { [unowned self] in V2StatsPages(api: self).leader($0) })
+  }
+
+  private func installAuth(in table: inout PageTable) {
+    // The allowed methods depend on the rest of the path, so these pages check them.
+    let any: [HTTP.Method] = [.get, .head, .put, .post, .delete, .options, .patch, .other]
+    let prefix = V2AuthPages.prefix
+    let users = V2Page(any, bodyLimit: Limits.V2.authBodyBytes) { [unowned self] in
+      V2AuthPages(api: self).users($0)
+    }
+    let roles = V2Page(any, bodyLimit: Limits.V2.authBodyBytes) { [unowned self] in
+      V2AuthPages(api: self).roles($0)
+    }
+    for end in ["", "/"] {
+      table[prefix + "/users" + end] = Self.route(users)
+      table[prefix + "/roles" + end] = Self.route(roles)
+    }
+    table[prefix + "/enable"] = Self.route(
+      V2Page([.get, .put, .delete]) { [unowned self] in V2AuthPages(api: self).enable($0) })
+  }
+
+  private static func route(_ page: V2Page) -> Route { Route(method: nil, answer: .handler(page)) }
+
+  // MARK: The tree
+
+  package var raftPosition: (index: UInt64, term: UInt64) { (member.status.committedIndex, member.status.term) }
+
+  package func admit(_ request: V2Request, toKey key: String, _ call: V2Call, _ done: @escaping (Bool) -> Void)
+  {
+    authorizer.authorize(call, toKey: key, recursive: request.recursive, isWrite: call.isWrite, done)
+  }
+
+  package func readLarge(_ request: V2Request, _ call: V2Call, began: Instant) {
+    listings.read(request, call, began)
+  }
+
+  /// Executes a request: a plain read at once, a read with `quorum` after a read index, any other through the log.
+  package func execute(
+    _ request: V2Request, isLarge: (() -> Void)? = nil, _ done: @escaping (Result<V2Event, V2Error>) -> Void
+  ) {
+    if request.method == "GET" || request.method == "HEAD" { return read(request, isLarge: isLarge, done) }
+    if request.method == "QGET" {
+      return member.proposer.awaitReadIndex { [self] failure in
+        if let failure { return done(.failure(V2Error(.raftInternal, cause: failure.message))) }
+        read(request, isLarge: isLarge, done)
+      }
+    }
+    if requests.refusesWrites, request.method != "DELETE" {
+      return done(.failure(V2Error(.raftInternal, cause: RPCStatus.noSpace.message)))
+    }
+    member.proposer.propose(request, isOwn: false) { outcome in
+      switch outcome {
+      case .event(let event): done(.success(event))
+      case .readable: self.read(request, isLarge: isLarge, done)
+      case .failure(let error): done(.failure(error))
+      case .done: done(.failure(V2Error(.raftInternal, cause: "received response with no Event/Watcher")))
+      case .unknownMethod: done(.failure(V2Error(.raftInternal, cause: "etcdserver: unknown method")))
+      }
+    }
+  }
+}

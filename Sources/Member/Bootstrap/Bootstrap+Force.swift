@@ -1,0 +1,112 @@
+import Base
+import Config
+import Event
+import HTTP
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// An opened log, and the member and cluster that it belongs to.
+struct OpenedLog {
+  var wal: WAL
+  var id: MemberID
+  var clusterID: ClusterID
+  /// The snapshot before its first entry.
+  var snapshot: RaftSnapshot?
+}
+
+// `--force-new-cluster`. The flag is easily left in an environment file, so a later restart in a healthy cluster must not obey
+// it.
+
+extension Bootstrap {
+  /// Makes a one-member cluster from this member's data: once per data directory, and only if no other member of the cluster
+  /// replies.
+  func force(_ log: OpenedLog, _ entries: inout [Entry], _ state: inout HardState, _ backend: any DurableStore)
+    throws
+  {
+    let membership = try ForcedCluster.membership(of: log.clusterID, log.snapshot, entries)
+    let others = membership.members.filter { $0.id != log.id }
+    if try disk.exists(mark) { return warnOfIgnoredFlag(others) }
+    if membership.isRemoved(log.id) {
+      throw BootstrapError.refused(
+        "--force-new-cluster: member \(log.id.hex) was removed from its cluster. To go on with its keys, make a backup of "
+          + "the directory (`ETCDCTL_API=2 etcdctl backup --with-v3`) and start that with --force-new-cluster")
+    }
+    try refuseWhileOthersReply(others, log.clusterID)
+    let confState = log.snapshot?.metadata.confState ?? ConfState()
+    let urls = settings.advertisePeerURLs.map(\.text)
+    let forced = ForcedCluster(of: log.id, confState, entries, state, peerURLs: urls)
+    if let end = entries.last?.index, backend.consistentIndex > end {
+      // Backups of 3.4 leave out entries, but their stores keep the old index. New entries up to that index would be skipped as
+      // applied.
+      backend.renumber(consistentIndex: end)
+    }
+    self.log(
+      .warning,
+      "forcing restart of member \(log.id.hex) in cluster \(log.clusterID.hex) at commit index \(forced.state.commit)"
+    )
+    try log.wal.add(forced.appended, state: forced.state)
+    _ = try log.wal.flush(mustSync: true)
+    entries = forced.entries
+    state = forced.state
+    try noteForced()
+  }
+
+  /// Marks the directory, also a new one: the flag has no effect there, and must have none at later starts.
+  func noteForced() throws(DiskError) {
+    try disk.open(mark, .create).close()
+    try disk.syncDirectory(directory.member)
+  }
+
+  /// This file exists once the flag has been applied here. Backups and restored snapshots do not have it.
+  private var mark: String { directory.member + "/forced-new-cluster" }
+
+  private func warnOfIgnoredFlag(_ others: [MemberRecord]) {
+    let advice =
+      others.isEmpty
+      ? ""
+      : ". Should the other \(others.count) members be lost for good, remove \(mark) and start again"
+    log(
+      .warning,
+      "--force-new-cluster is ignored: it was given to this data directory before. Take it out of the settings "
+        + "(ETCD_FORCE_NEW_CLUSTER, force-new-cluster)\(advice)")
+  }
+
+  /// Refuses while another member of this cluster replies. A backup has a cluster id of its own, so the cluster that it was
+  /// made from may keep running.
+  private func refuseWhileOthersReply(_ others: [MemberRecord], _ clusterID: ClusterID) throws {
+    for other in others {
+      let urls = other.peerEndpoints
+      guard let found = remoteCluster.members(from: urls, timeout: settings.peerDialTimeout),
+        found.clusterID == clusterID
+      else { continue }
+      throw BootstrapError.refused(
+        "--force-new-cluster is refused: member \(other.id.hex) of this cluster answers at "
+          + "\(other.peerURLs.joined(separator: ",")). A new cluster would lose what the others hold. To start as a member of "
+          + "the cluster, take the flag out of the settings (ETCD_FORCE_NEW_CLUSTER, force-new-cluster). To give the "
+          + "others up, stop them first")
+    }
+  }
+
+  /// Refuses a store without its log: the log's disk is not mounted, or a restore was interrupted. A new member in this
+  /// directory would skip its first entries as applied.
+  func refuseStoreWithoutLog() throws {
+    if let part = try NewDataDirectory.leftover(disk, directory) {
+      throw BootstrapError.refused(
+        "\(part) was left by a restore that was interrupted: run `etcdctl snapshot restore` again, or remove it to "
+          + "begin with an empty store")
+    }
+    let index = try OfflineStore.consistentIndex(of: storePath, engine: engine)
+    guard index > 0 else { return }
+    throw BootstrapError.refused(
+      "\(storePath) holds a member's store up to log index \(index), but there is no log in \(directory.wal): is its disk mounted, "
+        + "and --wal-dir right? To begin anew, remove \(directory.member); to go on with these keys, use `etcdctl snapshot "
+        + "restore --skip-hash-check` on a copy of the db file")
+  }
+}

@@ -1,0 +1,149 @@
+import Base
+import Config
+import Discovery
+import Event
+import HTTP
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+// The members of a first start: from the settings, from a discovery service, or from the running cluster.
+
+extension Bootstrap {
+  /// Checks the settings for the initial cluster, before anything is written.
+  func checkInitialCluster() throws -> InitialCluster {
+    // With a token the member knows only itself at first.
+    let text =
+      settings.usesToken
+      ? InitialCluster.text(name: settings.name, urls: settings.advertisePeerURLs) : settings.initialCluster
+    let cluster = try InitialCluster(parsing: text)
+    _ = try cluster.own(settings.name)
+    try cluster.checkDuplicates()
+    try cluster.checkAdvertised(settings.advertisePeerURLs, name: settings.name, resolve: \.resolved)
+    if !settings.isNewCluster, settings.usesToken {
+      throw BootstrapError.refused("discovery URL should not be set when joining existing initial cluster")
+    }
+    return cluster
+  }
+
+  /// This member, its cluster and all members.
+  struct Membership {
+    var own: MemberRecord
+    var members: [MemberRecord]
+    var clusterID: ClusterID
+    /// A new cluster: the log begins with the additions of all members. A member that joins gets them from the others.
+    var isNewCluster: Bool
+  }
+
+  /// - Parameter isRepeated: an earlier start was interrupted, and others may know this member already.
+  func membership(isRepeated: Bool = false) throws -> Membership {
+    let cluster = try checkInitialCluster()
+    if !settings.isNewCluster { return try membershipOfRunningCluster(cluster) }
+    if !settings.usesToken { return try membershipOfNewCluster(cluster) }
+    if isRepeated { return try membershipOfNewCluster(try discoveredAgain()) }
+    return try membershipOfNewCluster(try discovered(try own(of: records(cluster))))
+  }
+
+  private func records(_ cluster: InitialCluster) -> [MemberRecord] {
+    // The discovery token is the cluster token, so that two clusters of the same hosts get different ids.
+    let token = settings.usesToken ? settings.tokenText : settings.initialClusterToken
+    return cluster.members.map { name, urls in
+      MemberRecord(name: name, peerURLs: urls.map(\.text), clusterToken: token)
+    }.sorted { $0.id < $1.id }
+  }
+
+  private func own(of records: [MemberRecord]) throws -> MemberRecord {
+    guard let own = records.first(where: { $0.name == settings.name }) else {
+      throw BootstrapError.refused("member \(settings.name) is missing in --initial-cluster")
+    }
+    return own
+  }
+
+  private func membershipOfNewCluster(_ cluster: InitialCluster) throws -> Membership {
+    let records = records(cluster)
+    let own = try own(of: records)
+    // A discovery service refuses a second registration.
+    if records.count > 1, settings.discoveryURL.isEmpty { try refuseSecondBootstrap(own, cluster) }
+    return Membership(
+      own: own, members: records, clusterID: MemberRecord.clusterID(of: records.map(\.id)), isNewCluster: true)
+  }
+
+  /// Refuses a member that was bootstrapped before and has lost its data: it could vote twice in one term.
+  /// As etcd 3.4: etcdserver/cluster_util.go, isMemberBootstrapped.
+  private func refuseSecondBootstrap(_ own: MemberRecord, _ cluster: InitialCluster) throws {
+    guard let found = remoteCluster.members(from: otherURLs(cluster), timeout: settings.peerDialTimeout),
+      let known = found.members.first(where: { $0.id == own.id }), !known.clientURLs.isEmpty
+    else { return }
+    throw lostData("member \(own.id.hex) has already been bootstrapped")
+  }
+
+  /// Joins a running cluster that this member was added to. The list of members comes from the others.
+  /// As etcd 3.4: etcdserver/server.go, NewServer, and membership/cluster.go, ValidateClusterAndAssignIDs.
+  private func membershipOfRunningCluster(_ cluster: InitialCluster) throws -> Membership {
+    let others = otherURLs(cluster)
+    guard let found = remoteCluster.members(from: others, timeout: settings.peerDialTimeout) else {
+      throw BootstrapError.refused(
+        "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs "
+          + "(\(others.map(\.text).joined(separator: ",")))")
+    }
+    guard found.members.count == cluster.members.count else {
+      throw BootstrapError.refused(
+        "error validating peerURLs \(settings.initialCluster): member count is unequal "
+          + "(\(cluster.members.count) in --initial-cluster, \(found.members.count) in the cluster)")
+    }
+    var members = found.members
+    var own: MemberRecord?
+    for (name, urls) in cluster.members {
+      let texts = urls.map(\.text).sorted()
+      guard let place = members.firstIndex(where: { $0.peerURLs.sorted() == texts }) else {
+        throw BootstrapError.refused(
+          "error validating peerURLs \(settings.initialCluster): unmatched member while checking PeerURLs "
+            + "(\(name)=\(texts.joined(separator: ",")) is not a member of the running cluster)")
+      }
+      if name == settings.name { own = members[place] }
+    }
+    guard var own else {
+      throw BootstrapError.refused("member \(settings.name) is missing in --initial-cluster")
+    }
+    // It would acknowledge entries that it no longer has. Go etcd starts such a member, and mostly stops at the first message.
+    if own.isStarted {
+      throw lostData("member \(own.id.hex) has taken part in this cluster before")
+    }
+    try checkVersions(members.filter { $0.id != own.id })
+    own.name = settings.name
+    members.sort { $0.id < $1.id }
+    return Membership(own: own, members: members, clusterID: found.clusterID, isNewCluster: false)
+  }
+
+  /// As etcd 3.4: etcdserver/cluster_util.go, isCompatibleWithCluster.
+  private func checkVersions(_ others: [MemberRecord]) throws {
+    let versions = remoteCluster.clusterVersions(of: others, timeout: settings.peerDialTimeout)
+    let known = versions.compactMap { $0 }
+    if known.isEmpty {
+      throw BootstrapError.refused(
+        "incompatible with current running cluster: none of its members tells the cluster's version yet; "
+          + "start again once they have agreed on one")
+    }
+    let range = ClusterVersionPolicy.oldest...ClusterVersionPolicy.latest
+    guard known.allSatisfy({ range.contains($0.clusterVersion) }) else {
+      throw BootstrapError.refused(
+        "incompatible with current running cluster (its version: "
+          + "\(known.map(\.text).joined(separator: ", ")); this member takes part in \(range.lowerBound.short) to \(range.upperBound.short))"
+      )
+    }
+  }
+
+  private func lostData(_ fact: String) -> BootstrapError {
+    .lostData("\(fact), and its data is not in \(settings.dataDirectory)")
+  }
+
+  func otherURLs(_ cluster: InitialCluster) -> [EndpointURL] {
+    cluster.members.filter { $0.key != settings.name }.sorted { $0.key < $1.key }.flatMap(\.value)
+  }
+}

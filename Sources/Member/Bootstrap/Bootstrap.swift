@@ -1,0 +1,365 @@
+import Base
+import CShim
+import Config
+import Discovery
+import Event
+import HTTP
+import Monitoring
+import Peers
+import Platform
+import Raft
+import Replica
+import StateMachine
+import Storage
+import TLS
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+// Bootstrap: opens the data directory, and returns the parts that a member starts with.
+//
+// It runs before the loop, so it may block: on other members, on a discovery service, on DNS. It refuses a start that could lose a write or
+// vote twice, and its errors say how to go on. Files are used through a `Disk`, the store through a `StoreEngine`.
+
+/// The opened and checked parts that a member starts with.
+package struct MemberStart {
+  package let node: Node
+  package let raftLog: MemoryLog
+  package let stateMachine: StateMachine
+  package let store: any DurableStore
+  /// The members as of the newest raft snapshot.
+  package let confState: ConfState
+  package let snapshotIndex: UInt64
+  package let wal: WAL
+  package let files: DataFiles
+}
+
+/// A data directory that this process has locked.
+package struct DataFiles {
+  package let disk: any Disk
+  package let engine: any StoreEngine
+  package let snapshots: SnapStore
+  /// Keeps other processes away.
+  package let lock: any DiskLock
+}
+
+/// Opens the data directory. Creates a new one, or restarts from a used one, also from one of Go's etcd.
+///
+/// As etcd 3.4: etcdserver/server.go, NewServer, and etcdserver/raft.go, startNode and restartNode.
+package struct Bootstrap {
+  let settings: Settings
+  let directory: DataDirectory
+  let disk: any Disk
+  let engine: any StoreEngine
+  let log: Log
+  /// Asks other members over their peer ports.
+  package let remoteCluster: RemoteClusterClient
+  /// A random number, for election timeouts and hashes.
+  package var seed: UInt64 = 1
+  package var tokens: TokenKind = .none
+  /// Hashes a password that a member of 3.4 wrote into the log as clear text.
+  package var hashPassword: @Sendable (String) -> Bytes? = { _ in nil }
+  /// Called on any thread when the store has committed.
+  package var onCommitted: @Sendable () -> Void = {}
+
+  package init(
+    _ settings: Settings, peerTLS: TLSContext?, disk: any Disk = SystemDisk(),
+    engine: any StoreEngine = defaultStoreEngine,
+    log: Log
+  ) {
+    self.settings = settings
+    directory = DataDirectory(settings.dataDirectory, wal: settings.walDirectory)
+    self.disk = disk
+    self.engine = engine
+    self.log = log
+    remoteCluster = RemoteClusterClient(tls: peerTLS, log: log)
+  }
+
+  var storePath: String { directory.snap + "/db" }
+
+  func open() throws -> MemberStart {
+    let use = try directory.use(disk, log: log.named("etcdmain"))
+    if use == .proxy {
+      throw BootstrapError.refused(
+        "the directory \(directory.path) belongs to a proxy; this member needs one of its own")
+    }
+    let isUsed = WAL.exists(disk, in: directory.wal)
+    let membership = isUsed ? nil : try membership()
+    try directory.prepare(disk, log: log.named("pkg/fileutil"))
+    let files: DataFiles = DataFiles(
+      disk: disk, engine: engine, snapshots: SnapStore(disk, directory: directory.snap, log: log.named("snap")),
+      lock: try directory.lock(disk))
+    try files.snapshots.removeLeftovers()
+    if let membership { return try createMember(files, membership) }
+    return try restart(files)
+  }
+
+  /// Checks the settings as `open` does, but writes nothing. It may query other members, but not a discovery service: that
+  /// would use up a place of the token.
+  package func check() throws {
+    guard !WAL.exists(disk, in: directory.wal) else { return }
+    if settings.usesToken {
+      _ = try checkInitialCluster()
+      try checkTokenSettings(settings)
+    } else {
+      _ = try membership()
+    }
+  }
+
+  // MARK: A new directory
+
+  private func createMember(_ files: DataFiles, _ membership: Membership) throws -> MemberStart {
+    let id = membership.own.id
+    try refuseStoreWithoutLog()
+    if settings.forceNewCluster { try noteForced() }
+    let metadata = WALMetadata(nodeID: id.rawValue, clusterID: membership.clusterID.rawValue)
+    let wal = try WAL.create(disk, in: directory.wal, metadata: metadata.encoded(), options: walOptions)
+    announce(id, membership.clusterID)
+    let raftLog = MemoryLog()
+    var node = Node(raftConfig(id), store: raftLog)
+    if membership.isNewCluster {
+      node.bootstrap(membership.members.map { (id: $0.id.rawValue, context: $0.json) })
+    }
+    let (store, stateMachine) = try openStateMachine(clusterID: membership.clusterID, snapshot: nil)
+    stateMachine.membership.adopt(membership.members, clusterID: membership.clusterID)
+    return MemberStart(
+      node: node, raftLog: raftLog, stateMachine: stateMachine, store: store, confState: node.confState,
+      snapshotIndex: 0,
+      wal: wal, files: files)
+  }
+
+  // MARK: A used directory
+
+  private func restart(_ files: DataFiles) throws -> MemberStart {
+    if settings.usesToken { warnOfIgnoredToken(directory.wal) }
+    let snapshot = try files.snapshots.newest(knownToLogIn: directory.wal)
+    let position = snapshot?.metadata ?? SnapshotMetadata()
+    let (wal, contents) = try WAL.open(
+      disk, in: directory.wal, at: WALSnapshot(index: position.index, term: position.term), options: walOptions)
+    if let copy = contents.brokenCopy {
+      log(.warning, "the end of the log was torn and has been cut off; a copy of the file is \(copy)")
+    }
+    let metadata = try WALMetadata(decoding: contents.metadata)
+    let id = MemberID(metadata.nodeID)
+    let clusterID = ClusterID(metadata.clusterID)
+    log(
+      .info, "restarting member \(id.hex) in cluster \(clusterID.hex) at commit index \(contents.state.commit)",
+      zap: ZapLine(
+        .info, "restarting local member", LogField("cluster-id", clusterID.hex),
+        LogField("local-member-id", id.hex), LogField("commit-index", contents.state.commit)))
+    try check(contents, behind: snapshot?.metadata)
+    try refuseLaterCluster()
+    try installReceivedStore(files.snapshots, position)
+    let (store, stateMachine) = try openStateMachine(clusterID: clusterID, snapshot: snapshot)
+    let stored = store.consistentIndex
+    if stored < position.index {
+      throw BootstrapError.lostData(
+        "the store in \(directory.snap)/db ends at log index \(stored), before the snapshot at "
+          + "\(position.index) that the log begins with: it is not the store of this log")
+    }
+    var entries = contents.entries
+    var state = contents.state
+    state.commit = max(state.commit, position.index)
+    // Everything in the store was committed, even if the log does not say so yet. So the member serves the same data as before
+    // the restart, with or without the others.
+    if stored <= entries.last?.index ?? 0 { state.commit = max(state.commit, stored) }
+    if settings.forceNewCluster {
+      let log = OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot)
+      try force(log, &entries, &state, store)
+    }
+    let raftLog = MemoryLog()
+    if let snapshot { try raftLog.apply(snapshot) }
+    raftLog.append(entries[...])
+    var config = raftConfig(id)
+    config.applied = position.index
+    var node = Node(config, store: raftLog, hardState: state, confState: position.confState)
+    if snapshot == nil, entries.isEmpty {
+      let membership = try bootstrapAgain(&node, id)
+      stateMachine.membership.adopt(membership.members, clusterID: clusterID)
+    }
+    return MemberStart(
+      node: node, raftLog: raftLog, stateMachine: stateMachine, store: store, confState: position.confState,
+      snapshotIndex: position.index, wal: wal, files: files)
+  }
+
+  /// Refuses a log that Raft cannot start from, although its files are intact.
+  private func check(_ contents: WALContents, behind snapshot: SnapshotMetadata?) throws(BootstrapError) {
+    if let snapshot, !snapshot.isValid {
+      throw .refused(
+        "the snapshot at index \(snapshot.index) in \(directory.snap) names no members that can decide anything"
+      )
+    }
+    let last = contents.entries.last?.index ?? snapshot?.index ?? 0
+    if contents.state.commit > last || last > Limits.Raft.index || contents.state.term > Limits.Raft.term {
+      throw .lostData(
+        "the log in \(directory.wal) ends at index \(last) in term \(contents.state.term), and names index "
+          + "\(contents.state.commit) as committed: its end is missing")
+    }
+  }
+
+  /// Refuses the directory of a cluster whose log may have requests that this member cannot read. Call it before the store is converted, so
+  /// that Go's etcd still starts there. As etcd 3.5: membership/cluster.go, mustDetectDowngrade.
+  private func refuseLaterCluster() throws(BootstrapError) {
+    try checkVersion(OfflineStore.versionOfGoCluster(at: storePath).flatMap { SemanticVersion($0) })
+  }
+
+  /// Refuses a version that is later than the latest one whose log this member reads.
+  private func checkVersion(_ version: SemanticVersion?) throws(BootstrapError) {
+    guard let version = version?.clusterVersion, version > ClusterVersionPolicy.latest else { return }
+    throw .refused(
+      "the cluster of \(directory.path) has agreed on version \(version.text), and this member reads logs up to "
+        + "\(ClusterVersionPolicy.latest.text). Take the cluster down to that version first (`etcdctl downgrade enable`), or add a new "
+        + "member to it")
+  }
+
+  private func warnOfIgnoredToken(_ wal: String) {
+    log(
+      .warning,
+      "discovery token ignored since a cluster has already been initialized. Valid log found at \(goQuoted(wal))",
+      zap: ZapLine(
+        .warning, "discovery token is ignored since cluster already initialized; valid logs are found",
+        LogField("wal-dir", wal)))
+  }
+
+  /// The process ended after the log was created and before its first entries were written: repeats the bootstrap. A member
+  /// that joins only gets the list of members again.
+  private func bootstrapAgain(_ node: inout Node, _ id: MemberID) throws -> Membership {
+    let membership = try membership(isRepeated: true)
+    guard membership.own.id == id else {
+      throw BootstrapError.refused(
+        "the log in \(settings.dataDirectory) is empty and was made for member \(id.hex), but the settings name member "
+          + "\(membership.own.id.hex); remove the directory, or start with the settings it was made with")
+    }
+    if membership.isNewCluster {
+      node.bootstrap(membership.members.map { (id: $0.id.rawValue, context: $0.json) })
+    }
+    return membership
+  }
+
+  /// Installs a leader's store if the process ended after the log had its snapshot and before the store replaced ours.
+  /// As etcd 3.4: etcdserver/backend.go, recoverSnapshotBackend.
+  private func installReceivedStore(_ snapshots: SnapStore, _ position: SnapshotMetadata) throws {
+    let received = snapshots.databasePath(index: position.index)
+    guard position.index > 0, try disk.exists(received) else { return }
+    let own: any DurableStore = try engine.open(path: storePath, unsafeNoSync: settings.skipsSync, log: log) {}
+    let index = own.consistentIndex
+    own.close()
+    if index < position.index {
+      log(
+        .info,
+        "the store of the snapshot at index \(position.index) takes the place of ours, which ends at \(index)")
+      let imported = try engine.stage(image: received, path: storePath, unsafeNoSync: settings.skipsSync)
+      try imported.install()
+      let backend = try imported.open {}
+      backend.consistentIndex = max(backend.consistentIndex, position.index)
+      backend.close()
+    }
+    try snapshots.releaseDatabases(before: position.index + 1)
+  }
+
+  // MARK: Parts
+
+  private func openStateMachine(clusterID: ClusterID, snapshot: RaftSnapshot?) throws -> (
+    any DurableStore, StateMachine
+  ) {
+    let backend: any DurableStore = try openStore()
+    let v2 = V2Store()
+    let membership = ClusterMembership(clusterID: clusterID, tree: v2, backend: backend)
+    membership.maxLearners = settings.maxLearners
+    if let data = snapshot?.data, !data.isEmpty {
+      try v2.recover(data)
+      try checkV2(v2)
+      try membership.recover()
+      try checkVersion(membership.version)
+    }
+    var options = StateMachine.Options(quota: Quota(quotaBackendBytes: settings.quotaBackendBytes), seed: seed)
+    options.tokens = tokens
+    options.hashPassword = hashPassword
+    options.lessor = LessorOptions(
+      minimumTTL: minimumLeaseTTL, checkpoints: settings.leaseCheckpoint,
+      persistsCheckpoints: settings.leaseCheckpointPersist)
+    if settings.watchProgressInterval > .zero {
+      options.watchProgressInterval = max(settings.watchProgressInterval, .milliseconds(100))
+    }
+    return (backend, StateMachine(backend: backend, v2: v2, membership: membership, options: options))
+  }
+
+  /// Opens the store, after a defragmentation if that frees what `--bootstrap-defrag-threshold-megabytes` says.
+  /// As etcd 3.5: etcdserver/server.go, maybeDefragBackend.
+  private func openStore() throws -> any DurableStore {
+    func open() throws -> any DurableStore {
+      try engine.open(
+        path: storePath, unsafeNoSync: settings.skipsSync, log: log.named("mvcc/backend"),
+        onCommitted: onCommitted)
+    }
+    let backend = try open()
+    let threshold = Int64(clamping: settings.defragmentThresholdMegabytes).multipliedReportingOverflow(
+      by: 1 << 20)
+    guard settings.defragmentThresholdMegabytes > 0 else { return backend }
+    let isWorthIt =
+      !threshold.overflow && backend.sizeBytes - backend.sizeInUseBytes >= threshold.partialValue
+    log(
+      .info, isWorthIt ? "defragmenting the store before the start" : "Skipping defragmentation",
+      LogField("current-db-size-bytes", .integer(backend.sizeBytes)),
+      LogField("current-db-size-in-use-bytes", .integer(backend.sizeInUseBytes)))
+    guard isWorthIt else { return backend }
+    backend.close()
+    try engine.defragment(path: storePath)
+    return try open()
+  }
+
+  /// As etcd 3.5: etcdserver/server.go, assertNoV2StoreContent.
+  private func checkV2(_ tree: V2Store) throws(BootstrapError) {
+    guard settings.v2Stage.refusesKeys, tree.hasClientData else { return }
+    throw .refused(
+      "detected disallowed custom content in v2store for stage --v2-deprecation=\(settings.v2Deprecation); start without that "
+        + "flag, and delete the keys, users and roles of the v2 API first")
+  }
+
+  /// One and a half election timeouts, in whole seconds: a lease must outlive a change of leader.
+  /// As etcd 3.4: etcdserver/server.go, minTTL.
+  private var minimumLeaseTTL: Int64 {
+    let nanoseconds = settings.electionTicks * Int(settings.heartbeatInterval.nanoseconds) * 3 / 2
+    return Int64((nanoseconds + 999_999_999) / 1_000_000_000)
+  }
+
+  private var walOptions: WALOptions {
+    var options = WALOptions()
+    options.syncs = !settings.skipsSync
+    options.log = log.named("wal")
+    options.now = { Instant(nanoseconds: cshim_monotonic_now()) }
+    return options
+  }
+
+  private func raftConfig(_ id: MemberID) -> Node.Config {
+    var config = Node.Config(id: id.rawValue, random: SeededRandom(seed: seed ^ id.rawValue))
+    config.electionTicks = settings.electionTicks
+    config.preVotes = settings.preVote
+    config.log = log.named("raft")
+    return config
+  }
+
+  private func announce(_ id: MemberID, _ clusterID: ClusterID) {
+    log(
+      .info, "starting member \(id.hex) in cluster \(clusterID.hex)",
+      zap: ZapLine(
+        .info, "starting local member", LogField("local-member-id", id.hex),
+        LogField("cluster-id", clusterID.hex)))
+  }
+}
+
+/// The reason why a member cannot start.
+package enum BootstrapError: Error, CustomStringConvertible {
+  case refused(String)
+  /// The data of a member that its cluster knows is lost or damaged.
+  case lostData(String)
+  case discovery(DiscoveryFailure)
+
+  package var description: String {
+    switch self {
+    case .refused(let text), .lostData(let text): text
+    case .discovery(let failure): "failed to join discovery cluster (\(failure))"
+    }
+  }
+}

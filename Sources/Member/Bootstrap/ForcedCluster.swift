@@ -1,0 +1,109 @@
+import Base
+import Config
+import Event
+import HTTP
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+/// Disaster recovery after the majority is lost: makes a one-member cluster from one member's data.
+///
+/// Appends the removal of all other members to the log, as if the cluster had committed it. Entries that are not known to be
+/// committed stay, because the lost leader may have acknowledged them; 3.4 drops them. Use it (`--force-new-cluster`) only if
+/// the others are gone for good: one that comes back would form a second cluster with the same id.
+/// As etcd 3.4: etcdserver/raft.go, restartAsStandaloneNode and createConfigChangeEnts.
+struct ForcedCluster {
+  /// The log's entries and state afterwards.
+  private(set) var entries: [Entry]
+  private(set) var state: HardState
+  /// New entries, to be appended to the log on disk.
+  private(set) var appended: [Entry] = []
+
+  /// - Parameters:
+  ///   - confState: the members as of the snapshot before `entries`.
+  ///   - peerURLs: this member's peer URLs, for a log that does not know its id. A backup has such a log, since it gets an id
+  ///     of its own.
+  init(
+    of id: MemberID, _ confState: ConfState, _ entries: [Entry], _ state: HardState, peerURLs: [String] = []
+  ) {
+    self.entries = entries
+    self.state = state
+    var voters = Set(confState.voters)
+    var learners = Set(confState.learners)
+    for entry in entries {
+      guard entry.type == .confChange, let change = try? ConfChange(decoding: entry.data ?? []) else {
+        continue
+      }
+      Self.follow(change, &voters, &learners)
+    }
+    if voters == [id.rawValue], learners.isEmpty { return }
+    self.state.commit = max(state.commit, entries.last?.index ?? 0)
+    // First, so that there is always a voter.
+    let isKnown = voters.contains(id.rawValue)
+    if !isKnown { addVoter(id, isPromotion: learners.contains(id.rawValue)) }
+    for other in voters.union(learners).sorted() where other != id.rawValue {
+      append(.removeNode, other)
+    }
+    // The member that the backup was made from may have the same addresses. It is removed first, since two members cannot share
+    // them.
+    if !isKnown, !learners.contains(id.rawValue) {
+      append(.updateNode, id.rawValue, MemberRecord(id: id, peerURLs: peerURLs).json)
+    }
+  }
+
+  private mutating func addVoter(_ id: MemberID, isPromotion: Bool) {
+    append(.addNode, id.rawValue, MemberRecord(id: id, peerURLs: []).changeContext(isPromotion: isPromotion))
+  }
+
+  /// The members with their addresses, as of the end of the log.
+  static func membership(
+    of clusterID: ClusterID, _ snapshot: RaftSnapshot?, _ entries: [Entry]
+  ) throws(V2RecoveryError) -> ClusterMembership {
+    let tree = V2Store()
+    let membership = ClusterMembership(clusterID: clusterID, tree: tree, backend: nil)
+    if let data = snapshot?.data, !data.isEmpty {
+      try tree.recover(data)
+      try membership.recover()
+    }
+    for entry in entries where entry.type == .confChange {
+      guard let change = try? ConfChange(decoding: entry.data ?? []) else { continue }
+      do throws(MembershipError) {
+        try membership.validate(change)
+        try membership.apply(change)
+      } catch { continue }  // it was refused when it was applied, too
+    }
+    return membership
+  }
+
+  private static func follow(_ change: ConfChange, _ voters: inout Set<UInt64>, _ learners: inout Set<UInt64>) {
+    switch change.type {
+    case .addNode:
+      voters.insert(change.nodeID)
+      learners.remove(change.nodeID)
+    case .addLearnerNode: learners.insert(change.nodeID)
+    case .removeNode:
+      voters.remove(change.nodeID)
+      learners.remove(change.nodeID)
+    default: break
+    }
+  }
+
+  private mutating func append(_ type: ConfChangeType, _ node: UInt64, _ context: Bytes? = nil) {
+    var change = ConfChange()
+    change.type = type
+    change.nodeID = node
+    change.context = context
+    let index = state.commit + 1
+    let entry = Entry(type: .confChange, term: state.term, index: index, data: change.encoded())
+    entries.append(entry)
+    appended.append(entry)
+    state.commit = index
+  }
+}

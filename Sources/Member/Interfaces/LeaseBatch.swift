@@ -1,0 +1,24 @@
+import Base
+import Monitoring
+
+/// Many renewals in one request to the leader, from protocol level 1 on.
+///
+/// The request has the IDs of the leases. The reply has their times to live in the same order, with 0 for an unknown lease. Each number
+/// has eight bytes, the highest first.
+package enum LeaseBatch {
+  package static let path: String = "/leases/batch"
+  package static let capacity: Int = Limits.Peer.forwardedRequestBytes / 8
+
+  package static func encode(_ numbers: [Int64]) -> Bytes {
+    numbers.map(\.bigEndian).withUnsafeBytes { Bytes($0) }
+  }
+
+  package static func decode(_ bytes: Bytes) -> [Int64]? {
+    guard bytes.count.isMultiple(of: 8) else { return nil }
+    return bytes.withUnsafeBytes { buffer in
+      (0..<buffer.count / 8).map {
+        Int64(bigEndian: buffer.loadUnaligned(fromByteOffset: $0 * 8, as: Int64.self))
+      }
+    }
+  }
+}

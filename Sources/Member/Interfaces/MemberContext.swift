@@ -1,0 +1,34 @@
+import Base
+import Config
+import Event
+import Monitoring
+import StateMachine
+
+/// What most parts of a member are made with. A part keeps only the properties that it uses.
+package struct MemberContext {
+  package let settings: Settings
+  package let stateMachine: StateMachine
+  package unowned let status: any ReplicaStatus
+  package unowned let proposer: any Proposer
+  package let metrics: Metrics
+  package let completions: Completions
+  package let longWork: LongWork
+  package let loop: EventLoop
+  package let log: Log
+
+  /// `status` and `proposer` must outlive all parts.
+  package init(
+    _ settings: Settings, _ stateMachine: StateMachine, status: any ReplicaStatus, proposer: any Proposer,
+    metrics: Metrics, longWork: LongWork, loop: EventLoop, log: Log
+  ) {
+    self.settings = settings
+    self.stateMachine = stateMachine
+    self.status = status
+    self.proposer = proposer
+    self.metrics = metrics
+    completions = longWork.completions
+    self.longWork = longWork
+    self.loop = loop
+    self.log = log
+  }
+}

@@ -1,0 +1,51 @@
+import Base
+import HTTP
+import Monitoring
+import Services
+import Wire
+
+/// This member's identity and its place in the cluster, as of now.
+package protocol ReplicaStatus: ServerStatus {
+  var id: MemberID { get }
+  var clusterID: ClusterID { get }
+  var isLeader: Bool { get }
+  /// This member is the only voter.
+  var isAlone: Bool { get }
+  /// A member without a vote.
+  var isLearner: Bool { get }
+  /// Shutdown has begun: new requests are refused.
+  var isStopping: Bool { get }
+  /// This member takes no entries from its leader, because its disk is full. To a client that requires a leader, it has none.
+  var isStalledFollower: Bool { get }
+  /// Zero while no leader is known.
+  var leaderID: UInt64 { get }
+  var term: UInt64 { get }
+  var committedIndex: UInt64 { get }
+  var appliedIndex: UInt64 { get }
+}
+
+extension ReplicaStatus {
+  /// Why a request for the leader is not tried again; nil while it is.
+  package func failureOfLeaderCall(isLate: Bool) -> RPCStatus? {
+    if isStopping { return .stopped }
+    guard isLate else { return nil }
+    return leaderID == 0 ? .noLeader : .timeout
+  }
+
+  /// As etcd 3.4: api/v3rpc/interceptor.go.
+  package func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? {
+    if isStopping { return .stopped }
+    if isLearner, !method.isServedByLearner { return .notSupportedForLearner }
+    if leaderID == 0 || isStalledFollower, exchange.headers.has("hasleader", "true") { return .noLeader }
+    return nil
+  }
+}
+
+extension Wire.Method {
+  /// Of ranges a learner serves the serializable ones; `Requests.read` refuses the others.
+  /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner, and interceptor.go.
+  fileprivate var isServedByLearner: Bool {
+    ["/etcdserverpb.KV/Range", "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Snapshot"]
+      .contains(path)
+  }
+}

@@ -1,0 +1,78 @@
+import API
+import Base
+import Config
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Replies with a page of every member: this one's own, and those that the others serve on their peer ports.
+final class ClusterPages {
+  private let own: MemberID
+  private let membership: ClusterMembership
+  private let transport: PeerTransport
+  /// By path: requests for the same page get the same reply.
+  private var waiting: [String: [Exchange]] = [:]
+
+  init(_ member: MemberContext, _ transport: PeerTransport) {
+    own = member.status.id
+    membership = member.stateMachine.membership
+    self.transport = transport
+  }
+
+  /// Replies with `{"members":[{"id":…,"name":…,"page":…}]}`, or with a `problem` instead of a page.
+  ///
+  /// - Parameter path: with its query, the same on the peer port.
+  func reply(_ exchange: Exchange, path: String, own page: Bytes) {
+    if waiting[path]?.append(exchange) != nil { return }
+    guard waiting.count < Limits.Page.clusterPages else {
+      return PlainText.reply(exchange, 503, "too many requests\n")
+    }
+    waiting[path] = [exchange]
+    // The others check the user's rights again: their pages are open to whoever reaches the peer port.
+    var user = HeaderList()
+    if let field = exchange.headers["authorization"] { user.add("authorization", field) }
+    var found: [MemberID: Result<Bytes, PeerFetchFailure>] = [own: .success(page)]
+    transport.fetchFromOthers(PeerPage(path, headers: user, timeout: Limits.Page.clusterPageTimeout)) {
+      member, result in
+      // Members of Go etcd do not have these pages.
+      found[member.id] = result.flatMap {
+        $0.status == 200 ? .success($0.body) : .failure(PeerFetchFailure(text: "its reply was \($0.status)"))
+      }
+    } done: { [unowned self] in
+      finish(path, found)
+    }
+  }
+
+  private func finish(_ path: String, _ found: [MemberID: Result<Bytes, PeerFetchFailure>]) {
+    // A member may have joined meanwhile.
+    let members = membership.members.filter { found[$0.id] != nil }
+    var json = JSONWriter()
+    json.raw("{\"members\":[")
+    for (place, member) in members.enumerated() {
+      if place > 0 { json.raw(",") }
+      json.raw("{\"id\":\"\(member.id.hex)\",\"name\":")
+      json.string(member.name)
+      switch found[member.id] {
+      case .success(let page)?:
+        json.raw(",\"page\":")
+        json.raw(page)
+      case .failure(let failure)?:
+        json.raw(",\"problem\":")
+        json.string(failure.text)
+      case nil: break
+      }
+      json.raw("}")
+    }
+    json.raw("]}\n")
+    for exchange in waiting.removeValue(forKey: path) ?? [] { ConsolePages.reply(exchange, json.bytes) }
+  }
+}

@@ -1,0 +1,137 @@
+import API
+import Base
+import Config
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Asks the other members for their facts, over the peer port.
+///
+/// Requests that come while the members are being asked wait for the same replies, so that many open pages cost no more than one.
+final class ClusterSurvey {
+  /// Of this member.
+  let facts: () -> MemberFacts
+  private let member: MemberContext
+  private let transport: PeerTransport
+  private var waiting: [(ClusterFacts) -> Void] = []
+  private var found: [MemberID: ClusterFacts.Member] = [:]
+  /// Members that have not replied yet.
+  private var pending = 0
+
+  init(_ member: MemberContext, _ transport: PeerTransport, facts: @escaping () -> MemberFacts) {
+    self.member = member
+    self.transport = transport
+    self.facts = facts
+  }
+
+  /// Calls `done` once, at the latest after twice `Limits.Diagnosis.replyTimeout`. Returns false if too many wait already.
+  func run(_ done: @escaping (ClusterFacts) -> Void) -> Bool {
+    guard waiting.count < Limits.Diagnosis.waitingRequests else { return false }
+    waiting.append(done)
+    if waiting.count == 1 { begin() }
+    return true
+  }
+
+  private var records: [MemberRecord] { member.stateMachine.membership.members }
+
+  private func begin() {
+    let records = records
+    found = [:]
+    pending = records.count
+    for record in records {
+      var row = ClusterFacts.Member(record)
+      if record.id == member.status.id {
+        row.facts = facts()
+        row.roundTrip = .zero
+        row.clockOffset = .zero
+        finish(row)
+      } else {
+        ask(row)
+      }
+    }
+  }
+
+  private func ask(_ row: ClusterFacts.Member) {
+    let url: String = transport.url(of: row.id)?.text ?? ""
+    let began = member.loop.clock
+    let wall = member.loop.wallNanoseconds
+    fetch("/diagnosis", row.id) { [unowned self] result in
+      var row = row
+      let roundTrip = member.loop.clock - began
+      row.roundTrip = roundTrip
+      switch result.read({ MemberFacts(json: $0) }) {
+      case .noAnswer(let reason): row.error = reason
+      case .refused, .notUnderstood: return askVersion(row, url)
+      case .answered(let facts) where facts.id != row.id: row.error = "another member answers at \(url)"
+      case .answered(let facts):
+        row.facts = facts
+        row.clockOffset = facts.clock.map {
+          $0 - TimeSpan(nanoseconds: wall) - TimeSpan(nanoseconds: roundTrip.nanoseconds / 2)
+        }
+      }
+      finish(row)
+    }
+  }
+
+  /// Members of Go etcd have no such page. Their version shows that they are there.
+  private func askVersion(_ row: ClusterFacts.Member, _ url: String) {
+    fetch("/version", row.id) { [unowned self] result in
+      var row = row
+      switch result.read({ $0["etcdserver"]?.string }) {
+      case .noAnswer(let reason): row.error = reason
+      case .refused(_, let reason), .notUnderstood(let reason):
+        row.error = "no etcd answers at \(url): \(reason)"
+      case .answered(let version):
+        var facts = MemberFacts()
+        facts.name = row.name
+        facts.id = row.id
+        facts.version = version
+        row.facts = facts
+      }
+      finish(row)
+    }
+  }
+
+  private func fetch(_ path: String, _ id: MemberID, _ done: @escaping (CallOutcome<JSONValue>) -> Void) {
+    let page: PeerPage = PeerPage(
+      path, timeout: Limits.Diagnosis.replyTimeout, limit: Limits.Diagnosis.factsBytes)
+    transport.fetch(page, from: id) { done($0.outcome.read { try? JSONValue(parsing: $0) }) }
+  }
+
+  private func finish(_ row: ClusterFacts.Member) {
+    found[row.id] = row
+    pending -= 1
+    if pending == 0 { report() }
+  }
+
+  private func report() {
+    var facts = ClusterFacts()
+    // Members may have come or gone meanwhile. Only those that are there now are reported.
+    facts.members = records.compactMap { found[$0.id] }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
+    facts.etcdctl.endpoints = member.settings.advertiseClientURLs.map(\.text)
+    let done = waiting
+    waiting = []
+    for each in done { each(facts) }
+  }
+}
+
+extension ClusterFacts.Member {
+  init(_ record: MemberRecord) {
+    self.init()
+    name = record.name
+    id = record.id
+    isLearner = record.isLearner
+    peerURLs = record.peerURLs
+    clientURLs = record.clientURLs
+  }
+}

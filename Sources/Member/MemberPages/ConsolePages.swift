@@ -1,0 +1,161 @@
+import API
+import Base
+import Config
+import Console
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// The console at `/`, and what it shows besides the replies of the API: `/console/activity`, `/console/load` and `/console/space`.
+///
+/// While authentication is on, the figures are for root only, as `/diagnosis` is.
+final class ConsolePages {
+  private let costs: CostLog
+  private let cluster: ClusterPages
+  private let space: SpaceEstimates
+  private let authorizer: Authorizer
+  private let loop: EventLoop
+
+  init(_ member: MemberContext, _ costs: CostLog, _ transport: PeerTransport, _ authorizer: Authorizer) {
+    self.costs = costs
+    cluster = ClusterPages(member, transport)
+    space = SpaceEstimates(member.stateMachine.store, loop: member.loop)
+    self.authorizer = authorizer
+    loop = member.loop
+  }
+
+  /// The client port.
+  func install(in table: inout PageTable) {
+    table.root = .any { Self.file($0) }
+    table["/console/"] = .any { Self.file($0) }
+    table["/console/activity"] = .get { [self] request in
+      authorizer.requireRoot(request) { [self] in
+        let since = Self.since(request)
+        cluster.reply(request.exchange, path: "/console/activity?since=\(since)", own: activity(since: since))
+      }
+    }
+    table["/console/load"] = .get { [self] request in
+      authorizer.requireRoot(request) { [self] in
+        cluster.reply(request.exchange, path: "/console/load", own: load)
+      }
+    }
+    table["/console/space"] = .get { [self] request in
+      authorizer.requireRoot(request) { [self] in space.reply(request.exchange) }
+    }
+  }
+
+  /// The peer port, where other members ask for their consoles.
+  func installForPeers(in table: inout PageTable) {
+    table["/console/activity"] = .get { [self] request in
+      authorizer.requireRoot(request) { [self] in
+        Self.reply(request.exchange, activity(since: Self.since(request)))
+      }
+    }
+    table["/console/load"] = .get { [self] request in
+      authorizer.requireRoot(request) { [self] in Self.reply(request.exchange, load) }
+    }
+  }
+
+  private static func file(_ request: PageRequest) {
+    if !ConsolePage(isOn: true).serve(request.exchange) { PlainText.notFound(request.exchange) }
+  }
+
+  static func reply(_ exchange: Exchange, _ json: Bytes) {
+    exchange.respond(200, ["content-type": "application/json", "cache-control": "no-store"], body: json)
+  }
+
+  // MARK: Figures of this member
+
+  /// Seconds since 1970: the page knows what was before. 0 if it knows nothing.
+  private static func since(_ request: PageRequest) -> Int64 {
+    max(0, request.query["since"].flatMap { Int64($0) } ?? 0)
+  }
+
+  private func activity(since: Int64) -> Bytes {
+    costs.activity.json(
+      since: since, unixSeconds: loop.wallNanoseconds / 1_000_000_000, clock: loop.now)
+  }
+
+  private var load: Bytes {
+    var json = JSONWriter()
+    json.raw("{\"prefixes\":")
+    Self.write(costs.topPrefixes.recent(now: loop.now), to: &json)
+    json.raw(",\"clients\":")
+    Self.write(costs.topClients.recent(now: loop.now), to: &json)
+    json.raw("}")
+    return json.bytes
+  }
+
+  /// Names are written in Base64, since keys may hold any bytes.
+  private static func write(_ recent: (span: TimeSpan, entries: [TopPrefixes.Entry]), to json: inout JSONWriter)
+  {
+    json.raw("{\"seconds\":\(max(1, Int64(recent.span.seconds))),\"rows\":[")
+    for (place, entry) in recent.entries.prefix(Limits.Page.consoleRows).enumerated() {
+      if place > 0 { json.raw(",") }
+      json.raw("{\"name\":\"\(Base64.encode(entry.prefix))\",\"requests\":\(entry.row.requests)")
+      json.raw(",\"bytes\":\(entry.row.bytes),\"microseconds\":\(entry.row.nanoseconds / 1_000)}")
+    }
+    json.raw("]}")
+  }
+}
+
+/// Estimates what fills the store when somebody wants to know, a slice a turn, and keeps the result for a while.
+final class SpaceEstimates {
+  private let store: Store
+  private let loop: EventLoop
+  private var latest: (json: Bytes, at: Instant)?
+  /// The estimate under way.
+  private var estimate: SpaceEstimate?
+  /// Bounded by the open requests of all clients.
+  private var waiting: [Exchange] = []
+
+  init(_ store: Store, loop: EventLoop) {
+    self.store = store
+    self.loop = loop
+  }
+
+  func reply(_ exchange: Exchange) {
+    if let latest, loop.now - latest.at < Limits.Page.estimateAge {
+      return ConsolePages.reply(exchange, latest.json)
+    }
+    waiting.append(exchange)
+    guard estimate == nil else { return }
+    estimate = SpaceEstimate(store, samples: Limits.Page.sampledRows)
+    step()
+  }
+
+  private func step() {
+    guard let estimate else { return }
+    guard estimate.read(rows: Limits.Page.sampledRowsPerTurn) else { return loop.post { [self] in step() } }
+    self.estimate = nil
+    let json = Self.json(estimate, store)
+    latest = (json, loop.now)
+    for exchange in waiting { ConsolePages.reply(exchange, json) }
+    waiting = []
+  }
+
+  private static func json(_ estimate: SpaceEstimate, _ store: Store) -> Bytes {
+    func figures(_ share: SpaceEstimate.Share) -> String {
+      "\"keys\":\(Int64(share.keys)),\"bytes\":\(Int64(share.bytes)),\"oldBytes\":\(Int64(share.oldBytes))"
+    }
+    var json = JSONWriter()
+    json.raw("{\"keys\":\(store.keyCount),\"revision\":\(store.currentRevision)")
+    json.raw(",\"compactRevision\":\(max(0, store.compactRevision))")
+    json.raw(",\"total\":{\(figures(estimate.total))},\"rows\":[")
+    for (place, row) in estimate.largest(Limits.Page.consoleRows).enumerated() {
+      if place > 0 { json.raw(",") }
+      json.raw("{\"name\":\"\(Base64.encode(row.prefix))\",\(figures(row.share))}")
+    }
+    json.raw("]}")
+    return json.bytes
+  }
+}

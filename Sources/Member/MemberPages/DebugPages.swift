@@ -1,0 +1,114 @@
+import API
+import Base
+import CShim
+import Config
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import Platform
+import Raft
+import Replica
+import Services
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// `/debug/vars`, and with `--debug` `/debug/requests` and `/debug/events`.
+struct DebugPages {
+  /// Requests inside the member, by what they wait for.
+  struct Pending {
+    var proposals = 0
+    var reads = 0
+    var hashes = 0
+    var watchStreams = 0
+  }
+
+  let calls: CallMetrics
+  let pending: () -> Pending
+  /// See `Node.statusJSON`.
+  let raftStatus: () -> JSONValue
+
+  /// As etcd 3.4: etcdserver/api/etcdhttp/base.go, serveVars. Has only those fields of Go's `memstats` that apply here.
+  func variables(_ request: PageRequest) {
+    var json = JSONWriter(escapesHTML: false)
+    json.raw("{\n\"cmdline\": ")
+    json.value(.array(ProcessArguments.texts.map { .string($0) }))
+    json.raw(",\n\"file_descriptor_limit\": \(ProcessFacts.descriptorLimit)")
+    json.raw(",\n\"memstats\": ")
+    json.value(Self.memory)
+    json.raw(",\n\"raft.status\": ")
+    json.value(raftStatus())
+    json.raw("\n}\n")
+    request.exchange.respond(200, ["content-type": "application/json; charset=utf-8"], body: json.bytes)
+  }
+
+  private static var memory: JSONValue {
+    let heap = cshim_heap()
+    let fields: [(String, Int)] = [
+      ("Alloc", heap.used), ("Sys", heap.arenas + heap.mapped), ("HeapAlloc", heap.used),
+      ("HeapSys", heap.arenas + heap.mapped), ("HeapIdle", heap.free), ("HeapInuse", heap.used),
+    ]
+    return .object(fields.map { .init($0.0, .integer($0.1)) })
+  }
+
+  /// Go lists traces of single requests. There are none here, so the page counts open requests by method.
+  func requests(_ request: PageRequest) {
+    var text = "Requests that are open, by method (and those that have ended):\n\n"
+    for (method, line) in zip(Wire.Method.all, calls.lines) where line.started > 0 {
+      let ended = line.handled.reduce(0, +)
+      text += "\(method.service)/\(method.name) \(line.started &- ended) (\(ended))\n"
+    }
+    let pending = pending()
+    text += """
+
+      proposals that wait to be applied: \(pending.proposals)
+      reads that wait for their index: \(pending.reads)
+      hashes under way: \(pending.hashes)
+      watch streams: \(pending.watchStreams)
+
+      """
+    PlainText.page(request.exchange, text)
+  }
+
+  func events(_ request: PageRequest) {
+    PlainText.page(
+      request.exchange,
+      "No events are kept in memory here: what etcd's event page tells is in the log, at --log-level=debug.\n")
+  }
+}
+
+extension Node {
+  /// As etcd 3.4: raft/status.go, MarshalJSON.
+  var statusJSON: JSONValue {
+    let state = hardState
+    func text(_ id: UInt64) -> JSONValue { .string(String(id, radix: 16)) }
+    let progress = progress.map { member in
+      JSONValue.Member(
+        String(member.id, radix: 16),
+        .object([
+          .init("match", .integer(member.match)), .init("next", .integer(member.next)),
+          .init("state", .string(member.state.goName)),
+        ]))
+    }
+    return .object([
+      .init("id", text(id)), .init("term", .integer(state.term)), .init("vote", text(state.vote)),
+      .init("commit", .integer(state.commit)), .init("lead", text(lead)),
+      .init("raftState", .string(softState.role.name)), .init("applied", .integer(appliedIndex)),
+      .init("progress", .object(progress)), .init("leadtransferee", text(leadTransferee)),
+    ])
+  }
+}
+
+extension Progress.State {
+  fileprivate var goName: String {
+    switch self {
+    case .probe: "StateProbe"
+    case .replicate: "StateReplicate"
+    case .snapshot: "StateSnapshot"
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import API
+import Base
+import Config
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// `/diagnosis`, what this member says about itself, and `/diagnosis/cluster`, what all say and what is wrong. Etcd has no such pages.
+/// While authentication is on they need root, as most maintenance calls do: they name files and settings.
+struct DiagnosisPages {
+  let authorizer: Authorizer
+  let survey: ClusterSurvey
+
+  func install(in table: inout PageTable) {
+    table["/diagnosis"] = .get { request in
+      authorizer.requireRoot(request) { Self.reply(request, survey.facts().json) }
+    }
+    table["/diagnosis/cluster"] = .get { request in
+      authorizer.requireRoot(request) { cluster(request) }
+    }
+  }
+
+  private func cluster(_ request: PageRequest) {
+    let isAccepted = survey.run { facts in
+      if !request.exchange.isClosed { Self.reply(request, facts.json) }
+    }
+    if !isAccepted { PlainText.reply(request.exchange, 503, "too many requests\n") }
+  }
+
+  static func reply(_ request: PageRequest, _ json: JSONValue) {
+    ConsolePages.reply(request.exchange, json.serialized() + "\n".bytes)
+  }
+}

@@ -1,0 +1,170 @@
+import API
+import Base
+import Config
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// `/health`, `/livez` and `/readyz`.
+final class HealthPages {
+  private let alarms: Alarms
+  private let metrics: Metrics
+  private let log: Log
+  private let loop: EventLoop
+  private unowned let replica: any ReplicaStatus
+  private unowned let proposer: any Proposer
+  /// The last problem of each page. Probes ask every few seconds, and the log needs no line for each.
+  private var problems: [String: (text: String, pace: NoticePace)] = [:]
+
+  init(_ member: MemberContext, log: Log) {
+    replica = member.status
+    proposer = member.proposer
+    alarms = member.stateMachine.alarms
+    metrics = member.metrics
+    self.log = log
+    loop = member.loop
+  }
+
+  func install(in table: inout PageTable) {
+    table["/health"] = .get { [self] in health($0) }
+    install(Group(name: "livez", checks: [.serializableRead]), in: &table)
+    install(
+      Group(name: "readyz", checks: [.dataCorruption, .serializableRead, .linearizableRead, .nonLearner]),
+      in: &table)
+  }
+
+  /// Calls back with nil if a linearizable read succeeds within `Limits.Page.healthTimeout`, else with the reason.
+  private func probe(_ done: @escaping (RPCStatus?) -> Void) {
+    guard replica.leaderID != 0 else { return done(.noLeader) }
+    // The timer's closure keeps it until the first of the two results.
+    var timer: Timer?
+    let end: (RPCStatus?) -> Void = { status in
+      guard let running = timer.take() else { return }
+      running.cancel()
+      done(status)
+    }
+    timer = Timer(loop) { end(.timeout) }
+    timer?.once(after: Limits.Page.healthTimeout)
+    proposer.awaitReadIndex(end)
+  }
+
+  // MARK: /health
+
+  /// As etcd 3.5: etcdserver/api/etcdhttp/health.go. `serializable=true` checks only this member.
+  private func health(_ request: PageRequest) {
+    let isLocal = request.query["serializable"] == "true"
+    if let problem = problem(excluding: request.names("exclude"), isLocal: isLocal) {
+      return reply(request, problem)
+    }
+    if isLocal { return reply(request, nil) }
+    probe { [self] status in reply(request, status.map { "RANGE ERROR:\($0.message)" }) }
+  }
+
+  private func problem(excluding excluded: Set<String>, isLocal: Bool) -> String? {
+    for alarm in alarms.active() where !excluded.contains(alarm.kindName) { return "ALARM \(alarm.kindName)" }
+    return isLocal || replica.leaderID != 0 ? nil : "RAFT NO LEADER"
+  }
+
+  private func reply(_ request: PageRequest, _ problem: String?) {
+    if problem == nil { metrics.healthSuccesses += 1 } else { metrics.healthFailures += 1 }
+    var body = JSONWriter()
+    body.raw("{\"health\":\"\(problem == nil)\",\"reason\":")
+    body.string(problem ?? "")
+    body.raw("}")
+    let text = String(utf8: body.bytes)
+    if isNews(problem, of: "health") { log(.warning, "/health error: \(problem ?? "") (status code 503)") }
+    if problem == nil { return PlainText.page(request.exchange, text) }
+    PlainText.reply(request.exchange, 503, text + "\n")
+  }
+
+  /// Whether to log the problem of a page: if it is a new one, then at growing distances.
+  private func isNews(_ problem: String?, of page: String) -> Bool {
+    guard let problem else {
+      problems[page] = nil
+      return false
+    }
+    var last = problems[page] ?? (problem, NoticePace())
+    if last.text != problem { last = (problem, NoticePace()) }
+    let isDue = last.pace.isDue(true, now: loop.now)
+    problems[page] = last
+    return isDue
+  }
+
+  // MARK: /livez and /readyz
+
+  /// As etcd 3.4.29 and 3.5.11: etcdserver/api/etcdhttp/health.go.
+  private enum Check: String {
+    case dataCorruption = "data_corruption"
+    case serializableRead = "serializable_read"
+    case linearizableRead = "linearizable_read"
+    case nonLearner = "non_learner"
+  }
+
+  /// Checks that one page makes together, and that each have a page of their own below it.
+  private struct Group {
+    /// The path, and the type in the metrics.
+    let name: String
+    let checks: [Check]
+  }
+
+  private func install(_ group: Group, in table: inout PageTable) {
+    table["/\(group.name)"] = .get { [self] request in
+      run(checks(of: group, excluding: request.names("exclude")), group, request)
+    }
+    for check in group.checks {
+      table["/\(group.name)/\(check.rawValue)"] = .get { [self] in run([check], group, $0) }
+    }
+  }
+
+  private func checks(of group: Group, excluding excluded: Set<String>) -> [Check] {
+    let unknown = excluded.subtracting(group.checks.map(\.rawValue)).sorted()
+    if !unknown.isEmpty {
+      log(.warning, "/\(group.name): there are no such checks to exclude: \(unknown.joined(separator: ","))")
+    }
+    return group.checks.filter { !excluded.contains($0.rawValue) }
+  }
+
+  private func run(_ checks: [Check], _ group: Group, _ request: PageRequest) {
+    guard checks.contains(.linearizableRead) else { return reply(request, group, checks, readProblem: nil) }
+    probe { [self] status in reply(request, group, checks, readProblem: status?.message) }
+  }
+
+  private func reply(_ request: PageRequest, _ group: Group, _ checks: [Check], readProblem: String?) {
+    var details = ""
+    var isHealthy = true
+    for check in checks {
+      let problem = problem(check, readProblem: readProblem)
+      metrics.count(check: check.rawValue, of: group.name, isHealthy: problem == nil)
+      details += problem.map { "[-]\(check.rawValue) failed: \($0)\n" } ?? "[+]\(check.rawValue) ok\n"
+      if problem != nil { isHealthy = false }
+    }
+    let line = details.split(separator: "\n").joined(separator: ", ")
+    if isNews(isHealthy ? nil : line, of: group.name) {
+      log(.error, "/\(group.name) error: \(line) (status code 503)")
+    }
+    if isHealthy {
+      PlainText.page(request.exchange, (request.query.contains("verbose") ? details : "") + "ok\n")
+    } else {
+      PlainText.reply(request.exchange, 503, details + "\n")
+    }
+  }
+
+  private func problem(_ check: Check, readProblem: String?) -> String? {
+    switch check {
+    case .dataCorruption: alarms.isActive(.corrupt) ? "alarm activated: CORRUPT" : nil
+    // It needs no other member, so this reply proves it.
+    case .serializableRead: nil
+    case .linearizableRead: readProblem
+    case .nonLearner: replica.isLearner ? "not supported for learner" : nil
+    }
+  }
+}

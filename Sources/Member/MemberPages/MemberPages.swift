@@ -1,0 +1,123 @@
+import API
+import Base
+import Config
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+// MemberPages: the HTTP pages of a member: health, metrics, version, diagnosis, the console.
+//
+// `MemberPages` lists the pages of each port. A page only reads: it gets its figures from `Monitoring`, from the other members, or from a
+// closure of `Server`. The v2 API installs its own pages.
+
+/// The pages of each port, and the parts of the member that they show.
+package struct MemberPages {
+  private let member: MemberContext
+  private let replica: Replica
+  private let costs: CostLog
+  private let transport: PeerTransport
+  private let authorizer: Authorizer
+  private let hashes: HashQueue
+  private let facts: () -> MemberFacts
+  private let metricsSnapshot: () -> MetricsSnapshot
+
+  package init(
+    _ member: MemberContext, _ replica: Replica, _ costs: CostLog, _ transport: PeerTransport,
+    _ authorizer: Authorizer,
+    _ hashes: HashQueue, facts: @escaping () -> MemberFacts, metricsSnapshot: @escaping () -> MetricsSnapshot
+  ) {
+    self.member = member
+    self.replica = replica
+    self.costs = costs
+    self.transport = transport
+    self.authorizer = authorizer
+    self.hashes = hashes
+    self.facts = facts
+    self.metricsSnapshot = metricsSnapshot
+  }
+
+  private var log: Log { member.log.named("etcdserver/api/etcdhttp") }
+  private var console: ConsolePages? {
+    member.settings.clientPorts.enableConsole ? ConsolePages(member, costs, transport, authorizer) : nil
+  }
+
+  /// The client port. As etcd 3.4: embed/etcd.go, serveClients, and etcdhttp.HandleBasic.
+  package func client(_ v2API: V2API?) -> Pages {
+    let settings: Settings = member.settings
+    var table: PageTable = monitoring
+    table["/version"] = .get { VersionPage(membership: member.stateMachine.membership).handle($0) }
+    DiagnosisPages(authorizer: authorizer, survey: ClusterSurvey(member, transport, facts: facts)).install(
+      in: &table)
+    let debug: DebugPages = DebugPages(
+      calls: member.metrics.calls,
+      pending: {
+        DebugPages.Pending(
+          proposals: replica.proposals.count, reads: replica.reads.count, hashes: hashes.count,
+          watchStreams: member.stateMachine.hub.counters.streams)
+      }, raftStatus: { replica.node.statusJSON })
+    table["/debug/vars"] = .get { debug.variables($0) }
+    table["/config/local/log"] = Route(
+      method: .put,
+      answer: .form(limit: Limits.Page.bodyBytes) { request, body in
+        authorizer.requireRoot(request) { LogLevelPage(log: log).handle(request, body) }
+      })
+    if settings.enableProfiling || settings.debug {
+      ProfilePages(member.loop).install(in: &table)
+      let top: TopPrefixesPage = TopPrefixesPage(prefixes: costs.topPrefixes, loop: member.loop)
+      table["/debug/top"] = .get { request in authorizer.requireRoot(request) { top.handle(request) } }
+    }
+    if settings.debug {
+      table["/debug/requests"] = .any { debug.requests($0) }
+      table["/debug/events"] = .any { debug.events($0) }
+    }
+    console?.install(in: &table)
+    guard let v2API else { return Pages(table, access: AccessControl(settings), log: log) }
+    v2API.install(in: &table)
+    let requests: RequestLog = RequestLog(log: log.named("etcdserver/api/v2http"), format: settings.logFormat)
+    return Pages(table, access: AccessControl(settings), log: log, note: { requests.note($0) })
+  }
+
+  /// `--listen-metrics-urls`. As etcd 3.4: embed/etcd.go, serveMetrics; with health checks since 3.4.29.
+  package func metrics() -> Pages { Pages(monitoring, access: nil, log: log) }
+
+  /// The peer port. `PeerPortHandler` handles the streams, messages and snapshots of other members itself.
+  /// As etcd 3.4: etcdserver/api/etcdhttp/peer.go.
+  package func peers() -> Pages {
+    let membership: ClusterMembership = member.stateMachine.membership
+    let pages: PeerPages = PeerPages(membership: membership, loop: member.loop)
+    var table: PageTable = PageTable()
+    table["/version"] = .get { VersionPage(membership: membership, headers: PeerVersion.header).handle($0) }
+    table["/downgrade/enabled"] = .get {
+      pages.downgradeEnabled($0, awaitReadIndex: member.proposer.awaitReadIndex)
+    }
+    table["/members"] = .get { pages.members($0) }
+    table["/diagnosis"] = .get { DiagnosisPages.reply($0, facts().json) }
+    table["/raft/probing"] = .any { pages.probing($0) }
+    console?.installForPeers(in: &table)
+    return Pages(table, access: nil, log: log)
+  }
+
+  /// Metrics and health, which the client port and the metrics port have in common.
+  private var monitoring: PageTable {
+    var table: PageTable = PageTable()
+    // For any method, as promhttp.
+    table["/metrics"] = .any { request in
+      member.metrics.scrapes += 1
+      request.exchange.respond(
+        200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"],
+        body: MetricFamily.page(of: metricsSnapshot()))
+    }
+    HealthPages(member, log: log).install(in: &table)
+    return table
+  }
+}

@@ -1,0 +1,149 @@
+import Base
+import Glibc
+
+/// Finds the key prefixes that cost most, in a table of fixed size: the Space-Saving sketch (Metwally, Agrawal and El Abbadi,
+/// 2005) with a weight for each request.
+///
+/// A prefix that is not in the full table replaces the cheapest one and inherits its cost. So a cost is never too low, and too
+/// high by `inherited` at most. A prefix that causes more than a 128th of all cost is always in the table. Counting allocates
+/// nothing and takes about fifty nanoseconds.
+package final class TopPrefixes {
+  /// Counters of one prefix since it entered the table.
+  package struct Row {
+    package var requests: UInt64 = 0
+    package var bytes: UInt64 = 0
+    package var nanoseconds: UInt64 = 0
+    /// Cost of the prefixes that it replaced.
+    package var inherited: UInt64 = 0
+    fileprivate var length = 0
+  }
+
+  package struct Entry {
+    package let prefix: Bytes
+    /// Nanoseconds of the loop, with a microsecond for each request and a nanosecond for each byte.
+    package let cost: UInt64
+    package let row: Row
+  }
+
+  private static let capacity = Limits.Page.prefixes
+  private typealias Lanes = SIMD16<UInt32>
+  private let seed: UInt64
+  private(set) var count = 0
+  /// Hashes of the prefixes, 0 in free places; searched sixteen at a time.
+  private let tags = UnsafeMutablePointer<UInt32>.allocate(capacity: capacity)
+  private let costs = UnsafeMutablePointer<UInt64>.allocate(capacity: capacity)
+  private let rows = UnsafeMutablePointer<Row>.allocate(capacity: capacity)
+  private let text = UnsafeMutableRawPointer.allocate(
+    byteCount: capacity * Limits.Page.prefixBytes, alignment: 8)
+
+  /// - Parameter seed: keys the hash, so that nobody can choose keys that collide.
+  init(seed: UInt64) {
+    invariant(Self.capacity % Lanes.scalarCount == 0, "the table is searched in whole lanes")
+    self.seed = seed
+    rows.initialize(repeating: Row(), count: Self.capacity)
+    removeAll()
+  }
+
+  deinit {
+    tags.deallocate()
+    costs.deallocate()
+    rows.deallocate()
+    text.deallocate()
+  }
+
+  func removeAll() {
+    count = 0
+    tags.initialize(repeating: 0, count: Self.capacity)
+    costs.initialize(repeating: 0, count: Self.capacity)
+  }
+
+  /// Records one request for this key. With `requests` 0 it adds bytes and time to an earlier one.
+  func record(_ key: Bytes, requests: UInt64 = 1, bytes: Int, took: TimeSpan) {
+    key.withUnsafeBytes { key in
+      let prefix = UnsafeRawBufferPointer(rebasing: key[..<Key.prefixLength(key)])
+      let place = place(of: prefix)
+      rows[place].requests &+= requests
+      rows[place].bytes &+= UInt64(bytes)
+      rows[place].nanoseconds &+= UInt64(max(0, took.nanoseconds))
+      costs[place] &+= requests &* 1_000 &+ UInt64(bytes) &+ UInt64(max(0, took.nanoseconds))
+    }
+  }
+
+  /// The row of a prefix, which is added if it is missing.
+  private func place(of prefix: UnsafeRawBufferPointer) -> Int {
+    let tag = tag(of: prefix)
+    let wanted = Lanes(repeating: tag)
+    var base = 0
+    while base < count {
+      let found = UnsafeRawPointer(tags + base).loadUnaligned(as: Lanes.self) .== wanted
+      if any(found) {
+        for lane in 0..<Lanes.scalarCount where found[lane] && holds(prefix, at: base + lane) {
+          return base + lane
+        }
+      }
+      base += Lanes.scalarCount
+    }
+    return insert(prefix, tag)
+  }
+
+  private func holds(_ prefix: UnsafeRawBufferPointer, at place: Int) -> Bool {
+    guard rows[place].length == prefix.count else { return false }
+    guard let bytes = prefix.baseAddress else { return true }
+    return memcmp(text + place * Limits.Page.prefixBytes, bytes, prefix.count) == 0
+  }
+
+  private func insert(_ prefix: UnsafeRawBufferPointer, _ tag: UInt32) -> Int {
+    let place: Int
+    if count < Self.capacity {
+      place = count
+      count += 1
+    } else {
+      place = cheapest()
+    }
+    tags[place] = tag
+    rows[place] = Row(inherited: costs[place], length: prefix.count)
+    if let bytes = prefix.baseAddress { memcpy(text + place * Limits.Page.prefixBytes, bytes, prefix.count) }
+    return place
+  }
+
+  private func cheapest() -> Int {
+    var best = 0
+    var least = costs[0]
+    for place in 1..<Self.capacity where costs[place] < least {
+      least = costs[place]
+      best = place
+    }
+    return best
+  }
+
+  /// Eight bytes at a time; never 0.
+  private func tag(of prefix: UnsafeRawBufferPointer) -> UInt32 {
+    var hash = seed ^ UInt64(prefix.count)
+    var offset = 0
+    while offset + 8 <= prefix.count {
+      hash = Self.mix(hash ^ prefix.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+      offset += 8
+    }
+    var rest: UInt64 = 0
+    while offset < prefix.count {
+      rest = rest << 8 | UInt64(prefix[offset])
+      offset += 1
+    }
+    return UInt32(truncatingIfNeeded: Self.mix(hash ^ rest) >> 32) | 1
+  }
+
+  private static func mix(_ value: UInt64) -> UInt64 {
+    let product = value.multipliedFullWidth(by: 0x9E37_79B9_7F4A_7C15)
+    return product.high ^ product.low
+  }
+
+  /// All rows, the most expensive first.
+  package var entries: [Entry] {
+    (0..<count).map { place in
+      let start = text + place * Limits.Page.prefixBytes
+      return Entry(
+        prefix: Bytes(UnsafeRawBufferPointer(start: start, count: rows[place].length)), cost: costs[place],
+        row: rows[place])
+    }.sorted { $0.cost > $1.cost }
+  }
+}

@@ -1,0 +1,129 @@
+import Backup
+import Base
+import CShim
+import Config
+import Diagnosis
+import Event
+import HTTP
+import Replica
+import Services
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+/// All values of one `/metrics` page.
+package struct MetricsSnapshot {
+  /// Counters of this member.
+  let counters: Metrics
+  /// With `--metrics=extensive`: histograms for each gRPC method too.
+  package var isExtensive = false
+
+  // This member and its cluster.
+  package var id = MemberID.none
+  package var clusterVersion: SemanticVersion?
+  package var hasLeader = false
+  package var isLeader = false
+  package var isLearner = false
+  package var committedIndex: UInt64 = 0
+  package var appliedIndex: UInt64 = 0
+  package var pendingProposals = 0
+  package var replicaCounters = ReplicaCounters()
+  package var alarms: [AlarmMember] = []
+  package var authRevision: UInt64 = 0
+  package var diskFreeBytes: Int64 = 0
+  package var diskBytes: Int64 = 0
+
+  // Backups.
+  package var backupBytes: UInt64 = 0
+  package var backupFailures: UInt64 = 0
+  /// Unix time; 0 without backups.
+  package var lastGoodBackup: Double = 0
+
+  // The store.
+  package var store = StoreCounters()
+  package var keyCount = 0
+  package var currentRevision: Int64 = 0
+  package var compactRevision: Int64 = 0
+  package var storeBytes: Int64 = 0
+  package var storeBytesInUse: Int64 = 0
+  package var storeReaders = 0
+  package var quotaBytes: Int64 = 0
+  package var isQuotaNearlyUsed = false
+
+  // Watches and leases.
+  package var watches = WatchCounters()
+  /// Revisions between the store and its slowest watcher.
+  package var watchLag: Int64 = 0
+  package var leases = LeaseCounters()
+
+  // The v2 API.
+  package var v2 = V2Metrics()
+  package var v2Stats = V2Stats()
+  package var v2Watchers = 0
+
+  // The network.
+  package var clientPort = ClientPort()
+  /// Ascending by id.
+  package var peers: [(key: MemberID, value: PeerMetrics)] = []
+  /// Unreadable messages and snapshots from unknown senders.
+  package var unknownSenderFailures: UInt64 = 0
+  package var unknownSenderSnapshotFailures: UInt64 = 0
+
+  /// The certificates that this member depends on: its own, and those of the other members.
+  package var certificates: [CertificateFacts] = []
+  package var peerCertificates: [(id: MemberID, certificate: CertificateFacts)] = []
+
+  // The process. The kernel is asked once for each page, also for values that several metrics show.
+  let memory = ProcessFacts.memory
+  let network = ProcessFacts.networkBytes
+  let openDescriptors = ProcessFacts.openDescriptors
+  let descriptorLimit = ProcessFacts.descriptorLimit
+  /// Nanoseconds since 1970.
+  package var startedWall: Int64 = 0
+  /// Memory of the C allocator.
+  let heap = cshim_heap()
+
+  package init(counters: Metrics) { self.counters = counters }
+
+  package struct ClientPort {
+    var connections = 0
+    /// Written, and not accepted by the connections yet.
+    var bufferedBytes = 0
+    /// Requests and replies that the connections hold in all.
+    var heldBytes = 0
+    var droppedConnections: UInt64 = 0
+    var endedCalls: UInt64 = 0
+  }
+}
+
+extension MetricsSnapshot.ClientPort {
+  package init(_ server: HTTPServer) {
+    connections = server.connectionCount
+    bufferedBytes = server.bufferedBytes
+    heldBytes = server.bytes.used
+    droppedConnections = server.bytes.dropped
+    endedCalls = server.bytes.endedCalls
+  }
+}
+
+extension MetricsSnapshot {
+  /// The values of the replicated state.
+  package mutating func collect(_ state: StateMachine) {
+    clusterVersion = state.membership.version
+    alarms = state.alarms.active()
+    authRevision = state.auth.revision
+    store = state.store.counters
+    keyCount = state.store.keyCount
+    currentRevision = state.store.currentRevision
+    compactRevision = state.store.compactRevision
+    isQuotaNearlyUsed = state.quota.isNearlyFull(sizeBytes: state.sizeBytes)
+    watches = state.hub.counters
+    watchLag = state.hub.lag
+    leases = state.lessor.counters
+    v2Stats = state.v2.stats
+    v2Watchers = state.v2.watcherCount
+  }
+}

@@ -1,0 +1,74 @@
+import Base
+import HTTP
+import Interfaces
+import Monitoring
+import Replica
+import StateMachine
+import Transport
+
+/// A page of the peer port, and the bounds of a request for it.
+package struct PeerPage {
+  let path: String
+  let headers: HeaderList
+  let body: Request.Body
+  let timeout: TimeSpan
+  let limit: Int
+
+  package init(
+    _ path: String, headers: HeaderList = HeaderList(), body: Request.Body = .none, timeout: TimeSpan,
+    limit: Int = Limits.Peer.pageBytes
+  ) {
+    self.path = path
+    self.headers = headers
+    self.body = body
+    self.timeout = timeout
+    self.limit = limit
+  }
+
+  func request(at url: EndpointURL) -> Request { Request("GET", path, at: url, headers: headers, body: body) }
+}
+
+extension PeerTransport {
+  package typealias Reply = Result<PeerFetch.Reply, PeerFetchFailure>
+
+  /// Asks a member for a page. Fails at once behind an obstacle: the replies of another cluster's member must not count.
+  package func fetch(_ page: PeerPage, from id: MemberID, _ done: @escaping (Reply) -> Void) {
+    guard let peer = peers[id], peer.obstacle == nil else {
+      return done(.failure(PeerFetchFailure(text: peers[id]?.obstacle ?? "its peer URL cannot be read")))
+    }
+    lastFetch += 1
+    fetches[lastFetch] = PeerFetch(
+      dialer, peer.url, page.request(at: peer.url), timeout: page.timeout, limit: page.limit, isRepeatable: true
+    ) { [unowned self, lastFetch] reply in
+      withExtendedLifetime(fetches.removeValue(forKey: lastFetch)) { done(reply) }
+    }
+  }
+
+  /// Asks all other members side by side. `each` gets every reply as it comes, and `done` is called after the last.
+  package func fetchFromOthers(
+    _ page: PeerPage, each: @escaping (MemberRecord, Reply) -> Void, done: @escaping () -> Void
+  ) {
+    let others: [MemberRecord] = input.replica.stateMachine.membership.members.filter { $0.id != identity.id }
+    var pending: Int = others.count
+    if pending == 0 { done() }
+    for other in others {
+      fetch(page, from: other.id) { reply in
+        each(other, reply)
+        pending -= 1
+        if pending == 0 { done() }
+      }
+    }
+  }
+
+  /// The address that a member's links use.
+  package func url(of id: MemberID) -> EndpointURL? { peers[id]?.url }
+}
+
+extension Request {
+  init(
+    _ method: String, _ path: String, at url: EndpointURL, headers: HeaderList = HeaderList(),
+    body: Body = .none
+  ) {
+    self.init(method, path, authority: url.authority, scheme: url.scheme.rawValue, headers: headers, body: body)
+  }
+}

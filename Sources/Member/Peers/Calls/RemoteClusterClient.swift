@@ -1,0 +1,86 @@
+import Base
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import StateMachine
+import TLS
+import Telemetry
+import Transport
+
+/// Queries the members of a cluster before this member has started. Each request runs a loop of its own, since no other runs
+/// yet.
+/// As etcd 3.4: etcdserver/cluster_util.go.
+package struct RemoteClusterClient {
+  package struct Found {
+    package var members: [MemberRecord]
+    package var clusterID: ClusterID
+  }
+
+  private let tls: TLSContext?
+  private let log: Log
+
+  package init(tls: TLSContext?, log: Log) {
+    self.tls = tls
+    self.log = log
+  }
+
+  /// The list of members from the first peer that replies; nil if none does.
+  package func members(from urls: [EndpointURL], timeout: TimeSpan) -> Found? {
+    for url in urls {
+      switch get(url, "/members", timeout) {
+      case .failure(let failure):
+        log(.warning, "could not get cluster response from \(url.text): \(failure)")
+      case .success(let reply):
+        guard reply.status == 200, let members = MemberRecord.readList(reply.body), !members.isEmpty,
+          let cluster = UInt64(reply.headers["x-etcd-cluster-id"] ?? "", radix: 16)
+        else {
+          log(.warning, "could not read the cluster response from \(url.text)")
+          continue
+        }
+        return Found(members: members, clusterID: ClusterID(cluster))
+      }
+    }
+    return nil
+  }
+
+  /// The cluster version that each member reports; nil if it knows none yet. Members without a reply are left out.
+  package func clusterVersions(of members: [MemberRecord], timeout: TimeSpan) -> [SemanticVersion?] {
+    members.compactMap { member in
+      for url in member.peerEndpoints {
+        if case .success(let reply) = get(url, "/version", timeout), reply.status == 200,
+          let json = try? JSONValue(parsing: reply.body)
+        {
+          return .some(json["etcdcluster"]?.string.flatMap { SemanticVersion($0) })
+        }
+      }
+      return nil
+    }
+  }
+
+  /// The hash of a member's keys at a revision.
+  package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> CallOutcome<PeerHash> {
+    fetch(url, PeerHash.page(revision: revision, timeout: timeout).request(at: url), timeout).outcome.read(
+      PeerHash.init)
+  }
+
+  private func get(
+    _ url: EndpointURL, _ path: String, _ timeout: TimeSpan
+  ) -> Result<PeerFetch.Reply, PeerFetchFailure> {
+    fetch(url, Request("GET", path, at: url), timeout)
+  }
+
+  private func fetch(
+    _ url: EndpointURL, _ request: Request, _ timeout: TimeSpan
+  ) -> Result<PeerFetch.Reply, PeerFetchFailure> {
+    let loop = EventLoop()
+    let dialer = PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: timeout)
+    var result: Result<PeerFetch.Reply, PeerFetchFailure>?
+    let fetch = PeerFetch(dialer, url, request, timeout: timeout) {
+      result = $0
+      loop.stop()
+    }
+    withExtendedLifetime((fetch, dialer.resolver)) { while result == nil { loop.turn(waits: true) } }
+    return result ?? .failure(PeerFetchFailure(text: "no answer"))
+  }
+}

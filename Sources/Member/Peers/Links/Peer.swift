@@ -1,0 +1,202 @@
+import Base
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Telemetry
+import Transport
+import Wire
+
+/// Another member: the streams to and from it, and its health.
+/// As etcd 3.4: etcdserver/api/rafthttp/{peer,peer_status,urlpick}.go.
+final class Peer {
+  let id: MemberID
+  unowned let transport: PeerTransport
+  private(set) var urls: [EndpointURL]
+  private var picked = 0
+  private var readers: [PeerStreamKind: PeerStreamReader] = [:]
+  private var writers: [PeerStreamKind: PeerStreamWriter] = [:]
+  private lazy var pipeline: PeerPipeline = PeerPipeline(transport, to: id, url: { [unowned self] in url }) {
+    [unowned self] in lost($0)
+  }
+  private lazy var probe: PeerProbe = PeerProbe(self)
+  /// When this member's streams to it became active; nil while none is open.
+  private(set) var activeSince: Instant?
+  /// When the last stream was lost, in nanoseconds since 1970; nil if there was none yet.
+  private var lostAt: Int64?
+  private var lastFailure = ""
+  /// Why the member runs and still opens no stream; nil if that is not known.
+  private(set) var obstacle: String?
+  /// Reasons why no stream could be opened, as logged since the link was last active.
+  private var loggedFailures: [String] = []
+  /// Consecutive attempts to open a stream that were refused.
+  private var refusals = 0
+  /// Consecutive attempts that reached the other member and failed in TLS.
+  private var rejections = 0
+  /// Snapshots that got no answer in time, since the last one that arrived.
+  var silentSnapshots: Int = 0
+
+  init(_ id: MemberID, urls: [EndpointURL], _ transport: PeerTransport) {
+    self.id = id
+    self.urls = urls
+    self.transport = transport
+    for kind in PeerStreamKind.allCases { readers[kind] = PeerStreamReader(self, kind) }
+  }
+
+  func start() {
+    for reader in readers.values { reader.start() }
+    probe.start()
+  }
+
+  func stop() {
+    for reader in readers.values { reader.stop() }
+    for writer in writers.values { writer.close() }
+    writers = [:]
+    pipeline.stop()
+    probe.stop()
+  }
+
+  var isActive: Bool { activeSince != nil }
+  var hasStream: Bool { isActive || !writers.isEmpty }
+  var link: QuorumOutage.Link {
+    isActive ? .connected : obstacle.map { .refused($0) } ?? lostAt.map { .lost(at: $0) } ?? .notReached
+  }
+
+  // MARK: Addresses
+
+  /// The URL in use; after a failure the next one.
+  var url: EndpointURL { urls[picked % urls.count] }
+
+  /// Sets the addresses. Returns false if they are unchanged.
+  func update(_ urls: [EndpointURL]) -> Bool {
+    guard urls != self.urls, !urls.isEmpty else { return false }
+    self.urls = urls
+    picked = 0
+    for reader in readers.values {
+      reader.stop()
+      reader.start()
+    }
+    return true
+  }
+
+  // MARK: Streams
+
+  /// Adds a stream that the other member opened. It replaces an earlier one of the same kind.
+  func attach(_ exchange: Exchange, _ kind: PeerStreamKind) {
+    writers[kind]?.close()
+    writers[kind] = PeerStreamWriter(kind, exchange)
+    logStream(.info, "established", "stream \(kind.name) writer")
+  }
+
+  func detach(_ exchange: Exchange) {
+    for (kind, writer) in writers where writer.serves(exchange) {
+      writers[kind] = nil
+      // Messages that were not sent yet are lost.
+      transport.metrics[id, default: PeerMetrics()].sendFailures += 1
+      logStream(.warning, "lost", "stream \(kind.name) writer")
+    }
+  }
+
+  func streamOpened(_ kind: PeerStreamKind) {
+    logStream(.info, "established", "stream \(kind.name) reader")
+    lastFailure = ""
+    loggedFailures = []
+    obstacle = nil
+    refusals = 0
+    rejections = 0
+    guard activeSince == nil else { return }
+    activeSince = transport.dialer.loop.now
+    transport.log(
+      .info, "peer \(id.hex) became active",
+      zap: ZapLine(.info, "peer became active", LogField("peer-id", id.hex)))
+    transport.input.peerBecameActive(activeCount: transport.activeCount)
+  }
+
+  /// Logs that a stream was established or lost.
+  /// As etcd 3.4: rafthttp/stream.go.
+  private func logStream(_ level: LogLevel, _ event: String, _ stream: String) {
+    let article = event == "lost" ? "the" : "a"
+    transport.log(
+      level, "\(event) \(article) TCP streaming connection with peer \(id.hex) (\(stream))",
+      zap: ZapLine(
+        level, "\(event) TCP streaming connection with remote peer", LogField("stream-type", stream),
+        LogField("remote-peer-id", id.hex)))
+  }
+
+  /// Pause before a stream is opened again. Doubles while TLS fails.
+  var dialPause: TimeSpan {
+    let doublings = min(rejections / PeerStreamKind.allCases.count, 16)
+    return min(
+      TimeSpan(nanoseconds: Limits.Peer.dialInterval.nanoseconds << Int64(doublings)),
+      Limits.Peer.refusedDialInterval)
+  }
+
+  /// An open stream ended.
+  func streamLost(_ kind: PeerStreamKind) { logStream(.warning, "lost", "stream \(kind.name) reader") }
+
+  func streamFailed(_ kind: PeerStreamKind, _ reason: String, isRefused: Bool, isRejected: Bool) {
+    picked += 1
+    // A peer that refuses a certificate may close the connection before its alert is read.
+    if LinkObstacle(reason: reason) != nil { obstacle = reason } else if !isRejected { obstacle = nil }
+    refusals = isRefused ? refusals + 1 : 0
+    rejections = isRejected ? rejections + 1 : 0
+    let isAllLost = !readers.values.contains(where: \.isOpen)
+    guard isAllLost else { return }
+    becomeInactive(reason)
+    // Both streams were refused at each address: the process is gone.
+    if refusals >= 2 * urls.count { transport.input.peerIsGone(id) }
+  }
+
+  private func becomeInactive(_ reason: String) {
+    if activeSince != nil {
+      activeSince = nil
+      lostAt = transport.dialer.loop.wallNanoseconds
+      transport.log(
+        .error, "peer \(id.hex) became inactive (message send to peer failed): \(reason)",
+        zap: ZapLine(
+          .warning, "peer became inactive (message send to peer failed)", LogField("peer-id", id.hex),
+          LogField("error", reason)))
+      transport.metrics[id, default: PeerMetrics()].disconnects += 1
+      // Their connections are most likely broken too, and their time limits may be long.
+      for sender in transport.snapshotSenders where sender.message.to == id.rawValue {
+        sender.fail("the link was lost")
+      }
+    } else if !loggedFailures.contains(reason), loggedFailures.count < Limits.Peer.loggedFailures {
+      // Log each reason once: attempts come ten times a second.
+      loggedFailures.append(reason)
+      transport.log(.warning, "failed to dial \(id.hex) on \(url.text): \(reason)")
+    }
+    lastFailure = reason
+  }
+
+  // MARK: Messages
+
+  /// Sends a message on its stream, or by POST while there is no stream. A message that cannot be sent is dropped, and Raft
+  /// gets a report.
+  func send(_ message: RaftMessage) {
+    let kind: PeerStreamKind = message.type == .app && writers[.append] != nil ? .append : .message
+    if let writer = writers[kind] {
+      if !writer.send(message, transport, to: id) { lost("the link does not drain") }
+    } else if rejections > PeerStreamKind.allCases.count {
+      // No POST: it would fail in TLS like the streams, ten times a second.
+      lost(lastFailure)
+    } else if !pipeline.send(message) {
+      lost("the link does not drain")
+    }
+  }
+
+  func heartbeat() { for writer in writers.values { writer.heartbeat() } }
+
+  private func lost(_ reason: String) {
+    transport.metrics[id, default: PeerMetrics()].sendFailures += 1
+    if reason != lastFailure { transport.log(.debug, "dropped a message to \(id.hex): \(reason)") }
+    lastFailure = reason
+    transport.input.peerUnreachable(id)
+  }
+}
+
+extension PeerStreamKind {
+  /// The name in the log.
+  var name: String { self == .append ? "MsgApp v2" : "Message" }
+}

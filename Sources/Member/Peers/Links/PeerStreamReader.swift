@@ -1,0 +1,101 @@
+import Base
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Telemetry
+import Transport
+import Wire
+
+/// A stream that this member opens to receive another member's messages. After a failure it is opened again.
+/// As etcd 3.4: etcdserver/api/rafthttp/stream.go, streamReader.
+final class PeerStreamReader: PeerCallOwner {
+  private unowned let peer: Peer
+  private let kind: PeerStreamKind
+  private var decoder: PeerStreamDecoder
+  private var call: PeerCall?
+  private var status = 0
+  private var reason = Bytes()
+  private(set) var isOpen = false
+  private var again: Timer?
+
+  init(_ peer: Peer, _ kind: PeerStreamKind) {
+    self.peer = peer
+    self.kind = kind
+    decoder = PeerStreamDecoder(kind, from: peer.id, to: peer.transport.identity.id)
+  }
+
+  func start() {
+    guard call == nil else { return }
+    let identity = peer.transport.identity
+    var headers = identity.headers
+    headers.add("x-raft-to", peer.id.hex)
+    decoder = PeerStreamDecoder(kind, from: peer.id, to: identity.id)
+    status = 0
+    reason = []
+    let url = peer.url
+    let request = Request(
+      "GET", "/raft/stream/\(kind.rawValue)/\(identity.id.hex)", at: url, headers: headers)
+    call = PeerCall(
+      peer.transport.dialer, url, request, timeout: nil, readTimeout: peer.transport.readTimeout, owner: self)
+  }
+
+  func stop() {
+    again = nil
+    call?.cancel()
+    call = nil
+    isOpen = false
+  }
+
+  func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList) {
+    self.status = status
+    switch status {
+    case 200:
+      guard PeerIdentity.supportsStreams(headers["x-server-version"]) else {
+        return fail("the stream type is unsupported by version \(headers["x-server-version"] ?? "")")
+      }
+      isOpen = true
+      peer.transport.noteRelease(of: peer.id, headers)
+      peer.streamOpened(kind)
+    case 410 where peer.transport.identity.isOfCluster(headers): peer.transport.input.peerSaysRemoved()
+    default: break  // the body has the reason
+    }
+  }
+
+  func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {
+    guard isOpen else {
+      if reason.count < 256 { reason.append(contentsOf: bytes.prefix(256)) }
+      return
+    }
+    let transport = peer.transport
+    transport.received(bytes.count, from: peer.id)
+    do throws(PeerFrameError) {
+      try decoder.receive(bytes) { transport.input.peerReceived($0, from: peer.id) }
+    } catch {
+      transport.receiveFailed(from: peer.id)
+      fail("\(error)")
+    }
+  }
+
+  func peerCallEnded(_ call: PeerCall, failure: String?) {
+    if isOpen || failure != nil { return fail(failure ?? "EOF") }
+    let text = String(utf8: reason).split(separator: "\n").first.map { String($0) } ?? ""
+    if LinkObstacle(reason: text) == .otherCluster { return fail(LinkObstacle.otherClusterText) }
+    fail("unexpected http status \(status)\(text.isEmpty ? "" : ": \(text)")")
+  }
+
+  private func fail(_ reason: String) {
+    let isRefused = call?.isRefused ?? false
+    let isRejected = call?.isRejected ?? false
+    if isOpen { peer.streamLost(kind) }
+    stop()
+    peer.streamFailed(kind, reason, isRefused: isRefused, isRejected: isRejected)
+    let timer = Timer(peer.transport.dialer.loop) { [weak self] in
+      self?.again = nil
+      self?.start()
+    }
+    timer.once(after: peer.dialPause)
+    again = timer
+  }
+}

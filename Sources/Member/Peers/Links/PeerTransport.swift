@@ -1,0 +1,181 @@
+import Base
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import StateMachine
+import TLS
+import Telemetry
+import Transport
+import Wire
+
+/// All links to other members. As etcd 3.4: etcdserver/api/rafthttp/transport.go.
+package final class PeerTransport {
+  let identity: PeerIdentity
+  package let dialer: PeerCall.Dialer
+  /// A stream without input for this long is dropped.
+  let readTimeout: TimeSpan
+  let log: Log
+  let input: PeerInput
+  private(set) var peers: [MemberID: Peer] = [:]
+  /// Senders that this member does not know: new members whose addition is not applied here yet. They only get replies, by
+  /// POST.
+  private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL])] = [:]
+  private var heartbeat: Timer?
+  var snapshotSenders: [SnapshotSender] = []
+  /// The requests of `fetch` that wait for their reply. Their callers bound them.
+  var fetches: [UInt64: PeerFetch] = [:]
+  var lastFetch: UInt64 = 0
+
+  /// Counters by member.
+  var metrics: [MemberID: PeerMetrics] = [:]
+  /// Unreadable messages and snapshots from unknown senders.
+  package private(set) var unknownSenderFailures: UInt64 = 0
+  package private(set) var unknownSenderSnapshotFailures: UInt64 = 0
+
+  init(_ identity: PeerIdentity, _ dialer: PeerCall.Dialer, _ input: PeerInput, readTimeout: TimeSpan, log: Log)
+  {
+    self.identity = identity
+    self.dialer = dialer
+    self.input = input
+    self.readTimeout = readTimeout
+    self.log = log
+    let timer = Timer(dialer.loop) { [unowned self] in for peer in peers.values { peer.heartbeat() } }
+    timer.every(Limits.Peer.heartbeatInterval)
+    heartbeat = timer
+  }
+
+  // MARK: Members
+
+  func add(_ id: MemberID, urls: [EndpointURL]) {
+    guard id != identity.id, !urls.isEmpty else { return }
+    remotes.removeValue(forKey: id)?.pipeline.stop()
+    if let peer = peers[id] {
+      if peer.update(urls) {
+        log(
+          .info, "updated peer \(id.hex)",
+          zap: ZapLine(.info, "updated remote peer", LogField("updated-remote-peer-id", id.hex)))
+      }
+      return
+    }
+    let peer = Peer(id, urls: urls, self)
+    peers[id] = peer
+    peer.start()
+    log(
+      .info, "started peer \(id.hex)",
+      zap: ZapLine(.info, "started remote peer", LogField("remote-peer-id", id.hex)))
+    log(
+      .info, "added peer \(id.hex)",
+      zap: ZapLine(.info, "added remote peer", LogField("remote-peer-id", id.hex)))
+  }
+
+  func remove(_ id: MemberID) {
+    guard let peer = peers.removeValue(forKey: id) else { return }
+    peer.stop()
+    metrics[id] = nil
+    logStop(id)
+    log(
+      .info, "removed peer \(id.hex)",
+      zap: ZapLine(.info, "removed remote peer", LogField("removed-remote-peer-id", id.hex)))
+  }
+
+  private func logStop(_ id: MemberID) {
+    log(
+      .info, "stopped peer \(id.hex)",
+      zap: ZapLine(.info, "stopped remote peer", LogField("remote-peer-id", id.hex)))
+  }
+
+  /// Adds and removes links so that they match `members`.
+  func set(_ members: [(id: MemberID, urls: [EndpointURL])]) {
+    let wanted = Set(members.map(\.id))
+    for id in peers.keys where !wanted.contains(id) { remove(id) }
+    for member in members { add(member.id, urls: member.urls) }
+  }
+
+  /// Notes the release that a member names in a request or a reply. Call it before its messages are handled.
+  func noteRelease(of id: MemberID, _ headers: HeaderList) {
+    if peers[id] != nil, let release = PeerIdentity.release(headers) { input.peerTold(release, id) }
+  }
+
+  /// Notes the URLs of an unknown sender, for replies to it.
+  func addRemote(_ id: MemberID, urls: [EndpointURL]) {
+    guard id != identity.id, peers[id] == nil, !urls.isEmpty, remotes.count < Limits.Peer.snapshots else {
+      return
+    }
+    guard remotes[id]?.urls != urls else { return }
+    remotes[id]?.pipeline.stop()
+    let pipeline = PeerPipeline(self, to: id, url: { urls[0] }) { [unowned self] _ in
+      metrics[id, default: PeerMetrics()].sendFailures += 1
+    }
+    remotes[id] = (pipeline, urls)
+  }
+
+  func stop() {
+    heartbeat = nil
+    for peer in peers.values {
+      peer.stop()
+      logStop(peer.id)
+    }
+    for remote in remotes.values { remote.pipeline.stop() }
+    for sender in snapshotSenders { sender.stop() }
+    snapshotSenders = []
+    dialer.idle.close()
+    peers = [:]
+    remotes = [:]
+  }
+
+  // MARK: Messages
+
+  func send(_ message: RaftMessage) {
+    let id = MemberID(message.to)
+    if let peer = peers[id] { return peer.send(message) }
+    if let remote = remotes[id] {
+      _ = remote.pipeline.send(message)
+    } else if id != .none {
+      log(.debug, "ignored message \(message.type.rawValue) (sent to unknown peer \(id.hex))")
+    }
+  }
+
+  // MARK: Health
+
+  /// When a member's connection became active; nil if it is not connected.
+  package func activeSince(_ id: MemberID) -> Instant? { peers[id]?.activeSince }
+
+  /// Whether a stream is open, from this member or to it.
+  func hasStream(_ id: MemberID) -> Bool { peers[id]?.hasStream ?? false }
+
+  /// The addresses of the members that are connected.
+  package var activeURLs: [MemberID: EndpointURL] { peers.filter(\.value.isActive).mapValues(\.url) }
+
+  func link(to id: MemberID) -> QuorumOutage.Link { peers[id]?.link ?? .notReached }
+
+  var activeCount: Int { peers.values.count(where: \.isActive) }
+
+  // MARK: Metrics
+
+  /// Ascending by id.
+  package var sortedMetrics: [(key: MemberID, value: PeerMetrics)] {
+    var all = metrics
+    for (id, peer) in peers { all[id, default: PeerMetrics()].isActive = peer.isActive }
+    return all.sorted { $0.key < $1.key }
+  }
+
+  func sent(_ bytes: Int, to id: MemberID) { metrics[id, default: PeerMetrics()].sentBytes += UInt64(bytes) }
+
+  /// Counts only linked members: a stranger could claim any number of sender ids.
+  func received(_ bytes: Int, from id: MemberID) {
+    if peers[id] != nil { metrics[id, default: PeerMetrics()].receivedBytes += UInt64(bytes) }
+  }
+
+  /// Counts a message that could not be read. Etcd counts them by remote address. A stranger could then fill the memory with a
+  /// counter for each port that it calls from.
+  func receiveFailed(from id: MemberID?) {
+    guard let id, peers[id] != nil else { return unknownSenderFailures += 1 }
+    metrics[id, default: PeerMetrics()].receiveFailures += 1
+  }
+
+  func snapshotReceiveFailed(from id: MemberID?) {
+    guard let id, peers[id] != nil else { return unknownSenderSnapshotFailures += 1 }
+    metrics[id, default: PeerMetrics()].snapshotsReceived.failures += 1
+  }
+}

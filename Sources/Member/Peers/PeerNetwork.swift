@@ -1,0 +1,98 @@
+import Base
+import Config
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Raft
+import Replica
+import StateMachine
+import TLS
+import Telemetry
+import Transport
+import Wire
+
+/// The traffic with the other members: sends Raft's messages, and keeps a link to each member.
+package final class PeerNetwork {
+  package let input: PeerInput
+  package let transport: PeerTransport
+  package let leader: LeaderCalls
+  let member: MemberContext
+  private var heartbeats: HeartbeatMonitor
+  /// Only one snapshot at a time is received.
+  var snapshotReceiver: SnapshotReceiver?
+
+  /// Opens no link yet: `linkPeers` does.
+  package init(_ member: MemberContext, _ replica: Replica, tls: TLSContext?) {
+    let settings: Settings = member.settings
+    let dialer: PeerCall.Dialer = PeerCall.Dialer(
+      loop: member.loop, resolver: Resolver(member.loop), tls: tls, dialTimeout: settings.peerDialTimeout,
+      source: settings.peerSource.flatMap { SocketAddress(literal: $0, port: 0) })
+    self.member = member
+    input = PeerInput(member, replica)
+    transport = PeerTransport(
+      PeerIdentity(id: replica.id, clusterID: member.status.clusterID, urls: settings.advertisePeerURLs),
+      dialer, input,
+      readTimeout: settings.peerReadTimeout, log: member.log.named("rafthttp"))
+    leader = LeaderCalls(member, transport)
+    heartbeats = HeartbeatMonitor(interval: settings.heartbeatInterval)
+    replica.isLinked = { [unowned transport] in transport.hasStream($0) }
+  }
+
+  var replica: Replica { input.replica }
+  var loop: EventLoop { member.loop }
+  var log: Log { member.log }
+
+  package func leaderChanged() {
+    heartbeats.reset()
+    leader.abandon()
+  }
+
+  package func stop() {
+    leader.abandon()
+    transport.stop()
+  }
+
+  // MARK: Messages
+
+  /// Sends Raft's messages. A snapshot message gets the newest state.
+  package func send(_ messages: [RaftMessage]) {
+    for message in messages where input.entryGuard.admits(message, now: loop.now) {
+      if message.type == .heartbeat { noteHeartbeat(to: message.to) }
+      if member.settings.enableV2 { input.appendStats.sent(message, clock: loop.clock) }
+      if message.type == .snap { sendSnapshot(message) } else { transport.send(message) }
+    }
+  }
+
+  private func noteHeartbeat(to peer: UInt64) {
+    guard let late = heartbeats.sent(to: peer, at: loop.clock) else { return }
+    member.metrics.heartbeatSendFailures += 1
+    log(
+      .warning,
+      "failed to send out heartbeat on time (exceeded the \(GoDuration.text(member.settings.heartbeatInterval)) timeout for "
+        + "\(GoDuration.text(late)), to \(MemberID(peer).hex))")
+    log(.warning, "server is likely overloaded")
+  }
+
+  // MARK: Links
+
+  /// Opens links to all other members, and closes those to removed ones.
+  package func linkPeers() {
+    transport.set(
+      member.stateMachine.membership.members.filter { $0.id != replica.id }.map { ($0.id, $0.peerEndpoints) })
+  }
+
+  /// Follows an applied change of another member.
+  package func changed(_ id: MemberID, _ record: MemberRecord?) {
+    if let record { transport.add(id, urls: record.peerEndpoints) } else { transport.remove(id) }
+  }
+}
+
+extension MemberRecord {
+  /// The peer URLs that can be read.
+  package var peerEndpoints: [EndpointURL] {
+    peerURLs.compactMap { text in
+      do throws(EndpointURL.Failure) { return try EndpointURL(parsing: text) } catch { return nil }
+    }
+  }
+}

@@ -1,0 +1,60 @@
+import Base
+import Event
+import Interfaces
+import Monitoring
+import Raft
+import Replica
+import Storage
+import Wire
+
+// Snapshots between members: the whole state at one index, for a member that is too far behind. `ReplicaDriver` installs
+// received ones. As etcd 3.4: etcdserver/snapshot_merge.go.
+
+extension PeerNetwork {
+  /// Sends the snapshot that Raft's message requests. The replica gets a report in any case.
+  func sendSnapshot(_ message: RaftMessage) {
+    let receiver = MemberID(message.to)
+    guard transport.snapshotSenders.count < Limits.Peer.snapshots, let peer = transport.peers[receiver] else {
+      return reportSnapshot(receiver, hasBegun: false, problem: "too many snapshots are on their way")
+    }
+    let url = peer.url
+    let doublings: Int = min(peer.silentSnapshots, Limits.Peer.snapshotDoublings)
+    let patience: TimeSpan = replica.options.electionTimeout * (1 << doublings)
+    transport.metrics[receiver, default: PeerMetrics()].snapshotsSent.underWay += 1
+    replica.sendingSnapshot()
+    replica.captureState { [unowned self] captured in
+      var merged = message
+      merged.snapshot = captured.snapshot
+      let index = merged.snapshot.metadata.index
+      let began = loop.now
+      var sender: SnapshotSender?
+      sender = SnapshotSender(merged, captured.view, transport, to: url, patience: patience) {
+        [unowned self] problem in
+        transport.snapshotSenders.removeAll { $0 === sender }
+        sender = nil
+        transport.metrics[receiver]?.snapshotsSent.ended(hasFailed: problem != nil, took: loop.now - began)
+        if problem == SnapshotSender.silent { transport.peers[receiver]?.silentSnapshots += 1 }
+        if problem == nil {
+          transport.peers[receiver]?.silentSnapshots = 0
+          log(
+            .info,
+            "database snapshot [index: \(index), to: \(receiver.hex)] sent out successfully, took \((loop.now - began).seconds)s",
+            zap: ZapLine(
+              .info, "sent database snapshot", LogField("snapshot-index", index),
+              LogField("remote-peer-id", receiver.hex),
+              LogField("took", loop.now - began)))
+        }
+        reportSnapshot(receiver, problem: problem)
+      }
+      if let sender { transport.snapshotSenders.append(sender) }
+    }
+  }
+
+  private func reportSnapshot(_ receiver: MemberID, hasBegun: Bool = true, problem: String?) {
+    if let problem {
+      log(.warning, "database snapshot to \(receiver.hex) failed to be sent out (\(problem))")
+      transport.metrics[receiver]?.sendFailures += 1
+    }
+    replica.reportSnapshot(receiver, isSent: problem == nil, hasBegun: hasBegun, now: loop.now)
+  }
+}

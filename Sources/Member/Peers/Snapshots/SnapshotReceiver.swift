@@ -1,0 +1,241 @@
+import Base
+import CShim
+import Event
+import Glibc
+import HTTP
+import Interfaces
+import Monitoring
+import Platform
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Receives a snapshot: a Raft message, then the leader's whole store as a bbolt image.
+///
+/// A thread writes the image to a file. Bytes count as consumed when they are written, so the sender is no faster than the
+/// disk. When the file is durable, Raft gets the message.
+/// As etcd 3.4: rafthttp/http.go, snapshotHandler, and snap/db.go, SaveDBFrom.
+final class SnapshotReceiver {
+  private let exchange: Exchange
+  private unowned let network: PeerNetwork
+  private let snapshots: SnapStore
+  /// The sender according to the headers; not verified.
+  private let sender: MemberID?
+  /// The beginning of the body, until the message in it is complete.
+  private var head = Bytes()
+  private var message: RaftMessage?
+  private var pieces: Mailbox<Piece>?
+  private var isCancelled = false
+  private let began: Instant
+
+  private enum Piece: Sendable {
+    case bytes(Bytes)
+    case end
+    case giveUp
+  }
+
+  /// Result of the writing thread.
+  private struct Outcome: Sendable {
+    /// Nil when the file is durable under its name.
+    var problem: String?
+    var syncTime: TimeSpan?
+    var saveTime = TimeSpan.zero
+  }
+
+  init(_ exchange: Exchange, _ network: PeerNetwork, _ snapshots: SnapStore, from sender: MemberID?) {
+    self.exchange = exchange
+    self.sender = sender
+    self.network = network
+    self.snapshots = snapshots
+    began = network.loop.now
+  }
+
+  // MARK: Input
+
+  func receive(_ bytes: UnsafeRawBufferPointer) {
+    guard !isCancelled else { return exchange.consumed(bytes.count) }
+    if let pieces { return pieces.post(.bytes(Bytes(bytes))) }
+    head.append(contentsOf: bytes)
+    exchange.consumed(bytes.count)
+    readMessage()
+  }
+
+  /// Decodes the message once it is complete. The rest of the body is the store.
+  private func readMessage() {
+    let length = head.withUnsafeBytes { buffer in
+      var reader = ByteReader(buffer)
+      return reader.bigEndian(UInt64.self)
+    }
+    guard let length else { return }
+    guard length <= Limits.Peer.snapshotMessageBytes else {
+      return refuse(400, "the snapshot message is longer than \(Limits.Peer.snapshotMessageBytes) bytes")
+    }
+    let end = 8 + Int(length)
+    guard head.count >= end else { return }
+    guard let message = try? RaftMessage(decoding: head[8..<end]) else {
+      return refuse(400, "error unmarshalling raft message")
+    }
+    guard message.type == .snap else { return refuse(400, "wrong raft message type") }
+    guard message.to == network.member.status.id.rawValue, message.isValid else {
+      return refuse(400, "a snapshot that no member sends")
+    }
+    if network.replica.isStalled { return refuse(500, RPCStatus.diskFull.message) }
+    if let earlier = network.snapshotReceiver {
+      // A leader sends one at a time, so it has given the earlier one up. The end of that connection may never arrive.
+      if message.from == network.member.status.leaderID {
+        earlier.cancel()
+      }
+      return refuse(500, "another snapshot is being received")
+    }
+    network.snapshotReceiver = self
+    self.message = message
+    let rest = Bytes(head[end...])
+    head = []
+    start(message, rest)
+  }
+
+  private func start(_ message: RaftMessage, _ rest: Bytes) {
+    let index = message.snapshot.metadata.index
+    network.log(
+      .info, "receiving database snapshot [index: \(index), from \(MemberID(message.from).hex)] ...")
+    network.transport.metrics[MemberID(message.from), default: PeerMetrics()].snapshotsReceived.underWay += 1
+    let mailbox = Mailbox<Piece>()
+    pieces = mailbox
+    let snapshots = TransferBox(snapshots)
+    let consumed: @Sendable (Int) -> Void = network.member.completions.sender(to: exchange.consumed)
+    let ended: @Sendable (Outcome) -> Void = network.member.completions.sender(to: written)
+    _ = Thread(name: "etcd-receive") {
+      ended(Self.write(mailbox, snapshots.value, message.snapshot, written: consumed))
+    }
+    if !rest.isEmpty {
+      // Already consumed with the message. They are reported again when written; the exchange limits that count.
+      mailbox.post(.bytes(rest))
+    }
+  }
+
+  func end() {
+    guard !isCancelled else { return }
+    if let pieces { return pieces.post(.end) }
+    refuse(400, "error unmarshalling raft message")
+  }
+
+  /// The sender has gone.
+  func cancel() {
+    guard !isCancelled else { return }
+    isCancelled = true
+    pieces?.post(.giveUp)
+    if pieces == nil { network.transport.snapshotReceiveFailed(from: sender) }
+  }
+
+  private func refuse(_ status: Int, _ text: String) {
+    isCancelled = true
+    network.log(.warning, "refused a snapshot: \(text)")
+    PlainText.reply(exchange, status, text + "\n", network.transport.identity.clusterHeader)
+    network.transport.snapshotReceiveFailed(from: sender)
+  }
+
+  // MARK: The writing thread
+
+  private static func write(
+    _ pieces: Mailbox<Piece>, _ snapshots: SnapStore, _ snapshot: RaftSnapshot, written: (Int) -> Void
+  ) -> Outcome {
+    let began = clock
+    var outcome = Outcome()
+    outcome.problem = write(pieces, snapshots, snapshot, &outcome.syncTime, written: written)
+    outcome.saveTime = clock - began
+    return outcome
+  }
+
+  private static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
+
+  /// Writes pieces until the end; nil when the file is durable under its name.
+  private static func write(
+    _ pieces: Mailbox<Piece>, _ snapshots: SnapStore, _ snapshot: RaftSnapshot, _ syncTime: inout TimeSpan?,
+    written: (Int) -> Void
+  ) -> String? {
+    let index = snapshot.metadata.index
+    let path = snapshots.databasePartPath(index: index)
+    let descriptor = cshim_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o600)
+    guard descriptor >= 0 else { return "open \(path): \(systemText(errno))" }
+    defer { close(descriptor) }
+    while let waiting = pieces.waitForAll() {
+      for piece in waiting {
+        switch piece {
+        case .bytes(let bytes):
+          if let problem = append(bytes, to: descriptor, path) { return remove(path, problem) }
+          written(bytes.count)
+        case .giveUp: return remove(path, "the sender has gone")
+        case .end:
+          let began = clock
+          if fsync(descriptor) != 0 { return remove(path, "fsync \(path): \(systemText(errno))") }
+          if let problem = lackOfSpace(descriptor, snapshots.directory) { return remove(path, problem) }
+          syncTime = clock - began
+          // Check the file now: once the log has the snapshot, there is no way back.
+          do { try SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: path))) } catch {
+            return remove(path, "it cannot be used: \(error)")
+          }
+          do throws(SnapError) { try snapshots.adoptDatabase(index: index) } catch {
+            return remove(path, "\(error)")
+          }
+          return nil
+        }
+      }
+    }
+    return "stopped"
+  }
+
+  /// Installing the file needs space for a store of that size. Checked now: once the log has the snapshot, there is no way
+  /// back.
+  private static func lackOfSpace(_ descriptor: Int32, _ directory: String) -> String? {
+    guard let free = try? SystemDisk().freeBytes(at: directory) else { return nil }
+    let needed = Int64(lseek(descriptor, 0, SEEK_END)) + Limits.Store.diskReserveBytes
+    return free < needed ? "installing it takes \(needed) bytes, and \(free) are free in \(directory)" : nil
+  }
+
+  private static func append(_ bytes: Bytes, to descriptor: Int32, _ path: String) -> String? {
+    var done = 0
+    while done < bytes.count {
+      let count = bytes[done...].withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+      if count < 0, errno == EINTR { continue }
+      guard count > 0 else { return "write \(path): \(systemText(errno))" }
+      done += count
+    }
+    return nil
+  }
+
+  private static func remove(_ path: String, _ problem: String) -> String {
+    unlink(path)
+    return problem
+  }
+
+  // MARK: The end
+
+  private func written(_ outcome: Outcome) {
+    network.snapshotReceiver = nil
+    guard let message else { return }
+    let index = message.snapshot.metadata.index
+    let from = MemberID(message.from)
+    network.transport.metrics[from]?.snapshotsReceived.ended(
+      hasFailed: outcome.problem != nil, took: network.loop.now - began)
+    if let time = outcome.syncTime { network.member.metrics.snapStoreSync.observe(time) }
+    if let problem = outcome.problem {
+      network.transport.receiveFailed(from: from)
+      network.log(.error, "failed to save incoming database snapshot [index: \(index)]: \(problem)")
+      return PlainText.reply(
+        exchange, 500, "failed to save incoming database snapshot: \(problem)\n",
+        network.transport.identity.clusterHeader)
+    }
+    network.member.metrics.snapStoreSave.observe(outcome.saveTime)
+    network.log(
+      .info, "successfully received and saved database snapshot [index: \(index)]",
+      zap: ZapLine(
+        .info, "received and saved database snapshot", LogField("remote-snapshot-sender-id", from.hex),
+        LogField("incoming-snapshot-index", index), LogField("download-took", network.loop.now - began)))
+    network.input.receive(message, from: from)
+    exchange.respond(204, network.transport.identity.clusterHeader)
+  }
+}

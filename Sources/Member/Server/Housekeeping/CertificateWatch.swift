@@ -1,0 +1,128 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import TLS
+import Telemetry
+import Transport
+import Wire
+
+/// Knows when the certificates end that this member depends on: its own, those of the authorities, and those of the other members.
+/// Warns in time.
+final class CertificateWatch {
+  private let client: TLSContext?
+  private let peers: PeerTLS
+  private let transport: PeerTransport
+  private let membership: ClusterMembership
+  private let loop: EventLoop
+  private let log: Log
+  private var warnings = ExpiryWarnings()
+  /// The certificates that other members have shown.
+  private var looks: [MemberID: Look] = [:]
+  private var probes: [MemberID: CertificateProbe] = [:]
+  private var timer: Timer?
+
+  private struct Look {
+    var certificate: CertificateFacts?
+    /// When to look again.
+    var next: Instant
+  }
+
+  init(_ member: MemberContext, _ tls: MemberTLS, _ transport: PeerTransport) {
+    (client, peers) = tls
+    self.transport = transport
+    membership = member.stateMachine.membership
+    loop = member.loop
+    log = member.log
+  }
+
+  func start() {
+    guard client != nil || peers.client != nil else { return }
+    warn()
+    let timer = Timer(loop) { [unowned self] in
+      lookAtOthers()
+      warn()
+    }
+    timer.every(Limits.Server.certificateCheckInterval)
+    self.timer = timer
+  }
+
+  func stop() {
+    timer = nil
+    for probe in probes.values { probe.cancel() }
+    probes = [:]
+  }
+
+  // MARK: Certificates
+
+  /// This member's certificates, and the authorities that it trusts.
+  var own: [CertificateFacts] {
+    var found: [CertificateFacts] = []
+    func add(_ context: TLSContext?, _ use: CertificateFacts.Use, authority: CertificateFacts.Use) {
+      let all = [
+        context?.ownValidity().map { CertificateFacts(use, $0) },
+        context?.authorityValidity().map { CertificateFacts(authority, $0) },
+      ]
+      for certificate in all.compactMap(\.self) where !found.contains(certificate) { found.append(certificate) }
+    }
+    add(client, .server, authority: .clientCA)
+    add(peers.server, .peer, authority: .peerCA)
+    // Mostly the same pair again.
+    add(peers.client, .peer, authority: .peerCA)
+    return found
+  }
+
+  /// What the other members have shown, ascending by id.
+  var others: [(id: MemberID, certificate: CertificateFacts)] {
+    looks.sorted { $0.key < $1.key }.compactMap { id, look in look.certificate.map { (id, $0) } }
+  }
+
+  private func warn() {
+    let now = loop.wallNanoseconds / 1_000_000_000
+    let own = own
+    // Members may share one certificate.
+    let others = others.filter { other in !own.contains { $0.isSame(as: other.certificate) } }
+    let names = Dictionary(others.map { ($0.certificate, membership[$0.id]?.shownName ?? $0.id.hex) }) { $1 }
+    for certificate in warnings.due(own + others.map(\.certificate), now: now) {
+      guard let finding = certificate.finding(member: names[certificate] ?? "", at: now) else { continue }
+      log(.warning, (finding.member.isEmpty ? "" : "member \(finding.member): ") + finding.line)
+    }
+  }
+
+  // MARK: Other members
+
+  private func lookAtOthers() {
+    let now = loop.now
+    looks = looks.filter { transport.url(of: $0.key) != nil }
+    for (id, url) in transport.activeURLs where url.scheme.isSecure {
+      guard probes[id] == nil, now >= looks[id]?.next ?? now else { continue }
+      probes[id] = CertificateProbe(transport.dialer, url) { [unowned self] found in
+        probes[id] = nil
+        let certificate = found.map { CertificateFacts(.peer, $0) } ?? looks[id]?.certificate
+        looks[id] = Look(certificate: certificate, next: loop.now + Limits.Server.certificateLookInterval)
+      }
+    }
+  }
+}
+
+extension CertificateFacts {
+  fileprivate init(_ use: Use, _ validity: CertificateValidity) {
+    self.init(
+      use, subject: validity.subject, start: validity.start, end: validity.end, file: validity.file)
+  }
+
+  fileprivate func isSame(as other: CertificateFacts) -> Bool {
+    (subject, start, end) == (other.subject, other.start, other.end)
+  }
+}

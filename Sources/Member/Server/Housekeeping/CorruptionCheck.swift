@@ -1,0 +1,185 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Compares the hash of this member's keys with those of the other members: at a start, and as leader from time to time.
+/// As etcd 3.5: etcdserver/corrupt.go.
+final class CorruptionCheck {
+  /// Rounds at an interval, one at a time.
+  private struct Rounds {
+    /// Zero for never.
+    let interval: TimeSpan
+    var next: Instant?
+    var isUnderWay: Bool = false
+
+    mutating func isDue(now: Instant) -> Bool {
+      guard interval > .zero, now >= next ?? now, !isUnderWay else { return false }
+      defer { next = now + interval }
+      return next != nil
+    }
+  }
+
+  private unowned let proposer: any Proposer
+  private unowned let status: any ReplicaStatus
+  private let stateMachine: StateMachine
+  private let hashes: HashQueue
+  private let transport: PeerTransport
+  private let checksAtStart: Bool
+  private let log: Log
+  /// `--experimental-corrupt-check-time`: each round hashes all keys.
+  private var fullRounds: Rounds
+  /// `--experimental-compact-hash-check-time`: each member has the hashes of its compactions already, so these cost little.
+  private var compactionRounds: Rounds
+  /// The newest revision at the previous full round. The next one compares at that revision: followers have reached it by then, even if
+  /// they stay a little behind because their data differs.
+  private var formerRevision: Int64 = 0
+  /// Compactions up to this revision are compared.
+  private var checkedRevision: Int64 = 0
+
+  init(_ member: MemberContext, _ hashes: HashQueue, _ transport: PeerTransport) {
+    proposer = member.proposer
+    status = member.status
+    stateMachine = member.stateMachine
+    self.hashes = hashes
+    self.transport = transport
+    checksAtStart = member.settings.initialCorruptCheck
+    log = member.log
+    fullRounds = Rounds(interval: member.settings.corruptCheckTime)
+    compactionRounds = Rounds(
+      interval: member.settings.compactHashCheck ? member.settings.compactHashCheckTime : .zero)
+  }
+
+  /// Call about once a second.
+  func step(now: Instant) {
+    if fullRounds.isDue(now: now), status.isLeader { compareAllKeys() }
+    if compactionRounds.isDue(now: now), status.isLeader {
+      compareCompactions(hashes.ofCompactions.all.filter { $0.hashRevision > checkedRevision })
+    }
+  }
+
+  /// Asks each member for its hash at the revision of `own`. Raises the alarm for each that differs, after `differs` has logged it.
+  /// `done` gets the number of members that agree.
+  private func compare(
+    _ own: KVHash, differs: @escaping (PeerHash, MemberID) -> Void,
+    isSilent: @escaping (MemberRecord, _ reason: String) -> Void = { _, _ in }, done: @escaping (Int) -> Void
+  ) {
+    var agreeing: Int = 0
+    transport.fetchFromOthers(PeerHash.page(revision: own.hashRevision, timeout: proposer.requestTimeout)) {
+      [unowned self] other, reply in
+      switch reply.outcome.read(PeerHash.init) {
+      case .answered(let found) where found.differs(from: own):
+        differs(found, other.id)
+        // Nobody can tell which of the two is wrong, so the alarm names no member. As etcd 3.4.23.
+        proposer.proposeOwn(.alarm(AlarmRequest(action: .activate, memberID: 0, alarm: .corrupt))) { _ in }
+      case .answered(let found): if found.compactRevision == own.compactRevision { agreeing += 1 }
+      // The revision is compacted or in the future there. The next round compares another one.
+      case .refused: break
+      case .noAnswer(let reason), .notUnderstood(let reason): isSilent(other, reason)
+      }
+    } done: {
+      done(agreeing)
+    }
+  }
+
+  private func difference(_ own: KVHash, _ found: PeerHash, _ other: MemberID) -> String {
+    "\(status.id.hex)'s hash \(own.hash) != \(other.hex)'s hash \(found.hash) at revision \(own.hashRevision)"
+  }
+
+  // MARK: All keys
+
+  private func compareAllKeys() {
+    let revision: Int64 = formerRevision > stateMachine.store.compactRevision ? formerRevision : 0
+    formerRevision = stateMachine.store.currentRevision
+    fullRounds.isUnderWay = true
+    hashes.add(at: revision) { [unowned self] result in
+      guard case .success(let own) = result else { return fullRounds.isUnderWay = false }
+      compare(own) { [unowned self] in
+        log(
+          .error,
+          "\(difference(own, $0, $1)), compacted at \(own.compactRevision): the members do not hold the same data"
+        )
+      } isSilent: { [log] in
+        log(.warning, "cannot check the hash of member \($0.shownName): \($1)")
+      } done: { [unowned self] _ in
+        fullRounds.isUnderWay = false
+      }
+    }
+  }
+
+  /// With `--experimental-initial-corrupt-check`: hashes the whole store before clients are served, and compares the hash with
+  /// those of the other members that reply. A row that cannot be read ends the member, even in a cluster of one.
+  /// As etcd 3.4: etcdserver/corrupt.go, CheckInitialHashKV.
+  func checkAtStart(_ remoteCluster: RemoteClusterClient) throws(RPCStatus) {
+    guard checksAtStart else { return }
+    log(
+      .info,
+      "\(status.id.hex) starting initial corruption check with timeout \(GoDuration.text(proposer.requestTimeout))..."
+    )
+    let hash = try HashComputation(store: stateMachine.store, revision: 0).finish()
+    for other in stateMachine.membership.members where other.id != status.id {
+      for url in other.peerEndpoints {
+        guard
+          case .answered(let found) = remoteCluster.hash(
+            from: url, revision: hash.hashRevision, timeout: proposer.requestTimeout)
+        else {
+          log(.warning, "cannot check the hash of peer(\(url.text)) at revision \(hash.hashRevision)")
+          continue
+        }
+        guard found.differs(from: hash) else { break }
+        log(.error, difference(hash, found, other.id))
+        throw .unmapped("\(status.id.hex) found data inconsistency with peers")
+      }
+    }
+    log(
+      .info, "\(status.id.hex) succeeded on initial corruption checking: no corruption",
+      LogField("hash", UInt64(hash.hash)),
+      LogField("revision", .integer(hash.hashRevision)),
+      LogField("compact-revision", .integer(hash.compactRevision)))
+  }
+
+  // MARK: Compactions
+
+  /// Compares the last of the hashes. If a member does not have it, the one before is next.
+  private func compareCompactions(_ rest: [KVHash]) {
+    guard let own = rest.last, stateMachine.membership.count > 1 else { return }
+    let others: Int = stateMachine.membership.count - 1
+    compactionRounds.isUnderWay = true
+    compare(own) { [unowned self] found, other in
+      log(
+        .error,
+        "failed compaction hash check: \(difference(own, found, other)), compacted at \(own.compactRevision)",
+        zap: ZapLine(
+          .error, "failed compaction hash check", LogField("revision", .integer(own.hashRevision)),
+          LogField("leader-compact-revision", .integer(own.compactRevision)),
+          LogField("leader-hash", UInt64(own.hash)),
+          LogField("follower-compact-revision", .integer(found.compactRevision)),
+          LogField("follower-hash", UInt64(found.hash)), LogField("follower-peer-id", other.hex)))
+      checkedRevision = own.hashRevision
+    } done: { [unowned self] agreeing in
+      compactionRounds.isUnderWay = false
+      if own.hashRevision <= checkedRevision { return }
+      guard agreeing == others else { return compareCompactions(rest.dropLast()) }
+      checkedRevision = own.hashRevision
+      log(
+        .info, "successfully checked the hash at revision \(own.hashRevision) on the whole cluster",
+        zap: ZapLine(
+          .info, "successfully checked hash on whole cluster",
+          LogField("number-of-peers-checked", .integer(Int64(others))),
+          LogField("revision", .integer(own.hashRevision))))
+    }
+  }
+}

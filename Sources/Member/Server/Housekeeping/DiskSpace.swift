@@ -1,0 +1,46 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Decides whether the disks have space for clients' writes. Pure: it gets the measured values.
+///
+/// When space runs low, the log first gives up its prepared next file. Then writes are refused, while there is still space for
+/// deletions and compactions. Writes are accepted again once twice the reserve is free.
+struct DiskSpace {
+  var log = LogSpace.enough
+  /// A commit of the store waits for space.
+  var isStoreFull = false
+  private(set) var isShort = false
+  private var hasReleasedFile = false
+
+  /// Returns true if the log should give up its prepared next file.
+  mutating func measure(freeBytes: Int64) -> Bool {
+    if log == .enough, !isStoreFull, freeBytes >= Limits.Store.diskReserveBytes {
+      if freeBytes >= 2 * Limits.Store.diskReserveBytes {
+        isShort = false
+        hasReleasedFile = false
+      }
+      return false
+    }
+    if log == .enough, !hasReleasedFile {
+      hasReleasedFile = true
+      return true
+    }
+    isShort = true
+    return false
+  }
+}

@@ -1,0 +1,46 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Decides when to warn of the end of a certificate: at each step of its urgency, and once a day after its end. A process that has
+/// just started warns at once.
+struct ExpiryWarnings {
+  private static let day: Int64 = 24 * 3600
+
+  /// The last warning about each certificate.
+  private var said: [CertificateFacts: Stage] = [:]
+
+  private struct Stage: Equatable {
+    var urgency: CertificateFacts.Urgency
+    /// Whole days since the end.
+    var daysOver: Int64
+  }
+
+  /// Returns those of which to warn now, in seconds since 1970.
+  mutating func due(_ certificates: [CertificateFacts], now: Int64) -> [CertificateFacts] {
+    let former = said
+    // A renewed certificate is another one.
+    said = [:]
+    return certificates.filter { certificate in
+      guard let urgency = certificate.urgency(at: now) else { return false }
+      let stage = Stage(urgency: urgency, daysOver: max(0, now - certificate.end) / Self.day)
+      defer { said[certificate] = stage }
+      return former[certificate] != stage && said[certificate] == nil
+    }
+  }
+}

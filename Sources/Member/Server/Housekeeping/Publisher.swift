@@ -1,0 +1,88 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Publishes this member's name and client URLs as soon as there is a leader, and again until that is applied.
+/// As etcd 3.4: etcdserver/server.go, publish.
+final class Publisher {
+  private unowned let proposer: any Proposer
+  private unowned let status: any ReplicaStatus
+  private let membership: ClusterMembership
+  private let settings: Settings
+  private let log: Log
+  /// Called once.
+  private let published: () -> Void
+  private var state = State.waiting
+
+  private enum State { case waiting, proposed, published }
+
+  init(_ member: MemberContext, published: @escaping () -> Void) {
+    proposer = member.proposer
+    status = member.status
+    membership = member.stateMachine.membership
+    settings = member.settings
+    log = member.log
+    self.published = published
+  }
+
+  /// Call it with every tick, and when entries were applied. True if it has begun to publish.
+  func step() -> Bool {
+    guard state == .waiting, status.leaderID != 0, membership[status.id] != nil else { return false }
+    state = .proposed
+    if status.isLeader, membership.count == 1 {
+      propose()
+    } else {
+      // The form of the entry depends on the members and the cluster version of now, not on those of an old log.
+      proposer.awaitReadIndex { [unowned self] in
+        if let failure = $0 { failed(failure.message) } else { propose() }
+      }
+    }
+    return true
+  }
+
+  private func propose() {
+    let urls: [String] = settings.advertiseClientURLs.map(\.text)
+    let record: MemberRecord = MemberRecord(id: status.id, peerURLs: [], name: settings.name, clientURLs: urls)
+    let attributes: MemberAttributes = MemberAttributes(name: settings.name, clientUrls: urls)
+    proposer.propose(
+      .clusterMemberAttrSet(
+        ClusterMemberAttrSetRequest(memberID: status.id.rawValue, memberAttributes: attributes)),
+      or: V2Request(method: "PUT", path: MembershipPath.attributes(status.id), val: record.attributesJSON)
+    ) { [unowned self] failure in
+      if let failure { return failed(failure) }
+      state = .published
+      logSuccess(urls)
+      published()
+    }
+  }
+
+  private func failed(_ reason: String) {
+    state = .waiting
+    // A full disk is logged already, and would fail each tick.
+    guard !status.isStopping, reason != RPCStatus.diskFull.message else { return }
+    log(.warning, "failed to publish local member to cluster: \(reason); trying again")
+  }
+
+  private func logSuccess(_ urls: [String]) {
+    let attributes = "{Name:\(settings.name) ClientURLs:[\(urls.joined(separator: " "))]}"
+    log(
+      .info, "published \(attributes) to cluster \(status.clusterID.hex)",
+      zap: ZapLine(
+        .info, "published local member to cluster through raft", LogField("local-member-id", status.id.hex),
+        LogField("local-member-attributes", attributes), LogField("cluster-id", status.clusterID.hex)))
+  }
+}

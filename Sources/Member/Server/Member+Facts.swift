@@ -1,0 +1,123 @@
+import API
+import Backup
+import Base
+import Bootstrap
+import Config
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import Services
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+// What the pages show of this member.
+
+extension Member {
+  /// Collects the values of a `/metrics` page.
+  var metricsSnapshot: MetricsSnapshot {
+    var snapshot = MetricsSnapshot(counters: context.metrics)
+    snapshot.isExtensive = settings.metrics == "extensive"
+    snapshot.id = driver.id
+    snapshot.hasLeader = driver.leaderID != 0
+    snapshot.isLeader = driver.isLeader
+    snapshot.isLearner = driver.isLearner
+    snapshot.committedIndex = driver.committedIndex
+    snapshot.appliedIndex = driver.appliedIndex
+    snapshot.pendingProposals = driver.replica.proposals.count
+    snapshot.replicaCounters = driver.replica.counters
+    snapshot.storeBytes = driver.store.sizeBytes
+    snapshot.storeBytesInUse = driver.store.sizeInUseBytes
+    snapshot.storeReaders = driver.store.openReaders
+    snapshot.quotaBytes = settings.quotaBytes ?? 0
+    if let disk = diskFacts { (snapshot.diskFreeBytes, snapshot.diskBytes) = (disk.freeBytes, disk.totalBytes) }
+    snapshot.collect(stateMachine)
+    if let status = backups?.status {
+      snapshot.backupBytes = status.progress.bytes
+      snapshot.backupFailures = status.failures
+      snapshot.lastGoodBackup = status.lastGoodTime(applied: driver.appliedIndex, now: loop.wallNanoseconds)
+    }
+    snapshot.v2 = v2API?.metrics ?? V2Metrics()
+    snapshot.clientPort = MetricsSnapshot.ClientPort(ports.clients)
+    snapshot.peers = peers.transport.sortedMetrics
+    snapshot.unknownSenderFailures = peers.transport.unknownSenderFailures
+    snapshot.unknownSenderSnapshotFailures = peers.transport.unknownSenderSnapshotFailures
+    snapshot.certificates = certificates.own
+    snapshot.peerCertificates = certificates.others
+    snapshot.startedWall = peers.input.appendStats.startedWall
+    return snapshot
+  }
+
+  /// What this member says about itself at `/diagnosis`.
+  var facts: MemberFacts {
+    var facts = MemberFacts()
+    facts.name = settings.name
+    facts.id = driver.id
+    facts.version = etcdVersion
+    facts.clusterVersion = stateMachine.membership.version?.text ?? ""
+    facts.protocolLevel = Int64(ProtocolLevel.current.number)
+    facts.clusterProtocolLevel = Int64(context.proposer.releases.level.number)
+    facts.leader = MemberID(driver.leaderID)
+    facts.term = driver.term
+    facts.committedIndex = driver.committedIndex
+    facts.appliedIndex = driver.appliedIndex
+    facts.revision = stateMachine.store.currentRevision
+    facts.isLearner = driver.isLearner
+    facts.leaderChanges = Int64(costs.activity.leaderChanges)
+    facts.store = storeFacts
+    facts.disk = diskFacts
+    facts.alarms = stateMachine.alarms.active().map { AlarmFacts($0.kindName, of: MemberID($0.memberID)) }
+    facts.residentBytes = Int64(ProcessFacts.memory.resident)
+    facts.certificates = certificates.own
+    facts.clock = TimeSpan(nanoseconds: loop.wallNanoseconds)
+    facts.uptime = TimeSpan(nanoseconds: loop.wallNanoseconds - peers.input.appendStats.startedWall)
+    facts.settings = commonSettings
+    return facts
+  }
+
+  private var storeFacts: StoreFacts {
+    var facts = StoreFacts()
+    facts.sizeBytes = driver.store.sizeBytes
+    facts.inUseBytes = driver.store.sizeInUseBytes
+    facts.quotaBytes = settings.quotaBytes ?? 0
+    return facts
+  }
+
+  /// Of the disk with the store, or of that with the log if it has less space.
+  private var diskFacts: DiskFacts? {
+    guard var space = try? SystemDisk().space(at: driver.directory) else { return nil }
+    var facts = DiskFacts()
+    facts.directory = settings.dataDirectory
+    if let other = try? SystemDisk().space(at: settings.walDirectory), other.free < space.free {
+      (space, facts.directory) = (other, settings.walDirectory)
+    }
+    facts.freeBytes = space.free
+    facts.totalBytes = space.total
+    facts.syncMedian = costs.syncs.percentile(0.5, of: costs.metrics.syncTimes)
+    facts.sync99thPercentile = costs.syncs.percentile(0.99, of: costs.metrics.syncTimes)
+    return facts
+  }
+
+  /// The settings that should be equal in all members. Where they differ, the cluster behaves differently with each leader.
+  private var commonSettings: [String: String] {
+    let flags = [
+      "heartbeat-interval", "election-timeout", "pre-vote", "strict-reconfig-check", "max-request-bytes",
+      "max-txn-ops", "auto-compaction-mode", "auto-compaction-retention", "enable-v2",
+      "experimental-enable-lease-checkpoint",
+    ]
+    var values = Dictionary(uniqueKeysWithValues: flags.map { ($0, settings.text(ofFlag: $0)) })
+    // 0 means the default, which another member may have written out.
+    values["quota-backend-bytes"] = "\(settings.quotaBytes ?? -1)"
+    // The other words name files, which may differ.
+    values["auth-token"] = settings.authToken.split(separator: ",").first.map(String.init) ?? ""
+    return values
+  }
+}

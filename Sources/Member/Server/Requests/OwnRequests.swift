@@ -1,0 +1,126 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+/// Passes the member's own requests to the replica.
+final class OwnRequests: Proposer {
+  let replica: Replica
+  let releases: ClusterReleases
+  let loop: EventLoop
+
+  init(_ replica: Replica, _ releases: ClusterReleases, loop: EventLoop) {
+    self.replica = replica
+    self.releases = releases
+    self.loop = loop
+  }
+
+  var requestTimeout: TimeSpan { replica.options.requestTimeout }
+  func nextRequestID() -> UInt64 { replica.requestIDs.next() }
+
+  // MARK: Writes
+
+  func proposeOwn(_ body: InternalRaftRequest.Body, _ done: @escaping (ApplyResult) -> Void) {
+    do throws(RPCStatus) {
+      try requireReaders(body)
+      try replica.proposeOwn(body, id: replica.requestIDs.next(), by: ProposalCallback(done), now: loop.now)
+    } catch { done(.failed(error)) }
+  }
+
+  /// Refuses an entry that a member could not read.
+  func requireReaders(_ body: InternalRaftRequest.Body) throws(RPCStatus) {
+    if let refusal = releases.refusal(of: EntryKind(body)) {
+      throw RPCStatus(.failedPrecondition, "etcdserver: \(refusal)")
+    }
+  }
+
+  /// Proposes an encoded request of the member itself. `id` is the number inside it.
+  private func proposeOwn(_ data: Bytes, id: UInt64, _ done: @escaping (ApplyResult) -> Void) {
+    do throws(RPCStatus) {
+      try replica.propose(data, id: id, by: ProposalCallback(done), isOwn: true, now: loop.now)
+    } catch { done(.failed(error)) }
+  }
+
+  /// Proposes a request of the v2 API. Requests that the log does not accept or apply in time fail with v2's code for it.
+  /// As etcd 3.4: etcdserver/v2_server.go, processRaftRequest.
+  func propose(_ request: V2Request, isOwn: Bool, _ done: @escaping (V2Outcome) -> Void) {
+    if let refusal = releases.refusal(of: EntryKind(request)) {
+      // Not a server error: Go's client hides the text of those, and tries the next member.
+      return done(.failure(V2Error(.rootIsReadOnly, cause: refusal)))
+    }
+    var request = request
+    request.id = nextRequestID()
+    let data = request.encoded()
+    if data.count > replica.options.maxRequestBytes, !isOwn {
+      return done(.failure(V2Error(.raftInternal, cause: RPCStatus.requestTooLarge.message)))
+    }
+    proposeOwn(data, id: request.id) { result in
+      switch result {
+      case .v2(let outcome): done(outcome)
+      case .failed(let status): done(.failure(V2Error(.raftInternal, cause: status.message)))
+      default: done(.done)
+      }
+    }
+  }
+
+  /// Proposes a change of members.
+  func propose(_ change: ConfChange, _ done: @escaping (ApplyResult) -> Void) {
+    do throws(RPCStatus) { try replica.propose(change, by: ProposalCallback(done), now: loop.now) } catch {
+      done(.failed(error))
+    }
+  }
+
+  // MARK: Reads
+
+  func awaitReadIndex(_ done: @escaping (RPCStatus?) -> Void) {
+    do throws(RPCStatus) { try replica.read(ReadCallback(done), now: loop.now) } catch { done(error) }
+  }
+
+  func confirmLeadership(_ done: @escaping (RPCStatus?) -> Void) {
+    confirmLeadership(until: loop.now + requestTimeout, done)
+  }
+
+  private func confirmLeadership(until deadline: Instant, _ done: @escaping (RPCStatus?) -> Void) {
+    awaitReadIndex { [unowned self] failure in
+      let now = loop.clock
+      if failure != nil || replica.provesLeadership(at: now) { return done(failure) }
+      if now > deadline { done(.timeout) } else { confirmLeadership(until: deadline, done) }
+    }
+  }
+
+  func whenAppliedSoFar(_ done: @escaping (Bool) -> Void) { replica.whenApplied(now: loop.now, done) }
+
+  func renew(_ lease: LeaseID) throws(RPCStatus) -> Int64? { try replica.renewLease(lease, now: loop.now) }
+}
+
+/// Calls back with a proposal's result. Most requests need none: their `ServerCall` is the replica's caller itself.
+final class ProposalCallback: ReplicaCaller {
+  private let done: (ApplyResult) -> Void
+  init(_ done: @escaping (ApplyResult) -> Void) { self.done = done }
+  func applied(_ result: ApplyResult) { done(result) }
+  func canRead() {}
+  func failed(_ status: RPCStatus) { done(.failed(status)) }
+}
+
+/// Calls back when a read may be served, or with the reason why not.
+private final class ReadCallback: ReplicaCaller {
+  private let done: (RPCStatus?) -> Void
+  init(_ done: @escaping (RPCStatus?) -> Void) { self.done = done }
+  func applied(_ result: ApplyResult) {}
+  func canRead() { done(nil) }
+  func failed(_ status: RPCStatus) { done(status) }
+}

@@ -1,0 +1,130 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+// Takes the cluster down to the version before, or holds it there, so that members of that version can join.
+// As etcd 3.5: etcdserver/v3_server.go, Downgrade. The version goes down at once, as in 3.6; 3.5 waits for the first such member.
+
+extension Reconfiguration {
+  func downgrade(
+    _ request: DowngradeRequest, _ done: @escaping (Result<DowngradeResponse, RPCStatus>) -> Void
+  ) {
+    switch request.action {
+    case .validate, .enable:
+      check(request.version) { [unowned self] result in
+        switch result {
+        case .success(let target) where request.action == .enable: enable(target, done)
+        case .success: done(.success(response))
+        case .failure(let error):
+          log(.warning, "reject downgrade request", LogField("error", error.message))
+          done(.failure(error))
+        }
+      }
+    case .cancel: cancel(done)
+    default: done(.failure(.unmapped("etcdserver: unknown method")))
+    }
+  }
+
+  private var response: DowngradeResponse { DowngradeResponse(version: membership.version?.text ?? "") }
+
+  /// Checks whether the cluster can go to a version, and returns it.
+  private func check(_ text: String, _ done: @escaping (Result<SemanticVersion, RPCStatus>) -> Void) {
+    guard let target = (SemanticVersion(text) ?? SemanticVersion(text + ".0"))?.clusterVersion else {
+      return done(.failure(.wrongDowngradeVersionFormat))
+    }
+    requests.awaitReadIndex { [unowned self] failure in
+      if let failure { return done(.failure(failure)) }
+      guard let current = membership.version else { return done(.failure(.clusterVersionUnavailable)) }
+      // To hold a cluster that is there already is ours alone: it keeps the way back open while its last old member is replaced.
+      let isAllowed =
+        target.isJustBefore(current) || target == current && target < PeerIdentity.version.clusterVersion
+      guard isAllowed, target >= ClusterVersionPolicy.earliestHeld else {
+        return done(.failure(.invalidDowngradeTarget))
+      }
+      if membership.downgradeTarget != nil { return done(.failure(.downgradeInProcess)) }
+      if target >= PeerIdentity.version.clusterVersion { return done(.success(target)) }
+      checkMembers(target, done)
+    }
+  }
+
+  /// Below their own version only members of ours can stay. A Go leader of 3.5 would take the cluster up again.
+  private func checkMembers(
+    _ target: SemanticVersion, _ done: @escaping (Result<SemanticVersion, RPCStatus>) -> Void
+  ) {
+    transport.fetchVersions { [unowned self] found in
+      let others = membership.members.filter { $0.id != replica.id }
+      for other in others {
+        guard let version = found[other.id] else {
+          return done(.failure(.downgradeImpossible("member \(other.id.hex) does not tell its version")))
+        }
+        if version.earliestHeld ?? version.server.clusterVersion > target {
+          return done(
+            .failure(
+              .downgradeImpossible(
+                "member \(other.id.hex) is of Go's etcd \(version.server.text), which does not stay in a cluster of "
+                  + "\(target.short): replace it first")))
+        }
+      }
+      done(.success(target))
+    }
+  }
+
+  private func enable(
+    _ target: SemanticVersion, _ done: @escaping (Result<DowngradeResponse, RPCStatus>) -> Void
+  ) {
+    let response = response
+    if target >= PeerIdentity.version.clusterVersion {
+      let request = DowngradeInfoSetRequest(enabled: true, ver: target.text)
+      return requests.proposeOwn(.downgradeInfoSet(request)) { done(Self.result($0, response)) }
+    }
+    setVersion(target, isHeld: true) { done($0.map { response }) }
+  }
+
+  private func cancel(_ done: @escaping (Result<DowngradeResponse, RPCStatus>) -> Void) {
+    requests.awaitReadIndex { [unowned self] failure in
+      if let failure { return done(.failure(failure)) }
+      guard let current = membership.version, membership.downgradeTarget != nil else {
+        return done(.failure(.noInflightDowngrade))
+      }
+      let response = response
+      if membership.isHeld { return setVersion(current, isHeld: false) { done($0.map { response }) } }
+      requests.proposeOwn(.downgradeInfoSet(DowngradeInfoSetRequest())) { done(Self.result($0, response)) }
+    }
+  }
+
+  private static func result(
+    _ result: ApplyResult, _ response: DowngradeResponse
+  ) -> Result<DowngradeResponse, RPCStatus> {
+    if case .failed(let error) = result { .failure(error) } else { .success(response) }
+  }
+
+  private func setVersion(
+    _ version: SemanticVersion, isHeld: Bool, _ done: @escaping (Result<Void, RPCStatus>) -> Void
+  ) {
+    requests.propose(.clusterVersion(version, isHeld: isHeld), isOwn: true) { outcome in
+      if case .failure(let error) = outcome { return done(.failure(.unmapped(error.cause))) }
+      done(.success(()))
+    }
+  }
+}
+
+extension RPCStatus {
+  fileprivate static func downgradeImpossible(_ reason: String) -> RPCStatus {
+    RPCStatus(.failedPrecondition, "etcdserver: the cluster cannot be downgraded: \(reason)")
+  }
+}

@@ -1,0 +1,159 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import Wire
+
+/// Changes the members of the running cluster, and its leader.
+/// As etcd 3.4: etcdserver/server.go, AddMember, RemoveMember, UpdateMember, PromoteMember and MoveLeader.
+final class Reconfiguration: ClusterChanges {
+  let requests: OwnRequests
+  let transport: PeerTransport
+  private let metrics: Metrics
+  /// `--strict-reconfig-check`.
+  private let isStrict: Bool
+  let log: Log
+
+  init(_ member: MemberContext, _ requests: OwnRequests, _ transport: PeerTransport) {
+    self.requests = requests
+    self.transport = transport
+    metrics = member.metrics
+    isStrict = member.settings.strictReconfigCheck
+    log = member.log
+  }
+
+  var replica: Replica { requests.replica }
+  private var loop: EventLoop { requests.loop }
+  var membership: ClusterMembership { replica.stateMachine.membership }
+
+  func addMember(_ record: MemberRecord, _ done: @escaping MembershipCompletion) {
+    let refusal: RPCStatus? = refusal("add request") { () throws(ReconfigurationRefusal) in
+      try rules.checkAdd(isLearner: record.isLearner)
+    }
+    if let refusal { return done(.failure(refusal)) }
+    configure(record.isLearner ? .addLearnerNode : .addNode, record.id, record.json, done)
+  }
+
+  func removeMember(_ target: MemberID, _ done: @escaping MembershipCompletion) {
+    let refusal: RPCStatus? = refusal("remove request of \(target.hex)") { () throws(ReconfigurationRefusal) in
+      try rules.checkRemove(target, isActive: target == replica.id || transport.activeSince(target) != nil)
+    }
+    if let refusal { return done(.failure(refusal)) }
+    configure(.removeNode, target, nil, done)
+  }
+
+  func updateMember(_ target: MemberID, peerURLs: [String], _ done: @escaping MembershipCompletion) {
+    configure(.updateNode, target, MemberRecord(id: target, peerURLs: peerURLs).json, done)
+  }
+
+  /// Only the leader knows how far a learner has come.
+  func promote(_ target: MemberID, _ done: @escaping MembershipCompletion) {
+    guard replica.isLeader else { return done(.failure(.notLeader)) }
+    let done: MembershipCompletion = { [unowned self] result in
+      switch result {
+      case .success: metrics.learnerPromotions += 1
+      case .failure(let status): metrics.learnerPromotionFailures[status.message, default: 0] += 1
+      }
+      done(result)
+    }
+    guard let record = membership[target] else { return done(.failure(.memberNotFound)) }
+    guard record.isLearner else { return done(.failure(.memberNotLearner)) }
+    guard isReady(learner: target) else { return done(.failure(.learnerNotReady)) }
+    let refusal: RPCStatus? = refusal("promote request of \(target.hex)") { () throws(ReconfigurationRefusal) in
+      try rules.checkPromote(target)
+    }
+    if let refusal { return done(.failure(refusal)) }
+    configure(.addNode, target, MemberRecord(id: target, peerURLs: []).changeContext(isPromotion: true), done)
+  }
+
+  /// Runs a check of `--strict-reconfig-check`, and logs its refusal.
+  private func refusal(_ request: String, _ check: () throws(ReconfigurationRefusal) -> Void) -> RPCStatus? {
+    do { if isStrict { try check() } } catch {
+      log(.warning, "rejecting member \(request): \(error.text)")
+      return RPCStatus(error)
+    }
+    return nil
+  }
+
+  /// A learner is ready when it has nine tenths of the leader's log.
+  /// As etcd 3.4: etcdserver/server.go, isLearnerReady.
+  private func isReady(learner: MemberID) -> Bool {
+    let progress = replica.node.progress
+    guard let leader = progress.first(where: { $0.id == replica.id.rawValue }),
+      let other = progress.first(where: { $0.id == learner.rawValue })
+    else { return false }
+    return other.match >= 1 && Double(other.match) >= Double(leader.match) * 0.9
+  }
+
+  private var rules: StrictReconfiguration {
+    let now = loop.now
+    return StrictReconfiguration(members: membership.members) { [unowned self] other in
+      if other == replica.id { return true }
+      guard let since = transport.activeSince(other) else { return false }
+      return now - since >= .seconds(5)
+    }
+  }
+
+  private func configure(
+    _ type: ConfChangeType, _ target: MemberID, _ context: Bytes?, _ done: @escaping MembershipCompletion
+  ) {
+    let change: ConfChange = ConfChange(
+      id: requests.nextRequestID(), type: type, nodeID: target.rawValue, context: context)
+    configure(change, until: loop.now + requests.requestTimeout, done)
+  }
+
+  /// Proposes a change again if it was lost with its leader. Should the first one arrive after all, then the members refuse the
+  /// second: its member is there already, or gone.
+  private func configure(_ change: ConfChange, until deadline: Instant, _ done: @escaping MembershipCompletion)
+  {
+    requests.propose(change) { [unowned self] result in
+      guard case .failed(let status) = result else { return done(.success(membership.members)) }
+      if status == .timeoutLeaderFailure, loop.now < deadline {
+        return configure(change, until: deadline, done)
+      }
+      done(.failure(status))
+    }
+  }
+
+  // MARK: Leadership
+
+  func transferLeadership(to target: MemberID, _ done: @escaping (Bool) -> Void) {
+    replica.transferLeadership(to: target, now: loop.now, done)
+  }
+
+  /// The other voters that are connected, those with the oldest links first.
+  var successors: [MemberID] {
+    replica.confState.voters.map { MemberID($0) }
+      .compactMap { id in transport.activeSince(id).map { (id, $0) } }
+      .sorted { $0.1 < $1.1 }.map(\.0)
+  }
+
+  /// Transfers the leadership to one of the `successors`; false if there are not that many.
+  func passLeadership(to successor: Int = 0, _ done: @escaping () -> Void = {}) -> Bool {
+    guard let target = successors.dropFirst(successor).first else { return false }
+    transferLeadership(to: target) { _ in done() }
+    return true
+  }
+}
+
+extension RPCStatus {
+  init(_ refusal: ReconfigurationRefusal) {
+    switch refusal {
+    case .notEnoughStartedMembers: self = .notEnoughStartedMembers
+    case .unhealthyCluster: self = .unhealthy
+    case .learnerNotReady: self = .learnerNotReady
+    }
+  }
+}

@@ -1,0 +1,157 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemberPages
+import Monitoring
+import Peers
+import Raft
+import Replica
+import Services
+import StateMachine
+import Storage
+import Telemetry
+import Transport
+import V2Tree
+import Wire
+
+/// Passes clients' requests to the replica, if their rights and the free space allow them.
+final class Requests: ClientRequests {
+  let responder: Responder
+  let authorizer: Authorizer
+  let admission: WriteAdmission
+  let compactions: Compactions
+  private let own: OwnRequests
+  private let replica: Replica
+  private let loop: EventLoop
+
+  init(
+    _ own: OwnRequests, _ responder: Responder, _ authorizer: Authorizer, _ admission: WriteAdmission,
+    _ compactions: Compactions
+  ) {
+    self.own = own
+    replica = own.replica
+    loop = own.loop
+    self.responder = responder
+    self.authorizer = authorizer
+    self.admission = admission
+    self.compactions = compactions
+  }
+
+  var refusesWrites: Bool { admission.refusesWrites }
+  private var stateMachine: StateMachine { replica.stateMachine }
+  fileprivate var now: Instant { loop.now }
+
+  // MARK: Writes
+
+  /// Proposes a client's request. The client gets its reply when the request has been applied.
+  func propose(_ body: InternalRaftRequest.Body, for call: ServerCall) throws(RPCStatus) {
+    call.responder = responder
+    if case .compaction(let compaction) = body, compaction.physical {
+      return try propose(body, for: call) { [unowned self] result in
+        guard case .compaction(let reply) = result else { return responder.reply(to: call, result) }
+        compactions.replyWhenRemoved(reply, to: call)
+      }
+    }
+    try propose(body, for: call, by: call)
+  }
+
+  /// Proposes a request with the rights of a call's client. `done` gets the result and has to reply.
+  func propose(
+    _ body: InternalRaftRequest.Body, for call: ServerCall, then done: @escaping (ApplyResult) -> Void
+  ) throws(RPCStatus) {
+    try propose(body, for: call, by: ProposalCallback(done))
+  }
+
+  /// Checks the caller's rights, then whether there is space, then proposes.
+  private func propose(
+    _ body: InternalRaftRequest.Body, for call: ServerCall, by caller: any ReplicaCaller
+  ) throws(RPCStatus) {
+    guard stateMachine.auth.isEnabled else { return try proposeOnce(body, for: call, by: caller) }
+    let repeated = RepeatableProposal(
+      body, call, caller, self, deadline: loop.now + own.requestTimeout)
+    try proposeOnce(body, for: call, by: repeated)
+  }
+
+  fileprivate func proposeOnce(
+    _ body: InternalRaftRequest.Body, for call: ServerCall, by caller: any ReplicaCaller
+  ) throws(RPCStatus) {
+    let id = replica.requestIDs.next()
+    let request = InternalRaftRequest(
+      body: body, header: try authorizer.proposalHeader(id: id, body, call))
+    try own.requireReaders(body)
+    try admission.admit(cost: Quota.cost(body))
+    try replica.propose(request.encoded(), id: id, by: caller, now: loop.now)
+  }
+
+  // MARK: Reads
+
+  /// Serves a query once everything that is committed now is applied.
+  func read(_ query: ReadQuery, for call: ServerCall) throws(RPCStatus) {
+    if replica.isLearner { throw .notSupportedForLearner }
+    call.responder = responder
+    call.query = query
+    try replica.read(call, now: loop.now)
+  }
+
+  /// Reads a range linearizably, with the rights of a call's client. `done` gets the response, whose header has only the
+  /// revision, or the reason for the failure.
+  func read(
+    _ range: RangeRequest, for call: ServerCall, then done: @escaping (RangeResponse, RPCStatus?) -> Void
+  ) {
+    own.awaitReadIndex { [unowned self] failure in
+      if let failure { return done(RangeResponse(), failure) }
+      do throws(RPCStatus) {
+        if stateMachine.auth.isEnabled { try authorizer.requireRights(toRead: .range(range), call) }
+        done(try stateMachine.store.range(range), nil)
+      } catch { done(RangeResponse(), error) }
+    }
+  }
+
+  func whenCompacted(_ done: @escaping () -> Void) {
+    own.whenAppliedSoFar { [unowned self] _ in compactions.whenIdle(done) }
+  }
+}
+
+extension ServerCall: ReplicaCaller {
+  package func applied(_ result: ApplyResult) { responder?.reply(to: self, result) }
+  package func canRead() { if let query = query.take() { responder?.serve(query, for: self) } }
+  package func failed(_ status: RPCStatus) { fail(status) }
+}
+
+/// A client's proposal while authentication is on.
+///
+/// If users or roles change before it is applied, no member applies it. The client's rights are then checked again, and it is
+/// proposed again. A client with a signed token has to repeat the request itself, because its token names the old auth
+/// revision.
+private final class RepeatableProposal: ReplicaCaller {
+  private let body: InternalRaftRequest.Body
+  private let call: ServerCall
+  private let caller: any ReplicaCaller
+  private unowned let requests: Requests
+  private let deadline: Instant
+
+  init(
+    _ body: InternalRaftRequest.Body, _ call: ServerCall, _ caller: any ReplicaCaller, _ requests: Requests,
+    deadline: Instant
+  ) {
+    self.body = body
+    self.call = call
+    self.caller = caller
+    self.requests = requests
+    self.deadline = deadline
+  }
+
+  func applied(_ result: ApplyResult) {
+    guard case .failed(let status) = result, status == .authOldRevision, requests.now < deadline,
+      !call.isFinished
+    else { return caller.applied(result) }
+    do throws(RPCStatus) { try requests.proposeOnce(body, for: call, by: self) } catch { caller.failed(error) }
+  }
+
+  func canRead() {}
+  func failed(_ status: RPCStatus) { caller.failed(status) }
+}

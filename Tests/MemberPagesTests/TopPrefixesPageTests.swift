@@ -1,0 +1,13 @@
+import Base
+import Testing
+
+@testable import MemberPages
+@testable import Monitoring
+
+@Suite struct TopPrefixesPageTests {
+  @Test func `the table quotes each prefix`() {
+    let top = TopPrefixes(seed: 7)
+    top.record("/a/b/c".bytes, bytes: 1, took: .zero)
+    #expect(TopPrefixesPage.table("Now", top.entries).contains("\"/a/b/\""))
+  }
+}

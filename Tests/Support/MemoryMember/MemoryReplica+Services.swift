@@ -1,0 +1,106 @@
+import Base
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemoryNetwork
+import Monitoring
+import Platform
+import Replica
+import Services
+import StateMachine
+import Storage
+import Telemetry
+import Wire
+
+extension MemoryReplica: ClientRequests {
+  func nextRequestID() -> UInt64 { 1000 + appliedIndex }
+
+  func propose(_ body: InternalRaftRequest.Body, for call: ServerCall) throws(RPCStatus) {
+    proposeOwn(body) { [self] result in
+      switch result {
+      case .put: call.reply(PutResponse(header: header()))
+      case .deleteRange(let result): call.reply(DeleteRangeResponse(header: header(), deleted: result.deleted))
+      case .txn(let response): call.reply(response)
+      case .leaseGrant(let response): call.reply(response)
+      case .leaseRevoke(let response): call.reply(response)
+      case .compaction(let reply): replyWhenRemoved?(reply, call)
+      case .failed(let status): call.fail(status)
+      default: call.fail(.missingResult)
+      }
+    }
+  }
+
+  func propose(
+    _ body: InternalRaftRequest.Body, for call: ServerCall, then done: @escaping (ApplyResult) -> Void
+  ) throws(RPCStatus) { proposeOwn(body, done) }
+
+  func read(_ query: ReadQuery, for call: ServerCall) throws(RPCStatus) {
+    if isLearner { throw .notSupportedForLearner }
+    responder?.serve(query, for: call)
+  }
+
+  func read(
+    _ range: RangeRequest, for call: ServerCall, then done: @escaping (RangeResponse, RPCStatus?) -> Void
+  ) {
+    do throws(RPCStatus) { done(try stateMachine.store.range(range), nil) } catch {
+      done(RangeResponse(), error)
+    }
+  }
+
+  func awaitReadIndex(_ done: @escaping (RPCStatus?) -> Void) { done(failure) }
+  func confirmLeadership(_ done: @escaping (RPCStatus?) -> Void) { done(failure) }
+
+  func whenAppliedSoFar(_ done: @escaping (Bool) -> Void) { done(true) }
+
+  func whenCompacted(_ done: @escaping () -> Void) { whenIdle(done) }
+
+  func renew(_ lease: LeaseID) throws(RPCStatus) -> Int64? {
+    stateMachine.lessor.state(of: lease, now: now)?.grantedTTL
+  }
+}
+
+extension MemoryReplica: ReadAccounting {
+  func record(_ query: ReadQuery, bytes: Int, took: TimeSpan) {}
+}
+
+extension MemoryReplica: LeaderClient {
+  func call(_ request: LeaderPost, _ done: @escaping (CallOutcome<Bytes>) -> Void) {
+    leaderCalls.append((request, done))
+  }
+  func whenWorthRepeating(_ work: @escaping () -> Void) { repetitions.append(work) }
+
+  func repeatCalls() {
+    let due = repetitions
+    repetitions = []
+    for work in due { work() }
+  }
+}
+
+/// The members of this cluster do not change.
+extension MemoryReplica: ClusterChanges {
+  func addMember(_ record: MemberRecord, _ done: @escaping MembershipCompletion) { done(.failure(.unhealthy)) }
+  func removeMember(_ target: MemberID, _ done: @escaping MembershipCompletion) { done(.failure(.unhealthy)) }
+  func updateMember(_ target: MemberID, peerURLs: [String], _ done: @escaping MembershipCompletion) {
+    done(.failure(.unhealthy))
+  }
+  func promote(_ target: MemberID, _ done: @escaping MembershipCompletion) { done(.failure(.unhealthy)) }
+  func downgrade(
+    _ request: DowngradeRequest, _ done: @escaping (Result<DowngradeResponse, RPCStatus>) -> Void
+  ) { done(.failure(.noInflightDowngrade)) }
+  func transferLeadership(to target: MemberID, _ done: @escaping (Bool) -> Void) { done(false) }
+}
+
+extension MemoryReplica: StoreMaintenance {
+  var storeSizeBytes: Int64 { stateMachine.backend.sizeBytes }
+  var storeSizeInUseBytes: Int64 { stateMachine.backend.sizeInUseBytes }
+  var storeShortage: String? { nil }
+  func beginDefragment() -> Bool {
+    defragmentations += 1
+    return false
+  }
+  func takeDefragmentResult() -> Result<Void, BackendError>? { nil }
+  func whenDurable(_ work: @escaping () -> Void) { work() }
+  func frozenView() -> any FrozenView { stateMachine.backend.frozenView() }
+  func captureState(_ done: @escaping (CapturedState) -> Void) { broken("a state in memory has no snapshot") }
+}

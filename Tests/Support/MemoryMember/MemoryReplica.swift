@@ -1,0 +1,103 @@
+import Base
+import Config
+import Event
+import HTTP
+import Interfaces
+import MemoryNetwork
+import Monitoring
+import Services
+import StateMachine
+import Storage
+import Telemetry
+import V2Tree
+import Wire
+
+/// A replicated state in memory, to which entries are applied directly: a cluster that decides at once.
+final class MemoryReplica: ReplicaStatus, Proposer {
+  let stateMachine: StateMachine
+  let id: MemberID
+  let metrics = Metrics()
+  var clusterID: ClusterID { stateMachine.membership.clusterID }
+  var isLeader = true
+  var isAlone = true
+  var isLearner = false
+  var isStopping = false
+  var isStalledFollower = false
+  var leaderID: UInt64 = 0x8e9e_05c5_2164_694d
+  var term: UInt64 = 2
+  private(set) var appliedIndex: UInt64 = 4
+  var committedIndex: UInt64 { appliedIndex }
+  let memberCount = 1
+  var refusesWrites = false
+  var requestTimeout = TimeSpan.seconds(7)
+  var leaderLevel = ProtocolLevel.none
+  /// Requests to the leader, which the test answers.
+  var leaderCalls: [(request: LeaderPost, done: (CallOutcome<Bytes>) -> Void)] = []
+  var repetitions: [() -> Void] = []
+  lazy var releases = ClusterReleases(own: id, stateMachine)
+  /// The time at which entries are applied.
+  var now = Instant(nanoseconds: 1)
+  /// The next proposal fails with this.
+  var failure: RPCStatus?
+  /// Serves its reads.
+  var responder: Responder?
+  /// Stand for the member's compactions, if set.
+  var replyWhenRemoved: ((CompactionResponse, ServerCall) -> Void)?
+  var whenIdle: (@escaping () -> Void) -> Void = { $0() }
+  var lackOfSpaceForCopy: String? = "no space"
+  /// Those that began.
+  var defragmentations = 0
+  private(set) var proposed: [InternalRaftRequest.Body] = []
+
+  init(
+    id: MemberID = MemberID(0x8e9e_05c5_2164_694d), cluster: ClusterID = ClusterID(0xcdf8),
+    members: [MemberRecord] = []
+  ) {
+    self.id = id
+    let tree = V2Store()
+    let backend = MemoryBackend()
+    let membership = ClusterMembership(clusterID: cluster, tree: tree, backend: backend)
+    membership.adopt(members, clusterID: cluster)
+    stateMachine = StateMachine(
+      backend: backend, v2: tree, membership: membership,
+      options: .init(quota: Quota(quotaBackendBytes: 0), seed: 1))
+  }
+
+  /// The context of a member with this replica, which must outlive it.
+  func context(_ settings: Settings = .defaults, loop: EventLoop = EventLoop(), log: Log = .silent)
+    -> MemberContext
+  {
+    MemberContext(
+      settings, stateMachine, status: self, proposer: self, metrics: metrics,
+      longWork: LongWork(Completions(Wake())),
+      loop: loop, log: log)
+  }
+
+  func header() -> ResponseHeader {
+    ResponseHeader(revision: stateMachine.store.currentRevision)
+  }
+
+  private func apply(_ data: Bytes) -> ApplyResult {
+    if let failure { return .failed(failure) }
+    appliedIndex += 1
+    let entry = Entry(term: term, index: appliedIndex, data: data)
+    return stateMachine.apply(entry, now: now) { _ in true }.result
+  }
+
+  func proposeOwn(_ body: InternalRaftRequest.Body, _ done: @escaping (ApplyResult) -> Void) {
+    proposed.append(body)
+    done(apply(InternalRaftRequest(body: body, header: RequestHeader(id: 1)).encoded()))
+  }
+
+  func propose(_ request: V2Request, isOwn: Bool = true, _ done: @escaping (V2Outcome) -> Void) {
+    switch apply(request.encoded()) {
+    case .v2(let outcome): done(outcome)
+    case .failed(let status): done(.failure(V2Error(.raftInternal, cause: status.message)))
+    default: done(.done)
+    }
+  }
+}
+
+extension MemoryClient {
+  init(_ table: PageTable) { self.init(Pages(table, access: nil, log: .silent)) }
+}
