@@ -1,0 +1,144 @@
+import Base
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import MemoryNetwork
+import Monitoring
+import Raft
+import Replica
+import StateMachine
+import Testing
+import Transport
+import Wire
+
+@testable import MemoryMember
+@testable import Peers
+
+@Suite struct PeerNetworkTests {
+  private func heartbeat(commit: UInt64 = 0) -> RaftMessage {
+    var message = RaftMessage()
+    (message.type, message.from, message.to, message.term, message.commit) = (.heartbeat, 1, 2, 5, commit)
+    return message
+  }
+
+  @Test func `a message reaches the other replica over a stream, and each side learns the other's release`()
+    throws
+  {
+    let bench = try PeerBench()
+    try #require(bench.link())
+    let connections = bench.memory.connectionCount
+    bench.one.network.send([heartbeat()])
+    #expect(bench.wait { bench.two.replica.node.lead == 1 })
+    #expect(bench.two.replica.node.term == 5 && bench.memory.connectionCount == connections)
+    #expect(bench.one.state.releases.told[MemberID(2)]?.level == .current)
+  }
+
+  @Test func `without a stream a message is posted`() throws {
+    let bench = try PeerBench()
+    bench.one.network.linkPeers()
+    bench.one.network.send([heartbeat()])
+    #expect(bench.wait { bench.two.replica.node.lead == 1 })
+    #expect(!bench.two.transport.hasStream(MemberID(1)))
+  }
+
+  @Test func `broken links are counted and opened again`() throws {
+    let bench = try PeerBench()
+    try #require(bench.link())
+    bench.memory.breakConnections()
+    #expect(bench.wait { bench.one.transport.sortedMetrics.first?.value.disconnects == 1 })
+    #expect(bench.wait { bench.one.transport.activeCount == 1 })
+  }
+
+  @Test func `a member of another cluster is named as the obstacle, and is asked nothing`() throws {
+    let bench = try PeerBench(secondCluster: 8)
+    bench.one.network.linkPeers()
+    try #require(
+      bench.wait { bench.one.transport.link(to: MemberID(2)) == .refused(LinkObstacle.otherClusterText) })
+    var versions: [MemberID: PeerVersion]?
+    bench.one.transport.fetchVersions { versions = $0 }
+    #expect(versions?.isEmpty == true)
+  }
+
+  @Test func `a member that its peer has removed is told to end`() throws {
+    let bench = try PeerBench()
+    try bench.two.state.stateMachine.membership.apply(ConfChange(type: .removeNode, nodeID: 1))
+    bench.one.network.linkPeers()
+    #expect(bench.wait { bench.one.network.input.verdict == .removed })
+  }
+
+  @Test func `a replica stops at once when its leader names entries that it has lost`() throws {
+    let bench = try PeerBench()
+    try #require(bench.link())
+    bench.one.network.send([heartbeat(commit: 100)])
+    #expect(bench.wait { bench.two.network.input.verdict == .lostData })
+    #expect(bench.two.replica.isStopped)
+  }
+
+  @Test func `the same claim in a POST stops nobody, since anybody can send one`() throws {
+    let bench = try PeerBench()
+    let fields = ["x-etcd-cluster-id: 7", "x-server-version: 3.5.0", "x-min-cluster-version: 3.0.0"]
+    #expect(
+      MemoryClient(bench.two.handler).request("POST", "/raft", fields, body: heartbeat(commit: 100).encoded())
+        .status == 204)
+    #expect(bench.two.network.input.verdict == nil && !bench.two.replica.isStopped)
+  }
+
+  @Test func `the others are asked for their versions and hashes`() throws {
+    let bench = try PeerBench()
+    try #require(bench.link())
+    var versions: [MemberID: PeerVersion]?
+    bench.one.transport.fetchVersions { versions = $0 }
+    try #require(bench.wait { versions != nil })
+    #expect(versions?[MemberID(2)]?.server.text == "3.5.9" && versions?[MemberID(2)]?.earliestHeld != nil)
+
+    let own = try HashComputation(store: bench.one.state.stateMachine.store, revision: 0).finish()
+    var found: [PeerHash] = []
+    bench.one.transport.fetchFromOthers(PeerHash.page(revision: 0, timeout: .seconds(30))) { _, reply in
+      if case .answered(let hash) = reply.outcome.read(PeerHash.init) { found.append(hash) }
+    } done: {
+    }
+    try #require(bench.wait { !found.isEmpty })
+    #expect(found[0].hash == own.hash && !found[0].differs(from: own) && bench.one.transport.fetches.isEmpty)
+  }
+
+  @Test func `a follower's renewals are answered by the leader`() throws {
+    let bench = try PeerBench()
+    try #require(bench.link())
+    bench.one.state.stateMachine.lessor.promote(now: bench.one.state.now, extension: .zero)
+    bench.one.state.proposeOwn(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 9))) { _ in }
+    bench.two.state.leaderID = 1
+    var ttls: [Int64]?
+    bench.two.network.leader.call(LeaderPost(path: LeaseBatch.path, body: LeaseBatch.encode([9, 10]))) {
+      if case .answered(let body) = $0 { ttls = LeaseBatch.decode(body) }
+    }
+    #expect(bench.wait { ttls != nil } && ttls == [60, 0])
+  }
+
+  @Test func `a change of leader ends the requests to the former one without an answer`() throws {
+    let bench = try PeerBench()
+    try #require(bench.link())
+    bench.two.state.leaderID = 1
+    var reason: String?
+    bench.two.network.leader.call(LeaderPost(path: "/leases")) {
+      if case .noAnswer(let text) = $0 { reason = text }
+    }
+    bench.two.network.leaderChanged()
+    #expect(reason == "the leader changed")
+  }
+
+  @Test(arguments: [
+    ("GET", "/raft", "", 405), ("POST", "/raft", "origin: http://a", 403), ("POST", "/raft", "", 400),
+    ("POST", "/raft/snapshot", "", 400), ("GET", "/raft/stream/message/99", "", 404),
+    ("POST", "/leases", "", 400),
+    ("GET", "/members/hashkv", "", 400), ("POST", "/members/promote/x", "", 404),
+  ])
+  func `the peer port refuses what no member sends`(method: String, path: String, field: String, status: Int)
+    throws
+  {
+    let bench = try PeerBench()
+    let fields = ["x-etcd-cluster-id: 7", "x-server-version: 3.5.0", "x-min-cluster-version: 3.0.0", field]
+      .filter { !$0.isEmpty }
+    #expect(MemoryClient(bench.two.handler).request(method, path, fields, body: [0xff, 0xff]).status == status)
+  }
+}
