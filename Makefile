@@ -61,8 +61,8 @@ test: peers lint unit conformance
 
 # What takes long: the release build, costs and times against their bounds, series of crashes and losses, the simulator.
 proof: peers build
-	$(PYTHON) Tests/Conformance/packages.py --prepare
-	$(PYTHON) Tests/Conformance/upgrades.py build
+	$(PYTHON) Tests/Conformance/operations/packages.py --prepare
+	$(PYTHON) Tests/Conformance/versions/upgrades.py build
 	$(PYTHON) Tests/Conformance/run.py --proof
 	$(MAKE) simulate
 
@@ -103,14 +103,14 @@ mutants: libraries
 	Tests/Simulate/mutants.sh
 
 crash: build
-	$(PYTHON) Tests/Conformance/crash.py 1000
+	$(PYTHON) Tests/Conformance/storage/crashes.py 1000
 
 bench: build peers
 	$(PYTHON) Tests/Benchmarks/bench.py
 
 fuzz: build
 	Tests/Fuzz/run.sh $(SECONDS_PER_FUZZ)
-	$(PYTHON) Tests/Conformance/live.py --seconds $(SECONDS_PER_FUZZ)
+	$(PYTHON) Tests/Conformance/clients/live_fuzzing.py --seconds $(SECONDS_PER_FUZZ)
 
 # protoc reads the schema, and our plugin writes the code.
 messages:
@@ -150,4 +150,4 @@ libraries:
 
 peers:
 	$(call installed,$(PEERS))
-	@$(PYTHON) Tests/Conformance/originals.py
+	@$(PYTHON) Tests/Conformance/support/originals.py

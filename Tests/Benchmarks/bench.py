@@ -5,8 +5,7 @@ Prints a table: figure of Go etcd, figure of ours, ratio, budget. Needs h2load (
 a machine that does nothing else. CPU is user + system time of the server from /proc; p50 and p99 come from h2load's log.
 """
 import base64, json, os, struct, sys, threading
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from clusters import *
+from support.clusters import *
 import front_rows, proxied
 
 need(GO, "Debian's etcd-server")

@@ -5,9 +5,8 @@ set on. The gateway is also held against `forward.c`, which copies bytes and doe
 processors load generator, member and front end share them.
 """
 import os, shutil, subprocess, sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from lib import *
-from fronts import FrontProcess
+from support.lib import *
+from support.fronts import FrontProcess
 
 COMMANDS = {"gateway": ["gateway", "start"], "grpc-proxy": ["grpc-proxy", "start"]}
 

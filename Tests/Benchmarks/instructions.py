@@ -5,8 +5,7 @@ usage: instructions.py [PROGRAM ...]
 Each PROGRAM is a build of ours; without one, the present build is measured. Needs valgrind, h2load (nghttp2-client) and python3-grpcio.
 """
 import glob, os, shutil, subprocess, sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from proxies import *
+from support.proxies import *
 import bench
 
 COUNT = 3000

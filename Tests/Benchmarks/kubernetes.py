@@ -1,15 +1,14 @@
 """API servers of Kubernetes on three members: ours beside Go etcd 3.5, in turn, under the same load.
 
 usage: kubernetes.py [rounds=1] [seconds=30] [kills=3]
-The load is that of Tests/Conformance/controlplane.py: 10,000 objects, 200 watches, 400 calls a second. This rate is fixed, so the processor time of
+The load is that of Tests/Conformance/support/controlplane.py: 10,000 objects, 200 watches, 400 calls a second. This rate is fixed, so the processor time of
 the members compares; the client's time is part of each p50 and p99. Everything that the watches and lists told is checked afterwards, as in
-Tests/Conformance/kubernetes.py.
+Tests/Conformance/api/kubernetes_calls.py.
 """
 import collections, os, statistics, sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from controlplane import *
-from clusters import Cluster
-from history import judge
+from support.controlplane import *
+from support.clusters import Cluster
+from support.history import judge
 
 TICK = os.sysconf("SC_CLK_TCK")
 # As kubeadm starts etcd.

@@ -4,8 +4,7 @@ time for each; then a crowd that waits on one lock, and what a hand-over costs i
 usage: locks.py [seconds [crowd]]   3 seconds a measurement, a crowd of 1,000
 """
 import os, queue, re, sys, threading, time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from lib import *
+from support.lib import *
 
 
 def cpu(server):

@@ -10,8 +10,7 @@ All members run together and are asked in turn, three times each; the table show
 work of their own, so their time is shown in one sum. Needs h2load (nghttp2-client) and python3-grpcio.
 """
 import argparse, collections, os, sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from lib import *
+from support.lib import *
 import bench
 
 ROUNDS = 3

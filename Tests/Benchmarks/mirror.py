@@ -3,11 +3,10 @@
 usage: mirror.py [reads|watchers|memory] ...
 """
 import os, sys
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from bench import *
-from fronts import *
+from support.fronts import *
 import re, selectors, struct
-from wire import DATA, H2, WINDOW_UPDATE, frame, message_bytes, setting
+from support.wire import DATA, H2, WINDOW_UPDATE, frame, message_bytes, setting
 
 
 def mirrored(endpoints, *flags):

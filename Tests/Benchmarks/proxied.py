@@ -5,8 +5,7 @@ meanwhile. Go's proxy knows v2 only, so gRPC is measured beside nghttpx (Debian'
 where it is installed.
 """
 import os, shutil, struct, sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from proxies import *
+from support.proxies import *
 
 CONNECTIONS = 100
 

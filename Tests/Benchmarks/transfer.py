@@ -5,8 +5,7 @@ Prints one line for Go's members and one for ours. Members beat every 20 ms, so 
 loop: the sender's are those that leave for the receiver, the receiver's are its answers. Both are seen by relays between them.
 """
 import os, sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Conformance"))
-from relays import *
+from support.relays import *
 
 BEAT = 0.02
 HEARTBEAT, ANSWER = b"\x08\x08\x10", b"\x08\x09\x10"  # type and the field that follows it

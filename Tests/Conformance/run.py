@@ -1,45 +1,54 @@
 """Runs the comparisons side by side and tells what failed, what was unsteady and what took longest.
 
-usage: run.py [--proof] [-k WORD] [-j COUNT] [-v] [SCRIPT ...]
+usage: run.py [--proof] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
 
   --proof    the long ones, side by side, then those that hold a time or a count against a bound, each alone
   -k WORD    only cases whose name, or whose script's name, holds this word, in any case
   -j COUNT   so many processes at a time
   -v         print everything, not only what the failed ones say
+  SCRIPT     all of this script, also its part of --proof: `auth`
+  FOLDER     all scripts of this folder: `storage`
 
 A case that fails runs a second time, when the others are done. What fails twice has failed. What passes the second time is named as
 unsteady: a fault of the test or of the code.
 """
-import argparse, concurrent.futures, os, re, resource, signal, subprocess, sys, threading, time
-import originals
+import argparse, concurrent.futures, glob, os, re, resource, signal, subprocess, sys, threading, time
+from support import originals
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+# The tables below name a script without its folder, so no two scripts may have the same name.
+FOLDERS = {os.path.basename(path)[:-3]: os.path.dirname(path) for path in glob.glob("*/*.py", root_dir=HERE) if not path.startswith("support/")}
 # A case waits for servers, time-outs and elections most of its time.
 SIDE_BY_SIDE = 5 * (os.cpu_count() or 1)
 # A process that takes longer is stuck.
 SECONDS_A_PROCESS = 600
 # Each case of these is a process of its own. Longest first, so that none is left alone at the end.
-SPLIT = ["backups", "rolling", "leasing", "mirror", "cluster", "grpcproxy", "proxy", "srv", "auth", "etcdctl", "etcdctl_cluster", "etcdctl_v2", "peers", "v2_cluster", "discovery", "documents", "doctor", "kubernetes", "repair", "packages",
-         "followers", "upstream", "transport", "upgrades"]
+SPLIT = ["backups", "migration", "leasing", "mirror", "membership", "grpc_proxy", "http_proxy", "srv_records", "auth", "etcdctl", "etcdctl_cluster",
+         "etcdctl_v2", "peer_links", "v2_cluster", "tokens", "guides", "doctor", "kubernetes_calls", "member_replace", "packages", "followers",
+         "grpc_upstream", "http_transport", "upgrades"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.
-WHOLE = ["checks", "checks --at follower LEASE", "checks --at grpc-proxy WATCH", "checks --at mirror KV", "v2", "pages", "concurrency", "gateway", "exchange", "etcdutl", "damage", "disks", "lines", "gateway_tcp", "certificates", "services", "once",
-         "later", "space", "console keys hostile off", "outside", "client_ports", "guide", "flags", "mixed", "spellings"]
+WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH", "acceptance --at mirror KV", "v2", "http_pages",
+         "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
+         "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off", "extreme_inputs", "client_ports", "start_forms", "flags",
+         "beside_36_and_37", "flag_values"]
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
-MATRIX = ["checks %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
-MATRIX += ["checks --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
-MATRIX += ["checks --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % kind for kind in (
+MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
+MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
+MATRIX += ["acceptance --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % kind for kind in (
     "member", "follower", "follower-of-go", "go-follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
 MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
-    "v2 keys fields random history", "services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "gateway GW-04 GW-08 GW-11")]
-MIXED = ["mixed @3.6 there_and_back"] + ["mixed @3.7 " + case for case in ("upgraded", "founded", "joining", "downgraded")]
+    "v2 keys fields random history", "grpc_services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "json_gateway GW-04 GW-08 GW-11")]
+MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in ("upgraded", "founded", "joining", "downgraded")]
 # Long, or much the same as others: of `--proof`, side by side.
-LONG = MIXED + MATRIX + ["upgrades rolling", "transport readers large_reads"]
-LONG += ["backups bucket", "doctor changes", "console state keyboard full rights fronts million", "packages", "rolling", "leasing together", "leasing sequence", "v2_cluster snapshots", "tools", "tools @3.5", "etcdctl @3.5 steps", "checks @3.5", "services @3.5", "pages @3.5", "crash 200", "live --seconds 2", "workloads 1200 12"]
+LONG = MIXED + MATRIX + ["upgrades rolling", "http_transport readers large_reads"]
+LONG += ["backups bucket", "doctor changes", "console state keyboard full rights fronts million", "packages", "migration", "leasing together",
+         "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands", "etcdctl_long_commands @3.5", "etcdctl @3.5 steps", "acceptance @3.5",
+         "grpc_services @3.5", "http_pages @3.5", "crashes 200", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
-PROOF = ["auth guessing load", "console cost", "grpcproxy profiles", "costs", "ranges", "slow_readers", "connections", "abuse", "losses", "threads",
-         "followers cost", "upstream paces", "disks copy_memory again_and_again"]
+PROOF = ["auth guessing load", "console cost", "grpc_proxy profiles", "request_costs", "large_ranges", "slow_readers", "crowded_ports", "bad_clients",
+         "recovery", "threads", "followers cost", "grpc_upstream paces", "failing_disks copy_memory again_and_again"]
 
 
 class Job:
@@ -52,7 +61,7 @@ class Job:
 
     def run(self):
         began = time.time()
-        words = ["/usr/bin/python3", os.path.join(HERE, self.script + ".py")] + self.cases
+        words = ["/usr/bin/python3", path_of(self.script)] + self.cases
         self.process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", cwd=HERE,
                                         start_new_session=True, env=variables(self.release))
         alarm = threading.Timer(SECONDS_A_PROCESS, self.stop)
@@ -85,7 +94,7 @@ class Job:
 
     def narrow(self):
         """Before the second run: leaves out the cases that passed, if the failures name theirs."""
-        if self.script == "checks":
+        if self.script == "acceptance":
             self.cases = self.cases + [case for case in cases_of(self.script, self.release) if any(case in line for line in self.failures)]
 
     @property
@@ -99,6 +108,10 @@ class Job:
               % (said, "FAIL" if self.failed else "ok", self.name, self.passed + self.failed, self.seconds, self.processor), flush=True)
 
 
+def path_of(script):
+    return os.path.join(HERE, FOLDERS[script], script + ".py")
+
+
 def variables(release):
     """Those by which a script finds the originals of a release."""
     if not release:
@@ -108,7 +121,7 @@ def variables(release):
 
 
 def cases_of(script, release):
-    done = subprocess.run(["/usr/bin/python3", os.path.join(HERE, script + ".py"), "--list"], stdout=subprocess.PIPE, text=True, cwd=HERE,
+    done = subprocess.run(["/usr/bin/python3", path_of(script), "--list"], stdout=subprocess.PIPE, text=True, cwd=HERE,
                           env=variables(release))
     # A script whose programs are missing says so instead.
     return [] if done.returncode or done.stdout.startswith("SKIPPED") else done.stdout.splitlines()
@@ -129,6 +142,15 @@ def jobs_of(line, words):
     if script in SPLIT:
         return [Job(script, [case], release) for case in cases] or ([] if words else [Job(script, [], release)])
     return [Job(script, cases, release)] if cases else []
+
+
+def named(names, lines):
+    """The lines of the scripts and folders with these names."""
+    known = {line: {line.split()[0], FOLDERS[line.split()[0]]} for line in lines}
+    unknown = set(names).difference(*known.values())
+    if unknown:
+        sys.exit("no script or folder is named %s" % " or ".join(sorted(unknown)))
+    return [line for line in lines if known[line] & set(names)]
 
 
 def available(lines):
@@ -153,7 +175,7 @@ def main():
     options = parser.parse_args()
     every = list(dict.fromkeys(WHOLE + SPLIT + LONG + PROOF))
     if options.scripts:
-        lines = [line for line in every if line.split()[0] in options.scripts]
+        lines = named(options.scripts, every)
     else:
         lines = LONG + PROOF if options.proof else [line for line in every if line not in LONG + PROOF]
     began = time.time()

@@ -1,0 +1,255 @@
+"""What members and proxies do alike for all clients: the access log, the PROXY protocol, limits, and upgrades without a refused connection.
+
+usage: client_ports.py [case ...]
+"""
+import http.client, re, ssl
+from support.fronts import *
+from support.proxies import Proxy, ask
+
+need(OURS, "our etcd")
+
+
+def entries(path):
+    with open(path) as f:
+        return [json.loads(line) for line in f]
+
+
+def entry(path, **wanted):
+    """The first entry with these values, as soon as it is there."""
+    found = []
+
+    def is_there():
+        found[:] = [e for e in entries(path) if all(e.get(name) == value for name, value in wanted.items())]
+        return found
+    until(is_there)
+    return found[0] if found else {}
+
+
+def with_log():
+    path = scratch("access")
+    return path, ["--access-log", path, "--access-log-format", "json"]
+
+
+def put_and_look(score, name, endpoint, path, upstream=None):
+    client = Client(endpoint)
+    client.call("KV/Put", key=b"/registry/pods/a", value=b"secret")
+    client.close()
+    line = entry(path, uri="/etcdserverpb.KV/Put")
+    seen = [line.get(field) for field in ("remote_addr", "request_method", "status", "grpc_status", "key_prefix", "upstream_addr")]
+    score.equal("%s logs a put" % name, seen, ["127.0.0.1", "POST", 200, 0, "/registry/pods/", upstream])
+    score.check("%s logs sizes and the time" % name, line.get("body_bytes_received", 0) > 20 and line["body_bytes_sent"] > 5 and line["request_time"] > 0, line)
+    with open(path) as f:
+        score.check("%s logs no value" % name, "secret" not in f.read())
+
+
+def access_log(score):
+    """A put through a member and both proxies leaves a line at each."""
+    member_log, flags = with_log()
+    member = Server(OURS, flags=flags)
+    put_and_look(score, "a member", member.endpoint, member_log)
+    ask(member.client, "PUT", "/v2/keys/a?value=secret")
+    score.equal("the query is left out", entry(member_log, request_method="PUT").get("uri"), "/v2/keys/a")
+    path, flags = with_log()
+    front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer], flags)
+    front.wait_endpoints()
+    put_and_look(score, "the HTTP proxy", front.endpoint, path, member.endpoint)
+    path, flags = with_log()
+    front = proxy(OURS, member.endpoint, *flags)
+    put_and_look(score, "the gRPC proxy", front.endpoint, path, member.endpoint)
+
+
+def users(score):
+    """The user of a sign-in and of a token."""
+    path, flags = with_log()
+    member = Server(OURS, flags=flags)
+    for words in (["user", "add", "root:pass"], ["user", "grant-role", "root", "root"], ["auth", "enable"], ["--user", "root:pass", "put", "a", "1"]):
+        code, out, err = ctl(member.endpoint, *words)
+        score.equal(" ".join(words), code, 0)
+    score.equal("a sign-in", entry(path, uri="/etcdserverpb.Auth/Authenticate").get("remote_user"), "root")
+    score.equal("a token", entry(path, uri="/etcdserverpb.KV/Put").get("remote_user"), "root")
+    with open(path) as f:
+        score.check("no password is logged", "pass" not in f.read())
+
+
+def rotation(score):
+    """After SIGHUP the lines go to a new file, and the member serves on."""
+    path, flags = with_log()
+    member = Server(OURS, flags=flags)
+    member.get("/version")
+    entry(path, uri="/version")
+    os.rename(path, path + ".1")
+    member.process.send_signal(signal.SIGHUP)
+    score.check("the file is made anew", until(lambda: os.path.exists(path)))
+    member.get("/v2/members")
+    score.equal("the next request is in the new file", entry(path, uri="/v2/members").get("status"), 200)
+
+
+class WithTLS(Server):
+    """A member whose port serves http and https."""
+
+    def arguments(self):
+        words = super().arguments()
+        words[words.index("--listen-client-urls") + 1] += ",https://" + self.endpoint
+        return words + ["--auto-tls"]
+
+
+HEADER = b"PROXY TCP4 192.0.2.1 192.0.2.2 40022 2379\r\n"
+
+
+def status(port, header=b"", tls=False, source="127.0.0.1", path="/version"):
+    """The status of a GET after these bytes; 0 if the connection ends without one."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
+    try:
+        connection.sock = socket.create_connection(("127.0.0.1", port), 5, (source, 0))
+        connection.sock.sendall(header)
+        if tls:
+            context = ssl.create_default_context()
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection.sock = context.wrap_socket(connection.sock)
+        connection.request("GET", path)
+        return connection.getresponse().status
+    except (OSError, http.client.HTTPException):
+        return 0
+    finally:
+        connection.close()
+
+
+def proxy_protocol(score):
+    """The address in the header counts, with and without TLS, and through the gateway."""
+    path, flags = with_log()
+    member = WithTLS(OURS, flags=flags + ["--proxy-protocol", "optional"])
+    score.equal("a header before HTTP", status(member.client, HEADER), 200)
+    score.equal("names the client", entry(path, uri="/version").get("remote_addr"), "192.0.2.1")
+    score.equal("a header before TLS", status(member.client, HEADER, tls=True, path="/v2/members"), 200)
+    score.equal("names the client too", entry(path, uri="/v2/members").get("remote_addr"), "192.0.2.1")
+    score.equal("a malformed header", status(member.client, b"PROXY TCP4 nonsense\r\n"), 0)
+    score.check("is logged with its text", until(lambda: "proxy protocol: malformed header" in member.tail()), member.tail())
+    member.flags[-1] = "on"
+    member.stop()
+    member.start(wait=False)
+    port = free_port()
+    FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint, "--send-proxy-protocol"], port)
+    score.check("a client of the gateway is served", until(lambda: status(port, source="127.0.0.9", path="/v2/machines") == 200))
+    score.equal("under its own address", entry(path, uri="/v2/machines").get("remote_addr"), "127.0.0.9")
+    score.equal("a client without a header is refused", status(member.client), 0)
+
+
+def limits(score):
+    """A client beyond its limits gets UNAVAILABLE, another one is served."""
+    path, flags = with_log()
+    member = Server(OURS, flags=flags + ["--max-open-requests-per-client", "3", "--proxy-protocol", "optional"])
+    client = Client(member.endpoint)
+    watches = [Watch(member.endpoint) for _ in range(3)]
+    for watch in watches:
+        watch.create(b"a")
+        score.check("a watch is open", watch.next() is not None)
+    try:
+        client.call("KV/Range", key=b"a")
+        score.check("the fourth request is refused", False)
+    except client.grpc.RpcError as error:
+        score.equal("the fourth request is refused", error.code(), client.grpc.StatusCode.UNAVAILABLE)
+        score.check("with the flag's name", "--max-open-requests-per-client" in error.details(), error.details())
+    score.equal("another client is served", status(member.client, HEADER), 200)
+    watches[0].call.cancel()
+    score.check("a watch that ends makes space", until(lambda: status(member.client) == 200))
+    score.check("the log counts refusals", until(lambda: "above the limits of their clients" in member.tail()), member.tail())
+
+
+def named_clients(score):
+    """Proxies name the clients of gRPC calls; a member believes those that it is told to trust."""
+    for flags, expected in (([], "127.0.0.1"), (["--trusted-proxies", "127.0.0.0/8"], "192.0.2.7")):
+        path, log = with_log()
+        member = Server(OURS, flags=log + flags)
+        front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer])
+        front.wait_endpoints()
+        for name, endpoint in (("HTTP", front.endpoint), ("gRPC", proxy(OURS, member.endpoint).endpoint)):
+            client = Client(endpoint)
+            client.call("KV/Put", key=name.encode(), metadata=[("x-forwarded-for", "192.0.2.7")])
+            client.close()
+            line = entry(path, uri="/etcdserverpb.KV/Put", key_prefix=name)
+            score.equal("the %s proxy names the client, %s" % (name, flags), (line.get("http_x_forwarded_for"), line.get("remote_addr")),
+                        ("192.0.2.7, 127.0.0.1", expected))
+
+
+class Caller:
+    """Connects and asks all the time, and keeps what went wrong."""
+
+    def __init__(self, port, path="/version"):
+        self.port, self.path, self.failures, self.count, self.ends = port, path, [], 0, False
+        self.thread = threading.Thread(target=self.run, daemon=True)
+        self.thread.start()
+
+    def run(self):
+        while not self.ends:
+            connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
+            try:
+                connection.connect()
+                connection.request("GET", self.path, headers={"Connection": "close"})
+                connection.getresponse().read()
+                self.count += 1
+            except (OSError, http.client.HTTPException) as error:
+                self.failures.append(repr(error))
+            finally:
+                connection.close()
+
+    def stop(self):
+        self.ends = True
+        self.thread.join()
+
+
+def upgraded(score, name, server, port, path="/version"):
+    """The process starts anew under its number, and no connection is refused."""
+    caller = Caller(port, path)
+    for _ in range(2):
+        began = os.path.getsize(server.log)
+        server.process.send_signal(signal.SIGUSR2)
+
+        def serves_again():
+            with open(server.log) as f:
+                f.seek(began)
+                return bool(re.search(READY, f.read()))
+        score.check("%s starts anew" % name, until(serves_again, 30), server.tail() if hasattr(server, "tail") else server.text()[-2000:])
+        seen = caller.count
+        score.check("%s serves on" % name, until(lambda: caller.count > seen + 5, 30))
+    caller.stop()
+    score.check("%s refuses no connection" % name, not caller.failures, "%d of %d: %s" % (len(caller.failures), caller.count, caller.failures[:3]))
+    score.equal("%s is the same process" % name, server.process.poll(), None)
+
+
+READY = r"ready to serve client requests|started listening on client requests|started gRPC proxy|ready to proxy client requests"
+
+
+def upgrade(score):
+    """SIGUSR2 under clients that connect all the time."""
+    member = Server(OURS)
+    upgraded(score, "a member", member, member.client)
+    front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer])
+    upgraded(score, "the HTTP proxy", front, front.port)
+    front = proxy(OURS, member.endpoint)
+    upgraded(score, "the gRPC proxy", front, front.port, "/health")
+    port = free_port()
+    front = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint], port)
+    upgraded(score, "the gateway", front, port)
+
+
+def socket_activation(score):
+    """A port that somebody else opened, as systemd does."""
+    port = free_port()
+    listener = socket.create_server(("127.0.0.1", port))
+    waiting = socket.create_connection(("127.0.0.1", port))
+    waiting.sendall(b"GET /version HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
+    member = Server(OURS)
+    shell = 'exec env LISTEN_FDS=1 LISTEN_PID=$$ "$0" "$@" 3<&%d' % listener.fileno()
+    log = scratch("log")
+    with open(log, "ab") as out:
+        process = subprocess.Popen(["/bin/bash", "-c", shell, OURS, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint],
+                                   pass_fds=[listener.fileno()], stdout=out, stderr=out)
+    try:
+        waiting.settimeout(20)
+        score.check("a client from before the start gets its reply", waiting.recv(100).startswith(b"HTTP/1.1 "), open(log).read()[-1000:])
+    finally:
+        process.kill()
+        process.wait()
+
+
+Score("client_ports").run([access_log, users, rotation, proxy_protocol, limits, named_clients, upgrade, socket_activation])

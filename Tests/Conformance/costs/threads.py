@@ -1,0 +1,122 @@
+"""Programs with several threads: each does its part, and nobody can tell them from one.
+
+usage: threads.py [case ...]
+"""
+import base64, http.client, ssl, threading
+from support.fronts import *
+from support.proxies import Proxy, ask
+
+need(OURS, "our etcd")
+need("/usr/bin/h2load", "h2load of nghttp2-client")
+score = Score("threads")
+
+
+def shares(front, names, work):
+    """The parts of the processor time that the threads take of `work`."""
+    def spent():
+        return [time for name, time in thread_times(front.process.pid) if name in names]
+    before = spent()
+    work()
+    after = spent()
+    used = [b - a for a, b in zip(before, after)]
+    parts = [round(each / sum(used), 2) for each in used]
+    print("threads: parts of the work: %s" % parts, flush=True)
+    return parts
+
+
+def requests(url, count, connections, calls=1, options=()):
+    code, out, err = run(["h2load", "-n", str(count), "-c", str(connections), "-m", str(calls), "-t", "1"] + list(options) + [url], timeout=120)
+    score.check("all %d requests to %s are answered" % (count, url.split("/", 3)[3]), code == 0 and "%d succeeded" % count in out, out + err)
+
+
+def http_proxy():
+    member = Server(OURS, flags=["--enable-v2"])
+    ask(member.client, "PUT", "/v2/keys/a?value=1")
+    front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer], ["--threads", "2"])
+    front.wait_endpoints()
+    url = front.url + "/v2/keys/a"
+    requests(url, 1000, 20, options=["--h1"])
+    before = front.metric("etcd_proxy_requests_total")
+    parts = shares(front, ["loop", "etcd-proxy"], lambda: requests(url, 20000, 40, options=["--h1"]))
+    score.check("both threads of the HTTP proxy do the same work", len(parts) == 2 and min(parts) >= 0.45, parts)
+    score.equal("the page of metrics counts the requests of both", int(front.metric("etcd_proxy_requests_total") - before) // 100, 200)
+    # The page is the same on each thread.
+    counts = {ask(front.port, "GET", "/metrics").body.decode().count('etcd_proxy_endpoints{state="healthy"} 1\n') for _ in range(6)}
+    score.equal("and the members once", counts, {1})
+    # One thread after the other gets the end of a member.
+    member.kill()
+    score.check("without a member every thread says so", until(lambda: all(ask(front.port, "GET", "/v2/keys/a").status in (502, 503) for _ in range(6))))
+    member.start()
+    score.check("and serves again with it", until(lambda: all(ask(front.port, "GET", "/v2/keys/a").status == 200 for _ in range(6)), 40))
+    score.equal("it ends when it is told to", front.stop(), -signal.SIGTERM)
+    member.kill()
+
+
+def gateway():
+    member = Server(OURS)
+    port = free_port()
+    front = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint, "--threads", "2"], port)
+    url = "http://127.0.0.1:%d/version" % port
+    requests(url, 1000, 20, options=["--h1"])
+    parts = shares(front, ["etcd-gateway"], lambda: requests(url, 20000, 40, options=["--h1"]))
+    score.check("both threads of the gateway do the same work", len(parts) == 2 and min(parts) >= 0.45, parts)
+    front.kill()
+    member.kill()
+
+
+class WithTLS(Server):
+    """A member whose port serves http and https."""
+
+    def arguments(self):
+        words = super().arguments()
+        words[words.index("--listen-client-urls") + 1] += ",https://" + self.endpoint
+        return words + ["--auto-tls"]
+
+
+class Writer:
+    """Writes values of all sizes to a key of its own and reads them back, until it is told to end."""
+
+    def __init__(self, member, number, secure):
+        context = ssl._create_unverified_context()
+        self.connection = (http.client.HTTPSConnection(member.endpoint, context=context, timeout=30) if secure
+                           else http.client.HTTPConnection(member.endpoint, timeout=30))
+        self.key = base64.b64encode(b"own%d" % number).decode()
+        self.number, self.count, self.wrong, self.ends = number, 0, "", False
+        self.thread = threading.Thread(target=self.run)
+        self.thread.start()
+
+    def call(self, path, **fields):
+        self.connection.request("POST", "/v3/kv/" + path, json.dumps(dict(fields, key=self.key)))
+        return json.loads(self.connection.getresponse().read())
+
+    def run(self):
+        try:
+            while not self.ends and not self.wrong:
+                self.count += 1
+                text = base64.b64encode(b"%d-%d " % (self.number, self.count) * (1 + self.count * 97 % 3000)).decode()
+                self.call("put", value=text)
+                if self.call("range")["kvs"][0]["value"] != text:
+                    self.wrong = "value %d" % self.count
+        except (OSError, http.client.HTTPException, ValueError, KeyError) as error:
+            self.wrong = repr(error)
+
+    def end(self):
+        self.ends = True
+        self.thread.join(30)
+        return self.wrong or self.thread.is_alive() and "stuck" or self.count < 20 and "only %d values" % self.count
+
+
+def members():
+    """Connections move between the loop and the I/O threads while they are served, with and without TLS."""
+    options = grpc_options(message("PutRequest")(key=b"k", value=b"v" * 256))
+    for secure in (False, True):
+        member = WithTLS(OURS, flags=["--threads", "3"])
+        writers = [Writer(member, number, secure) for number in range(6)]
+        url = ("https" if secure else "http") + "://" + member.endpoint + "/etcdserverpb.KV/Put"
+        for connections, calls in ((1, 1), (50, 10), (1, 1), (100, 1)):
+            requests(url, 10000 if connections > 1 else 300, connections, calls, options)
+        score.equal("each client reads what it wrote (%s)" % ("TLS" if secure else "plain"), [writer.end() for writer in writers], [False] * 6)
+        score.equal("the member ends when it is told to", member.stop(), -signal.SIGTERM)
+
+
+score.run([http_proxy, gateway, members])

@@ -1,0 +1,219 @@
+"""What `make package` and `make install` give, installed on machines with a bare Debian 12; and the guide for operators, followed on three of them.
+
+usage: packages.py [--prepare | case ...]
+
+  --prepare    only makes the packages and the machines' common root file system. Otherwise the first case does it
+"""
+import concurrent.futures
+from support.workstation import *
+from support.lib import _running
+
+score = Score("packages")
+DIST = os.path.join(originals.FOLDER, "dist")
+GUIDE = os.path.join(ROOT, "docs", "operations.md")
+
+
+def prepare():
+    """Makes the packages, and fetches what the machines need to install them. Side by side, one process does it for all."""
+    need_machines()
+    os.makedirs(originals.FOLDER, exist_ok=True)
+    with open(DIST + ".lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not is_fresh():
+            package()
+
+
+def is_fresh():
+    """Whether the packages are newer than all that they are made of."""
+    parts = [OURS, OURCTL, OURUTL, os.path.join(ROOT, "README.md"), os.path.join(ROOT, "CHANGELOG.md")]
+    for folder in ("packaging", "systemd", "docs", "configs"):
+        parts += glob.glob(os.path.join(ROOT, folder, "**"), recursive=True)
+    done = os.path.join(DIST, "done")
+    return os.path.exists(done) and os.path.getmtime(done) > max(os.path.getmtime(part) for part in parts)
+
+
+def package():
+    shutil.rmtree(DIST, ignore_errors=True)
+    command([os.path.join(ROOT, "packaging", "package.sh")],
+            env=dict(os.environ, PROGRAMS=os.path.dirname(OURS), DIST=DIST, DPKG_DEB_COMPRESSOR_TYPE="none"))
+    for old in glob.glob(base() + HOME + "/*.deb"):
+        os.remove(old)
+    made_package = shutil.copy(made("*.deb"), BASE + HOME)
+    for packages in (["%s/%s" % (HOME, os.path.basename(made_package))], ["etcd-server", "etcd-client"], ["podman", "crun", "dbus"]):
+        download(*packages)
+    open(os.path.join(DIST, "done"), "w").close()
+
+
+def made(pattern):
+    found, = glob.glob(os.path.join(DIST, pattern))
+    return found
+
+
+def apt(machine, words):
+    """An operator who keeps the settings when dpkg asks."""
+    return machine.must("apt-get -y --no-install-recommends " + words, timeout=300, input="N\n" * 9)
+
+
+FILL = "export ETCDCTL_API=3; for n in $(seq 100); do etcdctl put key$n value$n; done | sort | uniq -c"
+
+
+def holds(machine, title, version):
+    """Whether a member of that version serves what `FILL` wrote."""
+    ctl = "ETCDCTL_API=3 etcdctl "
+    ready = until(lambda: machine.run(ctl + "endpoint health")[0] == 0, 30)
+    found = machine.run("etcd --version | head -1; %s get key --prefix --keys-only | grep -c key; %s get key100 --print-value-only" % (ctl, ctl))[1].split("\n")[:3]
+    log = "" if ready else machine.run("journalctl -u etcd -n 20 --no-pager")[1]
+    score.check(title, found == ["etcd Version: " + version, "100", "value100"], "%s\n%s" % (found, log))
+
+
+SERVICES = ["etcd", "etcd-proxy", "etcd-gateway", "etcd-grpc-proxy"]
+# What a machine is: without caches, logs and the package manager's own lists.
+FILES = "find / -xdev \\( -path /var/cache -o -path /var/log -o -path /var/lib/dpkg -o -path /var/lib/apt -o -path /var/lib/systemd \\) -prune -o -print"
+
+
+def part_services():
+    """All services start as installed, and none as root. A purge leaves nothing."""
+    machine = Machine(1)
+    before = machine.must(FILES).split("\n")
+    apt(machine, "install ./etcd-swift_*.deb")
+    score.equal("the files are those of the package", machine.run("dpkg --verify etcd-swift")[:2], (0, ""))
+    score.equal("systemd has nothing to say about the services",
+                machine.run("systemd-analyze --man=no verify %s" % " ".join(name + ".service" for name in SERVICES)), (0, "", ""))
+    score.equal("the member runs", machine.run("systemctl is-active etcd; systemctl is-enabled etcd")[1].split(), ["active", "enabled"])
+    machine.must(FILL)
+    holds(machine, "the member serves", VERSION)
+    fronts(machine)
+    score.check("there are manual pages", "member, proxy and gateway" in machine.run("zcat /usr/share/man/man1/etcd.1.gz")[1])
+    score.check("there are release notes", machine.run("zcat /usr/share/doc/etcd-swift/changelog.Debian.gz")[1].startswith("etcd-swift ("))
+    machine.must("apt-get purge -y --autoremove etcd-swift")
+    left = [path for path in set(machine.must(FILES).split("\n")) - set(before) if "etcd" in path]
+    score.equal("a purge leaves nothing", (left, machine.run("getent passwd etcd")[1]), ([], ""))
+
+
+def fronts(machine):
+    """The proxies and the gateway in front of the machine's member, as installed."""
+    for name, port in zip(SERVICES[1:], (23791, 23790, 23792)):
+        code, out, err = machine.run("systemctl start " + name)
+        score.check("%s starts as installed" % name, code == 0, out + err + machine.run("journalctl -n 20 --no-pager -u " + name)[1])
+        code, out, err = machine.run("etcdctl --endpoints 127.0.0.1:%d get key1 --print-value-only" % port)
+        score.equal("and a client reads through it", (code, out), (0, "value1\n"))
+    users = machine.must("for unit in %s; do stat -c %%u /proc/$(systemctl show -p MainPID --value $unit); done" % " ".join(SERVICES)).split()
+    score.check("no service runs as root", len(users) == 4 and "0" not in users, users)
+
+
+def part_debian():
+    """In the place of Debian's own packages, and back: each goes on with the data and settings of the other."""
+    machine = Machine(1)
+    apt(machine, "install etcd-server etcd-client")
+    machine.must(FILL)
+    machine.must("echo ETCD_SNAPSHOT_COUNT=5000 >> /etc/default/etcd; systemctl restart etcd")
+    old = machine.must("etcd --version").split()[2]
+    apt(machine, "install ./etcd-swift_*.deb")
+    holds(machine, "ours goes on with the data of Debian's", VERSION)
+    environment = machine.must("cat /proc/$(systemctl show -p MainPID --value etcd)/environ")
+    score.check("and with its settings", "ETCD_SNAPSHOT_COUNT=5000" in environment, environment)
+    apt(machine, "install --reinstall ./etcd-swift_*.deb")
+    holds(machine, "and after an upgrade", VERSION)
+    machine.must("dpkg --purge etcd-server && systemctl restart etcd")
+    holds(machine, "and after a purge of Debian's, which deletes its directory", VERSION)
+    said = apt(machine, "install etcd-server etcd-client")
+    holds(machine, "Debian's goes on with the data of ours", old)
+    score.check("the removal says what it did", "can start from them" in said, said)
+    machine.must("dpkg --purge etcd-swift")
+    machine.must("systemctl restart etcd")
+    holds(machine, "a purge of ours leaves the data to Debian's", old)
+
+
+def part_archive():
+    """Unpacked on a machine that has none of its libraries, and run where there is nothing but glibc."""
+    machine = Machine(1)
+    shutil.copy(made("*.tar.gz"), machine.home)
+    machine.must("tar -C /usr/local --strip-components=1 -xzf *.tar.gz && systemctl daemon-reload && systemctl start etcd")
+    machine.must(FILL)
+    holds(machine, "the member of the archive serves", VERSION)
+    root = glibc(machine)
+    command(["tar", "-C", root, "--strip-components=1", "-xzf", made("*.tar.gz")])
+    process = alone(root, "with glibc only", ["/bin/etcd", "--data-dir", "/data"])
+    process.kill()
+    # Discovery loads libcurl.
+    process = Alone(root, ["/bin/etcd", "--data-dir", "/other", "--discovery", "http://127.0.0.1:1/token"])
+    score.check("discovery too", until(lambda: "error connecting to http://127.0.0.1:1" in process.said), process.said)
+
+
+def glibc(machine):
+    """A root file system with this library only."""
+    root = scratch("glibc")
+    for path in machine.must("dpkg -L libc6").split():
+        if re.search(r"/ld-linux|/lib\w+\.so", path):
+            os.makedirs(os.path.dirname(root + path), exist_ok=True)
+            shutil.copy(machine.root + machine.must("realpath " + path).strip(), root + path)
+    return root
+
+
+class Alone:
+    """A program that has a root file system for itself, as in a container."""
+    MOUNTS = "PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin; cd \"$0\"; mkdir -p proc dev; mount -t proc proc proc; mount --rbind /dev dev; exec chroot . \"$@\""
+
+    def __init__(self, root, words, env={}):
+        self.log = scratch("log")
+        self.process = subprocess.Popen(self.command(root, words), env=env, stdout=open(self.log, "wb"), stderr=subprocess.STDOUT)
+        started(self)
+
+    @classmethod
+    def command(cls, root, words):
+        return [shutil.which("unshare"), "--mount", "--pid", "--fork", "--kill-child", "/bin/sh", "-ec", cls.MOUNTS, root] + words
+
+    @property
+    def said(self):
+        return open(self.log).read()
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+        if self in _running:
+            _running.remove(self)
+
+
+def alone(root, title, words, env={}):
+    """Starts a member in a root file system, and uses it with the `etcdctl` beside it."""
+    process = Alone(root, words, env)
+
+    def ctl(*more):
+        return run(Alone.command(root, [os.path.join(os.path.dirname(words[0]), "etcdctl"), *more]))
+    score.check("a member %s is healthy" % title, until(lambda: ctl("endpoint", "health")[0] == 0), process.said[-2000:])
+    score.equal("and serves", ctl("put", "a", "1")[:2] + ctl("get", "a")[:2], (0, "OK\n", 0, "a\n1\n"))
+    return process
+
+
+def part_guide():
+    network()
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        machines = list(pool.map(Machine, (1, 2, 3)))
+    with open(GUIDE) as f:
+        page = f.read()
+    Workstation(score, machines).follow(page, set(re.findall(r"^## (.*)$", page, re.M)) - {"Containers"})
+
+
+def part_containers():
+    """By podman, which unpacks and starts the image itself."""
+    machine = Machine(1)
+    apt(machine, "install podman crun dbus")
+    # Its usual ways need devices that this machine lacks.
+    machine.must("printf '[storage]\\ndriver=\"vfs\"\\nrunroot=\"/run/containers\"\\ngraphroot=\"/var/lib/containers\"\\n' > /etc/containers/storage.conf; "
+                 "printf '[containers]\\ncgroups=\"disabled\"\\n' > /etc/containers/containers.conf")
+    shutil.copytree(made("*-image"), machine.home + "/etcd-swift-image")
+    workstation = Workstation(score, [machine])
+    with open(GUIDE) as f:
+        workstation.follow(f.read(), {"Containers"})
+    workstation.expect("OK")
+    score.check("the member is reached from elsewhere", run([OURCTL, "--endpoints", machine.address + ":2379", "get", "greeting"])[1] == "greeting\nhello\n")
+
+
+PARTS = {"services": part_services, "debian": part_debian, "archive": part_archive, "containers": part_containers, "guide": part_guide}
+
+if __name__ == "__main__":
+    if "--prepare" in sys.argv:
+        sys.exit(prepare())
+    if "--list" not in sys.argv:
+        within(prepare)
+    score.run(PARTS)

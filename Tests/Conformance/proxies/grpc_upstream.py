@@ -1,0 +1,145 @@
+"""The gRPC proxy in front of members that are away, cut off, hanging, or of a later release; and progress from several sources.
+
+usage: grpc_upstream.py [part ...]
+"""
+import concurrent.futures
+import signal
+import statistics
+import time
+
+import grpc
+
+from support.fronts import Watch, fetch, proxy
+from support.lib import OURS, Client, Score, Server, free_port, scratch, until
+from support.relays import RelayedCluster
+
+
+def watching(endpoint, *prefixes, **fields):
+    watch = Watch(endpoint)
+    for prefix in prefixes:
+        watch.create(prefix + b"/", range_end=prefix + b"0", **fields)
+        assert watch.next().created
+    return watch
+
+
+def progress(score):
+    """Progress lies between the events before and behind it, wherever a client's watchers are served."""
+    member = Server(OURS)
+    front = proxy(OURS, member.endpoint, "--mirror", "in/", "--data-dir", scratch("proxy"))
+    assert member.watched(1)
+    client = Client(member.endpoint)
+    future = watching(front.endpoint, b"out", start_revision=1000000)
+    watches = {prefixes: watching(front.endpoint, *prefixes) for prefixes in ((b"in",), (b"out",), (b"in", b"out"))}
+    written = {}
+    for number in range(150):
+        prefix = (b"in", b"out", b"out")[number % 3]
+        written[client.call("KV/Put", key=prefix + b"/k").header.revision] = prefix
+        for watch in watches.values():
+            watch.progress()
+    for prefixes, watch in watches.items():
+        seen, reports, wrong = [], [], 0
+        while len(reports) < 150 and (reply := watch.next()):
+            seen += [event.kv.mod_revision for event in reply.events]
+            if reply.watch_id == -1:
+                reports.append(reply.header.revision)
+                wrong += sorted(seen) != [revision for revision in written if written[revision] in prefixes and revision <= reports[-1]]
+        score.equal("%r: replies, wrong ones, the last" % (prefixes,), (len(reports), wrong, reports[-1:]), (150, 0, [max(written)]))
+    score.equal("a watcher of a future revision gets nothing", future.next(0.1), None)
+
+
+def paces(score):
+    """Periodic progress keeps its interval, and one reader at a mirror waits for nobody."""
+    member = Server(OURS, flags=["--experimental-watch-progress-notify-interval", "100ms"])
+    watch, began = watching(member.endpoint, b"a", progress_notify=True), time.time()
+    score.check("twenty reports at 100 ms", all(watch.next() for _ in range(20)) and 1.8 < time.time() - began < 3, time.time() - began)
+    client = Client(proxy(OURS, member.endpoint, "--mirror", "all", "--data-dir", scratch("proxy")).endpoint)
+    assert member.watched(2)
+    times = []
+    for _ in range(200):
+        began = time.time()
+        client.call("KV/Range", key=b"a")
+        times.append(time.time() - began)
+    score.check("one read after the other", statistics.median(times) < 0.01, statistics.median(times))
+
+
+def outage(score):
+    """A watch that begins while no member can judge it."""
+    member = Server(OURS)
+    front = proxy(OURS, member.endpoint)
+    early, late = watching(front.endpoint, b"a"), Watch(front.endpoint)
+    member.kill()
+    late.create(b"a/", range_end=b"a0")
+    score.equal("it is not refused", late.next(3), None)
+    member.start()
+    score.check("it is created", not late.next(10).canceled)
+    Client(member.endpoint).call("KV/Put", key=b"a/k")
+    score.equal("it gets the event", (len(late.events(1)), len(early.events(1))), (1, 1))
+
+
+def cut_off(cluster, member):
+    name, lost = b"x-server-from: %x" % member.member_id, set()
+    for place, relay in enumerate(cluster.relays):
+        def swallows(piece, connection, is_reply, place=place):
+            if name in piece.lower() or cluster.members[place] is member:
+                lost.add((place, connection))
+            return (place, connection) in lost and cluster.is_cut
+        relay.swallows = swallows
+    cluster.is_cut = False
+    # The relays learn whose each connection is from its first bytes.
+    cluster.restart(member, OURS)
+    return lambda is_cut: setattr(cluster, "is_cut", is_cut)
+
+
+def hanging(cluster, member):
+    return lambda hangs: member.process.send_signal(signal.SIGSTOP if hangs else signal.SIGCONT)
+
+
+def left(score, fault):
+    """The proxy leaves a member that cannot serve, with its watches, and comes back."""
+    cluster = RelayedCluster([OURS] * 3)
+    front = proxy(OURS, cluster.endpoints)
+    switch = fault(cluster, cluster.members[2])
+    cluster.lead(cluster.members[0])
+    client = Client(front.endpoint)
+
+    def serving():
+        replies = [client.attempt("KV/Put", key=b"a", timeout=2) for _ in range(9)]
+        return {reply[1].header.member_id if reply[0] == "ok" else reply for reply in replies}
+    ids = [member.member_id for member in cluster.members]
+    assert until(lambda: serving() == set(ids))
+    # Streams with a token are not shared, so each member gets some.
+    watches = [Watch(front.endpoint, metadata=[("token", "any")]) for _ in range(9)]
+    for watch in watches:
+        watch.create(b"b")
+        watch.next()
+    switch(True)
+    score.check("the log names it", until(lambda: "gets no calls" in front.tail(), 10))
+    score.equal("the others serve", serving(), set(ids[:2]))
+    client.call("KV/Put", key=b"b")
+    score.check("each watch gets the event, or ends", all(watch.next(8) for watch in watches))
+    switch(False)
+    score.check("it serves again", until(lambda: serving() == set(ids), 30))
+
+
+def later_calls(score):
+    """A call that only the member knows, and /version."""
+    port, path = free_port(), "/etcdserverpb.KV/LaterCall"
+    server = grpc.server(concurrent.futures.ThreadPoolExecutor(2))
+    echo = grpc.unary_stream_rpc_method_handler(lambda request, context: iter([request, request]))
+    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("etcdserverpb.KV", {"LaterCall": echo})])
+    server.add_insecure_port("127.0.0.1:%d" % port)
+    server.start()
+    client = Client(proxy(OURS, "127.0.0.1:%d" % port).endpoint)
+    score.equal("it is passed on", list(client.channel.unary_stream(path)(b"a", timeout=10)), [b"a", b"a"])
+    for flags in (["--namespace", "n/"], ["--namespace", "n/", "--forward-pages"]):
+        client = Client(proxy(OURS, "127.0.0.1:%d" % port, *flags).endpoint)
+        score.equal("not with " + " ".join(flags), client.channel.unary_stream(path)(b"a", timeout=5).code(), grpc.StatusCode.UNIMPLEMENTED)
+    server.stop(0)
+    member = Server(OURS)
+    front = proxy(OURS, member.endpoint, "--enable-console=false")
+    score.equal("/version", fetch("http://%s/version" % front.endpoint), (200, member.get("/version")))
+
+
+Score("grpc_upstream").run({
+    "progress": progress, "paces": paces, "outage": outage, "later_calls": later_calls,
+    "cut_off": lambda score: left(score, cut_off), "hanging": lambda score: left(score, hanging)})

@@ -1,0 +1,293 @@
+"""A proxy that mirrors the cluster's keys: `etcd grpc-proxy start --mirror` and `etcd --proxy on --proxy-mirror`.
+
+`acceptance.py --mirror` compares its replies with those of a member. Here: what happens when members go away, when rights change, and when
+only some prefixes are mirrored.
+
+usage: mirror.py [part ...]
+"""
+import http.client
+from support.clusters import *
+from support.fronts import *
+
+need(OURS, "our etcd")
+need(GO, "Debian's etcd-server")
+score = Score("mirror")
+
+
+def mirror(endpoints, *flags, prefixes="all", data=None, port=None):
+    return proxy(OURS, endpoints, "--mirror", prefixes, "--data-dir", data or scratch("proxy"), *flags, port=port)
+
+
+def figure(front, name):
+    return value(fetch("http://%s/metrics" % front.endpoint)[1], name)
+
+
+def is_following(front):
+    return figure(front, "etcd_proxy_mirror_following") == 1
+
+
+def keys(client, serializable=False, **fields):
+    return client.call("KV/Range", key=b"\0", range_end=b"\0", serializable=serializable, **fields)
+
+
+def reads():
+    """Reads cost the members next to nothing, and one watch is enough for all clients."""
+    member = Server(OURS)
+    front = mirror(member.endpoint)
+    client = Client(front.endpoint)
+    for n in range(100):
+        client.call("KV/Put", key=b"k%02d" % n, value=b"v")
+    score.check("reads: it follows", until(lambda: is_following(front)), front.tail())
+    ranges = lambda: member.metric("etcd_mvcc_range_total") or member.metric("etcd_debugging_mvcc_range_total")
+    before = ranges()
+    code, out, err = run(["h2load", "-n", "4000", "-m", "200", *grpc_options(message("RangeRequest")(key=b"k00")),
+                          "http://%s/etcdserverpb.KV/Range" % front.endpoint], timeout=90)
+    assert "4000 succeeded" in out and client.call("KV/Range", key=b"k00").count == 1, out
+    spent = ranges() - before
+    score.check("reads: a member sees few of many at once", spent < 400, spent)
+    streams = [client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k", range_end=b"l"))]))
+               for _ in range(20)]
+    for stream in streams:
+        next(stream)
+    client.call("KV/Put", key=b"k00", value=b"new")
+    score.equal("reads: every watcher gets the event", [next(s).events[0].kv.value for s in streams], [b"new"] * 20)
+    score.equal("reads: the member has one watcher", member.metric("etcd_debugging_mvcc_watcher_total"), 1)
+    for stream in streams:
+        stream.cancel()
+    front.kill()
+    member.kill()
+
+
+def outage():
+    """Members end: reads and open watches go on as configured, the proxy restarts into its last state, and catches up afterwards."""
+    member = Server(OURS)
+    data, port = scratch("proxy"), free_port()
+    front = mirror(member.endpoint, "--stale", "always", data=data, port=port)
+    strict = mirror(member.endpoint)
+    client = Client(front.endpoint)
+    for n in range(10):
+        client.call("KV/Put", key=b"k%d" % n, value=b"v")
+    score.equal("outage: all keys are there", keys(client).count, 10)
+    score.check("outage: the strict one follows too", until(lambda: is_following(strict)), strict.tail())
+    time.sleep(1)  # until both have confirmed their state
+    stream = client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k", range_end=b"l"))]))
+    next(stream)
+    member.kill()
+    reply = keys(client, timeout=10)
+    score.check("outage: a linearizable read is answered, and says that it may be old", reply.count == 10 and reply.header.stale_seconds > 0, reply.header)
+    reply = keys(client, serializable=True)
+    score.check("outage: a serializable one too", reply.count == 10 and reply.header.stale_seconds > 0, reply.header)
+    code, body = fetch("http://%s/health" % front.endpoint)
+    score.check("outage: the proxy stays healthy, and says how old it is", code == 200 and "mirror_age_seconds" in body, (code, body))
+    refusing = Client(strict.endpoint)
+    score.equal("outage: without --stale a serializable read is answered for a while", refusing.attempt("KV/Range", key=b"k1", serializable=True, timeout=6)[0], "ok")
+    score.equal("outage: a linearizable one fails", refusing.attempt("KV/Range", key=b"k1", timeout=6)[0], "error")
+    score.equal("outage: writes fail", client.attempt("KV/Put", key=b"x", timeout=3)[0], "error")
+    front.process.terminate()
+    front.process.wait(15)
+    front = mirror(member.endpoint, "--stale", "always", data=data, port=port)
+    client = Client(front.endpoint)
+    reply = keys(client, timeout=10)
+    score.check("outage: a proxy that restarts has the last state", reply.count == 10 and reply.header.stale_seconds > 0, reply.header)
+    member.start()
+    began = time.time()
+    score.check("outage: it follows again within seconds", until(lambda: is_following(front), 5), front.tail())
+    client.call("KV/Put", key=b"after", value=b"v", timeout=10, wait=True)
+    reply = keys(client)
+    score.check("outage: then replies are new", reply.count == 11 and reply.header.stale_seconds == 0, (reply.count, reply.header))
+    for each in (front, strict, member):
+        each.kill()
+
+
+def prefixes():
+    """Some prefixes, with Go's members: what is not mirrored goes to a member."""
+    for binary in (OURS, GO):
+        member = Server(binary)
+        front = mirror(member.endpoint, prefixes="a/,b/")
+        client, direct = Client(front.endpoint), Client(member.endpoint)
+        for n in range(300):
+            direct.call("KV/Put", key=b"%s/%03d" % (b"abc"[n % 3:n % 3 + 1], n), value=b"v%d" % n)
+        name = "prefixes at %s: " % label(binary)
+        # Two prefixes of a transaction are shown together or not at all.
+        for key, end in ((b"a/", b"a0"), (b"b/", b"b0"), (b"c/", b"c0"), (b"\0", b"\0"), (b"a/003", b""), (b"a/", b"c0")):
+            score.equal(name + "%s to %s" % (key, end), plain(client.call("KV/Range", key=key, range_end=end)),
+                        plain(direct.call("KV/Range", key=key, range_end=end)))
+        wrong = 0
+        for n in range(200):
+            direct.call("KV/Put", key=b"a/x", value=b"%d" % n)
+            wrong += client.call("KV/Range", key=b"a/x").kvs[0].value != b"%d" % n
+        score.equal(name + "each read sees the write before it", wrong, 0)
+        front.kill()
+        member.kill()
+
+
+def rights():
+    """Nobody reads through the mirror what a member would refuse, and a right that is taken away ends within a second."""
+    member = Server(OURS, flags=["--bcrypt-cost", "4"])
+    root = Client(member.endpoint)
+    root.call("KV/Put", key=b"a/1", value=b"v")
+    root.call("KV/Put", key=b"b/1", value=b"v")
+    for name in ("root", "ann"):
+        root.call("Auth/UserAdd", name=name, password="pw")
+    root.call("Auth/UserGrantRole", user="root", role="root")
+    root.call("Auth/RoleAdd", name="r")
+    root.call("Auth/RoleGrantPermission", name="r", perm=message("Permission")(permType=2, key=b"a/", range_end=b"a0"))
+    root.call("Auth/UserGrantRole", user="ann", role="r")
+    front = mirror(member.endpoint, "--mirror-user", "root:pw")
+    client = Client(front.endpoint)
+    score.equal("rights: while authentication is off everybody reads", keys(client).count, 2)
+    stream = client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"a/", range_end=b"a0"))]))
+    next(stream)
+    root.call("Auth/AuthEnable")
+    time.sleep(1)
+    score.equal("rights: then nobody without a name", client.attempt("KV/Range", key=b"a/1", serializable=True)[:2], ("error", 3))
+    token = lambda user: (("token", client.call("Auth/Authenticate", name=user, password="pw").token),)
+    ann, top = token("ann"), token("root")
+    for serializable in (False, True):
+        score.equal("rights: her own keys", client.attempt("KV/Range", key=b"a/1", serializable=serializable, metadata=ann)[0], "ok")
+        score.equal("rights: not the others", client.attempt("KV/Range", key=b"b/1", serializable=serializable, metadata=ann)[:2], ("error", 7))
+        score.equal("rights: not all", client.attempt("KV/Range", key=b"\0", range_end=b"\0", serializable=serializable, metadata=ann)[:2], ("error", 7))
+    score.equal("rights: root reads all", client.call("KV/Range", key=b"\0", range_end=b"\0", metadata=top).count, 2)
+    answered = figure(front, "etcd_proxy_mirror_reads_total")
+    for _ in range(50):
+        client.call("KV/Range", key=b"a/1", metadata=ann)
+    score.check("rights: the mirror answers her", figure(front, "etcd_proxy_mirror_reads_total") - answered > 40)
+    root.call("Auth/UserRevokeRole", name="ann", role="r", metadata=top)
+    gone = time.time()
+    while client.attempt("KV/Range", key=b"a/1", serializable=True, metadata=ann)[0] == "ok" and time.time() < gone + 5:
+        time.sleep(0.01)
+    score.check("rights: taken away within a second", time.time() - gone < 1.2, time.time() - gone)
+    front.kill()
+    member.kill()
+
+
+def http_mirror(member):
+    port = free_port()
+    return FrontProcess([OURS, "--proxy", "on", "--proxy-mirror", "all", "--proxy-stale", "10m", "--data-dir", scratch("proxy"), "--listen-client-urls",
+                         "http://127.0.0.1:%d" % port, "--initial-cluster", "default=http://127.0.0.1:%d" % member.peer], port)
+
+
+def http_proxy():
+    """`etcd --proxy on --proxy-mirror`: gRPC and JSON from the mirror."""
+    member = Server(OURS, flags=["--enable-v2"])
+    front = http_mirror(member)
+    client = Client(front.endpoint)
+    client.call("KV/Put", key=b"k", value=b"v")
+    score.equal("http proxy: gRPC", client.call("KV/Range", key=b"k").kvs[0].value, b"v")
+    post = lambda path, body: json.loads(run(["curl", "-s", "--max-time", "8", "http://%s%s" % (front.endpoint, path), "-d", json.dumps(body)])[1] or "{}")
+    score.equal("http proxy: JSON", post("/v3/kv/range", {"key": "aw=="})["kvs"][0]["value"], "dg==")
+    score.check("http proxy: a put in JSON", "header" in post("/v3/kv/put", {"key": "ag==", "value": "dg=="}))
+    code, body = fetch("http://%s/v2/keys/x" % front.endpoint)
+    score.equal("http proxy: v2", code, 404)
+    score.check("http proxy: the mirror has answered", figure(front, "etcd_proxy_mirror_reads_total") >= 2, fetch("http://%s/metrics" % front.endpoint)[1][-1500:])
+    time.sleep(1)
+    member.kill()
+    reply = post("/v3/kv/range", {"key": "aw=="})
+    score.check("http proxy: JSON during an outage says how old it may be", int(reply.get("header", {}).get("stale_seconds", 0)) > 0, reply)
+    front.kill()
+
+
+FORM = {"content-type": "application/x-www-form-urlencoded"}
+
+
+def keys_v2(endpoint, path, method="GET", form=""):
+    """The open reply to a request for `/v2/keys`."""
+    connection = http.client.HTTPConnection(endpoint, timeout=10)
+    connection.request(method, "/v2/keys" + path, form or None, FORM if form else {})
+    reply = connection.getresponse()
+    reply.connection = connection
+    return reply
+
+
+def whole(reply):
+    """What must be the same from a proxy and a member. The index of Raft changes with each quorum read."""
+    names = ("x-etcd-index", "x-etcd-cluster-id", "x-raft-term", "content-type", "content-length")
+    return reply.status, [reply.headers[name] for name in names], reply.read()
+
+
+V2_WRITES = [
+    ("PUT", "/a/b", "value=1"), ("PUT", "/a/c", "value=%3C%26%3E&ttl=5000"), ("PUT", "/dir", "dir=true&ttl=5000"), ("POST", "/queue", "value=x"),
+    ("PUT", "/a/b", "value=2&prevValue=1"), ("PUT", "/a/b", "value=3&prevExist=true"), ("PUT", "/a/b", "value=4&prevValue=1"), ("PUT", "/dir/x/y", "value="),
+    ("PUT", "/dir", "dir=true&ttl=6000&prevExist=true"), ("DELETE", "/a/b", ""), ("PUT", "/short", "value=1&ttl=1"), ("DELETE", "/dir?recursive=true", ""),
+]
+V2_READS = ["/", "/?recursive=true", "/a", "/a/b", "/a/c/d", "/a/c", "/dir", "/missing", "/_hidden", "/a?recursive=maybe"]
+
+
+def v2():
+    """Replies of the v2 API: the same from the mirror as from a member, for reads, errors, watches and their past."""
+    for binary in (OURS, GO):
+        name = "v2 at %s: " % label(binary)
+        member = Server(binary, flags=["--enable-v2"])
+        keys_v2(member.endpoint, "/first", "PUT", "value=1").read()
+        front = http_mirror(member)
+        answered = lambda: figure(front, "etcd_proxy_mirror_reads_total")
+        score.check(name + "the mirror answers", until(lambda: keys_v2(front.endpoint, "/first?quorum=true").read() and answered() > 0), front.tail())
+        start = int(keys_v2(member.endpoint, "/").headers["x-etcd-index"])
+        stream = keys_v2(front.endpoint, "/?wait=true&recursive=true&stream=true")
+        direct = keys_v2(member.endpoint, "/?wait=true&recursive=true&stream=true")
+        before, differing = answered(), []
+
+        def compare(when):
+            for path in V2_READS:
+                # Go's members list in any order without `sorted`.
+                path += ("&" if "?" in path else "?") + "quorum=true&sorted=true"
+                # A remaining time may change between two replies.
+                pairs = [(whole(keys_v2(front.endpoint, path)), whole(keys_v2(member.endpoint, path))) for _ in range(2)]
+                if all(ours != theirs for ours, theirs in pairs):
+                    differing.append((when, path) + pairs[-1])
+
+        for method, path, form in V2_WRITES:
+            keys_v2(front.endpoint, path, method, form).read()
+            compare((method, path, form))
+        score.equal(name + "replies", differing[:2], [])
+        score.check(name + "most are the mirror's", answered() - before > len(V2_WRITES) * len(V2_READS), answered() - before)
+        # All writes but the refused one have an event, and one key expires.
+        count = len(V2_WRITES)
+        score.equal(name + "events", [stream.readline() for _ in range(count)], [direct.readline() for _ in range(count)])
+        for path in ("/a/b?wait=true&waitIndex=%d" % (start + 1), "/?wait=true&recursive=true&waitIndex=%d" % (start + 3), "/a?wait=true&waitIndex=1&recursive=true"):
+            ours, theirs = keys_v2(front.endpoint, path), keys_v2(member.endpoint, path)
+            score.equal(name + path, (ours.status, ours.readline()), (theirs.status, theirs.readline()))
+        # Neither has an event.
+        keys_v2(member.endpoint, "/a/_hidden/x", "PUT", "value=1").read()
+        keys_v2(member.endpoint, "/a/c", "PUT", "refresh=true&prevExist=true&ttl=9000").read()
+        compare("changes without events")
+        score.equal(name + "changes without events", differing[:2], [])
+        mark = answered()
+        score.check(name + "the mirror answers again", until(lambda: keys_v2(front.endpoint, "/a?quorum=true").read() and answered() > mark, 20), front.tail())
+        plain_read = keys_v2(front.endpoint, "/first")
+        score.check(name + "a reply of now", plain_read.status == 200 and not plain_read.headers["etcd-stale-seconds"])
+        member.kill()
+        old = [keys_v2(front.endpoint, "/first" + query) for query in ("", "?quorum=true")]
+        time.sleep(1)
+        old += [keys_v2(front.endpoint, "/first" + query) for query in ("", "?quorum=true")]
+        score.check(name + "the member is gone", all(reply.status == 200 for reply in old) and all(reply.headers["etcd-stale-seconds"] for reply in old[1:]),
+                    [(reply.status, reply.headers.items()) for reply in old])
+        front.kill()
+
+
+def v2_rights():
+    """After the v2 API's authentication is enabled, nobody reads through the mirror what a member refuses."""
+    for binary in (OURS, GO):
+        name = "v2 rights at %s: " % label(binary)
+        member = Server(binary, flags=["--enable-v2"])
+        keys_v2(member.endpoint, "/secret", "PUT", "value=1").read()
+        front = http_mirror(member)
+        score.check(name + "the mirror answers", until(lambda: keys_v2(front.endpoint, "/secret").read() and figure(front, "etcd_proxy_mirror_reads_total") > 0), front.tail())
+        change = lambda path, body="": run(["curl", "-s", "--max-time", "8", "-u", "root:pw", "-X", "PUT", member.url + "/v2/auth" + path, "-d", body,
+                                            "-H", "content-type: application/json"])[1]
+        change("/users/root", json.dumps({"user": "root", "password": "pw"}))
+        change("/enable")
+        change("/roles/guest", json.dumps({"role": "guest", "revoke": {"kv": {"read": ["/*"], "write": ["/*"]}}}))
+        began = time.time()
+        score.equal(name + "a member refuses", keys_v2(member.endpoint, "/secret").status, 401)
+        score.equal(name + "a quorum read", keys_v2(front.endpoint, "/secret?quorum=true").status, 401)
+        refused = until(lambda: keys_v2(front.endpoint, "/secret").status == 401, 5)
+        score.check(name + "any read within a second", refused and time.time() - began < 1.2, time.time() - began)
+        allowed = run(["curl", "-s", "--max-time", "8", "-u", "root:pw", "http://%s/v2/keys/secret" % front.endpoint])[1]
+        score.check(name + "those with the right read on", '"value":"1"' in str(allowed), allowed)
+        front.kill()
+        member.kill()
+
+
+PARTS = [reads, outage, prefixes, rights, http_proxy, v2, v2_rights]
+score.run(PARTS)

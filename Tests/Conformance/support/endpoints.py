@@ -1,0 +1,133 @@
+"""The kinds of endpoints that clients call. The cases of `acceptance_cases/` are asked at each of them: `acceptance.py --at KIND`.
+
+A kind is made as a single member is, from a program and its flags. Its `served` is the address that clients call, and `binary` the program
+that answers there. `GO` may be any release of etcd.
+
+Scripts with cases of their own call `ours()` for the server that is compared with Go's; it takes `--at KIND` too.
+"""
+import re
+import sys
+import urllib.request
+
+from support.clusters import Cluster
+from support.fronts import FrontProcess, proxy
+from support.lib import GO, OURS, Server, free_port, scratch, until
+from support.proxies import Proxy
+from support.table import Twin
+
+
+class Fronted(Twin):
+    """A single member of ours behind a front end of ours, which is not started anew with the member."""
+    front = None
+
+    def start(self, wait=True):
+        super().start(wait)
+        self.front = self.front or self.begin()
+        return self
+
+    @property
+    def served(self):
+        return self.front.endpoint
+
+
+class BehindGRPCProxy(Fronted):
+    def begin(self):
+        return proxy(OURS, self.endpoint)
+
+
+class BehindMirror(Fronted):
+    """The proxy answers reads and watches itself."""
+
+    def begin(self):
+        return proxy(OURS, self.endpoint, "--mirror", "all", "--data-dir", scratch("proxy"))
+
+
+class BehindHTTPProxy(Fronted):
+    def begin(self):
+        front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % self.peer])
+        front.wait_endpoints()
+        return front
+
+
+class BehindGateway(Fronted):
+    def begin(self):
+        port = free_port()
+        return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", self.endpoint], port)
+
+
+class Follower:
+    """The follower in a cluster of two."""
+    leads, follows = OURS, OURS
+
+    def __init__(self, binary, flags=(), env=None):
+        self.binary = self.follows
+        self.cluster = Cluster([self.leads, self.follows], flags=flags)
+        leader, follower = self.cluster.members
+        self.cluster.lead(leader)
+        # Its version is the last thing that a new cluster writes for itself.
+        until(lambda: not any(re.search('etcdcluster":"(not_decided|3.0.0)"', m.get("/version")) for m in self.cluster.members))
+        self.served = follower.endpoint
+
+    def kill(self):
+        self.cluster.kill()
+
+
+class FollowerOfGo(Follower):
+    leads = GO
+
+
+class GoFollower(Follower):
+    follows = GO
+
+
+KINDS = {
+    "member": Twin, "follower": Follower, "follower-of-go": FollowerOfGo, "go-follower": GoFollower, "grpc-proxy": BehindGRPCProxy, "mirror": BehindMirror,
+    "http-proxy": BehindHTTPProxy, "gateway": BehindGateway,
+}
+# Groups of cases that say the same at every kind of endpoint. The others are about the member itself: its flags, restarts, connections.
+GROUPS = ("KV", "TXN", "WATCH", "LEASE")
+EXCEPT = {
+    # The mirror's history outlives a compaction of the cluster, so what is gone there is answered here.
+    "mirror": {"WATCH-10 previous pairs that a compaction took"},
+}
+
+
+def is_asked(kind, lane, case):
+    """Whether a case is asked at this kind of endpoint. A lane with flags is about the member's own; one that continues needs all its cases."""
+    return (lane.serves and not lane.flags and not lane.continues and case.name.split("-")[0] in GROUPS and case.name not in EXCEPT.get(kind, ())
+            and lane.name != "restart")
+
+
+def option(name):
+    """Takes an option with its value from the script's arguments."""
+    if name not in sys.argv:
+        return None
+    place = sys.argv.index(name)
+    value = sys.argv[place + 1]
+    del sys.argv[place:place + 2]
+    return value
+
+
+AT = option("--at")
+
+
+class Endpoint:
+    """Another kind of endpoint, with what scripts use of a `Server`."""
+
+    def __init__(self, kind, flags):
+        self.behind = KINDS[kind](OURS, flags=flags)
+        self.binary, self.endpoint = self.behind.binary, self.behind.served
+        self.client = int(self.endpoint.rsplit(":", 1)[1])
+        self.url = "http://" + self.endpoint
+
+    def get(self, path, timeout=5):
+        with urllib.request.urlopen(self.url + path, timeout=timeout) as reply:
+            return reply.read().decode()
+
+    def kill(self):
+        self.behind.kill()
+
+
+def ours(flags=()):
+    """What stands for ours in a comparison: a single member, if the script's arguments name no other kind of endpoint."""
+    return Endpoint(AT, flags) if AT else Server(OURS, flags=flags)

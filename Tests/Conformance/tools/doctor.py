@@ -1,0 +1,421 @@
+"""`etcdctl doctor`: each kind of fault is made on purpose. The doctor must name it, and the remedy, run as it is printed, must mend it.
+
+What a remedy does on a member's machine goes to stand-ins of `systemctl` and `timedatectl`: they do to the member of this test what the real
+ones do to a service.
+"""
+import concurrent.futures
+from support.pki import make, root
+from support.clusters import *
+from support.fronts import proxy
+from support.mounts import may_mount
+from member_replace import Replacement
+
+need(OURS, "our etcd")
+need(OURCTL, "our etcdctl")
+# A busy disk of this machine is no fault of the members.
+CALM = ["--unsafe-no-fsync"]
+
+
+class Doctor:
+    """The reports of a cluster, and the machine on which its remedies run."""
+
+    def __init__(self, score, cluster, flags=()):
+        self.score, self.cluster, self.flags = score, cluster, list(flags)
+        self.machine = scratch("machine")
+        os.makedirs(self.machine)
+
+    def install(self, name, script):
+        """A program that remedies call."""
+        path = os.path.join(self.machine, name)
+        with open(path, "w") as f:
+            f.write("#!/bin/sh\n%s\n" % script)
+        os.chmod(path, 0o755)
+
+    def run(self, *more):
+        return run([OURCTL, "--endpoints", self.cluster.endpoints] + self.flags + ["doctor"] + list(more), timeout=90)
+
+    def findings(self, subject=None):
+        code, out, err = self.run("-w", "json")
+        assert out, err
+        found = json.loads(out)["findings"]
+        has_problem = any(finding["severity"] == "problem" for finding in found)
+        assert code == has_problem, "exit code %d with %s" % (code, found)
+        if subject:
+            return [finding for finding in found if finding["subject"] == subject]
+        # Members that remedies have started sync their disk, which may be busy.
+        return [finding for finding in found if "syncs" not in finding["text"]]
+
+    def finds(self, name, subject, member, *words):
+        """The finding that the doctor must report, with these words in its text."""
+        found = until(lambda: [f for f in self.findings(subject) if f["member"] == member and all(word in f["text"] for word in words)])
+        self.score.check(name + ": it is named", found, self.run()[1])
+        return found[0] if found else {"remedy": []}
+
+    def follow(self, name, finding, number=0):
+        """Runs a command of the remedy as it is printed in the report."""
+        commands = [step["command"] for step in finding["remedy"] if step["command"]]
+        if not self.score.check(name + ": it has a remedy to run", commands[number:], finding):
+            return
+        self.score.check(name + ": the report prints it", commands[number] in self.run()[1], commands[number])
+        code, out, err = run(["sh", "-c", commands[number]], timeout=120, env={"PATH": self.machine + ":" + os.environ["PATH"]})
+        self.score.check(name + ": the remedy runs as printed", code == 0, (commands[number], out, err))
+
+    def replace(self, name, finding, member, number=0):
+        """Follows the command that replaces a member, and starts the new one as that command says."""
+        commands = [step["command"] for step in finding["remedy"] if step["command"]]
+        if self.score.check(name + ": the remedy is to replace it", commands[number:] and " member replace " in commands[number], finding):
+            run = Replacement(self.cluster, line=commands[number])
+            run.start(member)
+            self.score.check(name + ": the remedy runs as printed", run.ends() == 0, run.said + member.tail())
+
+    def is_mended(self, name, subject):
+        self.score.check(name + ": it is mended", until(lambda: not self.findings(subject), 30), self.run()[1])
+
+
+def words_of(finding):
+    return " ".join(step["text"] for step in finding["remedy"])
+
+
+def members(score):
+    """Members that are down, cut off, new, or differently set."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    doctor = Doctor(score, cluster)
+    leader = cluster.leader()
+    code, out, err = doctor.run()
+    score.check("a healthy cluster gets one line", (code, out.count("\n"), err) == (0, 1, "") and
+                out.startswith("healthy: 3 members, leader %s, revision " % leader.name), (code, out, err))
+
+    down = next(m for m in cluster.members if m is not leader)
+    down.stop()
+    doctor.install("systemctl", 'test "$*" = "start etcd" && touch %s/started' % doctor.machine)
+    finding = doctor.finds("a member is down", "reachability", down.name, "does not reply", "refused")
+    score.check("one more failure is warned of", doctor.findings("quorum"))
+    doctor.follow("a member is down", finding)
+    if os.path.exists(doctor.machine + "/started"):
+        down.start()
+    doctor.is_mended("a member is down", None)
+
+    for member in cluster.members[1:]:
+        member.stop()
+    finding = doctor.finds("the quorum is lost", "quorum", "", "1 of 3 members reply, 2 are needed")
+    score.check("the missing are named", "start m1 and m2" in words_of(finding), finding)
+    for member in cluster.members[1:]:
+        member.start(wait=False)
+    doctor.is_mended("the quorum is lost", None)
+
+    odd = cluster.members[1]
+    odd.stop()
+    odd.flags = ["--heartbeat-interval=200", "--advertise-client-urls=http://127.0.0.1:1"]
+    odd.start()
+    finding = doctor.finds("a setting differs", "settings", "", "--heartbeat-interval differs: 100 (m0 and m2), 200 (m1)")
+    flag = re.fullmatch(r"restart m1 with (--\S+)", words_of(finding))
+    score.check("a setting differs: the flag is given", flag, finding)
+    finding = doctor.finds("a wrong address is advertised", "reachability", "m1", "http://127.0.0.1:1 does not reply")
+    score.check("a wrong address is advertised: the flag is named", "--advertise-client-urls of m1" in words_of(finding), finding)
+    odd.stop()
+    odd.flags = [flag[1]] if flag else []
+    odd.start()
+    doctor.is_mended("both", None)
+
+    cluster.retry("Cluster/MemberAdd", message("MemberAddRequest")(peerURLs=["http://127.0.0.1:2"]))
+    added = next(m.ID for m in cluster.members[0].call("Cluster/MemberList").members if not m.name)
+    doctor.follow("a member never started", doctor.finds("a member never started", "reachability", "%x" % added, "has never started"))
+    doctor.is_mended("a member never started", None)
+
+    learner = cluster.add(OURS, learner=True)
+    learner.wait_ready()
+    doctor.follow("a learner is level", doctor.finds("a learner is level", "learner", learner.name, "does not vote yet"))
+    doctor.is_mended("a learner is level", "learner")
+
+    down.kill()
+    shutil.rmtree(down.data)
+    doctor.replace("a member's data is lost", doctor.finds("a member's data is lost", "reachability", down.name, "does not reply"), down, 1)
+    doctor.is_mended("a member's data is lost", None)
+
+
+def stores(score):
+    """A full quota, an empty file, and data that differs."""
+    cluster = Cluster([OURS] * 3, flags=CALM + ["--quota-backend-bytes", str(16 << 20)])
+    doctor = Doctor(score, cluster)
+    client = Client(cluster.leader().endpoint)
+    for number in range(60):
+        client.attempt("KV/Put", key=b"same", value=os.urandom(250000))
+        if number == 54:
+            doctor.finds("the quota is near", "quota", cluster.members[0].name, "of the quota of 17 MB")
+    while client.attempt("KV/Put", key=b"same", value=os.urandom(250000))[0] == "ok":
+        pass
+    finding = doctor.findings("alarm")
+    score.check("the quota is reached: it is named", finding and "NOSPACE" in finding[0]["text"], finding)
+    doctor.follow("the quota is reached", finding[0])
+    doctor.is_mended("the quota is reached", None)
+    score.equal("writes go on", client.attempt("KV/Put", key=b"a", value=b"b")[0], "ok")
+    cluster.kill()
+
+    cluster = Cluster([OURS], flags=CALM)
+    doctor = Doctor(score, cluster)
+    client = Client(cluster.members[0].endpoint)
+    for _ in range(120):
+        client.call("KV/Put", key=b"same", value=os.urandom(1000000))
+    client.call("KV/Compact", revision=client.call("KV/Range", key=b"a").header.revision, physical=True)
+    doctor.follow("the file is empty", doctor.finds("the file is empty", "fragmentation", "m0", "are empty"))
+    doctor.is_mended("the file is empty", "fragmentation")
+
+
+def differing(score):
+    """Three members restored from two snapshots with the same revisions."""
+    places = {}
+    for kind in (b"right", b"wrong"):
+        server = Server(OURS)
+        Client(server.endpoint).call("KV/Put", key=b"a", value=kind)
+        places[kind] = scratch("snapshot")
+        code, out, err = run([OURCTL, "--endpoints", server.endpoint, "snapshot", "save", places[kind]])
+        assert code == 0, err
+        server.stop()
+    cluster = Cluster.__new__(Cluster)
+    cluster.flags, cluster.peer_scheme, cluster.pair, cluster.made = CALM, "http", None, 3
+    cluster.members = [ClusterMember(cluster, "m%d" % number, OURS) for number in range(3)]
+    for member in cluster.members:
+        kind = b"wrong" if member.name == "m1" else b"right"
+        code, out, err = run([OURUTL, "snapshot", "restore", places[kind], "--name", member.name, "--data-dir", member.data,
+                              "--initial-cluster", cluster.initial, "--initial-cluster-token", "conformance",
+                              "--initial-advertise-peer-urls", member.peer_url])
+        assert code == 0, err
+        member.start(wait=False)
+    for member in cluster.members:
+        member.wait_ready()
+    doctor = Doctor(score, cluster)
+    cluster.retry("Maintenance/Alarm", message("AlarmRequest")(action=1, alarm=2))
+    alarm = doctor.finds("the alarm CORRUPT", "alarm", "", "CORRUPT")
+    finding = doctor.finds("data differs", "hash", "m1", "holds other data than the rest")
+    score.check("the comparison can be left out", "holds other data" not in doctor.run("--no-hash")[1])
+    doctor.replace("data differs", finding, cluster.members[1])
+    doctor.follow("the alarm CORRUPT", alarm, -1)
+    doctor.is_mended("data differs", None)
+
+
+class Faults:
+    """Faults of the machine on which a member runs with `env`; see doctor_faults.c."""
+
+    def __init__(self):
+        library, self.folder = scratch("faults.so"), scratch("faults")
+        compiler = next(filter(shutil.which, ("cc", "gcc", "clang")), None)
+        assert compiler, "no C compiler"
+        code, out, err = run([compiler, "-shared", "-fPIC", "-o", library, os.path.join(HERE, "doctor_faults.c"), "-ldl"])
+        assert code == 0, err
+        os.makedirs(self.folder)
+        self.env = dict(os.environ, LD_PRELOAD=library, FAULTS=self.folder)
+
+    def set(self, name, value):
+        with open(os.path.join(self.folder, name), "w") as f:
+            f.write(str(value))
+
+    def end(self, name):
+        os.remove(os.path.join(self.folder, name))
+
+
+def changes(score):
+    """Members of different versions, one that is far behind, and a leader that often changes."""
+    need(GO, "Debian's etcd-server")
+    faults = Faults()
+    cluster = Cluster([OURS, OURS, GO])
+    doctor = Doctor(score, cluster)
+    odd = cluster.members[2]
+    finding = doctor.finds("versions differ", "version", "", "(m0 and m1)", "(m2)")
+    score.check("versions differ: the upgrade is to be finished", "finish the upgrade" in words_of(finding), finding)
+    odd.stop()
+    odd.binary, odd.env = OURS, faults.env
+    odd.start()
+    doctor.is_mended("versions differ", "version")
+
+    writer = next(m for m in cluster.members if m is not odd)
+    odd.process.send_signal(signal.SIGSTOP)
+    client, put = Client(writer.endpoint), message("PutRequest")(key=b"a", value=b"b")
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(lambda _: client.call("KV/Put", put), range(6000)))
+    faults.set("sync", 8000)
+    odd.process.send_signal(signal.SIGCONT)
+    doctor.finds("a member is behind", "lag", odd.name, "entries behind")
+    faults.end("sync")
+    doctor.is_mended("a member is behind", "lag")
+
+    for _ in range(7):
+        leader = cluster.leader()
+        leader.call("Maintenance/MoveLeader", targetID=next(m for m in cluster.members if m is not leader).member_id)
+    finding = doctor.finds("the leader changes often", "leader", "", "times in the last hour")
+    score.check("the leader changes often: it is said what to look at", "network" in words_of(finding) or "disk" in words_of(finding), finding)
+
+
+def machines(score):
+    """Clocks and disks."""
+    if not may_mount():
+        return
+    faults = Faults()
+    disk = scratch("disk")
+    os.makedirs(disk)
+    code, out, err = run(["mount", "-t", "tmpfs", "-o", "size=200m", "tmpfs", disk])
+    assert code == 0, err
+    try:
+        cluster = Cluster([OURS] * 3, flags=CALM, places={2: os.path.join(disk, "data")})
+        doctor = Doctor(score, cluster)
+        odd = cluster.members[2]
+        doctor.finds("a disk is small", "disk", "m2", "are free on the disk of " + odd.data)
+        run(["mount", "-o", "remount,size=2g", disk])
+        doctor.is_mended("a disk is small", None)
+
+        odd.stop()
+        odd.env, odd.flags = faults.env, ["--unsafe-no-fsync=false"]
+        faults.set("sync", 150)
+        odd.start()
+        client = Client(odd.endpoint)
+        for number in range(5):
+            client.call("KV/Put", key=b"a", value=b"b")
+        doctor.finds("a disk is slow", "disk", "m2", "slowest syncs take")
+        faults.end("sync")
+
+        faults.set("clock", 100)
+        doctor.install("timedatectl", 'test "$*" = "set-ntp true" && rm %s/clock' % faults.folder)
+        finding = doctor.finds("a clock is wrong", "clock", "m2", "its clock is 100 s ahead of the others'")
+        doctor.follow("a clock is wrong", finding)
+        doctor.is_mended("a clock is wrong", "clock")
+        odd.stop()
+        odd.env, odd.flags = None, []
+        odd.start()
+        doctor.is_mended("a disk is slow", None)
+        cluster.kill()
+    finally:
+        run(["umount", "-l", disk])
+
+
+def write(place, name, made):
+    """The files of a certificate."""
+    for suffix, text in ((".key", made.key_pem()), (".crt", made.pem)):
+        with open(os.path.join(place, name + suffix), "wb") as f:
+            f.write(text)
+
+
+def certificates_end(score):
+    """Certificates of a port for clients and of one for peers end soon. The renewed ones are written where the remedies say."""
+    place = scratch("pki")
+    os.makedirs(place)
+    # They were issued a year ago. Of one that lasts a month, twenty days left would be no news.
+    authority = root("/CN=ca", begins=-365, ends=20)
+    write(place, "ca", authority)
+    write(place, "m0", make("/CN=m0", authority, begins=-365, ends=5))
+    file, ca = os.path.join(place, "m0.crt"), os.path.join(place, "ca.crt")
+    pair = (file, os.path.join(place, "m0.key"))
+    cluster = Cluster([OURS], pair=pair, peer_scheme="https", flags=CALM + ["--peer-cert-file", pair[0], "--peer-key-file", pair[1],
+                                                                      "--peer-trusted-ca-file", ca])
+    doctor = Doctor(score, cluster)
+    finding = doctor.finds("a certificate ends", "certificate", "m0", "the server certificate CN=m0 ends in ", " days, on ")
+    doctor.finds("a peer certificate ends", "certificate", "m0", "the peer certificate CN=m0 ends in ")
+    doctor.finds("an authority ends", "certificate", "m0", "the peer CA certificate CN=ca ends in ")
+    score.check("the remedy names the file", file in words_of(finding), finding)
+    write(place, "m0", make("/CN=m0", authority, ends=100))
+    score.check("the renewed one is used without a restart", until(lambda: len(doctor.findings("certificate")) == 1), doctor.run()[1])
+    write(place, "ca", root("/CN=ca", ends=365))
+    cluster.members[0].stop()
+    cluster.members[0].start()
+    doctor.is_mended("the authority ends", "certificate")
+
+
+def cut_off(score):
+    """A member whose certificate the others refuse has no leader, though clients reach it."""
+    place = scratch("pki")
+    os.makedirs(place)
+    authority = root("/CN=ca")
+    write(place, "ca", authority)
+    write(place, "all", make("/CN=all", authority))
+    write(place, "odd", make("/CN=odd", authority))
+
+    def pair(name):
+        return ["--peer-cert-file", os.path.join(place, name + ".crt"), "--peer-key-file", os.path.join(place, name + ".key")]
+    cluster = Cluster([OURS] * 3, peer_scheme="https",
+                      flags=CALM + ["--peer-client-cert-auth", "--peer-trusted-ca-file", os.path.join(place, "ca.crt")] + pair("all"))
+    doctor = Doctor(score, cluster)
+    odd = cluster.members[2]
+    odd.stop()
+    odd.flags = pair("odd")
+    odd.start()
+    write(place, "odd", make("/CN=odd", root("/CN=another")))
+    for member in cluster.members[:2]:
+        member.stop()
+        member.start(wait=False)
+    finding = doctor.finds("a member is cut off", "leader", "m2", "has no leader")
+    score.check("a member is cut off: the addresses to reach are named", all(m.peer_url in words_of(finding) for m in cluster.members[:2]), finding)
+    score.check("a member is cut off: the others tell why", "x509: " in finding["text"], finding)
+    own = until(lambda: [page for page in [odd.get("/diagnosis/cluster")] if page.count("cannot be talked to") == 2])
+    score.check("a member is cut off: it does not take the others for stopped", own and "start m" not in own[0] and "--force" not in own[0], own)
+    odd.stop()
+    odd.start(wait=False)
+    finding = doctor.finds("a restart with a bad certificate", "reachability", "m2", "runs, but", "x509: ")
+    score.check("a restart with a bad certificate: it is to be replaced", "certificate" in words_of(finding), finding)
+    write(place, "odd", make("/CN=odd", authority))
+    doctor.is_mended("a member is cut off", "leader")
+
+
+def users(score):
+    """With authentication on, a user without the role root learns less, and is told so. Passwords are not printed."""
+    cluster = Cluster([OURS], flags=CALM)
+    client = Client(cluster.members[0].endpoint)
+    client.call("Auth/UserAdd", name="root", password="secret")
+    client.call("Auth/UserGrantRole", user="root", role="root")
+    client.call("Auth/UserAdd", name="guest", password="guest")
+    client.call("Auth/AuthEnable", message("AuthEnableRequest")())
+    doctor = Doctor(score, cluster)
+    code, out, err = doctor.run()
+    score.check("without a user it says what is missing", code == 1 and "authentication is on: name a user with --user" in err, (code, out, err))
+    doctor.flags = ["--user", "guest:guest"]
+    code, out, err = doctor.run()
+    score.check("another user is told what was not checked", code == 0 and "could not check disks" in out and "healthy" not in out, out)
+    doctor.flags = ["--user", "root:secret"]
+    code, out, err = doctor.run("-w", "json")
+    facts = json.loads(out)["members"][0]["facts"]
+    score.check("root learns everything", "heartbeat-interval" in facts["settings"], out)
+    client.call("Maintenance/Alarm", message("AlarmRequest")(action=1, memberID=1, alarm=1),
+                metadata=(("token", client.call("Auth/Authenticate", name="root", password="secret").token),))
+    code, out, err = doctor.run()
+    score.check("the password is not printed", "--user=root" in out and "secret" not in out, out)
+
+
+def originals_members(score):
+    """Members of Go etcd say less; what they say is used."""
+    need(GO, "Debian's etcd-server")
+    cluster = Cluster([GO] * 3)
+    doctor = Doctor(score, cluster)
+    code, out, err = doctor.run()
+    score.check("healthy Go members", code == 0 and out.startswith("healthy: 3 members, leader "), (code, out, err))
+    score.check("what they do not tell is named", "not checked: disks, clocks" in out, out)
+    cluster.members[0].stop()
+    doctor.finds("a Go member is down", "reachability", "m0", "does not reply")
+    cluster.members[0].start()
+    member = cluster.members[1]
+    member.call("Maintenance/Alarm", action=1, memberID=member.member_id, alarm=1)
+    doctor.follow("a Go member has an alarm", doctor.finds("a Go member has an alarm", "alarm", "m1", "NOSPACE"))
+    doctor.is_mended("a Go member has an alarm", "alarm")
+
+
+def proxies(score):
+    """A gRPC proxy lists itself as the only member."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    front = proxy(OURS, cluster.endpoints, "--mirror", "all", "--data-dir", scratch("proxy"))
+    words = [OURCTL, "--endpoints", front.endpoint, "doctor"]
+    code, out, err = run(words)
+    score.check("a healthy cluster", code == 0 and out.startswith("healthy: 3 members") and "not checked: " in out, (out, err))
+    cluster.members[2].stop()
+    score.check("a member is down", until(lambda: "m2 does not reply" in run(words)[1]), run(words))
+    code, out, err = run([OURCTL, "--endpoints", proxy(OURS, Server(GO).endpoint).endpoint, "doctor"])
+    score.check("Go members behind it", code == 1 and "nothing was checked" in err and not out, (out, err))
+
+
+def tokens(score):
+    """A member that was started with another --initial-cluster-token."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    odd = cluster.members[2]
+    odd.stop()
+    odd.data, odd.flags = scratch("data"), ["--initial-cluster-token", "another"]
+    odd.start(wait=False)
+    Doctor(score, cluster).finds("another token", "reachability", "m2", "--initial-cluster-token")
+    score.check("its own log names it with the lost quorum", until(lambda: re.search("Missing: m0 .*--initial-cluster-token", odd.tail(99))))
+
+
+Score("doctor").run([proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users, originals_members])
