@@ -33,9 +33,12 @@ PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
 PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \
 	protobuf-compiler python3-etcd3gw python3-etcd golang-cfssl etcd-discovery dnsmasq-base iproute2 curl strace prometheus zsh \
 	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium $(PACKAGERS)
-LINTED := $(patsubst %,Tests/Conformance/%.py,endpoints followers mixed spellings transport upgrades upstream)
+# Debian 12 has no ruff. Unless one is on the PATH, this release is installed from PyPI.
+RUFF_RELEASE := 0.17.8
+OWN_RUFF := .build-ruff/$(RUFF_RELEASE)/bin/ruff
+RUFF := $(or $(shell command -v ruff),$(OWN_RUFF))
 
-.PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint install package clean libraries peers
+.PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts install package clean libraries peers
 
 run: build
 	@echo
@@ -77,10 +80,19 @@ cluster: build
 	@trap 'kill $$(jobs -p) 2>/dev/null; wait' INT TERM EXIT; for name in m1 m2 m3; do \
 	  bin/etcd --config-file configs/cluster/$$name.yml & done; bin/etcd --config-file configs/proxy-readonly.yml & wait
 
-lint:
+lint: lint-scripts
 	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
-	$(call installed,flake8)
-	$(PYTHON) -m flake8 --max-line-length 160 $(LINTED)
+
+# Every Python and shell file, but the older ones that ruff.toml and Tests/Lint/shell.sh name.
+lint-scripts: $(RUFF)
+	$(RUFF) check --quiet --no-cache
+	$(call installed,shellcheck)
+	Tests/Lint/shell.sh
+
+$(OWN_RUFF):
+	$(call installed,python3-venv)
+	$(PYTHON) -m venv .build-ruff/$(RUFF_RELEASE)
+	$(@D)/python -m pip install --quiet --only-binary :all: ruff==$(RUFF_RELEASE)
 
 debug: libraries
 	$(SWIFT) build $(DEBUG) --build-tests
@@ -130,7 +142,7 @@ package: $(if $(PROGRAMS),,build)
 	PROGRAMS='$(PROGRAMS)' packaging/package.sh
 
 clean:
-	rm -rf .build .build-fuzz bin dist
+	rm -rf .build .build-fuzz .build-ruff bin dist
 
 # Installs what is missing, and nothing else; needs root or sudo only then. The policy file keeps Debian from
 # starting an etcd of its own on the ports that `make run` uses.
