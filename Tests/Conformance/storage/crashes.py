@@ -96,7 +96,7 @@ def main():
         client.close()
         if score.failed:
             break
-    print("crash: %d kills, %d writes" % (kill, sum(sent)))
+    print("crashes: %d kills, %d writes" % (kill, sum(sent)))
     server.kill()
     score.close()
 
