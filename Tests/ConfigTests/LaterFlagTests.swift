@@ -33,7 +33,7 @@ import Testing
     #expect(try notes(words).allSatisfy { !$0.contains("ignor") && !$0.contains("has no effect") })
   }
 
-  /// As etcd 3.6.14: etcdmain/help.go. `Tests/Conformance/flags.py` compares with the program itself for 3.5.
+  /// As etcd 3.6.14: etcdmain/help.go. `Tests/Conformance/operations/flags.py` compares with the program itself for 3.5.
   @Test(
     "Flags that are new in 3.6 have its defaults",
     arguments: [

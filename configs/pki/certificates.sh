@@ -2,7 +2,7 @@
 # Makes a certificate authority and certificates for servers, peers and clients in the working directory.
 # usage: sh certificates.sh HOST...
 set -eu
-requests=$(dirname "$0")/../configs/pki
+requests=$(dirname "$0")
 : "${1:?usage: sh certificates.sh HOST...}"
 hosts=$(IFS=,; echo "$*")
 
