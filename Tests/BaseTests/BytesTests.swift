@@ -49,6 +49,19 @@ import Testing
     #expect(RangeEnd.ofPrefix("ab".bytes) == "ac".bytes)
     #expect(RangeEnd.ofPrefix([0x61, 0xFF]) == [0x62])
     #expect(RangeEnd.ofPrefix([0xFF, 0xFF]) == RangeEnd.open)
+    #expect(RangeEnd.range(ofPrefix: "ab".bytes) == ("ab".bytes, "ac".bytes))
+    #expect(RangeEnd.range(ofPrefix: []) == ([0], RangeEnd.open))
+  }
+
+  @Test("a quota of 0 is the default, and a negative one is none")
+  func quota() {
+    #expect([0, -1, 7].map { backendQuota(given: $0) } == [2 << 30, nil, 7])
+  }
+
+  @Test("a user's name ends at the first colon, and the password may hold more")
+  func cut() throws {
+    #expect(try #require("root:a:b".cut(at: ":")) == ("root", "a:b"))
+    #expect("root".cut(at: ":") == nil)
   }
 
   @Test("paths are cleaned as Go does")

@@ -38,7 +38,7 @@ import Testing
       var sum = CRC32C()
       sum.update(Bytes(bytes[..<cut]))
       var rest = CRC32C(sum.value)
-      rest.update(bytes.span.bytes.extracting(cut...))
+      bytes[cut...].withUnsafeBytes { rest.update($0) }
       #expect(rest.value == CRC32C.of(bytes))
     }
   }

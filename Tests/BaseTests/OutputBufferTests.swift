@@ -31,16 +31,12 @@ import Testing
     #expect(String(utf8: buffer.unsent) == String(number))
   }
 
-  @Test("one buffer takes over what another holds")
-  func moving() {
-    let (first, second) = (OutputBuffer(), OutputBuffer())
-    second.append("b" as StaticString)
-    first.append(takingFrom: second)
-    #expect(second.isEmpty && String(utf8: first.unsent) == "b")
-    second.append("c" as String)
-    first.append(takingFrom: second)
-    #expect(second.isEmpty && String(utf8: first.unsent) == "bc")
-    first.append(count: 3) { target in for place in target.indices { target[place] = 0x64 } }
-    #expect(String(utf8: first.unsent) == "bcddd")
+  @Test("bytes may be written in place, behind those that are there")
+  func inPlace() {
+    let buffer = OutputBuffer()
+    buffer.append("b" as StaticString)
+    buffer.append("c" as String)
+    buffer.append(count: 3) { target in for place in target.indices { target[place] = 0x64 } }
+    #expect(String(utf8: buffer.unsent) == "bcddd")
   }
 }

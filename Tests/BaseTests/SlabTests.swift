@@ -14,7 +14,7 @@ import Testing
     slab[c] += "!"
     #expect(slab[c] == "c!")
     for index in slab.indices { slab.remove(at: index) }
-    #expect(slab.isEmpty && slab.indices.isEmpty)
+    #expect(slab.count == 0 && slab.indices.isEmpty)
   }
 
   @Test("indices that were never given are not there")

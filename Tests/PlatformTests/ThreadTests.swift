@@ -4,14 +4,16 @@ import Platform
 import Testing
 
 @Suite struct ThreadTests {
-  @Test func `counts of many threads add up`() {
+  @Test("counts of many threads add up")
+  func counts() {
     let count = AtomicCount()
     let threads = (0..<4).map { _ in Thread(name: "count") { for _ in 0..<10_000 { count.add(1) } } }
     for thread in threads { thread.join() }
     #expect(count.value == 40_000)
   }
 
-  @Test func `the kernel tells how long a thread has waited for a processor`() throws {
+  @Test("the kernel tells how long a thread has waited for a processor")
+  func runQueue() throws {
     let queue = RunQueue()
     let before = try #require(queue.waitedTime)
     // More threads than processors: each has to wait for the others.
@@ -26,7 +28,8 @@ import Testing
     #expect((queue.waitedTime ?? .zero) - before >= .milliseconds(1))
   }
 
-  @Test func `a container's limit counts, not the machine's processors`() {
+  @Test("a container's limit counts, not the machine's processors")
+  func containerLimit() {
     func limit(_ groups: String, _ files: [String: String]) -> Int? {
       ProcessorLimit.of(groups: groups) { files[$0] ?? "" }
     }

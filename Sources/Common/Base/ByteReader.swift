@@ -13,9 +13,6 @@ package struct ByteReader {
   package var remaining: Int { buffer.count - offset }
   package var isAtEnd: Bool { offset == buffer.count }
 
-  /// The next byte, without moving on.
-  package var peek: UInt8? { isAtEnd ? nil : buffer[offset] }
-
   package mutating func byte() -> UInt8? {
     guard remaining >= 1 else { return nil }
     defer { offset += 1 }
@@ -26,12 +23,6 @@ package struct ByteReader {
     guard remaining >= MemoryLayout<T>.size else { return nil }
     defer { offset += MemoryLayout<T>.size }
     return T(bigEndian: buffer.loadUnaligned(fromByteOffset: offset, as: T.self))
-  }
-
-  package mutating func littleEndian<T: FixedWidthInteger>(_ type: T.Type = T.self) -> T? {
-    guard remaining >= MemoryLayout<T>.size else { return nil }
-    defer { offset += MemoryLayout<T>.size }
-    return T(littleEndian: buffer.loadUnaligned(fromByteOffset: offset, as: T.self))
   }
 
   /// A protobuf varint; nil if it is cut off or has more than ten bytes.
@@ -61,7 +52,4 @@ package struct ByteReader {
     guard let content = raw(count) else { return nil }
     return Bytes(content)
   }
-
-  /// Skips `count` bytes. False, without moving, if there are fewer.
-  package mutating func skip(_ count: Int) -> Bool { raw(count) != nil }
 }

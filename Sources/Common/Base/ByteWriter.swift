@@ -75,12 +75,6 @@ package struct ByteWriter: ~Copyable {
     Swift.withUnsafeBytes(of: &ordered) { append($0) }
   }
 
-  /// Appends an integer with its least significant byte first.
-  package mutating func append<T: FixedWidthInteger>(littleEndian value: T) {
-    var ordered = value.littleEndian
-    Swift.withUnsafeBytes(of: &ordered) { append($0) }
-  }
-
   /// Appends decimal digits.
   package mutating func append(decimal value: UInt64) { append(value, radix: 10) }
 
@@ -173,14 +167,6 @@ package struct ByteWriter: ~Copyable {
   ) throws(E) -> R {
     guard let memory else { return try body(UnsafeRawBufferPointer(start: nil, count: 0)) }
     return try body(UnsafeRawBufferPointer(start: memory + start, count: count))
-  }
-
-  /// Calls `body` to edit the content in place, for example to set a length that was not known before.
-  package mutating func withUnsafeMutableBytes<R, E: Error>(
-    _ body: (UnsafeMutableRawBufferPointer) throws(E) -> R
-  ) throws(E) -> R {
-    guard let memory else { return try body(UnsafeMutableRawBufferPointer(start: nil, count: 0)) }
-    return try body(UnsafeMutableRawBufferPointer(start: memory + start, count: count))
   }
 
   /// Overwrites the bytes at `offset` with an integer, most significant byte first.

@@ -10,7 +10,6 @@ package struct CRC32C: Sendable {
     value = cshim_crc32c(value, bytes.baseAddress, bytes.count)
   }
   package mutating func update(_ bytes: Bytes) { bytes.withUnsafeBytes { update($0) } }
-  package mutating func update(_ bytes: RawSpan) { bytes.withUnsafeBytes { update($0) } }
 
   package static func of(_ bytes: Bytes) -> UInt32 {
     var crc = CRC32C()

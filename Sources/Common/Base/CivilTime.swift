@@ -71,39 +71,37 @@ package struct CivilTime: Hashable, Sendable {
 
   /// Appends `2026-11-23`.
   package func appendDate(to out: inout Bytes) {
-    appendDigits(year, 4, to: &out)
+    out.append(digits: year, width: 4)
     out.append(0x2D)
-    appendDigits(month, 2, to: &out)
+    out.append(digits: month, width: 2)
     out.append(0x2D)
-    appendDigits(day, 2, to: &out)
+    out.append(digits: day, width: 2)
   }
 
   /// Appends `09:25:40`.
   package func appendClock(to out: inout Bytes) {
-    appendDigits(hour, 2, to: &out)
+    out.append(digits: hour, width: 2)
     out.append(0x3A)
-    appendDigits(minute, 2, to: &out)
+    out.append(digits: minute, width: 2)
     out.append(0x3A)
-    appendDigits(second, 2, to: &out)
+    out.append(digits: second, width: 2)
   }
 }
 
 extension Bytes {
   /// Appends a number, which must not be negative, with leading zeros to at least `width` digits.
-  package mutating func append(digits value: Int, width: Int) { appendDigits(value, width, to: &self) }
+  package mutating func append(digits value: Int, width: Int) {
+    var divisor = 1
+    for _ in 1..<width { divisor *= 10 }
+    while divisor <= value / 10 { divisor *= 10 }
+    while divisor > 0 {
+      append(0x30 + UInt8(value / divisor % 10))
+      divisor /= 10
+    }
+  }
 }
 
 /// Integer division that rounds down.
 private func floored(_ value: Int, by unit: Int) -> Int {
   value >= 0 ? value / unit : -((-(value + 1)) / unit) - 1
-}
-
-private func appendDigits(_ value: Int, _ width: Int, to out: inout Bytes) {
-  var divisor = 1
-  for _ in 1..<width { divisor *= 10 }
-  while divisor <= value / 10 { divisor *= 10 }
-  while divisor > 0 {
-    out.append(0x30 + UInt8(value / divisor % 10))
-    divisor /= 10
-  }
 }

@@ -58,6 +58,18 @@ extension JSONValue {
     return members.last { $0.name == name }?.value
   }
 
+  /// The name of the value's type in the errors of Go's encoding/json.
+  package var typeName: String {
+    switch self {
+    case .null: "null"
+    case .bool: "bool"
+    case .number: "number"
+    case .string: "string"
+    case .array: "array"
+    case .object: "object"
+    }
+  }
+
   package var isNull: Bool { self == .null }
   package var bool: Bool? {
     if case .bool(let value) = self { return value }

@@ -231,12 +231,10 @@ package struct JSONParser {
   private mutating func fourDigits() throws(JSONError) -> UInt32 {
     var value: UInt32 = 0
     for _ in 0..<4 {
-      switch current {
-      case .some(let byte) where byte >= 0x30 && byte <= 0x39: value = value << 4 | UInt32(byte - 0x30)
-      case .some(let byte) where byte >= 0x41 && byte <= 0x46: value = value << 4 | UInt32(byte - 0x41 + 10)
-      case .some(let byte) where byte >= 0x61 && byte <= 0x66: value = value << 4 | UInt32(byte - 0x61 + 10)
-      default: throw unexpected("in \\u hexadecimal character escape")
+      guard let digit = current.flatMap(hexValue) else {
+        throw unexpected("in \\u hexadecimal character escape")
       }
+      value = value << 4 | UInt32(digit)
       offset += 1
     }
     return value

@@ -161,8 +161,8 @@ struct JSONScanner {
   private mutating func structure(_ byte: UInt8) -> Bool {
     switch state {
     case .start, .value: return begin(byte)
-    case .valueOrEnd: return byte == 0x5d ? close(object: false) : begin(byte)
-    case .keyOrEnd where byte == 0x7d: return close(object: true)
+    case .valueOrEnd: return byte == 0x5d ? close() : begin(byte)
+    case .keyOrEnd where byte == 0x7d: return close()
     case .keyOrEnd, .key:
       guard byte == 0x22 else { return false }
       isKey = true
@@ -172,7 +172,7 @@ struct JSONScanner {
       state = .value
     case .commaOrEnd:
       let isObject = open.last ?? false
-      guard byte == 0x2c else { return byte == (isObject ? 0x7d : 0x5d) && close(object: isObject) }
+      guard byte == 0x2c else { return byte == (isObject ? 0x7d : 0x5d) && close() }
       state = isObject ? .key : .value
     default: return false
     }
@@ -199,7 +199,7 @@ struct JSONScanner {
     return true
   }
 
-  private mutating func close(object: Bool) -> Bool {
+  private mutating func close() -> Bool {
     open.removeLast()
     ended()
     return true
@@ -216,11 +216,8 @@ struct JSONScanner {
 
   private mutating func escaped(_ byte: UInt8) -> Bool {
     if case .hex(let left) = state {
-      switch byte {
-      case 0x30...0x39, 0x41...0x46, 0x61...0x66: state = left > 1 ? .hex(left - 1) : .string
-      default: return false
-      }
-      return true
+      state = left > 1 ? .hex(left - 1) : .string
+      return hexValue(byte) != nil
     }
     switch byte {
     case 0x22, 0x5c, 0x2f, 0x62, 0x66, 0x6e, 0x72, 0x74: state = .string

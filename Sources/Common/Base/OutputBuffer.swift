@@ -33,12 +33,6 @@ package final class OutputBuffer {
     writer.append(count: count, fill)
   }
 
-  /// Moves the content of `other` to the end of this buffer. If this one is empty, only swaps the memory.
-  package func append(takingFrom other: OutputBuffer) {
-    if isEmpty { swap(&writer, &other.writer) } else { writer.append(other.unsent) }
-    other.removeAll()
-  }
-
   /// Removes `count` bytes from the start.
   package func consume(_ count: Int) {
     writer.removeFirst(count)

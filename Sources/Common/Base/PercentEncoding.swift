@@ -68,7 +68,7 @@ package enum PercentEncoding {
       let byte = text[place]
       place += 1
       if byte == 0x25 {
-        if place + 1 < text.count, let high = digit(text[place]), let low = digit(text[place + 1]) {
+        if place + 1 < text.count, let high = hexValue(text[place]), let low = hexValue(text[place + 1]) {
           out.append(high << 4 | low)
           place += 2
         } else if strict {
@@ -87,14 +87,5 @@ package enum PercentEncoding {
     out.append(0x25)
     out.append(upperDigits[Int(byte >> 4)])
     out.append(upperDigits[Int(byte & 15)])
-  }
-
-  private static func digit(_ byte: UInt8) -> UInt8? {
-    switch byte {
-    case 0x30...0x39: byte - 0x30
-    case 0x41...0x46: byte - 0x41 + 10
-    case 0x61...0x66: byte - 0x61 + 10
-    default: nil
-    }
   }
 }

@@ -11,4 +11,9 @@ package enum RangeEnd {
     }
     return open
   }
+
+  /// The range of all keys with this prefix. An empty prefix means all keys, but a request must name a key.
+  package static func range(ofPrefix prefix: Bytes) -> (key: Bytes, end: Bytes) {
+    (prefix.isEmpty ? [0] : prefix, ofPrefix(prefix))
+  }
 }

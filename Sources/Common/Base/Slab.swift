@@ -7,7 +7,6 @@ package struct Slab<Element> {
   package init() {}
 
   package var count: Int { elements.count - free.count }
-  package var isEmpty: Bool { count == 0 }
 
   package mutating func insert(_ element: Element) -> Int {
     if let index = free.popLast() {

@@ -1,3 +1,3 @@
 // Platform: threads, the messages and numbers that they share, and what the kernel tells about this process.
 //
-// Pure modules do not import it.
+// It may import Base. Pure modules do not import it.
