@@ -4,7 +4,7 @@ import Testing
 @testable import Config
 
 @Suite struct ArgumentTests {
-  @Test("Every form of a flag that Go accepts sets the value")
+  @Test("every form of a flag that Go accepts sets the value")
   func forms() throws {
     for words in [["-name", "a"], ["--name", "a"], ["-name=a"], ["--name=a"], ["--name", "b", "--name=a"]] {
       #expect(try settings(words).name == "a")
@@ -16,7 +16,7 @@ import Testing
   }
 
   @Test(
-    "A flag that is unknown or malformed ends with code 2, Go's sentence and the usage",
+    "a flag that is unknown or malformed ends with code 2, Go's sentence and the usage",
     arguments: [
       (["--nosuch"], "flag provided but not defined: -nosuch"),
       (["--heartbeat-interval=zz"], "invalid value \"zz\" for flag -heartbeat-interval: parse error"),
@@ -58,7 +58,7 @@ import Testing
     #expect(end.output.isEmpty)
   }
 
-  @Test("A stray word ends with code 1")
+  @Test("a stray word ends with code 1")
   func stray() throws {
     for word in ["foo", "-"] {
       let end = try ending([word])
@@ -70,7 +70,7 @@ import Testing
     }
   }
 
-  @Test("Help goes to both outputs and names every flag")
+  @Test("help goes to both outputs and names every flag")
   func help() throws {
     for word in ["--help", "-h", "-help"] {
       let end = try ending([word])
@@ -80,7 +80,7 @@ import Testing
     }
   }
 
-  @Test("The version's first four lines are those clients parse, ours follows")
+  @Test("the version's first four lines are those clients parse, ours follows")
   func version() throws {
     let end = try ending(["--name=a", "--version"])
     let lines = end.output.split(separator: "\n")
@@ -93,7 +93,7 @@ import Testing
     #expect(lines[4] == "etcd-swift Version: \(projectVersion)")
   }
 
-  @Test("Legacy flags are taken with a warning, with or without a value")
+  @Test("legacy flags are taken with a warning, with or without a value")
   func legacy() throws {
     for flag in MemberFlag.ignoredFlags {
       #expect(
@@ -102,7 +102,7 @@ import Testing
     }
   }
 
-  @Test("The old --ca-file means a trusted CA that asks for certificates")
+  @Test("the old --ca-file means a trusted CA that asks for certificates")
   func oldCA() throws {
     let words = ["--ca-file", "ca.pem"]
     let settings = try settings(words)
@@ -111,7 +111,7 @@ import Testing
     #expect(try notes(words).contains { $0.contains("\"-ca-file\" is deprecated") })
   }
 
-  @Test("A flag whose function is not built stops the start and says why", arguments: MemberFlag.all)
+  @Test("a flag whose function is not built stops the start and says why", arguments: MemberFlag.all)
   func notBuilt(flag: MemberFlag) throws {
     guard case .unsupported(let reason) = flag.support else { return }
     let value =
@@ -131,7 +131,7 @@ import Testing
     #expect(try settings(["--\(flag.name)=\(flag.defaultText)"]).name == "default")
   }
 
-  @Test("Weights and trusted proxies are checked, and the message says what is expected")
+  @Test("weights and trusted proxies are checked, and the message says what is expected")
   func preferences() throws {
     let proxy = ["grpc-proxy", "start", "--endpoints=a:1,b:2"]
     guard case .grpcProxy(let given) = configure(ConfigInput(arguments: proxy + ["--endpoint-weights=5,1"]))
@@ -154,7 +154,7 @@ import Testing
     #expect(block.contains([10, 200, 1, 1]) && !block.contains([10, 100, 1, 1]) && !block.contains([0]))
   }
 
-  @Test("The sub-commands have flags of their own, read as pflag reads them")
+  @Test("the sub-commands have flags of their own, read as pflag reads them")
   func commands() throws {
     func gateway(_ words: String...) -> GatewaySettings? {
       if case .gateway(let settings) = configure(ConfigInput(arguments: ["gateway", "start"] + words)) {
@@ -215,7 +215,7 @@ import Testing
           + "\"4294967296\": value out of range\n"))
   }
 
-  @Test("Both proxies get the same features by their flags")
+  @Test("both proxies get the same features by their flags")
   func proxyFeatures() throws {
     let own = [
       "--proxy=on", "--proxy-namespace=n/", "--proxy-mirror=a,b", "--proxy-stale=10m", "--proxy-share",
@@ -230,7 +230,7 @@ import Testing
     #expect(try ending(["--proxy=on", "--proxy-stale=x"]).errors.contains("--proxy-stale"))
   }
 
-  @Test("Numbers are read as Go reads them with base 0")
+  @Test("numbers are read as Go reads them with base 0")
   func numbers() throws {
     for (text, value) in [("0x10", 16), ("010", 8), ("0o10", 8), ("0b11", 3), ("1_000", 1000), ("0", 0)] {
       #expect(try settings(["--max-wals=\(text)"]).maxWALs == value)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct BaseFormsTests {
   @Test(
-    "Durations are read and printed as Go does",
+    "durations are read and printed as Go does",
     arguments: [
       ("0", 0, "0s"), ("5s", 5_000_000_000, "5s"), ("1h30m", 5_400_000_000_000, "1h30m0s"),
       ("100ms", 100_000_000, "100ms"), ("1.5s", 1_500_000_000, "1.5s"),
@@ -20,7 +20,7 @@ import Testing
   }
 
   @Test(
-    "What is no duration is refused in Go's words",
+    "what is no duration is refused in Go's words",
     arguments: [
       ("", "time: invalid duration \"\""), ("foo", "time: invalid duration \"foo\""),
       ("5", "time: missing unit in duration \"5\""), ("-1", "time: missing unit in duration \"-1\""),
@@ -33,7 +33,7 @@ import Testing
   }
 
   @Test(
-    "Endpoints are read and printed as Go does",
+    "endpoints are read and printed as Go does",
     arguments: [
       ("http://127.0.0.1:2379", "127.0.0.1", "2379", "http://127.0.0.1:2379"),
       (" HTTPS://a.b:1 ", "a.b", "1", "https://a.b:1"), ("http://[::1]:80", "::1", "80", "http://[::1]:80"),
@@ -49,7 +49,7 @@ import Testing
   }
 
   @Test(
-    "What is no endpoint is refused in the original's words",
+    "what is no endpoint is refused in the original's words",
     arguments: [
       ("foo", "URL scheme must be http, https, unix, or unixs: foo"),
       ("", "URL scheme must be http, https, unix, or unixs: "),
@@ -69,20 +69,20 @@ import Testing
     #expect(throws: EndpointURL.Failure(text: reason)) { try EndpointURL(parsing: text) }
   }
 
-  @Test("A list is sorted; what is bound stands once")
+  @Test("a list is sorted; what is bound stands once")
   func lists() throws {
     let text = "http://b:1,http://a:2,http://a:1,http://a:2"
     #expect(try EndpointURL.list(parsing: text).text == "http://a:1,http://a:2,http://a:2,http://b:1")
     #expect(try EndpointURL.uniqueList(parsing: text).text == "http://a:1,http://a:2,http://b:1")
   }
 
-  @Test("Addresses are told from names")
+  @Test("addresses are told from names")
   func addresses() {
     for text in ["127.0.0.1", "::", "fe80::1"] { #expect(isAddress(text)) }
     for text in ["localhost", "127.0.0.01", "1.2.3", "", "fe80::1%eth0"] { #expect(!isAddress(text)) }
   }
 
-  @Test("A plain line has local time, letter and package")
+  @Test("a plain line has local time, letter and package")
   func capnslog() {
     let time = WallTime(nanoseconds: 1_795_425_940_117_796_999, offsetSeconds: 3600)
     #expect(
@@ -98,7 +98,7 @@ import Testing
         == "2024-02-29 00:00:00.000000 D | p: x\n")
   }
 
-  @Test("Text from outside stays in its line, and does not fill the log")
+  @Test("text from outside stays in its line, and does not fill the log")
   func singleLine() {
     func line(_ message: String) -> String {
       LogFormat.capnslog.line(.info, package: "", message: message, at: WallTime(nanoseconds: 0))
@@ -116,7 +116,7 @@ import Testing
     #expect(field.utf8.count < 17_000)
   }
 
-  @Test("A zap line is one JSON object with the fields behind the message")
+  @Test("a zap line is one JSON object with the fields behind the message")
   func zap() {
     let line = LogFormat.zap.line(
       .warning, package: "raft", message: "a \"b\"\n\u{1}é",
@@ -132,7 +132,7 @@ import Testing
     )
   }
 
-  @Test("Levels of single packages win over that of all")
+  @Test("levels of single packages win over that of all")
   func packageLevels() throws {
     let levels = try PackageLogLevels(parsing: "etcdmain=CRITICAL,*=W,etcdserver=4")
     #expect(levels.level(of: "etcdmain", general: .info) == .critical)

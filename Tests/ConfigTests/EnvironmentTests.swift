@@ -4,7 +4,7 @@ import Testing
 @testable import Config
 
 @Suite struct EnvironmentTests {
-  @Test("Each flag has its variable", arguments: MemberFlag.all.filter { $0.support == .full })
+  @Test("each flag has its variable", arguments: MemberFlag.all.filter { $0.support == .full })
   func each(flag: MemberFlag) throws {
     let text: String
     switch flag.flag.kind {
@@ -24,7 +24,7 @@ import Testing
     #expect(flag.variable == "ETCD_" + flag.name.uppercased().split(separator: "-").joined(separator: "_"))
   }
 
-  @Test("A variable is used and told")
+  @Test("a variable is used and told")
   func used() throws {
     let environment = ["PATH=/bin", "ETCD_NAME=m1", "ETCD_HEARTBEAT_INTERVAL=50", "ETCD_BCRYPT_COST=5"]
     let settings = try settings([], environment: environment)
@@ -37,14 +37,14 @@ import Testing
         "recognized and used environment variable ETCD_NAME=m1"))
   }
 
-  @Test("An empty variable counts as not given; an unknown one is named")
+  @Test("an empty variable counts as not given; an unknown one is named")
   func emptyAndUnknown() throws {
     #expect(try settings([], environment: ["ETCD_NAME="]).name == "default")
     #expect(
       try notes([], environment: ["ETCD_FOO=1"]).contains("unrecognized environment variable ETCD_FOO=1"))
   }
 
-  @Test("Flag and variable together are fatal, even where the variable is empty")
+  @Test("flag and variable together are fatal, even where the variable is empty")
   func conflict() throws {
     for variable in ["ETCD_NAME=a", "ETCD_NAME="] {
       let end = try ending(["--name", "b"], environment: [variable])
@@ -56,7 +56,7 @@ import Testing
     }
   }
 
-  @Test("A bad value names the variable, after all variables were looked at")
+  @Test("a bad value names the variable, after all variables were looked at")
   func badValue() throws {
     let end = try ending(
       [], environment: ["ETCD_HEARTBEAT_INTERVAL=zz", "ETCD_ELECTION_TIMEOUT=yy", "ETCD_FOO=1"])
@@ -67,7 +67,7 @@ import Testing
       ])
   }
 
-  @Test("Legacy flags have variables too")
+  @Test("legacy flags have variables too")
   func legacy() throws {
     #expect(
       try notes([], environment: ["ETCD_SNAPSHOT=true"]).contains(

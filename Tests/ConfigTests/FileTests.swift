@@ -7,7 +7,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
 
 @Suite struct FileTests {
   @Test(
-    "A value of the wrong kind is refused in the words of Go's decoder",
+    "a value of the wrong kind is refused in the words of Go's decoder",
     arguments: [
       ("heartbeat-interval: zz", "string into Go struct field configYAML.heartbeat-interval of type uint"),
       ("heartbeat-interval: 1.5", "number 1.5 into Go struct field configYAML.heartbeat-interval of type uint"),
@@ -60,7 +60,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
   }
 
   @Test(
-    "Broken YAML is told with libyaml's words and Go's line numbers",
+    "broken YAML is told with libyaml's words and Go's line numbers",
     arguments: [
       ("a: [b\n", "line 1: did not find expected ',' or ']'"),
       ("name: a\n b: c\n", "line 2: mapping values are not allowed in this context"),
@@ -78,7 +78,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
   }
 
   @Test(
-    "Bad URLs and choices are told as the original tells them",
+    "bad URLs and choices are told as the original tells them",
     arguments: [
       (
         "listen-client-urls: foo",
@@ -97,7 +97,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(end.lines == [text])
   }
 
-  @Test("Keys match whatever their case, null keeps the default, the last of equal keys counts")
+  @Test("keys match whatever their case, null keeps the default, the last of equal keys counts")
   func keys() throws {
     let read = try settings(
       ["--config-file", "f"],
@@ -119,7 +119,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(try settings(["--config-file", "f"], file: "# nothing\n").name == "default")
   }
 
-  @Test("With a file, flags and variables are ignored, and each is named")
+  @Test("with a file, flags and variables are ignored, and each is named")
   func fileWins() throws {
     let said = try notes(
       ["--config-file", "f", "--name", "x"], environment: ["ETCD_NAME=y", "ETCD_MAX_WALS=7"],
@@ -132,7 +132,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(read.origin(of: "config-file") == .environment("ETCD_CONFIG_FILE"))
   }
 
-  @Test("Unknown keys and TLS keys at the top are named in a warning")
+  @Test("unknown keys and TLS keys at the top are named in a warning")
   func strangers() throws {
     let said = try notes(
       ["--config-file", "f"],
@@ -147,7 +147,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
       said.contains("unknown key \"bar\" under client-transport-security in the configuration file is ignored"))
   }
 
-  @Test("Both TLS maps reach their files")
+  @Test("both TLS maps reach their files")
   func tls() throws {
     let read = try settings(
       ["--config-file", "f"],
@@ -161,7 +161,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
         """)
     #expect(read.clientTLS.certificateFile == "c.pem")
     #expect(read.clientTLS.keyFile == "k.pem")
-    #expect(read.clientTLS.verifiesClients)
+    #expect(read.clientTLS.requiresClientCertificate || !read.clientTLS.trustedCAFile.isEmpty)
     let peers = try settings(
       ["--config-file", "f"],
       file: "peer-transport-security: {cert-file: p.pem, key-file: q.pem, auto-tls: true}")
@@ -170,7 +170,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(peers.peerTLS.isAutomatic)
   }
 
-  @Test("A file with every key of etcd's own sample loads")
+  @Test("a file with every key of etcd's own sample loads")
   func sample() throws {
     let read = try settings(["--config-file", "etcd.conf.yml"], file: upstreamKeys)
     #expect(read.logFormat == .zap)
@@ -182,7 +182,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(read.initialCluster == "default=http://localhost:2380")
   }
 
-  @Test("Merging maps cannot grow without bound")
+  @Test("merging maps cannot grow without bound")
   func bomb() throws {
     var file = "a0: &a0 {x: 1, y: 2}\n"
     for step in 1...30 { file += "a\(step): &a\(step) {<<: *a\(step - 1), <<: *a\(step - 1)}\n" }

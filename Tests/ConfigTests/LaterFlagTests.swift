@@ -7,7 +7,7 @@ import Testing
 @Suite struct LaterFlagTests {
   /// The command of the static pod that `kubeadm` writes, for 3.5 and for 3.6.
   @Test(
-    "The command line that kubeadm writes for etcd starts as it is",
+    "the command line that kubeadm writes for etcd starts as it is",
     arguments: [
       ["--experimental-initial-corrupt-check=true", "--experimental-watch-progress-notify-interval=5s"],
       ["--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"],
@@ -35,7 +35,7 @@ import Testing
 
   /// As etcd 3.6.14: etcdmain/help.go. `Tests/Conformance/operations/flags.py` compares with the program itself for 3.5.
   @Test(
-    "Flags that are new in 3.6 have its defaults",
+    "flags that are new in 3.6 have its defaults",
     arguments: [
       "memory-mlock=false", "feature-gates=", "discovery-token=", "discovery-endpoints=",
       "discovery-dial-timeout=2s",
@@ -58,7 +58,7 @@ import Testing
     #expect(flag.flag.text(of: read) == flag.flag.text(of: .defaults))
   }
 
-  @Test("A flag that lost its prefix works by both names, everywhere", arguments: MemberFlag.all)
+  @Test("a flag that lost its prefix works by both names, everywhere", arguments: MemberFlag.all)
   func secondName(flag: MemberFlag) throws {
     guard let name = flag.nameSince36 else { return }
     if case .unsupported = flag.support { return }
@@ -81,7 +81,7 @@ import Testing
     }
   }
 
-  @Test("Of two names in variables or a file, the one of 3.6 counts")
+  @Test("of two names in variables or a file, the one of 3.6 counts")
   func bothNames() throws {
     let environment = ["ETCD_CORRUPT_CHECK_TIME=2s", "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=1s"]
     #expect(try settings([], environment: environment).corruptCheckTime == .seconds(2))
@@ -89,7 +89,7 @@ import Testing
     #expect(try settings(["--config-file=f"], file: file).corruptCheckTime == .seconds(2))
   }
 
-  @Test("Ports for HTTP alone are other ports than those for gRPC, and need a member")
+  @Test("ports for HTTP alone are other ports than those for gRPC, and need a member")
   func httpPorts() throws {
     let words = ["--listen-client-http-urls=http://127.0.0.1:2382"]
     #expect(try settings(words).listenClientHTTPURLs.map(\.authority) == ["127.0.0.1:2382"])
@@ -100,7 +100,7 @@ import Testing
     #expect(try ending(words + shared).errors.contains("on the same url http://127.0.0.1:2382"))
   }
 
-  @Test("A log format selects the logger that has it")
+  @Test("a log format selects the logger that has it")
   func logFormat() throws {
     #expect(try settings(["--log-format=console"]).logFormat == .zap)
     #expect(try settings(["--log-format=json", "--logger=capnslog"]).logFormat == .capnslog)
@@ -108,7 +108,7 @@ import Testing
     #expect(end.errors.contains("--log-format=console needs --logger=zap"))
   }
 
-  @Test("A feature gate switches the setting that it stands for")
+  @Test("a feature gate switches the setting that it stands for")
   func gates() throws {
     let read = try settings(["--feature-gates", "LeaseCheckpoint=true, LeaseCheckpointPersist=1"])
     #expect(read.leaseCheckpoint && read.leaseCheckpointPersist && !read.initialCorruptCheck)
@@ -121,7 +121,7 @@ import Testing
   }
 
   @Test(
-    "A feature gate that is unknown, malformed or not there is refused by name",
+    "a feature gate that is unknown, malformed or not there is refused by name",
     arguments: [
       ("Nosuch=true", "unrecognized feature gate: Nosuch"),
       ("InitialCorruptCheck", "missing bool value for InitialCorruptCheck"),
@@ -144,7 +144,7 @@ import Testing
     #expect(end.errors.hasPrefix("invalid value \(goQuoted(text)) for flag -feature-gates: \(reason)\nUsage:"))
   }
 
-  @Test("A gate makes the member call others from the address that it advertises")
+  @Test("a gate makes the member call others from the address that it advertises")
   func localAddress() throws {
     let urls = "http://localhost:1,http://127.0.0.1:2,http://10.0.0.7:2380,http://h:3"
     let words = ["--initial-advertise-peer-urls=\(urls)"]
@@ -152,14 +152,14 @@ import Testing
     #expect(try settings(words + ["--feature-gates=SetMemberLocalAddr=true"]).peerSource == "10.0.0.7")
   }
 
-  @Test("A gate and its flag exclude each other")
+  @Test("a gate and its flag exclude each other")
   func gateAndFlag() throws {
     let end = try ending(["--feature-gates=InitialCorruptCheck=true", "--initial-corrupt-check"])
     #expect(end.code == 1)
     #expect(end.errors.contains("cannot specify both flags: --experimental-initial-corrupt-check="))
   }
 
-  @Test("Old log files are rotated by lumberjack's settings, and mistakes in them are named")
+  @Test("old log files are rotated by lumberjack's settings, and mistakes in them are named")
   func logRotation() throws {
     let words = ["--log-outputs=/var/log/etcd.log", "--enable-log-rotation"]
     let read = try settings(words)
@@ -186,7 +186,7 @@ import Testing
     #expect(try ending(["--enable-log-rotation", "--log-outputs=a,b"]).errors.contains(single))
   }
 
-  @Test("A later stage of v2's deprecation switches the v2 API off, and excludes --enable-v2")
+  @Test("a later stage of v2's deprecation switches the v2 API off, and excludes --enable-v2")
   func v2Deprecation() throws {
     #expect(try settings([]).enableV2)
     let read = try settings(["--v2-deprecation=write-only"])
@@ -197,7 +197,7 @@ import Testing
     #expect(try ending(["--v2-deprecation=soon"]).code == 2)
   }
 
-  @Test("Links to other members may be silent for five seconds at least")
+  @Test("links to other members may be silent for five seconds at least")
   func peerTimeouts() throws {
     let words = ["--raft-read-timeout=1s", "--raft-write-timeout=20s"]
     let read = try settings(words)
@@ -205,7 +205,7 @@ import Testing
     #expect(try notes(words).contains("raft-read-timeout increased to minimum value: 5s"))
   }
 
-  @Test("A certificate for outgoing connections needs its key")
+  @Test("a certificate for outgoing connections needs its key")
   func outgoingPairs() throws {
     for side in ["client", "peer-client"] {
       let end = try ending(["--\(side)-cert-file=a.pem"])
@@ -216,7 +216,7 @@ import Testing
     }
   }
 
-  @Test("Several names may be allowed, in flags and in a file, where 3.4 has a text and 3.5 a list")
+  @Test("several names may be allowed, in flags and in a file, where 3.4 has a text and 3.5 a list")
   func allowedNames() throws {
     #expect(try settings(["--peer-cert-allowed-cn=a,b"]).peerTLS.allowedCommonNames == ["a", "b"])
     for value in ["a,b", "[a, b]"] {
@@ -229,7 +229,7 @@ import Testing
 
   private let registry = ["--discovery-token=t", "--discovery-endpoints=http://b:2379,http://a:2379"]
 
-  @Test("A token in another cluster replaces --initial-cluster")
+  @Test("a token in another cluster replaces --initial-cluster")
   func registrySettings() throws {
     let read = try settings(registry)
     #expect(read.initialCluster.isEmpty && read.usesToken)
@@ -237,7 +237,7 @@ import Testing
     #expect(read.registry.requestTimeout == .seconds(5) && read.registry.isInsecure)
   }
 
-  @Test("The settings of a token stand in the file as in 3.6")
+  @Test("the settings of a token stand in the file as in 3.6")
   func registryFile() throws {
     let file = """
       discovery-config:
@@ -261,7 +261,7 @@ import Testing
   }
 
   @Test(
-    "Settings of a token that contradict each other are refused",
+    "settings of a token that contradict each other are refused",
     arguments: [
       (["--discovery-token=t"], "both --discovery-token and --discovery-endpoints must be set"),
       (["--discovery-endpoints=http://a:1"], "both --discovery-token and --discovery-endpoints must be set"),

@@ -3,7 +3,7 @@ import Testing
 @testable import Config
 
 @Suite struct ManualPageTests {
-  @Test("The manual page names every flag, and can be copied from")
+  @Test("the manual page names every flag, and can be copied from")
   func isComplete() {
     let page = ManualPage.text
     for flag in MemberFlag.all where flag.group != .ignored {
@@ -12,7 +12,7 @@ import Testing
     #expect(page.hasPrefix(".TH ETCD 1 "))
   }
 
-  @Test("No text is taken for a request of roff")
+  @Test("no text is taken for a request of roff")
   func escapes() {
     var page = Roff(name: "x", purpose: "a-b")
     page.paragraph("first\n.so /etc/passwd\n'quoted' \\fB")

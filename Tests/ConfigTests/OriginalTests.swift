@@ -17,7 +17,7 @@ struct OriginalTests {
   }
 
   @Test(
-    "Mistakes on the command line",
+    "mistakes on the command line",
     arguments: [
       ["--nosuch"], ["--nosuch=1"], ["-="], ["---x"], ["foo"], ["--name", "a", "foo"], ["-"],
       ["--name"],
@@ -62,7 +62,7 @@ struct OriginalTests {
   func arguments(words: [String]) throws { try compare(Mistake(arguments: words)) }
 
   @Test(
-    "Mistakes in variables",
+    "mistakes in variables",
     arguments: [
       ["ETCD_HEARTBEAT_INTERVAL=zz"], ["ETCD_LISTEN_CLIENT_URLS=foo"], ["ETCD_PRE_VOTE=x"],
       ["ETCD_PROXY=x"], ["ETCD_HEARTBEAT_INTERVAL=0"],
@@ -72,13 +72,13 @@ struct OriginalTests {
     ] as [[String]])
   func variables(environment: [String]) throws { try compare(Mistake(environment: environment)) }
 
-  @Test("Flag and variable together", arguments: ["ETCD_NAME=a", "ETCD_NAME="])
+  @Test("flag and variable together", arguments: ["ETCD_NAME=a", "ETCD_NAME="])
   func conflict(variable: String) throws {
     try compare(Mistake(arguments: ["--name=b"], environment: [variable]))
   }
 
   @Test(
-    "Mistakes in a file",
+    "mistakes in a file",
     arguments: [
       "heartbeat-interval: zz", "heartbeat-interval: 1.5", "heartbeat-interval: -5", "heartbeat-interval: [1]",
       "heartbeat-interval: 1e30", "heartbeat-interval: 0", "heartbeat-interval: 0b11\nelection-timeout: 1",
@@ -108,7 +108,7 @@ struct OriginalTests {
     try compare(Mistake(arguments: ["--config-file", "f.yml"], file: file))
   }
 
-  @Test("The shipped sample file decodes in the original too")
+  @Test("the shipped sample file decodes in the original too")
   func sample() throws {
     let file = SampleFile.text.replacing("heartbeat-interval: 100", with: "heartbeat-interval: 0")
     try compare(Mistake(arguments: ["--config-file", "f.yml"], file: file))

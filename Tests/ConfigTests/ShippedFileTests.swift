@@ -15,7 +15,7 @@ import Testing
 
   /// `ETCD_REWRITE_GOLDENS=1 swift test --filter ShippedFileTests` writes it anew.
   @Test(
-    "Sample file and page of flags are those that the table makes",
+    "sample file and page of flags are those that the table makes",
     arguments: [("configs/etcd.conf.yml", SampleFile.text), ("docs/flags.md", ReferencePage.text)])
   func isCurrent(name: String, made: String) throws {
     if ProcessInfo.processInfo.environment["ETCD_REWRITE_GOLDENS"] == "1" {
@@ -24,7 +24,7 @@ import Testing
     #expect(try text(name) == made)
   }
 
-  @Test("The sample file loads and changes nothing")
+  @Test("the sample file loads and changes nothing")
   func loads() throws {
     let file = try text("configs/etcd.conf.yml")
     let read = try settings(["--config-file", "f"], file: file)
@@ -37,7 +37,7 @@ import Testing
       })
   }
 
-  @Test("Every flag that a file may hold stands in the sample file")
+  @Test("every flag that a file may hold stands in the sample file")
   func isComplete() throws {
     let lines = try text("configs/etcd.conf.yml").split(separator: "\n")
     for flag in MemberFlag.all where flag.file != .none {
@@ -51,7 +51,7 @@ import Testing
     }
   }
 
-  @Test("The variables file names variables that exist, and a member starts with them")
+  @Test("the variables file names variables that exist, and a member starts with them")
   func variables() throws {
     let lines = try text("configs/etcd.env").split(separator: "\n").map(String.init)
     let set = lines.filter { !$0.hasPrefix("#") }
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test("The three members' files load, name each other and agree")
+  @Test("the three members' files load, name each other and agree")
   func threeMembers() throws {
     for name in ["m1", "m2", "m3"] {
       let read = try settings(["--config-file", "f"], file: try text("configs/cluster/\(name).yml"))
@@ -78,7 +78,7 @@ import Testing
     }
   }
 
-  @Test("The certificate requests are JSON with the profiles of the guide")
+  @Test("the certificate requests are JSON with the profiles of the guide")
   func requests() throws {
     func json(_ name: String) throws -> [String: Any] {
       let data = Data(try text("configs/pki/\(name)").utf8)

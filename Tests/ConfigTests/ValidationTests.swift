@@ -9,7 +9,7 @@ private func verifying(_ text: String) -> String {
 
 @Suite struct ValidationTests {
   @Test(
-    "What does not fit together is refused in the original's words",
+    "what does not fit together is refused in the original's words",
     arguments: [
       (
         ["--listen-client-urls", "http://example.com:2379"],
@@ -68,7 +68,7 @@ private func verifying(_ text: String) -> String {
     #expect(end.lines.last == verifying(text))
   }
 
-  @Test("A client listener of one's own needs an advertised URL")
+  @Test("a client listener of one's own needs an advertised URL")
   func unadvertised() throws {
     let end = try ending(["--listen-client-urls", "http://127.0.0.1:3"])
     #expect(
@@ -80,7 +80,7 @@ private func verifying(_ text: String) -> String {
   }
 
   @Test(
-    "What a start would trip over is refused at once",
+    "what a start would trip over is refused at once",
     arguments: [
       (["--cipher-suites", "foo"], "unexpected TLS cipher suite \"foo\""),
       (
@@ -103,7 +103,7 @@ private func verifying(_ text: String) -> String {
     #expect(end.lines.last == "C | etcdmain: \(text)")
   }
 
-  @Test("An unknown level ends with code 2, as the original's panic does")
+  @Test("an unknown level ends with code 2, as the original's panic does")
   func level() throws {
     let end = try ending(["--log-level=foo"])
     #expect(end.code == 2)
@@ -111,7 +111,7 @@ private func verifying(_ text: String) -> String {
     #expect(try settings(["--log-level=foo", "--debug"]).logLevel == .debug)
   }
 
-  @Test("With zap a refusal is one object on a line")
+  @Test("with zap a refusal is one object on a line")
   func zap() throws {
     let end = try ending(["--logger", "zap", "--heartbeat-interval", "0"])
     #expect(
@@ -120,7 +120,7 @@ private func verifying(_ text: String) -> String {
     )
   }
 
-  @Test("Retention is hours, a time or a count of revisions")
+  @Test("retention is hours, a time or a count of revisions")
   func retention() throws {
     func compaction(_ mode: String, _ text: String) throws -> AutoCompaction {
       try settings(["--auto-compaction-mode", mode, "--auto-compaction-retention", text]).autoCompaction
@@ -132,7 +132,7 @@ private func verifying(_ text: String) -> String {
     #expect(throws: Ended.self) { try compaction("revision", "1h") }
   }
 
-  @Test("A name alone names the first member, and its data directory")
+  @Test("a name alone names the first member, and its data directory")
   func nameAlone() throws {
     let settings = try settings(["--name", "abc"])
     #expect(settings.initialCluster == "abc=http://localhost:2380")
@@ -142,7 +142,7 @@ private func verifying(_ text: String) -> String {
     #expect(given.initialCluster == "x=http://a:1")
   }
 
-  @Test("Bound to every address, the default route's address is advertised")
+  @Test("bound to every address, the default route's address is advertised")
   func defaultHost() throws {
     let words = ["--listen-peer-urls", "http://0.0.0.0:12380"]
     let found = try settings(words, host: .address("10.1.2.3"))
@@ -151,13 +151,13 @@ private func verifying(_ text: String) -> String {
     #expect(try settings(words).advertisePeerURLs.text == "http://localhost:2380")
   }
 
-  @Test("A bcrypt cost out of range becomes 10")
+  @Test("a bcrypt cost out of range becomes 10")
   func bcrypt() throws {
     #expect(try settings(["--bcrypt-cost", "3"]).bcryptCost == 10)
     #expect(try settings(["--bcrypt-cost", "31"]).bcryptCost == 31)
   }
 
-  @Test("Defaults are those of the guide and of 3.4")
+  @Test("defaults are those of the guide and of 3.4")
   func defaults() throws {
     let settings = try settings([])
     #expect(settings.enableV2)
@@ -177,7 +177,7 @@ private func verifying(_ text: String) -> String {
     #expect(settings.enableGateway)
   }
 
-  @Test("The page of --check-config shows values and where they came from")
+  @Test("the page of --check-config shows values and where they came from")
   func page() throws {
     let end = try ending(["--check-config", "--name=a"], environment: ["ETCD_MAX_WALS=9"])
     #expect(end.code == 0)
@@ -188,7 +188,7 @@ private func verifying(_ text: String) -> String {
     #expect(try ending(["--check-config", "--heartbeat-interval=0"]).code == 1)
   }
 
-  @Test("With zap, notes carry their values as fields")
+  @Test("with zap, notes carry their values as fields")
   func fields() throws {
     guard case .run(_, let notes) = outcome(["--logger=zap", "--name=a"]) else { throw Started() }
     let lines = notes.map { $0.line(.zap, at: exampleTime) }

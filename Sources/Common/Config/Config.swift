@@ -7,5 +7,6 @@
 //
 // To add a flag of a member: add a row to `Member/MemberFlagTable.swift` and a property to `Settings.swift`. The
 // parser, the environment variable, the key in the configuration file, the help text, `docs/flags.md` and
-// `configs/etcd.conf.yml` follow from the row. Flags of the proxies are in `Proxies/`. `Validation.swift` refuses
-// settings that contradict each other.
+// `configs/etcd.conf.yml` follow from the row; `Tests/ConfigTests` writes the last two.
+//
+// Flags of the proxies are in `Proxies/`. `Validation.swift` refuses settings that contradict each other.

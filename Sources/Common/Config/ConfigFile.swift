@@ -20,10 +20,10 @@ struct ConfigFile {
     }
   }
 
-  private typealias Pair = (key: String, value: YAMLValue)
+  private typealias Pair = (key: String, value: JSONValue)
 
   private mutating func decode(_ bytes: Bytes) throws(ConfigFailure) {
-    let root: YAMLValue
+    let root: JSONValue
     do throws(YAMLFailure) { root = try YAMLReader.read(bytes) } catch {
       throw .verifying("error converting YAML to JSON: \(error.text)")
     }
@@ -43,13 +43,13 @@ struct ConfigFile {
   }
 
   /// Of equal keys, the last one counts.
-  private static func sortedPairs(_ map: YAMLValue, _ expected: String) throws(ConfigFailure) -> [Pair] {
+  private static func sortedPairs(_ map: JSONValue, _ expected: String) throws(ConfigFailure) -> [Pair] {
     switch map {
     case .null: return []
-    case .map(let pairs):
-      let latest = Dictionary(pairs.map { ($0.key, $0.value) }) { $1 }
+    case .object(let pairs):
+      let latest = Dictionary(pairs.map { ($0.name, $0.value) }) { $1 }
       return latest.sorted { compareBytes($0.key.bytes, $1.key.bytes) < 0 }.map { ($0.key, $0.value) }
-    default: throw mismatch(map.kind, expected)
+    default: throw mismatch(map.typeName, expected)
     }
   }
 
@@ -77,7 +77,7 @@ struct ConfigFile {
     }
   }
 
-  private mutating func readTLS(_ section: String, _ map: YAMLValue) throws(ConfigFailure) {
+  private mutating func readTLS(_ section: String, _ map: JSONValue) throws(ConfigFailure) {
     for (key, value) in try Self.sortedPairs(
       map, "struct field configYAML.\(section) of type embed.securityConfig")
     {
@@ -94,7 +94,7 @@ struct ConfigFile {
   ///
   /// - Parameter flags: the flags by key; a dot precedes the key of an inner map.
   private mutating func readSection(
-    _ map: YAMLValue, path: String, _ type: String, _ flags: [String: String], under prefix: String = ""
+    _ map: JSONValue, path: String, _ type: String, _ flags: [String: String], under prefix: String = ""
   ) throws(ConfigFailure) {
     for (key, value) in try Self.sortedPairs(map, "struct field configYAML.\(path) of type \(type)") {
       let inner = prefix + key.lowercased()
@@ -114,44 +114,44 @@ struct ConfigFile {
   ///   - structName: the Go type that errors name.
   ///   - path: the key, with its section.
   private mutating func store(
-    _ value: YAMLValue, in flag: MemberFlag, _ structName: String, path: String
+    _ value: JSONValue, in flag: MemberFlag, _ structName: String, path: String
   ) throws(ConfigFailure) {
     if value == .null { return }
     let goType = flag.flag.goType
     let field = "struct field \(structName).\(path) of type "
     let text: String
     switch (goType, value) {
-    case ("string", .text(let word)): text = word
-    case ("bool", .flag(let value)): text = String(value)
-    case ("[]string", .list(let items)):
+    case ("string", .string(let word)): text = word
+    case ("bool", .bool(let value)): text = String(value)
+    case ("[]string", .array(let items)):
       try storeList(items, in: flag, field)
       settings.origins[flag.name] = .file(key: path)
       return
     // A text in 3.4, a list since 3.5.
-    case ("[]string", .text(let word)) where flag.file.tlsKey != nil: text = word
+    case ("[]string", .string(let word)) where flag.file.tlsKey != nil: text = word
     case ("string", .number(let number)) where flag.file == .proxy: text = number
     // YAML reads unquoted `on` and `off` as booleans. etcd 3.4 refuses them; we accept them.
-    case ("string", .flag(let value)) where flag.file == .proxy: text = value ? "on" : "off"
-    case ("string", _), ("bool", _), ("[]string", _): throw Self.mismatch(value.kind, field + goType)
-    case (_, .text(let word)) where flag.flag.bytes(inSize: word) != nil: text = word
+    case ("string", .bool(let value)) where flag.file == .proxy: text = value ? "on" : "off"
+    case ("string", _), ("bool", _), ("[]string", _): throw Self.mismatch(value.typeName, field + goType)
+    case (_, .string(let word)) where flag.flag.bytes(inSize: word) != nil: text = word
     case (_, .number(let number)):
       guard Self.fits(number, goType) else { throw Self.mismatch("number \(number)", field + goType) }
       text = goType == "time.Duration" ? number + "ns" : number
-    default: throw Self.mismatch(value.kind, field + goType)
+    default: throw Self.mismatch(value.typeName, field + goType)
     }
     try store(text, in: flag, path: path)
   }
 
   /// Keeps the file's order. Unlike the command line, a file can hold an empty list.
   private mutating func storeList(
-    _ items: [YAMLValue], in flag: MemberFlag, _ field: String
+    _ items: [JSONValue], in flag: MemberFlag, _ field: String
   ) throws(ConfigFailure) {
     var words: [String] = []
     for item in items {
       switch item {
-      case .text(let word): words.append(word)
+      case .string(let word): words.append(word)
       case .null: words.append("")
-      default: throw Self.mismatch(item.kind, field + "string")
+      default: throw Self.mismatch(item.typeName, field + "string")
       }
     }
     switch flag.flag.kind {

@@ -6,39 +6,19 @@ extension ConfigInput {
   /// The input of this process. Reads the clock now; reads files and the default route only on demand.
   package static func ofThisProcess() -> ConfigInput {
     var input: ConfigInput = ConfigInput(
-      arguments: Array(ProcessArguments.texts.dropFirst()), environment: allVariables(),
+      arguments: Array(ProcessArguments.texts.dropFirst()), environment: ProcessEnvironment.entries,
       now: WallTime.now(), readFile: { readWholeFile($0) }, defaultHost: { defaultRouteAddress() })
     input.mayExist = { access($0, F_OK) == 0 || errno == EACCES }
     return input
-  }
-
-  private static func allVariables() -> [String] {
-    var entries: [String] = []
-    var cursor = environ
-    while let entry = cursor.pointee {
-      entries.append(String(cString: entry))
-      cursor += 1
-    }
-    return entries
   }
 
   private static func readWholeFile(_ path: String) -> Result<Bytes, FileFailure> {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return .failure(FileFailure("open \(path): \(reason(errno))")) }
     defer { close(descriptor) }
-    var bytes = Bytes()
-    var chunk = Bytes(repeating: 0, count: Limits.Connection.readChunkBytes)
     // Stop beyond the bound: the YAML reader refuses a file that is larger than the bound.
-    while bytes.count <= Limits.Input.configFileBytes {
-      let count = chunk.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
-      if count == 0 { break }
-      if count < 0 {
-        if errno == EINTR { continue }
-        return .failure(FileFailure("read \(path): \(reason(errno))"))
-      }
-      bytes.append(contentsOf: chunk[..<count])
-    }
-    return .success(bytes)
+    let (bytes, code) = BlockingIO.read(from: descriptor, limit: Limits.Input.configFileBytes + 1)
+    return code.map { .failure(FileFailure("read \(path): \(reason($0))")) } ?? .success(bytes)
   }
 
   /// The system's error text in Go's form: the first letter in lower case.
@@ -69,11 +49,8 @@ extension ConfigInput {
     let named = withUnsafeMutablePointer(to: &own) { pointer in
       pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &length) }
     }
-    var text = [CChar](repeating: 0, count: Int(INET_ADDRSTRLEN))
-    guard named == 0, inet_ntop(AF_INET, &own.sin_addr, &text, socklen_t(text.count)) != nil else {
-      return .none(reason: reason(errno))
-    }
-    return .address(String(utf8: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }))
+    guard named == 0 else { return .none(reason: reason(errno)) }
+    return .address(withUnsafeBytes(of: own.sin_addr) { $0.map { String($0) }.joined(separator: ".") })
   }
 }
 

@@ -86,10 +86,6 @@ package struct ConfigInput: Sendable {
   }
 
   func variable(_ name: String) -> String? {
-    for entry in environment {
-      let parts = entry.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      if parts.count == 2, parts[0] == name { return String(parts[1]) }
-    }
-    return nil
+    environment.lazy.compactMap { $0.cut(at: "=") }.first { $0.before == name }?.after
   }
 }

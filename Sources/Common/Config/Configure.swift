@@ -28,8 +28,6 @@ private struct ConfigReader {
   /// The log settings are valid, so failures can use the configured log format.
   var isLogChecked = false
 
-  init(input: ConfigInput) { self.input = input }
-
   mutating func outcome(_ words: [Argument]) -> ConfigOutcome {
     let operands: [Argument]
     do throws(FlagParser<Settings>.Stop) { operands = try readArguments(words) } catch {
@@ -72,15 +70,13 @@ private struct ConfigReader {
 
   private mutating func readRest() throws(ConfigFailure) {
     if settings.configFile.isEmpty { settings.configFile = input.variable("ETCD_CONFIG_FILE") ?? "" }
-    var failure: ConfigFailure?
     if settings.configFile.isEmpty {
       try readEnvironment()
       applyDependentDefaults()
       findEarlierData()
     } else {
-      failure = readFile()
+      try readFile()
     }
-    if let failure { throw failure }
     try settings.applyFeatureGates()
     try Validation.check(&settings, notes: &notes, isLogChecked: &isLogChecked)
     if !settings.configFile.isEmpty { notes.append(loading) }
@@ -208,7 +204,7 @@ private struct ConfigReader {
     }
   }
 
-  private mutating func readFile() -> ConfigFailure? {
+  private mutating func readFile() throws(ConfigFailure) {
     let path = settings.configFile
     let checksOnly = settings.checksOnly
     for name in given where MemberFlag.named(name)?.group != .startup {
@@ -226,7 +222,7 @@ private struct ConfigReader {
     switch input.readFile(path) {
     case .failure(let failure):
       notes.append(loading)
-      return .verifying(failure.text)
+      throw .verifying(failure.text)
     case .success(let bytes): read = ConfigFile.read(bytes)
     }
     settings = read.settings
@@ -239,7 +235,7 @@ private struct ConfigReader {
     if settings.usesDiscovery, settings.initialCluster == Settings.defaults.initialCluster {
       settings.initialCluster = ""
     }
-    return read.failure
+    if let failure = read.failure { throw failure }
   }
 
   private mutating func noteVersion() {

@@ -9,8 +9,8 @@ package struct InitialCluster: Hashable, Sendable {
   package init(parsing text: String) throws(ConfigFailure) {
     var texts: [String: [String]] = [:]
     for part in text.split(separator: ",") {
-      let pair = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      texts[String(pair[0]), default: []].append(pair.count == 2 ? String(pair[1]) : "")
+      let (name, url) = String(part).cut(at: "=") ?? (String(part), "")
+      texts[name, default: []].append(url)
     }
     for (name, urls) in texts.sorted(by: { $0.key < $1.key }) {
       do {

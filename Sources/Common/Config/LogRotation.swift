@@ -63,15 +63,6 @@ package struct LogRotation: Hashable, Sendable {
   }
 
   private static func mismatch(_ found: JSONValue, _ expected: String) -> ConfigFailure {
-    let kind =
-      switch found {
-      case .null: "null"
-      case .bool: "bool"
-      case .number: "number"
-      case .string: "string"
-      case .array: "array"
-      case .object: "object"
-      }
-    return .verifying("invalid log rotation config: json: cannot unmarshal \(kind) into Go \(expected)")
+    .verifying("invalid log rotation config: json: cannot unmarshal \(found.typeName) into Go \(expected)")
   }
 }

@@ -21,8 +21,6 @@ package struct TLSFiles: Hashable, Sendable {
 
   /// True if neither certificate nor key is set. As etcd 3.4: transport.TLSInfo.Empty.
   package var isEmpty: Bool { certificateFile.isEmpty && keyFile.isEmpty }
-  /// True if clients must show a certificate. A trusted CA alone requires it too.
-  package var verifiesClients: Bool { requiresClientCertificate || !trustedCAFile.isEmpty }
 }
 
 /// Rule of the automatic compaction.
@@ -204,7 +202,8 @@ package struct Settings: ClientPortOwner {
 
   // Used by `configure` only
   var reusesAddress = false
-  var unbuilt = UnbuiltValues()
+  /// The values of flags whose features are not built. They are kept to be compared with the defaults.
+  var unbuilt: FlagValues = FlagValues([])
   var configFile = ""
   var printsVersion = false
   var checksOnly = false
@@ -248,10 +247,8 @@ extension Settings {
     }?.host
   }
   package var isNewCluster: Bool { initialClusterState == "new" }
-  /// Store size at which writes are refused. Nil: no quota. As etcd 3.4: etcdserver/quota.go.
-  package var quotaBytes: Int64? {
-    quotaBackendBytes < 0 ? nil : quotaBackendBytes == 0 ? Limits.Store.defaultQuotaBytes : quotaBackendBytes
-  }
+  /// Store size at which writes are refused. Nil: no quota.
+  package var quotaBytes: Int64? { backendQuota(given: quotaBackendBytes) }
   /// The backend commits a batch after this time or this many changes. As etcd 3.4: mvcc/backend.
   package var backendBatch: (interval: TimeSpan, limit: Int) {
     (

@@ -43,7 +43,7 @@ enum Validation {
 
   /// Checks that etcd 3.4 makes when the member starts.
   static func checkStart(_ settings: inout Settings, notes: inout [ConfigNote]) throws(ConfigFailure) {
-    for suite in settings.cipherSuites where !CipherSuites.names.contains(suite) {
+    for suite in settings.cipherSuites where cipherSuiteNames[suite] == nil {
       throw .fatal("unexpected TLS cipher suite \(goQuoted(suite))")
     }
     for tls in [settings.peerTLS, settings.clientTLS]
@@ -316,24 +316,4 @@ enum Validation {
       settings.origins["max-request-bytes"] = .derived("the longest entry of the log")
     }
   }
-}
-
-/// The names that `--cipher-suites` accepts: those of Go 1.19.
-/// As etcd 3.4: pkg/tlsutil/cipher_suites.go.
-enum CipherSuites {
-  static let names: Set<String> = [
-    "TLS_RSA_WITH_AES_128_CBC_SHA", "TLS_RSA_WITH_AES_256_CBC_SHA",
-    "TLS_RSA_WITH_AES_128_GCM_SHA256", "TLS_RSA_WITH_AES_256_GCM_SHA384",
-    "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256",
-    "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA", "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
-    "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA", "TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA",
-    "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
-    "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
-    "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
-    "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305",
-    "TLS_RSA_WITH_RC4_128_SHA", "TLS_RSA_WITH_3DES_EDE_CBC_SHA", "TLS_RSA_WITH_AES_128_CBC_SHA256",
-    "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA_WITH_RC4_128_SHA",
-    "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA", "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256",
-    "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256",
-  ]
 }

@@ -1,57 +1,22 @@
 import Base
 import CLibyaml
 
-/// A YAML value reduced to JSON's types. Numbers keep their spelling in JSON.
-indirect enum YAMLValue: Sendable, Hashable {
-  case null
-  case flag(Bool)
-  case number(String)
-  case text(String)
-  case list([YAMLValue])
-  /// In the order of the file. Of equal keys, the last one counts.
-  case map([(key: String, value: YAMLValue)])
-
-  static func == (a: YAMLValue, b: YAMLValue) -> Bool {
-    switch (a, b) {
-    case (.null, .null): true
-    case (.flag(let x), .flag(let y)): x == y
-    case (.number(let x), .number(let y)), (.text(let x), .text(let y)): x == y
-    case (.list(let x), .list(let y)): x == y
-    case (.map(let x), .map(let y)):
-      x.count == y.count && zip(x, y).allSatisfy { $0.key == $1.key && $0.value == $1.value }
-    default: false
-    }
-  }
-  func hash(into hasher: inout Hasher) { hasher.combine(kind) }
-
-  /// Name of the type in errors of Go's JSON decoder.
-  var kind: String {
-    switch self {
-    case .null: "null"
-    case .flag: "bool"
-    case .number: "number"
-    case .text: "string"
-    case .list: "array"
-    case .map: "object"
-    }
-  }
-}
-
 /// A syntax error, worded as in the Go library, which uses libyaml's texts.
 struct YAMLFailure: Error {
   let text: String
 }
 
-/// Parses the first document of a YAML text from libyaml's events.
+/// Parses the first document of a YAML text from libyaml's events, and reduces it to JSON's types. Numbers get their
+/// spelling in JSON. Maps keep the order of the file.
 struct YAMLReader {
   private var parser: UnsafeMutablePointer<yaml_parser_t>
-  private var anchors: [String: YAMLValue] = [:]
+  private var anchors: [String: JSONValue] = [:]
   /// Anchors of lists and maps that are not complete yet.
   private var open: [String] = []
   private var depth = 0
   private static let tags = "tag:yaml.org,2002:"
 
-  static func read(_ bytes: Bytes) throws(YAMLFailure) -> YAMLValue {
+  static func read(_ bytes: Bytes) throws(YAMLFailure) -> JSONValue {
     guard bytes.count <= Limits.Input.configFileBytes else {
       throw YAMLFailure(text: "yaml: file is larger than \(Limits.Input.configFileBytes) bytes")
     }
@@ -68,9 +33,7 @@ struct YAMLReader {
     return try reader.document()
   }
 
-  private init(parser: UnsafeMutablePointer<yaml_parser_t>) { self.parser = parser }
-
-  private mutating func document() throws(YAMLFailure) -> YAMLValue {
+  private mutating func document() throws(YAMLFailure) -> JSONValue {
     while true {
       switch try next() {
       case .value(let value): return value
@@ -82,7 +45,7 @@ struct YAMLReader {
   }
 
   private enum Step {
-    case value(YAMLValue)
+    case value(JSONValue)
     /// The end of a list or map.
     case closed
     case end
@@ -100,7 +63,7 @@ struct YAMLReader {
       let text = Self.text(scalar.value, count: scalar.length)
       let isPlain = scalar.style == YAML_PLAIN_SCALAR_STYLE
       let tag = Self.text(scalar.tag)
-      let value = isPlain && tag != Self.tags + "str" ? YAMLScalar.resolve(text) : .text(text)
+      let value = isPlain && tag != Self.tags + "str" ? YAMLScalar.resolve(text) : .string(text)
       try check(value, text, tag)
       return .value(named(value, Self.text(scalar.anchor)))
     case YAML_ALIAS_EVENT:
@@ -113,31 +76,32 @@ struct YAMLReader {
     case YAML_SEQUENCE_START_EVENT:
       let anchor = Self.text(event.data.sequence_start.anchor)
       return .value(
-        named(.list(try within(anchor) { reader throws(YAMLFailure) in try reader.list() }), anchor))
+        named(.array(try within(anchor) { reader throws(YAMLFailure) in try reader.list() }), anchor))
     case YAML_MAPPING_START_EVENT:
       let anchor = Self.text(event.data.mapping_start.anchor)
-      return .value(named(.map(try within(anchor) { reader throws(YAMLFailure) in try reader.map() }), anchor))
+      return .value(
+        named(.object(try within(anchor) { reader throws(YAMLFailure) in try reader.map() }), anchor))
     case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT: return .closed
     default: return .skipped
     }
   }
 
-  private mutating func list() throws(YAMLFailure) -> [YAMLValue] {
+  private mutating func list() throws(YAMLFailure) -> [JSONValue] {
     try enter()
-    var values: [YAMLValue] = []
+    var values: [JSONValue] = []
     while case .value(let value) = try next() { values.append(value) }
     depth -= 1
     return values
   }
 
-  private mutating func map() throws(YAMLFailure) -> [(key: String, value: YAMLValue)] {
+  private mutating func map() throws(YAMLFailure) -> [JSONValue.Member] {
     try enter()
-    var pairs: [(key: String, value: YAMLValue)] = []
+    var pairs: [JSONValue.Member] = []
     while case .value(let key) = try next() {
       guard case .value(let value) = try next() else { break }
       switch key {
-      case .text("<<"):
-        guard case .map(let merged) = value else {
+      case .string("<<"):
+        guard case .object(let merged) = value else {
           throw YAMLFailure(text: "yaml: map merge requires map or sequence of maps as the value")
         }
         // Merged pairs come first, so that the map's own keys override them.
@@ -145,10 +109,10 @@ struct YAMLReader {
         guard pairs.count <= Limits.Input.configFileKeys else {
           throw YAMLFailure(text: "yaml: a map has more than \(Limits.Input.configFileKeys) keys")
         }
-      case .text(let name), .number(let name): pairs.append((name, value))
-      case .flag(let flag): pairs.append((String(flag), value))
-      case .null, .list, .map:
-        throw YAMLFailure(text: "unsupported map key of type: \(key.kind)")
+      case .string(let name), .number(let name): pairs.append(.init(name, value))
+      case .bool(let flag): pairs.append(.init(String(flag), value))
+      case .null, .array, .object:
+        throw YAMLFailure(text: "unsupported map key of type: \(key.typeName)")
       }
     }
     depth -= 1
@@ -166,11 +130,11 @@ struct YAMLReader {
   }
 
   /// A value must match its tag if the tag names a number, a boolean or null.
-  private func check(_ value: YAMLValue, _ text: String, _ tag: String) throws(YAMLFailure) {
+  private func check(_ value: JSONValue, _ text: String, _ tag: String) throws(YAMLFailure) {
     let word = tag.hasPrefix(Self.tags) ? String(tag.dropFirst(Self.tags.count)) : ""
     let isKept =
       switch (word, value) {
-      case ("int", .number), ("float", .number), ("bool", .flag), ("null", .null): true
+      case ("int", .number), ("float", .number), ("bool", .bool), ("null", .null): true
       case ("int", _), ("float", _), ("bool", _), ("null", _): false
       default: true
       }
@@ -184,7 +148,7 @@ struct YAMLReader {
     }
   }
 
-  private mutating func named(_ value: YAMLValue, _ anchor: String) -> YAMLValue {
+  private mutating func named(_ value: JSONValue, _ anchor: String) -> JSONValue {
     if !anchor.isEmpty { anchors[anchor] = value }
     return value
   }
@@ -208,21 +172,21 @@ struct YAMLReader {
 
 /// Resolves the type of an unquoted word. As gopkg.in/yaml.v2: resolve.go.
 enum YAMLScalar {
-  static func resolve(_ text: String) -> YAMLValue {
+  static func resolve(_ text: String) -> JSONValue {
     switch text {
     case "", "~", "null", "Null", "NULL": return .null
-    case "y", "Y", "yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON": return .flag(true)
-    case "n", "N", "no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF": return .flag(false)
+    case "y", "Y", "yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON": return .bool(true)
+    case "n", "N", "no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF": return .bool(false)
     default: break
     }
-    guard let first = text.utf8.first, "+-.0123456789".utf8.contains(first) else { return .text(text) }
+    guard let first = text.utf8.first, "+-.0123456789".utf8.contains(first) else { return .string(text) }
     let plain = text.filter { $0 != "_" }
     if let number = try? GoNumber.int64(plain) { return .number(String(number)) }
     if let number = try? GoNumber.uint64(plain) { return .number(String(number)) }
     if isFloat(plain), let number = Double(plain.hasSuffix(".") ? plain + "0" : plain), number.isFinite {
       return .number(jsonText(number))
     }
-    return .text(text)
+    return .string(text)
   }
 
   private static func isFloat(_ text: String) -> Bool {

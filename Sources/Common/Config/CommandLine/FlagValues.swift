@@ -19,7 +19,7 @@ package struct FlagValues: Sendable {
   package func duration(_ name: String) -> TimeSpan { self[name, or: .zero] }
   package func list(_ name: String) -> [String] { self[name, or: []] }
 
-  fileprivate subscript<Value: Hashable & Sendable>(name: String, or missing: Value) -> Value {
+  subscript<Value: Hashable & Sendable>(name: String, or missing: Value) -> Value {
     get { values[name] as? Value ?? missing }
     set {
       values[name] = newValue

@@ -19,7 +19,7 @@ extension MemberFlag {
       noTraces),
     MemberFlag(
       "experimental-distributed-tracing-sampling-rate",
-      .int(\.unbuilt[number: "distributed-tracing-sampling-rate"]), "0", .unbuilt,
+      .int(\.unbuilt["distributed-tracing-sampling-rate", or: 0]), "0", .unbuilt,
       support: .unsupported(noTraces),
       nameSince36: "distributed-tracing-sampling-rate", ""),
   ]
@@ -31,7 +31,7 @@ extension MemberFlag {
     _ name: String, nameSince36: String, _ standard: String, _ reason: String
   ) -> MemberFlag {
     MemberFlag(
-      name, .text(\.unbuilt[text: name]), standard, .unbuilt, support: .unsupported(reason),
+      name, .text(\.unbuilt[name, or: ""]), standard, .unbuilt, support: .unsupported(reason),
       nameSince36: nameSince36, "")
   }
 
@@ -39,27 +39,7 @@ extension MemberFlag {
     _ name: String, nameSince36: String? = nil, _ standard: Bool, _ reason: String
   ) -> MemberFlag {
     MemberFlag(
-      name, .bool(\.unbuilt[switch: name]), String(standard), .unbuilt, support: .unsupported(reason),
+      name, .bool(\.unbuilt[name, or: false]), String(standard), .unbuilt, support: .unsupported(reason),
       nameSince36: nameSince36, "")
-  }
-}
-
-/// The values of these flags, by name. They are kept to be compared with the defaults.
-struct UnbuiltValues: Sendable {
-  private var texts: [String: String] = [:]
-  private var switches: [String: Bool] = [:]
-  private var numbers: [String: Int] = [:]
-
-  subscript(text name: String) -> String {
-    get { texts[name] ?? "" }
-    set { texts[name] = newValue }
-  }
-  subscript(switch name: String) -> Bool {
-    get { switches[name] ?? false }
-    set { switches[name] = newValue }
-  }
-  subscript(number name: String) -> Int {
-    get { numbers[name] ?? 0 }
-    set { numbers[name] = newValue }
   }
 }

@@ -75,15 +75,4 @@ struct ProxyCommand<Target: Sendable>: Sendable {
   private var help: String {
     usage + "\nFlags:\n" + flags.map { Help.entry($0.name, $0.defaultText, $0.help) }.joined()
   }
-
-  /// The command's section of `docs/flags.md`.
-  var page: String {
-    var out = "\n## `etcd \(name) start`\n\n\(purpose) Reads no variables and no file.\n\n"
-    out += "| Flag | Default | |\n|---|---|---|\n"
-    for flag in flags {
-      out +=
-        "| `--\(flag.name)` | \(flag.defaultText.isEmpty ? "" : "`\(flag.defaultText)`") | \(flag.help) |\n"
-    }
-    return out
-  }
 }

@@ -1,5 +1,7 @@
 import Base
 
+@testable import Config
+
 /// The text of `configs/etcd.conf.yml`, made from the table of flags.
 enum SampleFile {
   /// Every key with its help text and its default. Old names are commented out.

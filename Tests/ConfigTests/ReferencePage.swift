@@ -1,3 +1,5 @@
+@testable import Config
+
 /// The text of `docs/flags.md`, made from the table of flags.
 enum ReferencePage {
   static let text: String = {
@@ -35,5 +37,18 @@ enum ReferencePage {
     let text = [flag.help, flag.supportNote ?? ""].filter { !$0.isEmpty }.joined(separator: " ")
     return
       "| `--\(flag.name)` | `\(flag.variable)` | \(key) | \(standard.isEmpty ? "" : "`\(standard)`") | \(text) |\n"
+  }
+}
+
+extension ProxyCommand {
+  /// The command's section of `docs/flags.md`.
+  var page: String {
+    var out = "\n## `etcd \(name) start`\n\n\(purpose) Reads no variables and no file.\n\n"
+    out += "| Flag | Default | |\n|---|---|---|\n"
+    for flag in flags {
+      out +=
+        "| `--\(flag.name)` | \(flag.defaultText.isEmpty ? "" : "`\(flag.defaultText)`") | \(flag.help) |\n"
+    }
+    return out
   }
 }
