@@ -163,7 +163,7 @@ let package = Package(
       ]),
     program("etcdctl", "Member/etcdctl", uses: ["Tools"]),
     program("etcdutl", "Member/etcdutl", uses: ["Tools"]),
-    program("wiregen", "Common/wiregen", uses: ["Base"]),
+    program("wiregen", "Common/wiregen", uses: ["Base", "Platform"]),
 
     tests("BaseTests", uses: ["Base", "CShim"]),
     tests("PlatformTests", uses: ["Base", "Platform"]),

@@ -170,13 +170,12 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
 private let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
   .deletingLastPathComponent()
 
-/// Runs a program; nil where it is not installed.
-private func run(_ program: String, _ arguments: [String], input: Bytes = []) throws -> (
-  output: Bytes, status: Int32
-)? {
-  guard FileManager.default.isExecutableFile(atPath: program) else { return nil }
+private let compiler = "/usr/bin/protoc"
+private let wiregen = root.appendingPathComponent(".build/debug/wiregen").path
+
+private func runProtoc(_ arguments: [String], input: Bytes = []) throws -> (output: Bytes, status: Int32) {
   let process = Process()
-  process.executableURL = URL(fileURLWithPath: program)
+  process.executableURL = URL(fileURLWithPath: compiler)
   process.arguments = arguments
   process.currentDirectoryURL = root
   let (stdin, stdout) = (Pipe(), Pipe())
@@ -190,26 +189,21 @@ private func run(_ program: String, _ arguments: [String], input: Bytes = []) th
   return (output, process.terminationStatus)
 }
 
-@Suite struct OracleTests {
+@Suite(.enabled(if: FileManager.default.isExecutableFile(atPath: compiler), "needs protobuf-compiler"))
+struct OracleTests {
   @Test("protoc reads what we write and writes what we read", arguments: 100..<103)
   func protoc(seed: Int) throws {
     let protos = "Sources/Common/Wire/Protos"
     for (file, name, message) in drawing(UInt64(seed)) {
       let ours = message.encoded()
-      guard
-        let text = try run("/usr/bin/protoc", ["-I", protos, "--decode=\(name)", "\(file).proto"], input: ours)
-      else {
-        print("protoc is not installed (protobuf-compiler): the comparison with it is left out")
-        return
-      }
+      let text = try runProtoc(["-I", protos, "--decode=\(name)", "\(file).proto"], input: ours)
       #expect(text.status == 0, "\(name), seed \(seed)")
       // protoc prints fields that it does not know by number.
       let hasUnknown = String(utf8: text.output).split(separator: "\n").contains {
         $0.drop { $0 == " " }.first?.isNumber == true
       }
       #expect(!hasUnknown, "\(name), seed \(seed)")
-      let theirs = try #require(
-        try run("/usr/bin/protoc", ["-I", protos, "--encode=\(name)", "\(file).proto"], input: text.output))
+      let theirs = try runProtoc(["-I", protos, "--encode=\(name)", "\(file).proto"], input: text.output)
       #expect(theirs.output == ours, "\(name), seed \(seed)")
       let type = type(of: message)
       let again = try decode(type, theirs.output)
@@ -217,26 +211,19 @@ private func run(_ program: String, _ arguments: [String], input: Bytes = []) th
     }
   }
 
-  @Test("the committed code for the messages is what wiregen writes")
+  @Test(
+    "the committed code for the messages is what wiregen writes",
+    .enabled(if: FileManager.default.isExecutableFile(atPath: wiregen), "needs a debug build of wiregen"))
   func generated() throws {
-    let wiregen = root.appendingPathComponent(".build/debug/wiregen").path
     let protos = root.appendingPathComponent("Sources/Common/Wire/Protos").path
     let committed = root.appendingPathComponent("Sources/Common/Wire/Generated").path
     let files = FileManager.default
-    guard files.isExecutableFile(atPath: wiregen) else {
-      print("wiregen is not built: its files were not compared")
-      return
-    }
     let fresh = files.temporaryDirectory.appendingPathComponent("wiregen-\(UUID().uuidString)").path
     try files.createDirectory(atPath: fresh, withIntermediateDirectories: true)
     defer { try? files.removeItem(atPath: fresh) }
     let sources = try files.contentsOfDirectory(atPath: protos).filter { $0.hasSuffix(".proto") }
     let arguments = ["-I", protos, "--plugin=protoc-gen-wire=\(wiregen)", "--wire_out=\(fresh)"] + sources
-    guard let protoc = try run("/usr/bin/protoc", arguments) else {
-      print("protoc is not installed (protobuf-compiler): wiregen's files were not compared")
-      return
-    }
-    #expect(protoc.status == 0)
+    #expect(try runProtoc(arguments).status == 0)
     let names = try files.contentsOfDirectory(atPath: fresh).sorted()
     #expect(try files.contentsOfDirectory(atPath: committed).sorted() == names)
     for name in names {

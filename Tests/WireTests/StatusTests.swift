@@ -21,7 +21,8 @@ import Testing
     #expect(StatusCode(rawValue: 77).name == "Code(77)")
   }
 
-  @Test func `a learner refuses with the code by which the client tries another member`() {
+  @Test("a learner refuses with the code by which the client tries another member")
+  func learnerCode() {
     let learner = RPCStatus.notSupportedForLearner
     #expect(
       [nil, "3.4", "3.5", "unknown", ""].allSatisfy { learner.forClient(version: $0).code == .unavailable })

@@ -115,15 +115,7 @@ struct JSONMapping {
 // These convert single values as Go's encoding/json does. Null becomes zero or an empty value.
 
 private func mismatch(_ value: JSONValue, _ type: String, literal: Bool = false) -> JSONMappingError {
-  let kind =
-    switch value {
-    case .null: "null"
-    case .bool: "bool"
-    case .number(let text): literal ? "number " + text : "number"
-    case .string: "string"
-    case .array: "array"
-    case .object: "object"
-    }
+  let kind: String = if literal, case .number(let text) = value { "number " + text } else { value.typeName }
   return JSONMappingError("json: cannot unmarshal \(kind) into Go value of type \(type)")
 }
 

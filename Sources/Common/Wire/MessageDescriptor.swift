@@ -1,14 +1,11 @@
 /// What JSON needs to know of a message: the names and types of its fields. wiregen writes one for each message with a JSON form.
 package struct MessageDescriptor: Sendable {
-  /// The name of the type as Go prints it in errors.
-  let name: StaticString
   /// The message's oneof as Go names it. No message of etcd has two.
   let oneof: StaticString?
   /// In ascending order of their numbers.
   let fields: [FieldDescriptor]
 
-  init(_ name: StaticString, oneof: StaticString? = nil, _ fields: [FieldDescriptor]) {
-    self.name = name
+  init(oneof: StaticString? = nil, _ fields: [FieldDescriptor]) {
     self.oneof = oneof
     self.fields = fields
   }

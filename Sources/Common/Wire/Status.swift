@@ -131,9 +131,6 @@ extension RPCStatus {
   package static func messageTooLarge(_ bytes: Int, limit: Int) -> RPCStatus {
     RPCStatus(.resourceExhausted, "grpc: received message larger than max (\(bytes) vs. \(limit))")
   }
-  package static func undecodable(_ error: DecodeError) -> RPCStatus {
-    RPCStatus(.internalError, "grpc: error unmarshalling request: \(error)")
-  }
   /// An error that is not in this table: its text with code 2, as in 3.4.
   package static func unmapped(_ text: String) -> RPCStatus { RPCStatus(.unknown, text) }
 }

@@ -13,9 +13,6 @@ package struct WireWriter {
     end = cursor + buffer.count
   }
 
-  /// Bytes not yet written.
-  package var remaining: Int { end - cursor }
-
   /// Checks that all of the memory was written.
   package func finish() { invariant(cursor == end, "a message's size differs from its bytes") }
 

@@ -3,10 +3,10 @@ struct JSONEmitter {
   let schema: Schema
 
   func emit(_ message: ProtoMessage, into text: inout SourceText) {
-    let oneof = message.oneofs.first.map { ", oneof: \"\(goName($0))\"" } ?? ""
+    let oneof = message.oneofs.first.map { "oneof: \"\(goName($0))\", " } ?? ""
     text.line()
     text.block("extension \(message.swiftName): JSONMessage") { text in
-      text.line("package static let descriptor = MessageDescriptor(\"\(message.fullName)\"\(oneof), [")
+      text.line("package static let descriptor = MessageDescriptor(\(oneof)[")
       text.indented { text in
         for field in message.fields.sorted(by: { $0.number < $1.number }) where !field.isWireOnly {
           text.line(emit(field))

@@ -224,13 +224,13 @@ extension Permission.Kind: JSONEnum {
 }
 
 extension UserAddOptions: JSONMessage {
-  package static let descriptor = MessageDescriptor("authpb.UserAddOptions", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "no_password", "noPassword", .bool),
   ])
 }
 
 extension AuthUser: JSONMessage {
-  package static let descriptor = MessageDescriptor("authpb.User", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .bytes),
     FieldDescriptor(2, "password", "password", .bytes),
     FieldDescriptor(3, "roles", "roles", .string, .repeated),
@@ -239,7 +239,7 @@ extension AuthUser: JSONMessage {
 }
 
 extension Permission: JSONMessage {
-  package static let descriptor = MessageDescriptor("authpb.Permission", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "permType", "permType", .enumeration(Permission.Kind.self)),
     FieldDescriptor(2, "key", "key", .bytes),
     FieldDescriptor(3, "range_end", "rangeEnd", .bytes),
@@ -247,7 +247,7 @@ extension Permission: JSONMessage {
 }
 
 extension AuthRole: JSONMessage {
-  package static let descriptor = MessageDescriptor("authpb.Role", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .bytes),
     FieldDescriptor(2, "keyPermission", "keyPermission", .message(Permission.self), .repeated),
   ])

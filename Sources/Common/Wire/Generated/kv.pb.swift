@@ -164,7 +164,7 @@ extension KVEvent.EventType: JSONEnum {
 }
 
 extension KeyValue: JSONMessage {
-  package static let descriptor = MessageDescriptor("mvccpb.KeyValue", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "key", "key", .bytes),
     FieldDescriptor(2, "create_revision", "createRevision", .int64),
     FieldDescriptor(3, "mod_revision", "modRevision", .int64),
@@ -175,7 +175,7 @@ extension KeyValue: JSONMessage {
 }
 
 extension KVEvent: JSONMessage {
-  package static let descriptor = MessageDescriptor("mvccpb.Event", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "type", "type", .enumeration(KVEvent.EventType.self)),
     FieldDescriptor(2, "kv", "kv", .message(KeyValue.self)),
     FieldDescriptor(3, "prev_kv", "prevKv", .message(KeyValue.self)),

@@ -1283,29 +1283,29 @@ package struct AuthRoleRevokePermissionResponse: WireMessage {
 }
 
 extension AuthEnableRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthEnableRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension AuthDisableRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthDisableRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension AuthStatusRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthStatusRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension AuthenticateRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthenticateRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
     FieldDescriptor(2, "password", "password", .string),
   ])
 }
 
 extension AuthUserAddRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserAddRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
     FieldDescriptor(2, "password", "password", .string),
     FieldDescriptor(3, "options", "options", .message(UserAddOptions.self)),
@@ -1313,75 +1313,75 @@ extension AuthUserAddRequest: JSONMessage {
 }
 
 extension AuthUserGetRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserGetRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
   ])
 }
 
 extension AuthUserDeleteRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserDeleteRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
   ])
 }
 
 extension AuthUserChangePasswordRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserChangePasswordRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
     FieldDescriptor(2, "password", "password", .string),
   ])
 }
 
 extension AuthUserGrantRoleRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserGrantRoleRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "user", "user", .string),
     FieldDescriptor(2, "role", "role", .string),
   ])
 }
 
 extension AuthUserRevokeRoleRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserRevokeRoleRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
     FieldDescriptor(2, "role", "role", .string),
   ])
 }
 
 extension AuthRoleAddRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleAddRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
   ])
 }
 
 extension AuthRoleGetRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleGetRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "role", "role", .string),
   ])
 }
 
 extension AuthUserListRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserListRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension AuthRoleListRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleListRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension AuthRoleDeleteRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleDeleteRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "role", "role", .string),
   ])
 }
 
 extension AuthRoleGrantPermissionRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleGrantPermissionRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
     FieldDescriptor(2, "perm", "perm", .message(Permission.self)),
   ])
 }
 
 extension AuthRoleRevokePermissionRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleRevokePermissionRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "role", "role", .string),
     FieldDescriptor(2, "key", "key", .bytes),
     FieldDescriptor(3, "range_end", "rangeEnd", .bytes),
@@ -1389,19 +1389,19 @@ extension AuthRoleRevokePermissionRequest: JSONMessage {
 }
 
 extension AuthEnableResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthEnableResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthDisableResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthDisableResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthStatusResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthStatusResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "enabled", "enabled", .bool),
     FieldDescriptor(3, "authRevision", "authRevision", .uint64),
@@ -1409,90 +1409,90 @@ extension AuthStatusResponse: JSONMessage {
 }
 
 extension AuthenticateResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthenticateResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "token", "token", .string),
   ])
 }
 
 extension AuthUserAddResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserAddResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthUserGetResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserGetResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "roles", "roles", .string, .repeated),
   ])
 }
 
 extension AuthUserDeleteResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserDeleteResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthUserChangePasswordResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserChangePasswordResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthUserGrantRoleResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserGrantRoleResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthUserRevokeRoleResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserRevokeRoleResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthRoleAddResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleAddResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthRoleGetResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleGetResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "perm", "perm", .message(Permission.self), .repeated),
   ])
 }
 
 extension AuthRoleListResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleListResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "roles", "roles", .string, .repeated),
   ])
 }
 
 extension AuthUserListResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthUserListResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "users", "users", .string, .repeated),
   ])
 }
 
 extension AuthRoleDeleteResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleDeleteResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthRoleGrantPermissionResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleGrantPermissionResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension AuthRoleRevokePermissionResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AuthRoleRevokePermissionResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }

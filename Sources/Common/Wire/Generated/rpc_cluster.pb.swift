@@ -482,7 +482,7 @@ package struct MemberPromoteResponse: WireMessage {
 }
 
 extension ClusterMember: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.Member", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .uint64),
     FieldDescriptor(2, "name", "name", .string),
     FieldDescriptor(3, "peerURLs", "peerURLs", .string, .repeated),
@@ -492,14 +492,14 @@ extension ClusterMember: JSONMessage {
 }
 
 extension MemberAddRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberAddRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "peerURLs", "peerURLs", .string, .repeated),
     FieldDescriptor(2, "isLearner", "isLearner", .bool),
   ])
 }
 
 extension MemberAddResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberAddResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "member", "member", .message(ClusterMember.self)),
     FieldDescriptor(3, "members", "members", .message(ClusterMember.self), .repeated),
@@ -507,53 +507,53 @@ extension MemberAddResponse: JSONMessage {
 }
 
 extension MemberRemoveRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberRemoveRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .uint64),
   ])
 }
 
 extension MemberRemoveResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberRemoveResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "members", "members", .message(ClusterMember.self), .repeated),
   ])
 }
 
 extension MemberUpdateRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberUpdateRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .uint64),
     FieldDescriptor(2, "peerURLs", "peerURLs", .string, .repeated),
   ])
 }
 
 extension MemberUpdateResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberUpdateResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "members", "members", .message(ClusterMember.self), .repeated),
   ])
 }
 
 extension MemberListRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberListRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "linearizable", "linearizable", .bool),
   ])
 }
 
 extension MemberListResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberListResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "members", "members", .message(ClusterMember.self), .repeated),
   ])
 }
 
 extension MemberPromoteRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberPromoteRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .uint64),
   ])
 }
 
 extension MemberPromoteResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MemberPromoteResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "members", "members", .message(ClusterMember.self), .repeated),
   ])

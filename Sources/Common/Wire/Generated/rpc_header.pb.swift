@@ -75,7 +75,7 @@ package struct ResponseHeader: WireMessage {
 }
 
 extension ResponseHeader: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.ResponseHeader", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "cluster_id", "clusterId", .uint64),
     FieldDescriptor(2, "member_id", "memberId", .uint64),
     FieldDescriptor(3, "revision", "revision", .int64),

@@ -966,7 +966,7 @@ extension Compare.CompareTarget: JSONEnum {
 }
 
 extension RangeRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.RangeRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "key", "key", .bytes),
     FieldDescriptor(2, "range_end", "rangeEnd", .bytes),
     FieldDescriptor(3, "limit", "limit", .int64),
@@ -984,7 +984,7 @@ extension RangeRequest: JSONMessage {
 }
 
 extension RangeResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.RangeResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "kvs", "kvs", .message(KeyValue.self), .repeated),
     FieldDescriptor(3, "more", "more", .bool),
@@ -993,7 +993,7 @@ extension RangeResponse: JSONMessage {
 }
 
 extension PutRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.PutRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "key", "key", .bytes),
     FieldDescriptor(2, "value", "value", .bytes),
     FieldDescriptor(3, "lease", "lease", .int64),
@@ -1004,14 +1004,14 @@ extension PutRequest: JSONMessage {
 }
 
 extension PutResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.PutResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "prev_kv", "prevKv", .message(KeyValue.self)),
   ])
 }
 
 extension DeleteRangeRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.DeleteRangeRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "key", "key", .bytes),
     FieldDescriptor(2, "range_end", "rangeEnd", .bytes),
     FieldDescriptor(3, "prev_kv", "prevKv", .bool),
@@ -1019,7 +1019,7 @@ extension DeleteRangeRequest: JSONMessage {
 }
 
 extension DeleteRangeResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.DeleteRangeResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "deleted", "deleted", .int64),
     FieldDescriptor(3, "prev_kvs", "prevKvs", .message(KeyValue.self), .repeated),
@@ -1027,7 +1027,7 @@ extension DeleteRangeResponse: JSONMessage {
 }
 
 extension RequestOp: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.RequestOp", oneof: "Request", [
+  package static let descriptor = MessageDescriptor(oneof: "Request", [
     FieldDescriptor(1, "request_range", "requestRange", .message(RangeRequest.self), .oneof),
     FieldDescriptor(2, "request_put", "requestPut", .message(PutRequest.self), .oneof),
     FieldDescriptor(3, "request_delete_range", "requestDeleteRange", .message(DeleteRangeRequest.self), .oneof),
@@ -1036,7 +1036,7 @@ extension RequestOp: JSONMessage {
 }
 
 extension ResponseOp: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.ResponseOp", oneof: "Response", [
+  package static let descriptor = MessageDescriptor(oneof: "Response", [
     FieldDescriptor(1, "response_range", "responseRange", .message(RangeResponse.self), .oneof),
     FieldDescriptor(2, "response_put", "responsePut", .message(PutResponse.self), .oneof),
     FieldDescriptor(3, "response_delete_range", "responseDeleteRange", .message(DeleteRangeResponse.self), .oneof),
@@ -1045,7 +1045,7 @@ extension ResponseOp: JSONMessage {
 }
 
 extension Compare: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.Compare", oneof: "TargetUnion", [
+  package static let descriptor = MessageDescriptor(oneof: "TargetUnion", [
     FieldDescriptor(1, "result", "result", .enumeration(Compare.CompareResult.self)),
     FieldDescriptor(2, "target", "target", .enumeration(Compare.CompareTarget.self)),
     FieldDescriptor(3, "key", "key", .bytes),
@@ -1059,7 +1059,7 @@ extension Compare: JSONMessage {
 }
 
 extension TxnRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.TxnRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "compare", "compare", .message(Compare.self), .repeated),
     FieldDescriptor(2, "success", "success", .message(RequestOp.self), .repeated),
     FieldDescriptor(3, "failure", "failure", .message(RequestOp.self), .repeated),
@@ -1067,7 +1067,7 @@ extension TxnRequest: JSONMessage {
 }
 
 extension TxnResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.TxnResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "succeeded", "succeeded", .bool),
     FieldDescriptor(3, "responses", "responses", .message(ResponseOp.self), .repeated),
@@ -1075,14 +1075,14 @@ extension TxnResponse: JSONMessage {
 }
 
 extension CompactionRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.CompactionRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "revision", "revision", .int64),
     FieldDescriptor(2, "physical", "physical", .bool),
   ])
 }
 
 extension CompactionResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.CompactionResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }

@@ -591,14 +591,14 @@ package struct LeaseLeasesResponse: WireMessage {
 }
 
 extension LeaseGrantRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseGrantRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "TTL", "TTL", .int64),
     FieldDescriptor(2, "ID", "ID", .int64),
   ])
 }
 
 extension LeaseGrantResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseGrantResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "ID", "ID", .int64),
     FieldDescriptor(3, "TTL", "TTL", .int64),
@@ -607,44 +607,44 @@ extension LeaseGrantResponse: JSONMessage {
 }
 
 extension LeaseRevokeRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseRevokeRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .int64),
   ])
 }
 
 extension LeaseRevokeResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseRevokeResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension LeaseCheckpoint: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseCheckpoint", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .int64),
     FieldDescriptor(2, "remaining_TTL", "remainingTTL", .int64),
   ])
 }
 
 extension LeaseCheckpointRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseCheckpointRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "checkpoints", "checkpoints", .message(LeaseCheckpoint.self), .repeated),
   ])
 }
 
 extension LeaseCheckpointResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseCheckpointResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension LeaseKeepAliveRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseKeepAliveRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .int64),
   ])
 }
 
 extension LeaseKeepAliveResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseKeepAliveResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "ID", "ID", .int64),
     FieldDescriptor(3, "TTL", "TTL", .int64),
@@ -652,14 +652,14 @@ extension LeaseKeepAliveResponse: JSONMessage {
 }
 
 extension LeaseTimeToLiveRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseTimeToLiveRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .int64),
     FieldDescriptor(2, "keys", "keys", .bool),
   ])
 }
 
 extension LeaseTimeToLiveResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseTimeToLiveResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "ID", "ID", .int64),
     FieldDescriptor(3, "TTL", "TTL", .int64),
@@ -669,18 +669,18 @@ extension LeaseTimeToLiveResponse: JSONMessage {
 }
 
 extension LeaseLeasesRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseLeasesRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension LeaseStatus: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseStatus", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "ID", "ID", .int64),
   ])
 }
 
 extension LeaseLeasesResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.LeaseLeasesResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "leases", "leases", .message(LeaseStatus.self), .repeated),
   ])

@@ -896,7 +896,7 @@ extension DowngradeRequest.DowngradeAction: JSONEnum {
 }
 
 extension AlarmRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AlarmRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "action", "action", .enumeration(AlarmRequest.AlarmAction.self)),
     FieldDescriptor(2, "memberID", "memberID", .uint64),
     FieldDescriptor(3, "alarm", "alarm", .enumeration(AlarmType.self)),
@@ -904,40 +904,40 @@ extension AlarmRequest: JSONMessage {
 }
 
 extension AlarmMember: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AlarmMember", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "memberID", "memberID", .uint64),
     FieldDescriptor(2, "alarm", "alarm", .enumeration(AlarmType.self)),
   ])
 }
 
 extension AlarmResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.AlarmResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "alarms", "alarms", .message(AlarmMember.self), .repeated),
   ])
 }
 
 extension DowngradeRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.DowngradeRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "action", "action", .enumeration(DowngradeRequest.DowngradeAction.self)),
     FieldDescriptor(2, "version", "version", .string),
   ])
 }
 
 extension DowngradeResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.DowngradeResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "version", "version", .string),
   ])
 }
 
 extension StatusRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.StatusRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension StatusResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.StatusResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "version", "version", .string),
     FieldDescriptor(3, "dbSize", "dbSize", .int64),
@@ -955,43 +955,43 @@ extension StatusResponse: JSONMessage {
 }
 
 extension DowngradeInfo: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.DowngradeInfo", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "enabled", "enabled", .bool),
     FieldDescriptor(2, "targetVersion", "targetVersion", .string),
   ])
 }
 
 extension DefragmentRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.DefragmentRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension DefragmentResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.DefragmentResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension HashRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.HashRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension HashResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.HashResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "hash", "hash", .uint32),
   ])
 }
 
 extension HashKVRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.HashKVRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "revision", "revision", .int64),
   ])
 }
 
 extension HashKVResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.HashKVResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "hash", "hash", .uint32),
     FieldDescriptor(3, "compact_revision", "compactRevision", .int64),
@@ -1000,12 +1000,12 @@ extension HashKVResponse: JSONMessage {
 }
 
 extension SnapshotRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.SnapshotRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension SnapshotResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.SnapshotResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "remaining_bytes", "remainingBytes", .uint64),
     FieldDescriptor(3, "blob", "blob", .bytes),
@@ -1014,13 +1014,13 @@ extension SnapshotResponse: JSONMessage {
 }
 
 extension MoveLeaderRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MoveLeaderRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "targetID", "targetID", .uint64),
   ])
 }
 
 extension MoveLeaderResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.MoveLeaderResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }

@@ -347,7 +347,7 @@ extension WatchCreateRequest.FilterType: JSONEnum {
 }
 
 extension WatchRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.WatchRequest", oneof: "RequestUnion", [
+  package static let descriptor = MessageDescriptor(oneof: "RequestUnion", [
     FieldDescriptor(1, "create_request", "createRequest", .message(WatchCreateRequest.self), .oneof),
     FieldDescriptor(2, "cancel_request", "cancelRequest", .message(WatchCancelRequest.self), .oneof),
     FieldDescriptor(3, "progress_request", "progressRequest", .message(WatchProgressRequest.self), .oneof),
@@ -355,7 +355,7 @@ extension WatchRequest: JSONMessage {
 }
 
 extension WatchCreateRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.WatchCreateRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "key", "key", .bytes),
     FieldDescriptor(2, "range_end", "rangeEnd", .bytes),
     FieldDescriptor(3, "start_revision", "startRevision", .int64),
@@ -368,18 +368,18 @@ extension WatchCreateRequest: JSONMessage {
 }
 
 extension WatchCancelRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.WatchCancelRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "watch_id", "watchId", .int64),
   ])
 }
 
 extension WatchProgressRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.WatchProgressRequest", [
+  package static let descriptor = MessageDescriptor([
   ])
 }
 
 extension WatchResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("etcdserverpb.WatchResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "watch_id", "watchId", .int64),
     FieldDescriptor(3, "created", "created", .bool),

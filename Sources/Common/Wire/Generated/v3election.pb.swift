@@ -391,7 +391,7 @@ package struct ProclaimResponse: WireMessage {
 }
 
 extension CampaignRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.CampaignRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .bytes),
     FieldDescriptor(2, "lease", "lease", .int64),
     FieldDescriptor(3, "value", "value", .bytes),
@@ -399,14 +399,14 @@ extension CampaignRequest: JSONMessage {
 }
 
 extension CampaignResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.CampaignResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "leader", "leader", .message(LeaderKey.self)),
   ])
 }
 
 extension LeaderKey: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.LeaderKey", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .bytes),
     FieldDescriptor(2, "key", "key", .bytes),
     FieldDescriptor(3, "rev", "rev", .int64),
@@ -415,39 +415,39 @@ extension LeaderKey: JSONMessage {
 }
 
 extension LeaderRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.LeaderRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .bytes),
   ])
 }
 
 extension LeaderResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.LeaderResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "kv", "kv", .message(KeyValue.self)),
   ])
 }
 
 extension ResignRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.ResignRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "leader", "leader", .message(LeaderKey.self)),
   ])
 }
 
 extension ResignResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.ResignResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
 
 extension ProclaimRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.ProclaimRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "leader", "leader", .message(LeaderKey.self)),
     FieldDescriptor(2, "value", "value", .bytes),
   ])
 }
 
 extension ProclaimResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3electionpb.ProclaimResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }

@@ -162,27 +162,27 @@ package struct UnlockResponse: WireMessage {
 }
 
 extension LockRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3lockpb.LockRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .bytes),
     FieldDescriptor(2, "lease", "lease", .int64),
   ])
 }
 
 extension LockResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3lockpb.LockResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "key", "key", .bytes),
   ])
 }
 
 extension UnlockRequest: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3lockpb.UnlockRequest", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "key", "key", .bytes),
   ])
 }
 
 extension UnlockResponse: JSONMessage {
-  package static let descriptor = MessageDescriptor("v3lockpb.UnlockResponse", [
+  package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
   ])
 }
