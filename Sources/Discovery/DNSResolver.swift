@@ -11,8 +11,12 @@ enum DNSResolver {
     var timeToLive: TimeSpan
   }
 
+  static func lookUp(_ name: SRVName) -> Result<Services, DNSFailure> {
+    Result { () throws(DNSFailure) in try services(of: name.text) }
+  }
+
   /// Service records, sorted by priority. Follows aliases.
-  static func services(of name: String) throws(DNSFailure) -> Services {
+  private static func services(of name: String) throws(DNSFailure) -> Services {
     var (name, seconds) = (name, UInt32.max)
     for _ in 0...Limits.Discovery.dnsAliases {
       switch try DNSResponse(parsing: query(name)).content {

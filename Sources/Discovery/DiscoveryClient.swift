@@ -1,20 +1,17 @@
 import Base
 
-/// Finds the members of a cluster through a token. Blocks its thread, possibly for days. `Cancellation.cancel` ends it
-/// from another thread.
-package struct DiscoveryClient {
+/// Finds the members of a cluster through a token. Blocks its thread, possibly for days.
+struct DiscoveryClient {
   private let url: DiscoveryURL
   private let fetch: CurlFetch
-  private let cancellation: Cancellation
+  /// Nothing cancels it: a signal ends the process.
+  private let cancellation: Cancellation = Cancellation()
   private let log: Log
 
   /// - Parameter proxy: the value of `--discovery-proxy`: a URL, `host:port` or empty.
-  package init(
-    _ url: String, proxy: String, log: Log, cancellation: Cancellation = Cancellation()
-  ) throws(DiscoveryFailure) {
+  init(_ url: String, proxy: String, log: Log) throws(DiscoveryFailure) {
     self.url = try DiscoveryURL(parsing: url)
     self.log = log
-    self.cancellation = cancellation
     let proxyURL = try Self.proxyURL(proxy)
     fetch = try CurlFetch(proxy: proxyURL)
     if !proxyURL.isEmpty {
@@ -24,15 +21,8 @@ package struct DiscoveryClient {
     }
   }
 
-  /// Registers a member and waits until all others are registered. Returns the first members: `name=url,…`.
-  package func join(id: MemberID, registration: String) throws(DiscoveryFailure) -> String {
-    try run(.member(id: id, registration: registration))
-  }
-
-  /// Returns the first members without registering. Waits until all are registered.
-  package func cluster() throws(DiscoveryFailure) -> String { try run(.observer) }
-
-  private func run(_ role: DiscoveryProtocol.Role) throws(DiscoveryFailure) -> String {
+  /// Registers a member, or only reads, and waits until all members are registered. Returns them: `name=url,…`.
+  func find(_ role: DiscoveryProtocol.Role) throws(DiscoveryFailure) -> String {
     var conversation = DiscoveryProtocol(url, as: role, log: log)
     var step = conversation.start()
     while true {

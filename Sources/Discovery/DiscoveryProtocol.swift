@@ -197,7 +197,7 @@ package struct DiscoveryProtocol {
 
   private mutating func retry(_ step: String, _ reason: String) -> Step {
     attempts += 1
-    let pause = TimeSpan.seconds(Int64(1) << Int64(min(attempts, Limits.Discovery.retryDoublings)))
+    let pause = retryPause(after: attempts)
     let detail = "error #0: \(reason)\n"
     log(
       .error, "error #0: \(reason)",

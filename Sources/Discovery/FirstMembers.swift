@@ -13,11 +13,7 @@ package func findFirstMembers(
   guard settings.registry.endpoints.isEmpty else {
     return try RegistryClient(settings.registry, seed: seed, log: log).find(role)
   }
-  let client = try DiscoveryClient(settings.discoveryURL, proxy: settings.discoveryProxy, log: log)
-  switch role {
-  case .member(let id, let registration): return try client.join(id: id, registration: registration)
-  case .observer: return try client.cluster()
-  }
+  return try DiscoveryClient(settings.discoveryURL, proxy: settings.discoveryProxy, log: log).find(role)
 }
 
 /// Throws if the settings of the token are wrong. Calls nobody.
@@ -27,4 +23,9 @@ package func checkTokenSettings(_ settings: Settings) throws(DiscoveryFailure) {
   } else {
     _ = try RegistryClient(settings.registry, seed: 1, log: .silent)
   }
+}
+
+/// The pause after this many failures in a row, for both kinds of tokens: 2 s, 4 s … 256 s.
+func retryPause(after attempts: Int) -> TimeSpan {
+  .seconds(Int64(1) << Int64(min(attempts, Limits.Discovery.retryDoublings)))
 }

@@ -50,11 +50,7 @@ package struct SRVEndpoints: Hashable, Sendable {
     _ service: Service, domain: String, serviceName: String
   ) throws(SRVFailure) -> SRVEndpoints {
     try SRVEndpoints(
-      SRVName.both(service.rawValue, suffix: serviceName, domain: domain).map { name in
-        do throws(DNSFailure) {
-          return (name, .success(try DNSResolver.services(of: name.text)))
-        } catch { return (name, .failure(error)) }
-      })
+      SRVName.both(service.rawValue, suffix: serviceName, domain: domain).map { ($0, DNSResolver.lookUp($0)) })
   }
 
   /// Merges the responses for both services.

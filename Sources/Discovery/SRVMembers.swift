@@ -56,17 +56,12 @@ package struct SRVMembers {
           "the host of --initial-advertise-peer-urls \(url.text) cannot be resolved (\(failure))")
       }
     }
-    let responses = SRVName.both("etcd-server", suffix: serviceName, domain: domain).map { name in
-      SRVPlan.Response(name: name, records: Self.records(name))
+    let responses = SRVName.both(SRVEndpoints.Service.members.rawValue, suffix: serviceName, domain: domain).map
+    { name in
+      SRVPlan.Response(name: name, records: DNSResolver.lookUp(name).map(\.records))
     }
     return try SRVPlan(memberName: name, own: own, mustContainOwn: !isProxy)
       .entries(responses, log) { HostResolver.of($0, port: $1) }
-  }
-
-  private static func records(_ name: SRVName) -> Result<[SRVRecord], DNSFailure> {
-    do throws(DNSFailure) { return .success(try DNSResolver.services(of: name.text).records) } catch {
-      return .failure(error)
-    }
   }
 }
 

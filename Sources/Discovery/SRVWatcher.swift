@@ -40,9 +40,7 @@ package final class SRVWatcher: Sendable {
       }, report)
   }
 
-  /// Stops the watcher. A report that is already running still completes.
-  package func stop() { cancellation.cancel() }
-
+  /// Stops the thread. A report that is already running still completes.
   deinit { cancellation.cancel() }
 }
 

@@ -8,7 +8,7 @@ import Testing
   /// 2027-01-15 08:00:00
   private let now: Int64 = 1_800_000_000
 
-  @Test("Warnings come 30, 7 and 1 day before the end")
+  @Test("warnings come 30, 7 and 1 day before the end")
   func urgency() {
     let expected: [(days: Int64, CertificateFacts.Urgency?)] = [
       (31, nil), (29, .month), (8, .month), (7, .week), (2, .week), (1, .day), (0, .day), (-1, .ended),
@@ -19,7 +19,7 @@ import Testing
     }
   }
 
-  @Test("A certificate that is made for a day is not reported all day")
+  @Test("a certificate that is made for a day is not reported all day")
   func shortLived() {
     var certificate = CertificateFacts(.server, subject: "", start: now, end: now + day)
     #expect(certificate.urgency(at: now + 3_600) == nil)
@@ -28,7 +28,7 @@ import Testing
     #expect(certificate.urgency(at: .min) == nil)
   }
 
-  @Test("The text names certificate, time and file")
+  @Test("the text names certificate, time and file")
   func text() {
     var certificate = CertificateFacts(.server, subject: "CN=m1", end: now + 12 * day, file: "/pki/m1.crt")
     #expect(
@@ -42,7 +42,7 @@ import Testing
     #expect(finding?.text == "the peer CA certificate CN=m1 ended on 2027-01-15")
   }
 
-  @Test("A cluster's findings use each member's own clock")
+  @Test("a cluster's findings use each member's own clock")
   func cluster() {
     var cluster = healthyCluster()
     let end = 1_800_000_000 + 3 * day

@@ -4,14 +4,14 @@ import Testing
 @testable import Diagnosis
 
 @Suite struct FindingsTests {
-  @Test("A healthy cluster has no findings, and says so in one line")
+  @Test("a healthy cluster has no findings, and says so in one line")
   func healthy() {
     let cluster = healthyCluster()
     #expect(cluster.lines == [])
     #expect(cluster.summary == "3 members, leader m1, revision 9000")
   }
 
-  @Test("A member that is down is named, and so is what one more failure would do")
+  @Test("a member that is down is named, and so is what one more failure would do")
   func memberDown() {
     var cluster = healthyCluster()
     cluster.stop(2)
@@ -27,14 +27,14 @@ import Testing
       ])
   }
 
-  @Test("Of five members one may be down without danger")
+  @Test("of five members one may be down without danger")
   func spareMember() {
     var cluster = healthyCluster(members: 5)
     cluster.stop(4)
     #expect(cluster.lines == ["problem m5: does not reply: connection refused"])
   }
 
-  @Test("A lost quorum comes first, and is not also reported as a missing leader")
+  @Test("a lost quorum comes first, and is not also reported as a missing leader")
   func noQuorum() {
     var cluster = healthyCluster()
     cluster.stop(0)
@@ -46,7 +46,7 @@ import Testing
     #expect(cluster.findings().map(\.subject) == [.quorum, .reachability, .reachability])
   }
 
-  @Test("A member that was added and never started can be removed again")
+  @Test("a member that was added and never started can be removed again")
   func neverStarted() {
     var cluster = healthyCluster(members: 4)
     cluster.stop(3)
@@ -58,7 +58,7 @@ import Testing
     #expect(cluster.lines == ["warning 4: was added with http://10.0.0.4:2380 but has never started"])
   }
 
-  @Test("A member without a leader, though the others have one, is cut off")
+  @Test("a member without a leader, though the others have one, is cut off")
   func cutOff() {
     var cluster = healthyCluster()
     cluster.members[1].facts?.leader = .none
@@ -66,7 +66,7 @@ import Testing
     #expect(cluster.findings()[0].member == "m2")
   }
 
-  @Test("Frequent elections are blamed on a slow disk if there is one")
+  @Test("frequent elections are blamed on a slow disk if there is one")
   func elections() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.leaderChanges = 40
@@ -76,7 +76,7 @@ import Testing
     #expect(cluster.lines[1].contains("its slowest syncs take 700 ms, and usually 1.0 ms"))
   }
 
-  @Test("An alarm is reported once, not once for every member that knows it")
+  @Test("an alarm is reported once, not once for every member that knows it")
   func alarm() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {
@@ -86,7 +86,7 @@ import Testing
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 space recover"])
   }
 
-  @Test("The member whose data differs from the majority's is to be replaced")
+  @Test("the member whose data differs from the majority's is to be replaced")
   func hashes() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {
@@ -107,7 +107,7 @@ import Testing
     #expect(cluster.lines == ["problem : the members hold different data at revision 0: m1 0, m2 1"])
   }
 
-  @Test("A store near its quota, and one that is mostly empty, each get the command that helps")
+  @Test("a store near its quota, and one that is mostly empty, each get the command that helps")
   func store() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.store?.sizeBytes = 1_700_000_000
@@ -116,7 +116,7 @@ import Testing
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 defrag"])
   }
 
-  @Test("A disk that is nearly full is a warning, one that stops writes a problem")
+  @Test("a disk that is nearly full is a warning, one that stops writes a problem")
   func disk() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.disk?.freeBytes = 200_000_000
@@ -125,7 +125,7 @@ import Testing
     #expect(cluster.lines[0].hasPrefix("problem m1: 1.0 MB are free on the disk of /var/lib/etcd. It refuses"))
   }
 
-  @Test("The clock that differs from the others' is named; of two nobody knows which")
+  @Test("the clock that differs from the others' is named; of two nobody knows which")
   func clocks() {
     var cluster = healthyCluster()
     // All are ahead of the asking program, whose own clock is wrong.
@@ -140,7 +140,7 @@ import Testing
     #expect(cluster.lines == [])
   }
 
-  @Test("Settings that differ name the value that most members have")
+  @Test("settings that differ name the value that most members have")
   func settings() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.settings["heartbeat-interval"] = "500"
@@ -148,7 +148,7 @@ import Testing
     #expect(cluster.findings()[0].remedy[0].text == "restart m1 with --heartbeat-interval=100")
   }
 
-  @Test("Different patch versions are a note, different minor versions a warning")
+  @Test("different patch versions are a note, different minor versions a warning")
   func versions() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.version = "3.4.46"
@@ -157,7 +157,7 @@ import Testing
     #expect(cluster.findings()[0].severity == .warning)
   }
 
-  @Test("A learner is to be promoted once it is level")
+  @Test("a learner is to be promoted once it is level")
   func learner() {
     var cluster = healthyCluster(members: 4)
     cluster.members[3].isLearner = true
@@ -169,14 +169,14 @@ import Testing
     #expect(cluster.summary == "3 members and 1 learner, leader m1, revision 9000")
   }
 
-  @Test("A voter that is far behind is named")
+  @Test("a voter that is far behind is named")
   func lag() {
     var cluster = healthyCluster()
     cluster.members[1].facts?.appliedIndex = 100
     #expect(cluster.lines[0].hasPrefix("warning m2: is 9900 entries behind"))
   }
 
-  @Test("Members that tell little, as those of Go etcd, cause no findings by that")
+  @Test("members that tell little, as those of Go etcd, cause no findings by that")
   func littleKnown() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {

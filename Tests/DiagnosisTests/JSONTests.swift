@@ -4,7 +4,7 @@ import Testing
 @testable import Diagnosis
 
 @Suite struct JSONTests {
-  @Test("What a member says is the same after a way through JSON")
+  @Test("what a member says is the same after a way through JSON")
   func roundTrip() throws {
     var facts = try #require(healthyCluster().members[0].facts)
     facts.alarms = [AlarmFacts("CORRUPT", of: MemberID(.max))]
@@ -16,7 +16,7 @@ import Testing
     #expect(ClusterFacts.Member(json: try JSONValue(parsing: member.json.serialized())) == member)
   }
 
-  @Test("Fields of another type are ignored, so that later versions may change them")
+  @Test("fields of another type are ignored, so that later versions may change them")
   func otherTypes() throws {
     let text =
       #"{"name":7,"id":"zz","term":-1,"clockSeconds":1e300,"settings":[],"store":3,"version":"4.0.0","new":{}}"#
@@ -26,7 +26,7 @@ import Testing
     #expect(MemberFacts(json: .array([])) == nil)
   }
 
-  @Test("A cluster's JSON holds its findings")
+  @Test("a cluster's JSON holds its findings")
   func cluster() throws {
     var cluster = healthyCluster()
     cluster.members[0].facts?.settings["pre-vote"] = "false"
@@ -35,7 +35,7 @@ import Testing
     #expect(finding["remedy"]?.array?.first?["text"]?.string == "restart m1 with --pre-vote=true")
   }
 
-  @Test("Words in commands are quoted where a shell needs it")
+  @Test("words in commands are quoted where a shell needs it")
   func quoting() {
     var call = EtcdctlCall()
     call.endpoints = ["http://[::1]:2379"]

@@ -10,7 +10,7 @@ import Wire
     KeyValue(key: key.bytes, createRevision: created, value: value.bytes)
   }
 
-  @Test("The keys of a token are those of etcd 3.6")
+  @Test("the keys of a token are those of etcd 3.6")
   func keys() {
     let members = Registrations(token: "tok")
     #expect(members.sizeKey == "/_etcd/registry/tok/_config/size")
@@ -18,7 +18,7 @@ import Wire
     #expect(Registrations(token: "/a//b/").memberPrefix == "/_etcd/registry/a/b/members")
   }
 
-  @Test("The members are those that registered first, in this order")
+  @Test("the members are those that registered first, in this order")
   func order() throws {
     var members = Registrations(token: "t")
     for (id, created) in [("c", 9), ("a", 7), ("b", 8)] as [(String, Int64)] {
@@ -32,7 +32,7 @@ import Wire
       !members.isFull(size: 2, without: MemberID(0xb)) && !members.isFull(size: 4, without: MemberID(0xd)))
   }
 
-  @Test("Pairs that are no registrations do not count, and mistakes in them are named")
+  @Test("pairs that are no registrations do not count, and mistakes in them are named")
   func mistakes() throws {
     var members = Registrations(token: "t")
     #expect(

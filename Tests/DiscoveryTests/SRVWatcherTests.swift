@@ -44,7 +44,7 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
     let resolver = FalseResolver(records("a", 5), records("b", 5), records("c", 3_600_000))
     let follower = resolver.follow()
     #expect(resolver.first(3) == [records("a", 5), records("b", 5), records("c", 3_600_000)])
-    follower.stop()
+    withExtendedLifetime(follower) {}
   }
 
   @Test("as long as they live nobody is asked")
@@ -54,15 +54,15 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
     _ = resolver.first(1)
     #expect(follower.isResting(forMilliseconds: 100))
     #expect(resolver.looks.takeAll() == [0] && resolver.reports.takeAll().isEmpty)
-    follower.stop()
+    withExtendedLifetime(follower) {}
   }
 
-  @Test("who is stopped asks no more and tells nothing, also when it is dropped")
+  @Test("a watcher that is dropped looks nothing up any more")
   func stops() {
     let resolver = FalseResolver(records("a", 2))
     var follower: SRVWatcher? = resolver.follow()
     _ = resolver.first(2)
-    follower?.stop()
+    withExtendedLifetime(follower) {}
     follower = nil
     let rest = Cancellation()
     // What was under way may still be told.

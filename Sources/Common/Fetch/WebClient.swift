@@ -207,9 +207,8 @@ private final class ReceivedReply {
       headers = [:]
       body = []
       isSuccess = line.split(separator: " ").dropFirst().first?.hasPrefix("2") == true
-    } else if let colon = line.firstIndex(of: ":") {
-      let value = line[line.index(after: colon)...].drop { $0.isWhitespace }
-      headers[line[..<colon].lowercased()] = String(value.prefix { !$0.isNewline })
+    } else if let (name, value) = line.cut(at: ":") {
+      headers[name.lowercased()] = String(value.drop { $0.isWhitespace }.prefix { !$0.isNewline })
     }
     return count
   }

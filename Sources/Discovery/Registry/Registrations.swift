@@ -27,6 +27,7 @@ package struct Registrations {
   var sizeKey: String { directory + "/_config/size" }
   /// Begins the keys of all members.
   var memberPrefix: String { directory + "/members" }
+  var memberRange: (key: Bytes, end: Bytes) { RangeEnd.range(ofPrefix: memberPrefix.bytes) }
   func memberKey(_ id: MemberID) -> String { memberPrefix + "/" + id.hex }
 
   package var count: Int { members.count }

@@ -8,7 +8,7 @@ import Wire
 /// Finds the first members by a token in v3 keys of another cluster. Blocks its thread, possibly for days.
 ///
 /// As etcd 3.6: server/etcdserver/api/v3discovery/discovery.go.
-package final class RegistryClient {
+final class RegistryClient {
   private let settings: RegistrySettings
   private let log: Log
   private let loop = EventLoop()
@@ -16,7 +16,7 @@ package final class RegistryClient {
   private var attempts = 0
 
   /// - Parameter seed: for the random part of waits between attempts.
-  package init(_ settings: RegistrySettings, seed: UInt64, log: Log) throws(DiscoveryFailure) {
+  init(_ settings: RegistrySettings, seed: UInt64, log: Log) throws(DiscoveryFailure) {
     self.settings = settings
     self.log = log
     do throws(ClientError) { client = try Client(loop, Self.clientSettings(settings, seed: seed)) } catch {
@@ -33,9 +33,8 @@ package final class RegistryClient {
       client.connectWait = .init(longest: settings.dialTimeout, duringOutage: settings.dialTimeout)
     }
     (client.user, client.password) = (settings.user, settings.password)
-    if settings.password.isEmpty, let colon = settings.user.firstIndex(of: ":") {
-      client.user = String(settings.user[..<colon])
-      client.password = String(settings.user[colon...].dropFirst())
+    if settings.password.isEmpty, let both = settings.user.cut(at: ":") {
+      (client.user, client.password) = both
     }
     client.tls = tls(settings)
     return client
@@ -54,7 +53,7 @@ package final class RegistryClient {
 
   /// Registers a member, or only reads, and waits until all members are registered. Returns them in the form of
   /// `--initial-cluster`.
-  package func find(_ role: DiscoveryProtocol.Role) throws(DiscoveryFailure) -> String {
+  func find(_ role: DiscoveryProtocol.Role) throws(DiscoveryFailure) -> String {
     defer { client.close() }
     var id = MemberID.none
     if case .member(let own, let registration) = role {
@@ -82,7 +81,8 @@ package final class RegistryClient {
     let size = try call(EtcdRPC.range, RangeRequest(key: members.sizeKey.bytes), "cluster status check")
     guard let text = size.kvs.first.map({ String(utf8: $0.value) }) else { throw .noSize(members.sizeKey) }
     guard let count = Int(text), (1...Limits.Discovery.members).contains(count) else { throw .badSize(text) }
-    let all = try call(EtcdRPC.range, RangeRequest(prefix: members.memberPrefix), "cluster status check")
+    let (key, end) = members.memberRange
+    let all = try call(EtcdRPC.range, RangeRequest(key: key, rangeEnd: end), "cluster status check")
     for pair in all.kvs { add(pair, to: &members) }
     return Found(size: count, members: members, revision: all.header?.revision ?? 0)
   }
@@ -117,9 +117,8 @@ package final class RegistryClient {
       case .ended: hasEnded = true
       }
     }
-    var request = WatchCreateRequest(prefix: found.members.memberPrefix)
-    request.startRevision = revision + 1
-    _ = stream.watch(request)
+    let (key, end) = found.members.memberRange
+    _ = stream.watch(WatchCreateRequest(key: key, rangeEnd: end, startRevision: revision + 1))
     while found.members.count < size, !hasEnded {
       loop.turn(waits: true)
       for event in events { if let pair = event.kv { add(pair, to: &found.members) } }
@@ -153,10 +152,9 @@ package final class RegistryClient {
     }
   }
 
-  /// Waits 2 s, 4 s ... 256 s.
   private func rest(_ step: String) {
     attempts += 1
-    let pause = TimeSpan.seconds(Int64(1) << Int64(min(attempts, Limits.Discovery.retryDoublings)))
+    let pause = retryPause(after: attempts)
     note(
       .warning, "retry connecting to discovery service", LogField("reason", step), LogField("backoff", pause))
     var isOver = false
@@ -165,27 +163,12 @@ package final class RegistryClient {
     while !isOver { loop.turn(waits: true) }
   }
 
-  private func note(_ level: LogLevel, _ message: String, _ first: LogField, _ second: LogField) {
-    log(
-      level, message, LogField("discovery-token", settings.token),
-      LogField("discovery-endpoints", settings.endpoints.joined(separator: ",")), first, second)
-  }
-
-  private func note(_ level: LogLevel, _ message: String, _ field: LogField) {
-    log(
-      level, message, LogField("discovery-token", settings.token),
-      LogField("discovery-endpoints", settings.endpoints.joined(separator: ",")), field)
-  }
-}
-
-extension RangeRequest {
-  fileprivate init(prefix: String) {
-    self.init(key: prefix.bytes, rangeEnd: RangeEnd.ofPrefix(prefix.bytes))
-  }
-}
-
-extension WatchCreateRequest {
-  fileprivate init(prefix: String) {
-    self.init(key: prefix.bytes, rangeEnd: RangeEnd.ofPrefix(prefix.bytes))
+  private func note(_ level: LogLevel, _ message: String, _ fields: LogField...) {
+    guard log.sink.accepts(level, package: log.package) else { return }
+    let token: [LogField] = [
+      LogField("discovery-token", settings.token),
+      LogField("discovery-endpoints", settings.endpoints.joined(separator: ",")),
+    ]
+    log.sink.write(level, package: log.package, message: message, fields: token + fields)
   }
 }
