@@ -156,13 +156,26 @@ let package = Package(
         "Proxy",
       ]),
     module(
-      "Tools", "Member/Tools",
+      "CLI", "Member/Tools/CLI",
+      uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "Client", "Discovery"]),
+    module(
+      "OfflineCommands", "Member/Tools/Offline",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Client", "Telemetry",
-        "Transport", "Discovery", "Storage", "V2Tree", "StateMachine", "Backup",
+        "Base", "Platform", "Wire", "Config", "Event", "Storage", "V2Tree", "StateMachine", "Backup", "CLI",
       ]),
-    program("etcdctl", "Member/etcdctl", uses: ["Tools"]),
-    program("etcdutl", "Member/etcdutl", uses: ["Tools"]),
+    module(
+      "V2Commands", "Member/Tools/V2",
+      uses: [
+        "Base", "Platform", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "CLI", "OfflineCommands",
+      ]),
+    module(
+      "V3Commands", "Member/Tools/V3",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "Client", "Storage", "StateMachine",
+        "CLI", "OfflineCommands",
+      ]),
+    program("etcdctl", "Member/etcdctl", uses: ["Platform", "Config", "CLI", "V2Commands", "V3Commands"]),
+    program("etcdutl", "Member/etcdutl", uses: ["Config", "CLI", "OfflineCommands"]),
     program("wiregen", "Common/wiregen", uses: ["Base", "Platform"]),
 
     tests("BaseTests", uses: ["Base", "CShim"]),
@@ -171,8 +184,8 @@ let package = Package(
     tests(
       "ToolsTests",
       uses: [
-        "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Client", "StateMachine", "Tools",
-        "MemoryNetwork",
+        "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Client", "StateMachine", "CLI",
+        "OfflineCommands", "V3Commands", "MemoryNetwork",
       ]),
     tests("DiagnosisTests", uses: ["Base", "Diagnosis"]),
     tests("ConfigTests", uses: ["Base", "Config"]),

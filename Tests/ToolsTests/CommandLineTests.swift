@@ -3,14 +3,15 @@ import Config
 import Testing
 import Wire
 
-@testable import Tools
+@testable import CLI
+@testable import V3Commands
 
 @Suite struct CommandLineTests {
   private func parse(_ words: Argument...) -> CommandLineParser.Outcome {
     CommandLineParser.parse(words, root: CommandTable.root)
   }
 
-  @Test("Flags stand anywhere, with = or without, until --")
+  @Test("flags stand anywhere, with = or without, until --")
   func flags() {
     guard
       case .run(let path, let flags, let rest) = parse(
@@ -24,7 +25,7 @@ import Wire
     #expect(flags.duration("command-timeout") == .seconds(5))
   }
 
-  @Test("Commands may be shortened while one name is meant")
+  @Test("commands may be shortened while one name is meant")
   func prefixes() {
     guard case .run(let path, _, _) = parse("mem", "li") else { return #expect(Bool(false)) }
     #expect(path.name == "etcdctl member list")
@@ -41,7 +42,7 @@ import Wire
   }
 
   @Test(
-    "Wrong flags are named as the original names them",
+    "wrong flags are named as the original names them",
     arguments: [
       (["get", "--nonsense"], "unknown flag: --nonsense"),
       (["get", "-z"], "unknown shorthand flag: 'z' in -z"),
@@ -65,7 +66,7 @@ import Wire
     #expect(text == expected)
   }
 
-  @Test("A lease is compared by its number as commands print it")
+  @Test("a lease is compared by its number as commands print it")
   func leaseComparison() throws {
     let compare = try TxnLines.compare("lease(\"k\") = \"694d5765fc71500b\"")
     #expect(compare.target == .lease && compare.result == .equal && compare.key == "k".bytes)
@@ -74,7 +75,7 @@ import Wire
     #expect(throws: Failure.self) { try TxnLines.compare("lease(\"k\") = \"none\"") }
   }
 
-  @Test("A command that is not there refuses, whatever its flags, and says what to do instead")
+  @Test("a command that is not there refuses, whatever its flags, and says what to do instead")
   func absent() throws {
     guard case .run(let path, let flags, let rest) = parse("migrate", "--transformer=3", "x") else {
       return #expect(Bool(false), "not found")
@@ -86,19 +87,23 @@ import Wire
         && failure.text.hasPrefix("migrate is not available in this version: stop the member"))
   }
 
-  @Test("A variable stands in for a flag; both together are refused, wrong values passed over")
+  @Test("a variable stands in for a flag; both together are refused, wrong values passed over")
   func environment() throws {
     var values = FlagValues(CommandTable.globalFlags)
     let variables = [("ETCDCTL_WRITE_OUT", "json"), ("ETCDCTL_DIAL_TIMEOUT", "zz"), ("HOME", "/")]
-    try Environment.apply(variables, to: &values, CommandTable.globalFlags, known: [])
+    let printed = try Printed {
+      try Environment.apply(variables, to: &values, CommandTable.globalFlags, known: [])
+    }
+    let warning = #/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6} W \| pkg/flags: ignored invalid value "zz" .*\n/#
+    #expect(printed.errors.wholeMatch(of: warning) != nil, "\(printed.errors)")
     #expect(values.text("write-out") == "json" && values.duration("dial-timeout") == .seconds(2))
     #expect(Environment.variable("insecure-skip-tls-verify") == "ETCDCTL_INSECURE_SKIP_TLS_VERIFY")
     #expect(throws: Failure.reported) {
-      try Environment.apply(variables, to: &values, CommandTable.globalFlags, known: [])
+      try Printed { try Environment.apply(variables, to: &values, CommandTable.globalFlags, known: []) }
     }
   }
 
-  @Test("Help of a group lists its commands in columns")
+  @Test("help of a group lists its commands in columns")
   func help() {
     guard case .help(let path) = parse("lease", "nonsense") else { return #expect(Bool(false)) }
     let page = Help.page(for: path)

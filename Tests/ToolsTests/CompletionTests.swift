@@ -1,14 +1,15 @@
 import Config
 import Testing
 
-@testable import Tools
+@testable import CLI
+@testable import V3Commands
 
 @Suite struct CompletionTests {
   private func names(_ words: String...) -> [String] {
     Completer(CommandTable.root).complete(words).candidates.map(\.text)
   }
 
-  @Test("Commands are completed at every depth, shortened ones above them included")
+  @Test("commands are completed at every depth, shortened ones above them included")
   func commands() {
     #expect(names("mem") == ["member"])
     #expect(names("mem", "") == ["add", "list", "promote", "remove", "replace", "update"])
@@ -20,7 +21,7 @@ import Testing
     #expect(names("get", "--", "--p") == [])
   }
 
-  @Test("Flags are those of the command and of all commands above it")
+  @Test("flags are those of the command and of all commands above it")
   func flags() {
     #expect(names("endpoint", "status", "--clu") == ["--cluster"])
     #expect(names("get", "--pr") == ["--prefix", "--print-value-only"])
@@ -30,7 +31,7 @@ import Testing
     #expect(all.allSatisfy { !$0.about.isEmpty && $0.text.hasPrefix("--") })
   }
 
-  @Test("A flag's value is completed behind a blank and behind =")
+  @Test("a flag's value is completed behind a blank and behind =")
   func values() {
     #expect(names("get", "-w", "j") == ["json"])
     #expect(names("get", "--order", "") == ["ASCEND", "DESCEND"])
@@ -39,7 +40,7 @@ import Testing
     #expect(names("get", "--nonsense=") == [] && names("get", "--limit", "") == [])
   }
 
-  @Test("Names of files are left to the shell")
+  @Test("names of files are left to the shell")
   func files() {
     let completer = Completer(CommandTable.root)
     for words in [

@@ -3,10 +3,10 @@ import Diagnosis
 import Testing
 import Wire
 
-@testable import Tools
+@testable import V3Commands
 
 @Suite struct DoctorTests {
-  @Test("The report has a line for each finding, its remedy below it, and a sum")
+  @Test("the report has a line for each finding, its remedy below it, and a sum")
   func report() {
     var cluster = ClusterFacts()
     cluster.members = [member("m1", 1), member("m2", 2)]
@@ -38,7 +38,7 @@ import Wire
     return member
   }
 
-  @Test("A Go member's alarms and quota are read from its status and metrics")
+  @Test("a Go member's alarms and quota are read from its status and metrics")
   func status() {
     var status = StatusResponse()
     status.dbSize = 100

@@ -3,8 +3,8 @@ import Event
 import Testing
 import Wire
 
+@testable import CLI
 @testable import Client
-@testable import Tools
 
 /// Answers the first bytes of each connection with fixed ones, then hangs up.
 private final class BriefServer: SocketDelegate {
@@ -60,7 +60,7 @@ private final class BriefServer: SocketDelegate {
     return failure
   }
 
-  @Test("A member may still be starting where nobody listens: the call waits, and says so at its end")
+  @Test("a member may still be starting where nobody listens: the call waits, and says so at its end")
   func refused() throws {
     let failure = try #require(try failure(["127.0.0.1:1"], within: .milliseconds(500)))
     #expect(failure.unusable.map(\.cause) == [.refused] && failure.isPastDeadline)
@@ -72,7 +72,7 @@ private final class BriefServer: SocketDelegate {
         """))
   }
 
-  @Test("A port that wants TLS is told at once, whether it says so, sends an alert or hangs up")
+  @Test("a port that wants TLS is told at once, whether it says so, sends an alert or hangs up")
   func wantsTLS() throws {
     let answers: [(UnsafeRawBufferPointer) -> Bytes?] = [
       { Self.isTLS($0) ? Self.alert : Bytes() }, { _ in Self.alert },
@@ -86,7 +86,7 @@ private final class BriefServer: SocketDelegate {
   }
 
   @Test(
-    "Somebody else's port, and an endpoint without a port, are told at once; one that may mend is waited for")
+    "somebody else's port, and an endpoint without a port, are told at once; one that may mend is waited for")
   func others() throws {
     let page = try BriefServer(loop) { _ in "HTTP/1.1 200 OK\r\n\r\n".bytes }
     let found = try #require(try failure([page.endpoint, "127.0.0.1"], within: .seconds(9)))

@@ -1,9 +1,9 @@
 import Testing
 
-@testable import Tools
+@testable import CLI
 
 @Suite struct InputLineTests {
-  @Test("A line ends with a line feed or CRLF, and the last one may have no end")
+  @Test("a line ends with a line feed or CRLF, and the last one may have no end")
   func ends() {
     #expect(InputLine(read: "secret\n") == .line("secret"))
     #expect(InputLine(read: "secret\r\n") == .line("secret"))
@@ -13,7 +13,7 @@ import Testing
     #expect(InputLine(read: "a\rb \n") == .line("a\rb "))
   }
 
-  @Test("An empty line is a line; the end of the input and an error are none")
+  @Test("an empty line is a line; the end of the input and an error are none")
   func texts() {
     #expect(InputLine.line("").text?.isEmpty == true)
     #expect(InputLine.end.text == nil)

@@ -1,9 +1,11 @@
 import Testing
 
-@testable import Tools
+@testable import CLI
+@testable import OfflineCommands
+@testable import V3Commands
 
 @Suite struct ManualPageTests {
-  @Test("The manual page of a tool has each visible command with its flags")
+  @Test("the manual page of a tool has each visible command with its flags")
   func commands() {
     let page = ManualPage.text(of: CommandTable.root)
     for line in [".SS endpoint status", ".SS snapshot save", ".B \\-\\-prefix\n", ".B \\-\\-endpoints\n"] {

@@ -5,9 +5,10 @@ import HTTP
 import Testing
 import Wire
 
+@testable import CLI
 @testable import Client
 @testable import MemoryNetwork
-@testable import Tools
+@testable import V3Commands
 
 /// Keys with their history, as slow and plain as can be.
 private struct History {
@@ -85,51 +86,49 @@ private struct History {
 
   /// Each page with a writer at work in between.
   private static func paged(
-    _ query: RangeRequest, _ history: inout History, _ random: inout SeededRandom, _ form: any RangePages
+    _ query: RangeRequest, _ history: inout History, _ random: inout SeededRandom, _ printer: Printer
   ) throws -> [RangeRequest] {
     var pager = try #require(
       RangePager(query, firstKeys: 1 + Int64(random.below(9)), pageBytes: 100 + Int(random.below(900))))
     var asked: [RangeRequest] = []
+    var form: RangePages?
     while let request = pager.request {
       asked.append(request)
       if random.below(6) == 0, pager.wasTooLarge() { continue }
       let reply = history.answer(request)
-      if !pager.hasFirst { form.begin(reply.header) }
+      if !pager.hasFirst { form = try RangePages(printer, header: reply.header) }
       pager.took(reply)
-      form.pairs(reply.kvs)
+      form?.add(reply.kvs)
       for _ in 0..<random.below(4) { change(&history, &random) }
     }
-    form.end(more: pager.hasMore, count: pager.count)
+    form?.end(more: pager.hasMore, count: pager.count)
     return asked
   }
 
-  @Test("Pages say in every form what one reply says, whatever is written meanwhile", arguments: 0..<20)
+  @Test("pages say in every form what one reply says, whatever is written meanwhile", arguments: 0..<20)
   func equality(_ seed: UInt64) throws {
     var random = SeededRandom(seed: seed + 1)
     var history = History()
     for _ in 0..<150 { Self.change(&history, &random) }
     let query = Self.query(&random, history.revision)
-    let forms: [any Printer] = [
-      SimplePrinter(isHex: random.below(2) == 0), FieldsPrinter(), GoJSONPrinter(), ProtobufPrinter(),
-    ]
+    let isHex = random.below(2) == 0
+    let forms = [Printer.Format.simple, .fields, .json, .protobuf].map { Printer(format: $0, isHex: isHex) }
     for form in forms {
       let whole = history.answer(query)
-      let expected = try Output.captured { try form.get(whole) }
+      let expected = try Printed { try form.get(whole) }.bytes
       var asked: [RangeRequest] = []
-      let pages = try Output.captured {
-        asked = try Self.paged(query, &history, &random, form.pages())
-      }
+      let pages = try Printed { asked = try Self.paged(query, &history, &random, form) }.bytes
       let same =
-        form is ProtobufPrinter
+        form.format == .protobuf
         ? try RangeResponse(decoding: pages) == RangeResponse(decoding: expected) : pages == expected
-      #expect(same, "\(form.name), \(query)")
+      #expect(same, "\(form.format), \(query)")
       let pinned = query.revision > 0 ? query.revision : whole.header?.revision
       #expect(asked.allSatisfy { $0.limit > 0 && $0.rangeEnd == query.rangeEnd })
       #expect(asked.dropFirst().allSatisfy { $0.revision == pinned || $0.key == query.key })
     }
   }
 
-  @Test("What a member can only answer at once goes as one request")
+  @Test("what a member can only answer at once goes as one request")
   func whole() {
     #expect(RangePager(RangeRequest(key: [1])) == nil)
     #expect(RangePager(RangeRequest(key: [1], rangeEnd: [2], sortOrder: .descend)) == nil)
@@ -139,7 +138,7 @@ private struct History {
     #expect(RangePager(RangeRequest(key: [1], rangeEnd: [2])) != nil)
   }
 
-  @Test("Pages grow with small keys, shrink with large ones, and stay in bounds")
+  @Test("pages grow with small keys, shrink with large ones, and stay in bounds")
   func sizes() throws {
     var pager = try #require(RangePager(RangeRequest(key: [0], rangeEnd: RangeEnd.open)))
     func take(_ bytes: Int) throws -> Int64 {
@@ -163,24 +162,14 @@ private struct History {
 
   // MARK: Over a connection
 
-  private func invocation(_ words: [String], _ endpoint: String) throws -> Invocation {
-    let words = (["--endpoints", endpoint] + words).map { Argument($0) }
-    guard case .run(let path, let flags, let rest) = CommandLineParser.parse(words, root: CommandTable.root)
-    else {
-      throw Failure(.error, "no command")
-    }
-    return Invocation(path, flags, rest, words: words)
-  }
-
   private func run(_ words: [String], _ server: (EventLoop) throws -> LocalServer) throws -> String {
     let loop = EventLoop()
     let local = try server(loop)
-    let made = try invocation(words, local.endpoint)
-    let own = Invocation(made.path, made.flags, made.arguments, words: made.words, loop: loop)
-    return String(utf8: try Output.captured { try own.path.command.run?(own) })
+    defer { withExtendedLifetime(local) {} }
+    return try Printed { try Invocation(["--endpoints", local.endpoint] + words, on: loop).run() }.output
   }
 
-  @Test("A page that is too large is given up while it arrives and asked for in smaller ones")
+  @Test("a page that is too large is given up while it arrives and asked for in smaller ones")
   func tooLarge() throws {
     let big = Bytes(repeating: 0x78, count: 1024 * 1024)
     var limits: [Int64] = []
@@ -202,7 +191,7 @@ private struct History {
     #expect(out.utf8.filter { $0 == 0x6B }.count == 64)
   }
 
-  @Test("A member that is behind the first page's revision is asked again; a lost page ends with its reason")
+  @Test("a member that is behind the first page's revision is asked again; a lost page ends with its reason")
   func behind() throws {
     var asked: [Int64] = []
     let page = RangeResponse(

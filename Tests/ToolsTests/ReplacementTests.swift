@@ -3,7 +3,8 @@ import StateMachine
 import Testing
 import Wire
 
-@testable import Tools
+@testable import CLI
+@testable import V3Commands
 
 @Suite struct ReplacementTests {
   private static func member(_ number: Int, isLearner: Bool = false, id: UInt64? = nil, name: String? = nil)
@@ -23,8 +24,8 @@ import Wire
     try ReplacementStep.next(wanted, peerURLs: urls, members, old: old)
   }
 
-  @Test func `each state of the cluster has its next step, so that an interrupted replacement goes on`() throws
-  {
+  @Test("each state of the cluster has its next step, so that an interrupted replacement goes on")
+  func steps() throws {
     let others = [all[0], all[2]]
     let learner = Self.member(2, isLearner: true, id: 9, name: "")
     let voter = Self.member(2, id: 9)
@@ -37,7 +38,8 @@ import Wire
     #expect(try next(others + [voter], old: old) == .finished(voter))
   }
 
-  @Test func `on another machine, which has no note, the list of members and the URLs suffice`() throws {
+  @Test("on another machine, which has no note, the list of members and the URLs suffice")
+  func withoutNote() throws {
     let others = [all[0], all[2]]
     let learner = Self.member(2, isLearner: true, id: 9, name: "")
     #expect(try next(others + [learner]) == .promote(learner))
@@ -46,13 +48,14 @@ import Wire
     #expect(throws: Failure.self) { try next(all + [Self.member(4, name: "m2")]) }
   }
 
-  @Test func `a second replacement waits for the end of the first`() {
+  @Test("a second replacement waits for the end of the first")
+  func secondReplacement() {
     #expect(throws: Failure.self) { try next([all[0], all[2]], "m3", old: old) }
     #expect(throws: Never.self) { try next([all[0], Self.member(2, id: 9), all[2]], "m3", old: old) }
   }
 
   @Test(
-    "A member is removed only if a quorum remains",
+    "a member is removed only if a quorum remains",
     arguments: [
       // Whether the target, then whether each other voter is healthy, and a word of the refusal.
       (false, [true, true], nil), (true, [true, true], nil), (true, [true], nil),
@@ -78,7 +81,8 @@ import Wire
       members: [all[0], Self.member(2, isLearner: true, id: 9, name: "")], id: 9, given: given)
   }
 
-  @Test func `the start command has every address`() {
+  @Test("the start command has every address")
+  func addresses() {
     #expect(
       command().text == """
         etcd \\
@@ -100,7 +104,8 @@ import Wire
       shared.text.contains("--listen-client-urls http://10.0.0.1:22379 "), "a port of its own on a shared host")
   }
 
-  @Test func `flags of the caller take the place of ours`() {
+  @Test("flags of the caller take the place of ours")
+  func givenFlags() {
     let text = command([
       "--data-dir", "/srv/a b", "--listen-client-urls=http://0.0.0.0:1", "--quota-backend-bytes", "9",
     ]).text
@@ -110,14 +115,16 @@ import Wire
     #expect(!text.contains("m2.etcd") && !text.contains("--listen-client-urls http://10.0.0.2:2379"))
   }
 
-  @Test func `members listen on addresses, not on names`() {
+  @Test("members listen on addresses, not on names")
+  func listening() {
     #expect(
       StartCommand.listening(["https://a.example:2380", "https://b.example:2380"]) == "https://0.0.0.0:2380")
     #expect(
       StartCommand.listening(["http://localhost:1", "http://[::1]:2"]) == "http://localhost:1,http://[::1]:2")
   }
 
-  @Test func `with TLS, the flags for certificates are there, and what to fill in is said`() {
+  @Test("with TLS, the flags for certificates are there, and what to fill in is said")
+  func certificates() {
     var command = command()
     command.peerURLs = ["https://10.0.0.2:2380"]
     #expect(

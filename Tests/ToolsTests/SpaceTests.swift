@@ -1,11 +1,16 @@
 import Base
+import Event
+import HTTP
 import Testing
+import Wire
 
-@testable import Tools
+@testable import CLI
+@testable import MemoryNetwork
+@testable import V3Commands
 
 @Suite struct SpaceTests {
   @Test(
-    "A prefix ends at the slash of its depth, or at the last one",
+    "a prefix ends at the slash of its depth, or at the last one",
     arguments: [
       ("/registry/pods/a/b", 2, "/registry/pods/"), ("/registry/pods/a/b", 1, "/registry/"),
       ("/registry/x", 2, "/registry/"),
@@ -15,7 +20,7 @@ import Testing
     #expect(PrefixSizes.prefix(of: key.bytes, depth: depth) == prefix.bytes)
   }
 
-  @Test("Sizes are exact where all values were read, and reckoned from a part of them otherwise")
+  @Test("sizes are exact where all values were read, and reckoned from a part of them otherwise")
   func sizes() {
     var sizes = PrefixSizes(depth: 1)
     for number in 0..<10 { sizes.add("/big/\(number)".bytes, value: 1_000) }
@@ -29,7 +34,7 @@ import Testing
     #expect(sizes.total.keys == 30 && sizes.total.measured == 15)
   }
 
-  @Test("Prefixes beyond the bound share one line")
+  @Test("prefixes beyond the bound share one line")
   func bound() {
     var sizes = PrefixSizes(depth: 1)
     for number in 0..<(Limits.Etcdctl.spacePrefixes + 5) { sizes.add("\(number)/x".bytes, value: 1) }
@@ -39,14 +44,14 @@ import Testing
     #expect(sizes.largest(1).rest.keys == Int64(Limits.Etcdctl.spacePrefixes + 4))
   }
 
-  @Test("A metric is read from a page of them")
+  @Test("a metric is read from a page of them")
   func metric() {
     let page = "# HELP q x\nquota_bytes_total 7\nquota_bytes 2.147483648e+09\nother{a=\"b\"} 1\n".bytes
     #expect(ClusterPlaces.metric("quota_bytes", in: page) == 2_147_483_648)
     #expect(ClusterPlaces.metric("other", in: page) == nil && ClusterPlaces.metric("quota", in: page) == nil)
   }
 
-  @Test("Progress shows itself after a while, then now and then, and leaves nothing")
+  @Test("progress shows itself after a while, then now and then, and leaves nothing")
   func progress() {
     final class Screen { var texts: [String] = [] }
     let screen = Screen()

@@ -1,14 +1,15 @@
 import Config
 import Testing
 
-@testable import Tools
+@testable import CLI
+@testable import OfflineCommands
 
 struct UtilityTests {
   private func outcome(_ words: String...) -> CommandLineParser.Outcome {
     CommandLineParser.parse(words.map { Argument($0) }, root: UtilityTable.root)
   }
 
-  @Test("A command without its required flags names all that are missing")
+  @Test("a command without its required flags names all that are missing")
   func requiredFlags() {
     guard case .misused(_, let text) = outcome("backup", "--wal-dir", "w") else {
       Issue.record("a backup of nothing")
@@ -22,7 +23,7 @@ struct UtilityTests {
     #expect(path.name == "etcdutl snapshot restore")
   }
 
-  @Test("Stores are migrated to 3.4, 3.5 and 3.6")
+  @Test("stores are migrated to 3.4, 3.5 and 3.6")
   func targetVersions() throws {
     for text in ["3.4", "3.5", "3.6"] { _ = try StoreMigration.version(text) }
     for text in ["", "3", "3.5.0", "3.3", "3.7", "a.b", "4.0"] {
@@ -30,7 +31,7 @@ struct UtilityTests {
     }
   }
 
-  @Test("The completion knows the commands of etcdutl")
+  @Test("the completion knows the commands of etcdutl")
   func completion() {
     let completer = Completer(UtilityTable.root)
     #expect(completer.complete(["snapshot", ""]).candidates.map(\.text) == ["restore", "status"])

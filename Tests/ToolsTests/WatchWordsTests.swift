@@ -2,7 +2,8 @@ import Base
 import Config
 import Testing
 
-@testable import Tools
+@testable import CLI
+@testable import V3Commands
 
 @Suite struct WatchWordsTests {
   /// The range and the command that a line asks for, or why it asks for none.
@@ -16,7 +17,7 @@ import Testing
     } catch { return error.text }
   }
 
-  @Test("What is watched comes from words or variables, the command behind --")
+  @Test("what is watched comes from words or variables, the command behind --")
   func ranges() {
     #expect(told(["watch", "foo", "bar"], ["foo", "bar"]) == "foo bar | ")
     #expect(told(["watch"], [], ["foo", "bar"]) == "foo bar | ")
@@ -27,7 +28,7 @@ import Testing
       told(["watch", "--rev", "1"] + echo, ["echo", "watch", "event"], ["foo"]) == "foo | echo watch event")
   }
 
-  @Test("A key that comes twice, or never, is refused")
+  @Test("a key that comes twice, or never, is refused")
   func refusals() {
     let conflict = "bad number of arguments (found conflicting environment key)"
     #expect(told(["watch", "foo"], ["foo"], ["foo"]) == conflict)
@@ -37,7 +38,7 @@ import Testing
     #expect(told(["watch"], []) == "bad number of arguments")
   }
 
-  @Test("Words keep what stands in quotes together; a quote that nobody closes counts for nothing")
+  @Test("words keep what stands in quotes together; a quote that nobody closes counts for nothing")
   func words() throws {
     func split(_ line: String) throws -> [String] { try Words.split(line).map(\.text) }
     #expect(try split(#"put 'a b' "c\td" e'f g"#) == ["put", "a b", "c\td", "e'f", "g"])

@@ -1,4 +1,14 @@
+import CLI
+import Config
 import Glibc
-import Tools
+import Platform
+import V2Commands
+import V3Commands
 
-exit(Etcdctl.run())
+switch ProcessEnvironment["ETCDCTL_API"] ?? "" {
+case "", "3": exit(CommandLineRun.run(Argument.ofThisProcess(), root: CommandTable.root))
+case "2": exit(V2Etcdctl.run(Argument.ofThisProcess()))
+case let version:
+  Output.errorLine("unsupported API version \(version)")
+  exit(1)
+}

@@ -1,4 +1,6 @@
+import CLI
+import Config
 import Glibc
-import Tools
+import OfflineCommands
 
-exit(Etcdutl.run())
+exit(CommandLineRun.run(Argument.ofThisProcess(), root: UtilityTable.root))

@@ -1,76 +1,54 @@
 import Base
+import CLI
 import Config
-import Telemetry
-import Transport
 
 /// `auth`, `user` and `role` of the v2 mode. As etcd 3.4: client/auth_user.go, auth_role.go.
 enum V2Auth {
   @Sendable static func enable(_ run: V2Invocation) throws(V2Failure) {
-    try change(run, "PUT")
+    try request(run.client(arguments: 0), "PUT", "enable")
     Output.line("Authentication Enabled")
   }
 
   @Sendable static func disable(_ run: V2Invocation) throws(V2Failure) {
-    try change(run, "DELETE")
+    try request(run.client(arguments: 0), "DELETE", "enable")
     Output.line("Authentication Disabled")
   }
 
-  private static func change(_ run: V2Invocation, _ method: String) throws(V2Failure) {
-    guard run.arguments.isEmpty else { throw .plain("No arguments accepted") }
-    let client = try run.client()
-    _ = try V2Members.plainly { () throws(V2Fault) in try request(client, method, "enable") }
-  }
-
   /// Sends a request below `/v2/auth`. Throws the server's message if it refuses.
+  @discardableResult
   static func request(
     _ client: V2Client, _ method: String, _ place: String, _ content: JSONValue? = nil,
     good: Set<Int> = [200, 201]
-  ) throws(V2Fault) -> JSONValue {
-    var query = V2Client.Query(method: method, path: ("/v2/auth/" + place).cleanPath)
-    if let content {
-      var out = JSONWriter()
-      out.value(content)
-      query.body = out.bytes
-      query.contentType = "application/json"
+  ) throws(V2Failure) -> JSONValue {
+    try V2Failure.plainly { () throws(V2Fault) in
+      try client.json(method, ("/v2/auth/" + place).cleanPath, content, good: good) { _ in true }
     }
-    let reply = try client.perform(query)
-    guard good.contains(reply.status) else { throw .refused(try V2Members.message(reply)) }
-    guard !reply.body.isEmpty else { return .object([]) }
-    do throws(JSONError) { return try JSONValue(parsing: reply.body) } catch { throw .other("\(error)") }
   }
 }
 
 enum V2Users {
   @Sendable static func list(_ run: V2Invocation) throws(V2Failure) {
-    guard run.arguments.isEmpty else { throw .plain("No arguments accepted") }
-    let client = try run.client()
-    let reply = try V2Members.plainly { () throws(V2Fault) in
-      try V2Auth.request(client, "GET", "users", good: [200])
-    }
+    let reply = try V2Auth.request(run.client(arguments: 0), "GET", "users", good: [200])
     for user in reply["users"]?.array ?? [] { Output.line(user["user"]?.string ?? "") }
   }
 
   @Sendable static func add(_ run: V2Invocation) throws(V2Failure) {
     let (client, word) = try clientAndName(run)
-    let parts = word.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-    let password = parts.count > 1 ? parts[1] : try newPassword()
-    try V2Members.plainly { () throws(V2Fault) in
-      _ = try V2Auth.request(client, "PUT", "users/" + parts[0], user(parts[0], password: password))
-    }
-    Output.line("User \(parts[0]) created")
+    let (name, password): (String, String) =
+      if let both = word.cut(at: ":") { both } else { (word, try newPassword()) }
+    try V2Auth.request(client, "PUT", "users/" + name, user(name, password: password))
+    Output.line("User \(name) created")
   }
 
   @Sendable static func remove(_ run: V2Invocation) throws(V2Failure) {
     let (client, name) = try clientAndName(run)
-    _ = try V2Members.plainly { () throws(V2Fault) in try V2Auth.request(client, "DELETE", "users/" + name) }
+    try V2Auth.request(client, "DELETE", "users/" + name)
     Output.line("User \(name) removed")
   }
 
   @Sendable static func get(_ run: V2Invocation) throws(V2Failure) {
     let (client, name) = try clientAndName(run)
-    let user = try V2Members.plainly { () throws(V2Fault) in
-      try V2Auth.request(client, "GET", "users/" + name, good: [200])
-    }
+    let user = try V2Auth.request(client, "GET", "users/" + name, good: [200])
     // The server sends roles as objects or as names.
     let roles = (user["roles"]?.array ?? []).compactMap { $0.string ?? $0["role"]?.string }
     Output.line("User: \(user["user"]?.string ?? "")")
@@ -84,19 +62,16 @@ enum V2Users {
     let roles = run.flags.list("roles")
     if roles.isEmpty { throw .plain("No roles specified; please use `--roles`") }
     let (client, name) = try clientAndName(run)
-    try V2Members.plainly { () throws(V2Fault) in
-      let change = JSONValue.Member(member, .array(roles.map { .string($0) }))
-      _ = try V2Auth.request(client, "PUT", "users/" + name, user(name, change: change), good: [200])
-    }
+    let change: JSONValue = JSONValue([
+      "user": .string(name), "roles": .null, member: JSONValue(strings: roles),
+    ])
+    try V2Auth.request(client, "PUT", "users/" + name, change, good: [200])
     Output.line("User \(name) updated")
   }
 
   @Sendable static func changePassword(_ run: V2Invocation) throws(V2Failure) {
     let (client, name) = try clientAndName(run)
-    let password = try newPassword()
-    try V2Members.plainly { () throws(V2Fault) in
-      _ = try V2Auth.request(client, "PUT", "users/" + name, user(name, password: password), good: [200])
-    }
+    try V2Auth.request(client, "PUT", "users/" + name, user(name, password: newPassword()), good: [200])
     Output.line("Password updated")
   }
 
@@ -109,17 +84,11 @@ enum V2Users {
     return password
   }
 
-  private static func user(_ name: String, password: String = "", change: JSONValue.Member? = nil) -> JSONValue
-  {
-    var members = [JSONValue.Member("user", .string(name))]
-    if !password.isEmpty { members.append(.init("password", .string(password))) }
-    members.append(.init("roles", .null))
-    if let change { members.append(change) }
-    return .object(members)
+  private static func user(_ name: String, password: String) -> JSONValue {
+    JSONValue(["user": .string(name), "password": password.isEmpty ? nil : .string(password), "roles": .null])
   }
 
   private static func clientAndName(_ run: V2Invocation) throws(V2Failure) -> (V2Client, String) {
-    guard run.arguments.count == 1 else { throw .plain("Please provide a username") }
-    return (try run.client(), run.words[0])
+    (try run.client(arguments: 1, "Please provide a username"), run.words[0])
   }
 }

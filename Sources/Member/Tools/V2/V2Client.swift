@@ -1,7 +1,7 @@
 import Base
+import CLI
 import Event
 import HTTP
-import Telemetry
 import Transport
 
 /// HTTP client of the v2 API. Tries one member after another until one replies.
@@ -33,7 +33,7 @@ final class V2Client {
   private let totalTimeout: TimeSpan
   var isDebugging = false
   /// Returns one line for each member that could not be reached: why, and what to do.
-  var explain: () -> [String] = { [] }
+  var explain: (_ endpoints: [String]) -> [String] = { _ in [] }
   /// `user:password`. Nil: no authentication.
   var credentials: String?
 
@@ -48,18 +48,36 @@ final class V2Client {
 
   /// Replaces the endpoints by the client URLs that the members advertise.
   func sync() throws(V2Fault) {
-    var found: [EndpointURL] = []
-    for member in try V2Members.fetch(self) {
-      for text in member.clientURLs {
-        do throws(EndpointURL.Failure) { found.append(try EndpointURL(parsing: text)) } catch {
-          throw .other(error.text)
-        }
-      }
-    }
+    let found: [EndpointURL] = try Self.urls(V2Members.fetch(self).flatMap(\.clientURLs))
     if found.isEmpty { throw .noEndpoints }
     guard Set(found) != Set(members) else { return }
     members = found.shuffled()
     pinned = 0
+  }
+
+  static func urls(_ texts: [String]) throws(V2Fault) -> [EndpointURL] {
+    do throws(EndpointURL.Failure) { return try texts.map(EndpointURL.init(parsing:)) } catch {
+      throw .other(error.text)
+    }
+  }
+
+  /// Sends a request with JSON or without a body, and returns the JSON of the reply; an empty object if it has none.
+  ///
+  /// Throws unless the status is in `good`: the server's message if the status `hasMessage`, else the status.
+  func json(
+    _ method: String, _ path: String, _ content: JSONValue? = nil, good: Set<Int> = [200],
+    hasMessage: (Int) -> Bool = { _ in false }
+  ) throws(V2Fault) -> JSONValue {
+    let type: String = content == nil ? "" : "application/json"
+    let reply: Reply = try perform(
+      Query(method: method, path: path, body: content?.serialized(), contentType: type))
+    if good.contains(reply.status) { return reply.body.isEmpty ? .object([]) : try Self.json(of: reply) }
+    guard hasMessage(reply.status) else { throw .other("unexpected status code \(reply.status)") }
+    throw .other(try Self.json(of: reply)["message"]?.string ?? "")
+  }
+
+  static func json(of reply: Reply) throws(V2Fault) -> JSONValue {
+    do throws(JSONError) { return try JSONValue(parsing: reply.body) } catch { throw .other("\(error)") }
   }
 
   /// Returns the first reply that is not a server error. The caller checks its status.
@@ -93,10 +111,11 @@ final class V2Client {
       }
       if query.isOneShot {
         pinned = (place + 1) % members.count
-        throw .other(([reasons[0]] + (hasReply ? [] : explain()).map { "  \($0)" }).joined(separator: "\n"))
+        throw .other(
+          ([reasons[0]] + (hasReply ? [] : explain(endpoints)).map { "  \($0)" }).joined(separator: "\n"))
       }
     }
-    throw .unavailable(reasons, isConnection: isConnection, advice: hasReply ? [] : explain())
+    throw .unavailable(reasons, isConnection: isConnection, advice: hasReply ? [] : explain(endpoints))
   }
 
   private func send(
@@ -112,14 +131,8 @@ final class V2Client {
 
   /// Sends a request to one member.
   func get(_ member: EndpointURL, _ request: Request, timeout: TimeSpan?) -> Result<Reply, PeerFetchFailure> {
-    var result: Result<Reply, PeerFetchFailure>?
-    let fetch = PeerFetch(dialer, member, request, timeout: timeout, limit: Limits.Etcdctl.v2ReplyBytes) {
-      result = $0
-    }
-    defer { withExtendedLifetime(fetch) {} }
-    while true {
-      if let result { return result }
-      dialer.loop.turn(waits: true)
+    dialer.loop.wait {
+      PeerFetch(dialer, member, request, timeout: timeout, limit: Limits.Etcdctl.v2ReplyBytes, $0)
     }
   }
 

@@ -1,9 +1,9 @@
 import Base
+import CLI
 import Config
 import Event
 import Glibc
 import HTTP
-import Telemetry
 import Transport
 
 /// `cluster-health`: checks the health of every member. As etcd 3.4: etcdctl/ctlv2/command/cluster_health.go.
@@ -30,11 +30,7 @@ enum V2ClusterHealth {
         return
       }
       Output.line("\nnext check after 10 second...\n")
-      Output.flush()
-      var isOver = false
-      let timer = Timer(run.loop) { isOver = true }
-      timer.once(after: pause)
-      while !isOver { run.loop.turn(waits: true) }
+      run.loop.pause(pause)
     }
   }
 
@@ -45,33 +41,27 @@ enum V2ClusterHealth {
       return false
     }
     for url in member.clientURLs {
-      switch health(url, client) {
-      case .success(let isHealthy):
-        Output.line(
-          isHealthy
-            ? "member \(member.id) is healthy: got healthy result from \(url)"
-            : "member \(member.id) is unhealthy: got unhealthy result from \(url)")
+      do throws(V2Fault) {
+        let isHealthy: Bool = try health(url, client)
+        let word: String = isHealthy ? "healthy" : "unhealthy"
+        Output.line("member \(member.id) is \(word): got \(word) result from \(url)")
         return isHealthy
-      case .failure(let fault):
-        Output.line("failed to check the health of member \(member.id) on \(url): \(fault)")
-      }
+      } catch { Output.line("failed to check the health of member \(member.id) on \(url): \(error)") }
     }
     Output.line(
       "member \(member.id) is unreachable: [\(member.clientURLs.joined(separator: " "))] are all unreachable")
     return false
   }
 
-  private static func health(_ url: String, _ client: V2Client) -> Result<Bool, V2Fault> {
-    guard let endpoint = try? EndpointURL(parsing: url) else { return .failure(.other("\(url) is no address")) }
+  private static func health(_ url: String, _ client: V2Client) throws(V2Fault) -> Bool {
+    guard let endpoint = try? EndpointURL(parsing: url) else { throw .other("\(url) is no address") }
     let request = Request(
       "GET", "/health", authority: endpoint.authority, scheme: endpoint.scheme.rawValue)
     switch client.get(endpoint, request, timeout: V2Client.dialTimeout) {
-    case .failure(let failure): return .failure(.other("Get \(goQuoted(url + "/health")): \(failure)"))
+    case .failure(let failure): throw .other("Get \(goQuoted(url + "/health")): \(failure)")
     case .success(let reply):
-      do throws(JSONError) {
-        let health = try JSONValue(parsing: reply.body)["health"]
-        return .success(health?.string == "true" || health?.bool == true)
-      } catch { return .failure(.other("\(error)")) }
+      let health: JSONValue? = try V2Client.json(of: reply)["health"]
+      return health?.string == "true" || health?.bool == true
     }
   }
 }

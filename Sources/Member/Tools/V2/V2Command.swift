@@ -1,4 +1,5 @@
 import Base
+import CLI
 import Config
 
 /// One command of the v2 mode: a row of `V2CommandTable`.
@@ -7,13 +8,13 @@ struct V2Command: Sendable {
   let usage: String
   var arguments = ""
   var description = ""
-  var flags: [Flag] = []
+  var flags: [CommandFlag] = []
   var subcommands: [V2Command] = []
   var run: @Sendable (V2Invocation) throws(V2Failure) -> Void = { _ throws(V2Failure) in }
 
-  static let help = Flag.bool("help", "show help", shorthand: "h")
+  static let help = CommandFlag.bool("help", "show help", shorthand: "h")
   /// With `--help`, which help pages do not list. As etcd 3.4.
-  var allFlags: [Flag] { flags + [Self.help] }
+  var allFlags: [CommandFlag] { flags + [Self.help] }
 
   /// Moves the command's flags and their values before the arguments, because package `flag` stops at the first
   /// argument. Words after `--` stay in place. As urfave/cli 1.22: command.go, reorderArgs.

@@ -1,8 +1,10 @@
+import CLI
 import Config
+import OfflineCommands
 
 /// Every command and flag of the v2 mode, in the order of the help page. As etcd 3.4: etcdctl/ctlv2/ctl.go.
 enum V2CommandTable {
-  static let globalFlags: [Flag] = [
+  static let globalFlags: [CommandFlag] = [
     .bool("debug", "output cURL commands which can be used to reproduce the request"),
     .bool("no-sync", "don't synchronize cluster information before sending request"),
     .text(
@@ -29,13 +31,10 @@ enum V2CommandTable {
   static let all: [V2Command] = [
     V2Command(
       name: "backup", usage: "backup an etcd directory", arguments: " ",
-      flags: [
-        .text("data-dir", "Path to the etcd data dir"),
-        .text("wal-dir", "Path to the etcd wal dir"),
-        .text("backup-dir", "Path to the backup dir"),
-        .text("backup-wal-dir", "Path to the backup wal dir"),
-        .bool("with-v3", "Backup v3 backend data"),
-      ], run: V2Backup.run),
+      flags: LegacyBackup.flags(withKeys: false)
+    ) { run throws(V2Failure) in
+      do throws(Failure) { try LegacyBackup.run(run.flags) } catch { throw .plain(error.text) }
+    },
     V2Command(
       name: "cluster-health", usage: "check the health of the etcd cluster", arguments: " ",
       flags: [.bool("forever", "forever check the health every 10 second until CTRL+C", shorthand: "f")],
@@ -167,8 +166,8 @@ enum V2CommandTable {
       ], run: V2Roles.revoke),
   ]
 
-  private static let ttl = Flag.integer("ttl", "key time-to-live in seconds")
-  private static let sort = Flag.bool("sort", "returns result in sorted order")
-  private static let quorum = Flag.bool("quorum", "require quorum for get request", shorthand: "q")
-  private static let rolesFlag = Flag.repeated("roles", "List of roles to grant or revoke")
+  private static let ttl = CommandFlag.integer("ttl", "key time-to-live in seconds")
+  private static let sort = CommandFlag.bool("sort", "returns result in sorted order")
+  private static let quorum = CommandFlag.bool("quorum", "require quorum for get request", shorthand: "q")
+  private static let rolesFlag = CommandFlag.repeated("roles", "List of roles to grant or revoke")
 }

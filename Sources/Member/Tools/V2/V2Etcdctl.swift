@@ -1,5 +1,7 @@
 import Base
+import CLI
 import Config
+import Event
 
 private typealias V2FlagParser = FlagParser<FlagValues>
 
@@ -7,15 +9,18 @@ private typealias V2FlagParser = FlagParser<FlagValues>
 ///
 /// Commands, flags, output and exit codes are those of etcd 3.4: etcdctl/ctlv2. The help pages have the layout of its
 /// parser, urfave/cli.
-enum V2Etcdctl {
-  static func run(_ words: [Argument]) -> Int32 {
-    let code = execute(words)
-    Output.flush()
-    return code
+package struct V2Etcdctl {
+  private let loop: EventLoop
+  private var global: FlagValues
+
+  /// Runs a command line. Returns the exit code.
+  package static func run(_ words: [Argument], on loop: EventLoop = EventLoop()) -> Int32 {
+    defer { Output.flush() }
+    var program: V2Etcdctl = V2Etcdctl(loop: loop, global: FlagValues(V2CommandTable.globalFlags))
+    return program.execute(words)
   }
 
-  private static func execute(_ words: [Argument]) -> Int32 {
-    var global = FlagValues(V2CommandTable.globalFlags)
+  private mutating func execute(_ words: [Argument]) -> Int32 {
     var rest: ArraySlice<Argument>
     do throws(V2FlagParser.Stop) {
       var parser = V2FlagParser(V2CommandTable.globalFlags, .go)
@@ -26,12 +31,12 @@ enum V2Etcdctl {
     if global.bool("help") { return show(V2Help.program()) }
     if global.bool("version") { return show("etcdctl version: \(etcdVersion)\nAPI version: 2\n") }
     guard let name = rest.popFirst() else { return show(V2Help.program()) }
-    return execute(name, rest, in: V2CommandTable.all, path: ["etcdctl"], global, V2Help.program)
+    return execute(name, rest, in: V2CommandTable.all, path: ["etcdctl"], V2Help.program)
   }
 
-  private static func execute(
+  private func execute(
     _ name: Argument, _ words: ArraySlice<Argument>, in commands: [V2Command], path: [String],
-    _ global: FlagValues, _ page: () -> String
+    _ page: () -> String
   ) -> Int32 {
     if name.text == "help" || name.text == "h" { return help(words.first, in: commands, path, page) }
     guard let command = commands.first(where: { $0.name == name.text }) else { return unknown(name.text) }
@@ -48,10 +53,10 @@ enum V2Etcdctl {
     if flags.bool("help") { return show(V2Help.page(of: command, path)) }
     if !command.subcommands.isEmpty {
       guard let next = rest.popFirst() else { return show(V2Help.page(of: command, path)) }
-      return execute(next, rest, in: command.subcommands, path: path, global) { V2Help.page(of: command, path) }
+      return execute(next, rest, in: command.subcommands, path: path) { V2Help.page(of: command, path) }
     }
     do throws(V2Failure) {
-      try command.run(V2Invocation(global: global, flags: flags, arguments: Array(rest)))
+      try command.run(V2Invocation(global: global, flags: flags, arguments: Array(rest), loop: loop))
       return 0
     } catch {
       Output.error(error.text)
@@ -59,7 +64,7 @@ enum V2Etcdctl {
     }
   }
 
-  private static func help(
+  private func help(
     _ topic: Argument?, in commands: [V2Command], _ path: [String], _ page: () -> String
   ) -> Int32 {
     guard let topic else { return show(page()) }
@@ -67,17 +72,17 @@ enum V2Etcdctl {
     return show(V2Help.page(of: command, path + [command.name], isTopic: true))
   }
 
-  private static func show(_ page: String) -> Int32 {
+  private func show(_ page: String) -> Int32 {
     Output.write(page)
     return 0
   }
 
-  private static func unknown(_ topic: String) -> Int32 {
+  private func unknown(_ topic: String) -> Int32 {
     Output.errorLine("No help topic for '\(topic)'")
     return 3
   }
 
-  private static func misused(_ start: String, _ stop: V2FlagParser.Stop, _ page: String) -> Int32 {
+  private func misused(_ start: String, _ stop: V2FlagParser.Stop, _ page: String) -> Int32 {
     guard case .malformed(let reason) = stop else { return show(page) }
     Output.line("\(start)\(reason)\n")
     Output.write(page)

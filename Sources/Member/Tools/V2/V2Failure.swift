@@ -15,6 +15,13 @@ struct V2Failure: Error {
   /// Prints the line unchanged, with exit code 1. For commands that do not work on keys.
   static func plain(_ line: String) -> V2Failure { V2Failure(code: .badArguments, text: line + "\n") }
 
+  /// Turns a `V2Fault` into a plain failure, with `prefix` before its text.
+  static func plainly<Value>(_ prefix: String = "", _ body: () throws(V2Fault) -> Value) throws(V2Failure)
+    -> Value
+  {
+    do throws(V2Fault) { return try body() } catch { throw .plain("\(prefix)\(error)") }
+  }
+
   /// Prints `Error:  TEXT`, and the error of each member.
   static func error(_ code: Code, _ fault: V2Fault) -> V2Failure {
     V2Failure(code: code, text: "Error:  \(fault.description)\n\(fault.detail)")
@@ -27,8 +34,7 @@ struct V2Failure: Error {
 
 /// Why a request failed.
 enum V2Fault: Error, CustomStringConvertible {
-  /// Refused, with the server's message.
-  case refused(String)
+  /// The server's message, or ours.
   case other(String)
   /// Every member failed, each with its reason. `isConnection`: no member could be reached. `advice`: what to do about
   /// it.
@@ -36,7 +42,7 @@ enum V2Fault: Error, CustomStringConvertible {
 
   var description: String {
     switch self {
-    case .refused(let text), .other(let text): text
+    case .other(let text): text
     case .unavailable(let reasons, _, _):
       "client: etcd cluster is unavailable or misconfigured"
         + reasons.enumerated().map { "; error #\($0): \($1)\n" }.joined()

@@ -1,4 +1,5 @@
 import Base
+import CLI
 import Config
 
 /// Help pages of the v2 mode, in the layout of urfave/cli.
@@ -41,7 +42,7 @@ enum V2Help {
     return page
   }
 
-  private static func row(_ flag: Flag) -> (String, String) {
+  private static func row(_ flag: CommandFlag) -> (String, String) {
     // The word in back quotes names the value. As urfave/cli: flag.go, unquoteUsage.
     let parts = flag.help.split(separator: "`", maxSplits: 2, omittingEmptySubsequences: false)
     let value = flag.isSwitch ? "" : " " + (parts.count == 3 ? parts[1] : "value")

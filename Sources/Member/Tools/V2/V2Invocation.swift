@@ -1,26 +1,21 @@
 import Base
+import CLI
 import Client
 import Config
 import Event
-import Glibc
 import HTTP
+import Platform
 import TLS
-import Telemetry
 import Transport
 
 /// One run of a command of the v2 mode: its flags and arguments, and its client.
-final class V2Invocation {
+struct V2Invocation {
   let global: FlagValues
   let flags: FlagValues
   let arguments: [Argument]
-  let loop = EventLoop()
+  let loop: EventLoop
 
-  init(global: FlagValues, flags: FlagValues, arguments: [Argument]) {
-    self.global = global
-    self.flags = flags
-    self.arguments = arguments
-  }
-
+  var format: String { global.text("output") }
   var words: [String] { arguments.map(\.text) }
 
   /// The argument at this index, or all of standard input if there is none.
@@ -37,6 +32,12 @@ final class V2Invocation {
   }
 
   // MARK: Client
+
+  /// The client, for a command that takes exactly `count` arguments.
+  func client(arguments count: Int, _ usage: String = "No arguments accepted") throws(V2Failure) -> V2Client {
+    guard arguments.count == count else { throw .plain(usage) }
+    return try client()
+  }
 
   /// A client that uses the URLs advertised by the members, unless `--no-sync` is given.
   func client() throws(V2Failure) -> V2Client {
@@ -79,25 +80,18 @@ final class V2Invocation {
     let client = V2Client(dialer, endpoints, headerTimeout: global.duration("timeout"), totalTimeout: total)
     client.isDebugging = isDebugging
     client.credentials = try credentials()
-    client.explain = { [unowned self, unowned client] in advice(client.endpoints) }
+    client.explain = advice
     return client
   }
 
   private func advice(_ endpoints: [String]) -> [String] {
     var settings = ClientSettings(endpoints: endpoints)
     settings.tls = tlsSettings
-    var found: [EndpointFailure]?
-    guard let check = try? ConnectCheck(loop, settings, { found = $0 }) else { return [] }
-    defer { withExtendedLifetime(check) {} }
-    while true {
-      // The v2 mode has other names for these flags.
-      if let found {
-        return found.map {
-          $0.advice.replacing("--cacert", with: "--ca-file").replacing("--cert", with: "--cert-file").replacing(
-            "--key", with: "--key-file")
-        }
-      }
-      loop.turn(waits: true)
+    let found: [EndpointFailure]? = try? loop.wait { try ConnectCheck(loop, settings, $0) }
+    // The v2 mode has other names for these flags.
+    return (found ?? []).map {
+      $0.advice.replacing("--cacert", with: "--ca-file").replacing("--cert", with: "--cert-file").replacing(
+        "--key", with: "--key-file")
     }
   }
 
@@ -108,14 +102,8 @@ final class V2Invocation {
       ? ["endpoints", "endpoint", "peers"].lazy.map { self.setting($0) }.first { !$0.isEmpty }
       : discovered.joined(separator: ",")
     let text = given ?? "http://127.0.0.1:2379,http://127.0.0.1:4001"
-    var endpoints: [EndpointURL] = []
-    for part in listedWords(text) {
-      let written = part.contains("://") ? part : "http://\(part)"
-      do throws(EndpointURL.Failure) { endpoints.append(try EndpointURL(parsing: written)) } catch {
-        throw .plain(error.text)
-      }
-    }
-    return endpoints
+    let urls: [String] = listedWords(text).map { $0.contains("://") ? $0 : "http://\($0)" }
+    return try V2Failure.plainly { () throws(V2Fault) in try V2Client.urls(urls) }
   }
 
   /// Endpoints from DNS. Empty without `--discovery-srv`. As etcd 3.4: ctlv2/command/util.go,
@@ -123,9 +111,8 @@ final class V2Invocation {
   private func discoveredEndpoints() throws(V2Failure) -> [String] {
     let domain = setting("discovery-srv")
     if domain.isEmpty { return [] }
-    let acceptsInsecure =
-      global.bool("insecure-discovery") || getenv("ETCDCTL_INSECURE_DISCOVERY").map { $0[0] != 0 } == true
-    let suffix = getenv("ETCDCTL_DISCOVERY_SRV_NAME").map { String(cString: $0) } ?? ""
+    let acceptsInsecure = global.bool("insecure-discovery") || !setting("insecure-discovery").isEmpty
+    let suffix = setting("discovery-srv-name")
     do throws(Failure) {
       return try DNSEndpoints.find(domain: domain, serviceName: suffix, acceptsInsecure: acceptsInsecure)
     } catch { throw .plain(error.text) }
@@ -135,7 +122,7 @@ final class V2Invocation {
   private func setting(_ name: String) -> String {
     let value = global.text(name)
     if !value.isEmpty { return value }
-    return getenv(Environment.variable(name)).map { String(cString: $0) } ?? ""
+    return ProcessEnvironment[Environment.variable(name)] ?? ""
   }
 
   private var tlsSettings: TLSSettings {

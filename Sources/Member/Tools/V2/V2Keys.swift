@@ -1,6 +1,6 @@
 import Base
+import CLI
 import Config
-import V2Tree
 
 /// Commands for keys and directories. As etcd 3.4: etcdctl/ctlv2/command and client/keys.go.
 enum V2Keys {
@@ -18,13 +18,12 @@ enum V2Keys {
   @Sendable static func get(_ run: V2Invocation) throws(V2Failure) {
     let response = try read(run, try run.key(), isRecursive: false)
     if response.node.isDirectory { throw .plain("\(response.node.key): is a directory") }
-    response.show(as: run.global.text("output"))
+    response.show(as: run.format)
   }
 
   @Sendable static func list(_ run: V2Invocation) throws(V2Failure) {
     let response = try read(run, run.arguments.first ?? "/", isRecursive: run.flags.bool("recursive"))
-    let format = run.global.text("output")
-    guard format == "simple" else { return response.show(as: format) }
+    guard run.format == "simple" else { return response.show(as: run.format) }
     if !response.node.isDirectory { Output.line(response.node.key) }
     for node in response.node.nodes { show(node, marksDirectories: run.flags.bool("p")) }
   }
@@ -48,12 +47,7 @@ enum V2Keys {
 
   @Sendable static func set(_ run: V2Invocation) throws(V2Failure) {
     let key = try run.key()
-    var parameters: [(name: String, value: String)] = []
-    let value = run.flags.text("swap-with-value")
-    if !value.isEmpty { parameters.append(("prevValue", value)) }
-    let index = run.flags.integer("swap-with-index")
-    if index != 0 { parameters.append(("prevIndex", String(UInt64(bitPattern: index)))) }
-    try write(run, key, parameters, try run.valueOrInput(1))
+    try write(run, key, conditions(run, "swap-with"), try run.valueOrInput(1))
   }
 
   @Sendable static func make(_ run: V2Invocation) throws(V2Failure) {
@@ -64,7 +58,7 @@ enum V2Keys {
     }
     let query = V2Client.Query(
       method: "POST", path: path(key), body: body(value, ttl: run.flags.integer("ttl")), contentType: form)
-    try response(run, query).show(as: run.global.text("output"))
+    try response(run, query).show(as: run.format)
   }
 
   @Sendable static func update(_ run: V2Invocation) throws(V2Failure) {
@@ -79,7 +73,7 @@ enum V2Keys {
     let query = V2Client.Query(
       method: "PUT", path: path(key), parameters: parameters, body: body(value, ttl: run.flags.integer("ttl")),
       contentType: form, isOneShot: isOneShot)
-    try response(run, query).show(as: run.global.text("output"))
+    try response(run, query).show(as: run.format)
   }
 
   @Sendable static func makeDirectory(_ run: V2Invocation) throws(V2Failure) {
@@ -99,8 +93,14 @@ enum V2Keys {
       method: "PUT", path: path(try run.key()), parameters: [("dir", "true")] + parameters,
       body: body(nil, ttl: run.flags.integer("ttl")), contentType: form, isOneShot: isOneShot)
     let response = try response(run, query)
-    let format = run.global.text("output")
-    if format != "simple" { response.show(as: format) }
+    if run.format != "simple" { response.show(as: run.format) }
+  }
+
+  /// What the flags `PREFIX-value` and `PREFIX-index` demand of the key.
+  private static func conditions(_ run: V2Invocation, _ prefix: String) -> [(name: String, value: String)] {
+    let value: String = run.flags.text(prefix + "-value")
+    let index: UInt64 = UInt64(bitPattern: run.flags.integer(prefix + "-index"))
+    return (value.isEmpty ? [] : [("prevValue", value)]) + (index == 0 ? [] : [("prevIndex", String(index))])
   }
 
   private static func body(_ value: Bytes?, ttl: Int64) -> Bytes {
@@ -113,11 +113,7 @@ enum V2Keys {
   // MARK: Removing
 
   @Sendable static func remove(_ run: V2Invocation) throws(V2Failure) {
-    var parameters: [(name: String, value: String)] = []
-    let value = run.flags.text("with-value")
-    if !value.isEmpty { parameters.append(("prevValue", value)) }
-    let index = run.flags.integer("with-index")
-    if index != 0 { parameters.append(("prevIndex", String(UInt64(bitPattern: index)))) }
+    var parameters: [(name: String, value: String)] = conditions(run, "with")
     if run.flags.bool("dir") { parameters.append(("dir", "true")) }
     if run.flags.bool("recursive") { parameters.append(("recursive", "true")) }
     try remove(run, parameters)
@@ -133,8 +129,7 @@ enum V2Keys {
     let query = V2Client.Query(
       method: "DELETE", path: path(try run.key()), parameters: parameters, contentType: form, isOneShot: true)
     let response = try response(run, query)
-    let format = run.global.text("output")
-    if !response.node.isDirectory || format != "simple" { response.show(as: format) }
+    if !response.node.isDirectory || run.format != "simple" { response.show(as: run.format) }
   }
 
   private static func response(_ run: V2Invocation, _ query: V2Client.Query) throws(V2Failure) -> V2Response {

@@ -1,8 +1,7 @@
 import Base
+import CLI
 import HTTP
-import Telemetry
 import Transport
-import V2Tree
 
 /// A key or directory of the v2 store, from a reply.
 struct V2Node {
@@ -27,30 +26,14 @@ struct V2Node {
     ttl = json["ttl"]?.integer() ?? 0
   }
 
-  /// Writes the JSON that Go writes for client.Node.
-  func write(to out: inout JSONWriter) {
-    out.raw(#"{"key":"# as StaticString)
-    out.string(key)
-    if isDirectory { out.raw(#","dir":true"# as StaticString) }
-    out.raw(#","value":"# as StaticString)
-    out.string(value)
-    out.raw(#","nodes":"# as StaticString)
-    if nodes.isEmpty {
-      out.null()
-    } else {
-      for (place, node) in nodes.enumerated() {
-        out.raw(place == 0 ? "[" as StaticString : "," as StaticString)
-        node.write(to: &out)
-      }
-      out.raw("]" as StaticString)
-    }
-    out.raw(#","createdIndex":\#(createdIndex),"modifiedIndex":\#(modifiedIndex)"#)
-    if let expiration {
-      out.raw(#","expiration":"# as StaticString)
-      out.string(expiration)
-    }
-    if ttl != 0 { out.raw(#","ttl":\#(ttl)"#) }
-    out.raw("}" as StaticString)
+  /// The JSON that Go writes for client.Node.
+  var json: JSONValue {
+    JSONValue([
+      "key": .string(key), "dir": isDirectory ? .bool(true) : nil, "value": .string(value),
+      "nodes": nodes.isEmpty ? .null : .array(nodes.map(\.json)), "createdIndex": .integer(createdIndex),
+      "modifiedIndex": .integer(modifiedIndex), "expiration": expiration.map { .string($0) },
+      "ttl": ttl == 0 ? nil : .integer(ttl),
+    ])
   }
 }
 
@@ -67,7 +50,7 @@ struct V2Response {
     let isGood = reply.status == 200 || reply.status == 201
     if isGood, reply.body.isEmpty { throw .other("client: response body is empty") }
     guard let json = try? JSONValue(parsing: reply.body), json.members != nil else { throw .invalidJSON }
-    guard isGood else { throw .refused(Self.refusal(json)) }
+    guard isGood else { throw .other(Self.refusal(json)) }
     action = json["action"]?.string ?? ""
     node = V2Node(json["node"] ?? .null)
     previous = json["prevNode"].flatMap { $0.isNull ? nil : V2Node($0) }
@@ -97,15 +80,10 @@ struct V2Response {
       if action != "delete" { lines += ["", node.value] }
       for line in lines { Output.line(line) }
     case "json":
-      var out = JSONWriter()
-      out.raw(#"{"action":"# as StaticString)
-      out.string(action)
-      out.raw(#","node":"# as StaticString)
-      node.write(to: &out)
-      out.raw(#","prevNode":"# as StaticString)
-      if let previous { previous.write(to: &out) } else { out.null() }
-      out.raw("}" as StaticString)
-      Output.line(out.bytes)
+      let json: JSONValue = JSONValue([
+        "action": .string(action), "node": node.json, "prevNode": previous?.json ?? .null,
+      ])
+      Output.line(json.serialized())
     default: Output.errorLine("Unsupported output format: \(format)")
     }
   }

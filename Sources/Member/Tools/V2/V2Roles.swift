@@ -1,34 +1,32 @@
 import Base
+import CLI
 import Config
 
 /// `role` of the v2 mode.
 enum V2Roles {
   @Sendable static func list(_ run: V2Invocation) throws(V2Failure) {
-    guard run.arguments.isEmpty else { throw .plain("No arguments accepted") }
-    let client = try run.client()
-    let query = V2Client.Query(method: "GET", path: "/v2/auth/roles")
-    let reply = try V2Members.plainly { () throws(V2Fault) in try V2Members.page(client, query, good: [200]) }
+    let client = try run.client(arguments: 0)
+    let reply = try V2Failure.plainly { () throws(V2Fault) in try client.json("GET", "/v2/auth/roles") }
     for role in reply["roles"]?.array ?? [] { Output.line(role["role"]?.string ?? "") }
   }
 
   @Sendable static func add(_ run: V2Invocation) throws(V2Failure) {
     let (client, name) = try clientAndName(run)
     if (try? fetch(client, name)) != nil { throw .plain("Role \(name) already exists") }
-    try V2Members.plainly { () throws(V2Fault) in
-      _ = try V2Auth.request(client, "PUT", "roles/" + name, role(name))
-    }
+    let role: JSONValue = JSONValue(["role": .string(name), "permissions": permissions()])
+    try V2Auth.request(client, "PUT", "roles/" + name, role)
     Output.line("Role \(name) created")
   }
 
   @Sendable static func remove(_ run: V2Invocation) throws(V2Failure) {
     let (client, name) = try clientAndName(run)
-    _ = try V2Members.plainly { () throws(V2Fault) in try V2Auth.request(client, "DELETE", "roles/" + name) }
+    try V2Auth.request(client, "DELETE", "roles/" + name)
     Output.line("Role \(name) removed")
   }
 
   @Sendable static func get(_ run: V2Invocation) throws(V2Failure) {
     let (client, name) = try clientAndName(run)
-    let role = try V2Members.plainly { () throws(V2Fault) in try fetch(client, name) }
+    let role = try fetch(client, name)
     let permissions = role["permissions"]?["kv"]
     Output.line("Role: \(role["role"]?.string ?? "")")
     for (title, kind) in [("Read", "read"), ("Write", "write")] {
@@ -52,33 +50,26 @@ enum V2Roles {
       throw .plain("Please specify exactly one of --read, --write or --readwrite")
     }
     let (client, name) = try clientAndName(run)
-    let isSame = try V2Members.plainly { () throws(V2Fault) in
-      let before = try fetch(client, name)
-      let paths = JSONValue.array([.string(path)])
-      let kinds = JSONValue.object([
-        .init("read", reads || both ? paths : .null), .init("write", writes || both ? paths : .null),
-      ])
-      let content = role(name, .init(member, .object([.init("kv", kinds)])))
-      return try V2Auth.request(client, "PUT", "roles/" + name, content, good: [200]) == before
-    }
+    let before = try fetch(client, name)
+    let paths = JSONValue(strings: [path])
+    let change: JSONValue = permissions(
+      read: reads || both ? paths : .null, write: writes || both ? paths : .null)
+    let role: JSONValue = JSONValue(["role": .string(name), "permissions": permissions(), member: change])
+    let isSame = try V2Auth.request(client, "PUT", "roles/" + name, role, good: [200]) == before
     // As etcd 3.4: without a newline.
     if isSame { Output.write("Role unchanged; already \(word)") }
     Output.line("Role \(name) updated")
   }
 
-  private static func fetch(_ client: V2Client, _ name: String) throws(V2Fault) -> JSONValue {
+  private static func fetch(_ client: V2Client, _ name: String) throws(V2Failure) -> JSONValue {
     try V2Auth.request(client, "GET", "roles/" + name, good: [200])
   }
 
-  private static func role(_ name: String, _ change: JSONValue.Member? = nil) -> JSONValue {
-    let nothing = JSONValue.object([.init("kv", .object([.init("read", .null), .init("write", .null)]))])
-    var members = [JSONValue.Member("role", .string(name)), JSONValue.Member("permissions", nothing)]
-    if let change { members.append(change) }
-    return .object(members)
+  private static func permissions(read: JSONValue = .null, write: JSONValue = .null) -> JSONValue {
+    JSONValue(["kv": JSONValue(["read": read, "write": write])])
   }
 
   private static func clientAndName(_ run: V2Invocation) throws(V2Failure) -> (V2Client, String) {
-    guard run.arguments.count == 1 else { throw .plain("Please provide a role name") }
-    return (try run.client(), run.words[0])
+    (try run.client(arguments: 1, "Please provide a role name"), run.words[0])
   }
 }

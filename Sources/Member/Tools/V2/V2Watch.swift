@@ -1,8 +1,8 @@
 import Base
+import CLI
 import Config
 import Event
 import Glibc
-import Telemetry
 import Transport
 
 /// `watch` and `exec-watch`: each change is one long poll. The next poll starts after its index.
@@ -13,7 +13,7 @@ enum V2Watch {
     try watch(run, try run.key(), isRecursive: isRecursive) { response throws(V2Failure) in
       if response.node.isDirectory { return true }
       if isRecursive { Output.line("[\(response.action)] \(response.node.key)") }
-      response.show(as: run.global.text("output"))
+      response.show(as: run.format)
       Output.flush()
       return isForever
     }
@@ -38,8 +38,8 @@ enum V2Watch {
         "ETCD_WATCH_ACTION=\(response.action)", "ETCD_WATCH_MODIFIED_INDEX=\(response.node.modifiedIndex)",
         "ETCD_WATCH_KEY=\(response.node.key)", "ETCD_WATCH_VALUE=\(response.node.value)",
       ]
-      if let fault = Child.launch(command, environment: variables) {
-        throw V2Failure(code: .badArguments, text: fault)
+      do throws(Failure) { try Child.launch(command, environment: variables) } catch {
+        throw V2Failure(code: .badArguments, text: error.text)
       }
       return true
     }

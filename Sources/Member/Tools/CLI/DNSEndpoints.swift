@@ -1,0 +1,22 @@
+import Base
+import Config
+import Discovery
+
+/// Finds the endpoints for `--discovery-srv`. As etcd 3.4: etcdctl/ctlv3/command/global.go, endpointsFromFlagValue.
+package enum DNSEndpoints {
+  /// Returns URLs, those with TLS first. Without `acceptsInsecure`, http endpoints are left out, with a warning for
+  /// each.
+  package static func find(domain: String, serviceName: String, acceptsInsecure: Bool) throws(Failure)
+    -> [String]
+  {
+    let found: SRVEndpoints
+    do throws(SRVFailure) {
+      found = try SRVEndpoints.lookUp(.clients, domain: domain, serviceName: serviceName)
+    } catch { throw Failure(.error, error.description) }
+    if acceptsInsecure { return found.endpoints.map(\.url) }
+    for endpoint in found.endpoints where !endpoint.isSecure {
+      Output.errorLine("ignoring discovered insecure endpoint \(goQuoted(endpoint.url))")
+    }
+    return found.endpoints.filter(\.isSecure).map(\.url)
+  }
+}

@@ -1,0 +1,223 @@
+import Base
+import Client
+import Config
+import Event
+import TLS
+
+/// One run of a command: its arguments and flags, and its connection to the cluster.
+package final class Invocation {
+  let path: CommandPath
+  package private(set) var flags: FlagValues
+  package let arguments: [Argument]
+  /// All words of the command line, with flags.
+  package let words: [Argument]
+  package let loop: EventLoop
+  /// Writes a line to standard error for each failed attempt of a call, as etcd 3.4 does.
+  package var logsFailedAttempts = true
+  private var isEnvironmentRead = false
+  private var made: Client?
+  private var waitTimer: Timer?
+  /// Endpoints from DNS. Looked up once per run.
+  private var discovered: [String]?
+  /// Kept, so that the password is asked for only once.
+  private var knownUser: (name: String, password: String)?
+
+  init(
+    _ path: CommandPath, _ flags: FlagValues, _ arguments: [Argument], words: [Argument],
+    loop: EventLoop = EventLoop()
+  ) {
+    self.loop = loop
+    self.path = path
+    self.flags = flags
+    self.arguments = arguments
+    self.words = words
+  }
+
+  /// The arguments as texts. Throws `usage` unless there are exactly `count`.
+  @discardableResult
+  package func expectArguments(_ count: Int, _ usage: String) throws(Failure) -> [String] {
+    guard arguments.count == count else { throw .badArguments(usage) }
+    return arguments.map(\.text)
+  }
+
+  /// Sets global flags from `ETCDCTL_` variables, unless the command line has set them. `etcdutl` has no variables.
+  private func readEnvironment() throws(Failure) {
+    guard !isEnvironmentRead, path.commands[0].name == "etcdctl" else { return }
+    isEnvironmentRead = true
+    try Environment.apply(
+      Environment.ofThisProcess(), to: &flags, path.inheritedFlags,
+      known: path.command.name == "watch" ? ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : [])
+    if flags.bool("debug") {
+      for flag in path.inheritedFlags.sorted(by: { $0.name < $1.name }) {
+        let isList = if case .list = flag.kind { true } else { false }
+        let value = isList ? "[\(flag.text(of: flags))]" : flag.text(of: flags)
+        Output.errorLine("\(Environment.variable(flag.name))=\(value)")
+      }
+    }
+  }
+
+  package func printer() throws(Failure) -> Printer {
+    try readEnvironment()
+    guard let format = Printer.Format(rawValue: flags.text("write-out")) else {
+      throw Failure(.badFeature, "unsupported output format")
+    }
+    return Printer(format: format, isHex: flags.bool("hex"))
+  }
+
+  // MARK: Reaching the cluster
+
+  /// Deadline of a short command, from now.
+  package var deadline: Instant {
+    // Not `loop.now`, which may have been read before a password prompt.
+    loop.clock + flags.duration("command-timeout")
+  }
+
+  /// Deadline of work on a whole store. That takes long, so there is none unless the flag is given.
+  package var longDeadline: Instant? { flags.isChanged("command-timeout") ? deadline : nil }
+
+  package func endpoints() throws(Failure) -> [String] {
+    try readEnvironment()
+    let domain = flags.text("discovery-srv")
+    guard !domain.isEmpty else { return flags.list("endpoints").map { trimmed($0) } }
+    if let discovered { return discovered }
+    var found = try DNSEndpoints.find(
+      domain: domain, serviceName: flags.text("discovery-srv-name"),
+      acceptsInsecure: flags.bool("insecure-discovery"))
+    if found.isEmpty {
+      // etcd 3.4 uses the default endpoint then, which the user did not choose.
+      guard flags.isChanged("endpoints") else {
+        throw Failure(
+          .error,
+          "no encrypted endpoint among the SRV records of \(domain); use --insecure-discovery or --endpoints")
+      }
+      found = flags.list("endpoints").map { trimmed($0) }
+    }
+    discovered = found
+    return found
+  }
+
+  /// The client of this run, authenticated.
+  package func client() throws(Failure) -> Client {
+    if let made { return made }
+    let endpoints = try endpoints()
+    // As etcd 3.4: reject an unknown output format before the first request.
+    _ = try printer()
+    let client = try signedIn(unsignedClient(for: endpoints))
+    made = client
+    reportWaiting(client)
+    return client
+  }
+
+  /// A client for other endpoints, with the same settings. It uses the token of the main client, because a member may
+  /// be down, and a learner cannot authenticate.
+  package func client(for endpoints: [String]) throws(Failure) -> Client {
+    let other = try unsignedClient(for: endpoints)
+    if !other.settings.user.isEmpty { other.token = try client().token }
+    return other
+  }
+
+  package func unsignedClient(for endpoints: [String]) throws(Failure) -> Client {
+    var settings = try settings(for: endpoints)
+    let user: (name: String, password: String) = knownUser ?? credentials(prompt: "Password: ")
+    knownUser = user
+    (settings.user, settings.password) = user
+    return try makeClient(settings)
+  }
+
+  /// An authenticated client of a second cluster. Its flags for TLS and user begin with `flagPrefix`.
+  package func client(at endpoint: String, flagPrefix: String, prompt: String) throws(Failure) -> Client {
+    var settings: ClientSettings = try commonSettings(for: [endpoint])
+    settings.tls = tls(flagPrefix)
+    (settings.user, settings.password) = credentials(flagPrefix, prompt: prompt)
+    return try signedIn(makeClient(settings))
+  }
+
+  private func signedIn(_ client: Client) throws(Failure) -> Client {
+    let timeout: TimeSpan = flags.duration("dial-timeout")
+    let limit: Instant? = timeout > .zero ? loop.now + timeout : nil
+    if let failure = loop.wait({ client.signIn(deadline: limit, $0) }) {
+      throw Failure(.badConnection, failure.explained)
+    }
+    return client
+  }
+
+  private func makeClient(_ settings: ClientSettings) throws(Failure) -> Client {
+    do throws(ClientError) { return try Client(loop, settings) } catch {
+      if case .tls = error { throw .badArguments(error.description) }
+      throw Failure(.badConnection, error.description)
+    }
+  }
+
+  /// Some commands wait for a member without a deadline. Tells the user what they wait for.
+  private func reportWaiting(_ client: Client) {
+    let timer = Timer(loop) { [unowned self, unowned client] in
+      let reasons = client.reasonsToWait
+      guard !reasons.isEmpty else { return }
+      Output.errorLine("waiting for a member" + reasons.map { "\n  \($0.advice)" }.joined())
+      waitTimer = nil
+    }
+    timer.every(Limits.Etcdctl.waitNoticeTime)
+    waitTimer = timer
+  }
+
+  // MARK: Settings of clients
+
+  package func settings(for endpoints: [String]) throws(Failure) -> ClientSettings {
+    var settings: ClientSettings = try commonSettings(for: endpoints)
+    for name in ["cert", "key", "cacert"] where flags.isChanged(name) && flags.text(name).isEmpty {
+      throw .badArguments("empty string is passed to --\(name) option")
+    }
+    // Without `--insecure-discovery`, the certificate must carry the domain, so that forged DNS records do no harm.
+    settings.tls = tls(serverName: flags.bool("insecure-discovery") ? "" : flags.text("discovery-srv"))
+    settings.tls?.insecureSkipVerify = flags.bool("insecure-skip-tls-verify")
+    // If every endpoint has a scheme, use it. etcd 3.4 uses the scheme of the first for all.
+    settings.mixesSchemes = Set(endpoints.map { ClientEndpoint($0).scheme }) == [.http, .https]
+    settings.failsFast = true
+    if logsFailedAttempts { settings.onFailedAttempt = { LogLines.failedAttempt($0, $1, $2) } }
+    return settings
+  }
+
+  /// What holds for a second cluster too.
+  private func commonSettings(for endpoints: [String]) throws(Failure) -> ClientSettings {
+    try readEnvironment()
+    var settings: ClientSettings = ClientSettings(endpoints: endpoints)
+    settings.keepaliveTime = flags.duration("keepalive-time")
+    settings.keepaliveTimeout = flags.duration("keepalive-timeout")
+    settings.dialTimeout = flags.duration("dial-timeout")
+    settings.sendBytes = try messageLimit("max-request-bytes", or: Limits.Client.sendBytes)
+    settings.receiveBytes = try messageLimit("max-recv-bytes", or: Limits.Client.receiveBytes)
+    settings.seed = UInt64(bitPattern: loop.wallNanoseconds)
+    return settings
+  }
+
+  private func messageLimit(_ name: String, or standard: Int) throws(Failure) -> Int {
+    let value: Int64 = flags.integer(name)
+    guard value >= 0 else { throw .badArguments("--\(name) must not be negative") }
+    return value == 0 ? standard : min(Int(value), Limits.Client.receiveBytes)
+  }
+
+  private func tls(_ prefix: String = "", serverName: String = "") -> TLSSettings? {
+    var settings: TLSSettings = TLSSettings(
+      certFile: flags.text(prefix + "cert"), keyFile: flags.text(prefix + "key"),
+      trustedCAFile: flags.text(prefix + "cacert"))
+    settings.serverName = serverName
+    let isGiven: Bool = !settings.isEmpty || !settings.trustedCAFile.isEmpty || !serverName.isEmpty
+    return isGiven || !flags.bool(prefix + "insecure-transport") ? settings : nil
+  }
+
+  /// Asks for the password if the flags have none.
+  private func credentials(_ prefix: String = "", prompt: String) -> (String, String) {
+    let (user, password): (String, String) = (flags.text(prefix + "user"), flags.text(prefix + "password"))
+    if user.isEmpty { return ("", "") }
+    if !password.isEmpty { return (user, password) }
+    return user.cut(at: ":") ?? (user, Terminal.passwordToSignIn(prompt))
+  }
+}
+
+/// Removes blanks at both ends.
+package func trimmed(_ text: some StringProtocol) -> String {
+  var rest = Substring(text)
+  while let first = rest.first, first.isWhitespace { rest.removeFirst() }
+  while let last = rest.last, last.isWhitespace { rest.removeLast() }
+  return String(rest)
+}

@@ -1,0 +1,42 @@
+import Base
+import CLI
+import Config
+import StateMachine
+import Storage
+import Wire
+
+extension Command {
+  /// Prints what a member with this store replies to HashKV. As etcd 3.6: etcdutl/etcdutl/hashkv_command.go.
+  static let hashKV = Command(
+    use: "hashkv <filename>", short: "Prints the KV history hash of a given file",
+    flags: [.integer("rev", "maximum revision to hash (default: latest revision)")]
+  ) { invocation throws(Failure) in
+    guard invocation.arguments.count == 1 else {
+      throw Failure(.error, "accepts 1 arg(s), received \(invocation.arguments.count)")
+    }
+    let printer = try invocation.printer()
+    let (hash, revision, compacted) = try fileHash(
+      invocation.arguments[0].text, at: invocation.flags.integer("rev"))
+    let json: JSONValue = JSONValue([
+      "hash": .integer(hash), "hashRevision": .integer(revision), "compactRevision": .integer(compacted),
+    ])
+    try printer.show(
+      ["hash", "hash revision", "compact revision"], [["\(hash)", "\(revision)", "\(compacted)"]],
+      fields: fieldLines(["Hash": hash, "Hash revision": revision, "Compact revision": compacted]),
+      json: json.serialized())
+  }
+}
+
+private func fileHash(_ path: String, at revision: Int64) throws(Failure) -> (
+  hash: UInt32, revision: Int64, compacted: Int64
+) {
+  let backend: ImageBackend
+  do throws(SnapshotError) { backend = try ImageBackend(SnapshotFile(path: path)) } catch {
+    throw Failure(.error, error.description)
+  }
+  let store = Store(backend: backend, leases: Lessor(backend: backend, options: LessorOptions()))
+  do throws(RPCStatus) {
+    let hash = try HashComputation(store: store, revision: revision, isFile: true).finish()
+    return (hash.hash, hash.hashRevision, hash.compactRevision)
+  } catch { throw Failure(.error, error.message.replacing("etcdserver: ", with: "", maxReplacements: 1)) }
+}

@@ -1,0 +1,194 @@
+import Base
+import CLI
+import Config
+import Event
+import Glibc
+import StateMachine
+import Storage
+import V2Tree
+import Wire
+
+/// Creates the data directory of a new member from a snapshot: the store without the old cluster's members, a log that
+/// begins with the members of the new cluster, and a Raft snapshot that names them. Both this etcd and Go's can start
+/// from it.
+///
+/// Checks everything before it writes anything. As etcd 3.4: clientv3/snapshot/v3_snapshot.go, Restore.
+struct Restore {
+  private let path: String
+  private let name: String
+  private let dataDirectory: String
+  private let walDirectory: String
+  private let skipsHash: Bool
+  /// Added to the newest revision. If it is not 0, all revisions up to the sum are marked as compacted.
+  private let bump: Int64
+  private let clusterID: ClusterID
+  /// Sorted by ID.
+  private let members: [MemberRecord]
+
+  /// - Parameter standardBump: used unless the flags say something else.
+  init(path: String, _ flags: FlagValues, standardBump: Int64 = 0) throws(Failure) {
+    self.path = path
+    name = flags.text("name")
+    dataDirectory = Self.dataDirectory(flags)
+    let wal = flags.text("wal-dir")
+    walDirectory = wal.isEmpty ? DataDirectory(dataDirectory).wal : wal
+    skipsHash = flags.bool("skip-hash-check")
+    let given = flags.integer("bump-revision")
+    if given < 0 { throw .badArguments("--bump-revision must not be negative") }
+    let isStandard = standardBump > 0 && !flags.isChanged("bump-revision")
+    if !isStandard, flags.bool("mark-compacted") != (given > 0), standardBump == 0 || given == 0 {
+      throw .badArguments("--mark-compacted belongs to --bump-revision: give both or neither")
+    }
+    bump = isStandard ? standardBump : given
+    let cluster = try Restore.cluster(flags, name)
+    let token = flags.text("initial-cluster-token")
+    members = cluster.members.map { name, urls in
+      MemberRecord(name: name, peerURLs: urls.map(\.text), clusterToken: token)
+    }.sorted { $0.id < $1.id }
+    clusterID = MemberRecord.clusterID(of: members.map(\.id))
+  }
+
+  static func dataDirectory(_ flags: FlagValues) -> String {
+    let given = flags.text("data-dir")
+    return given.isEmpty ? flags.text("name") + ".etcd" : given
+  }
+
+  private static func cluster(_ flags: FlagValues, _ name: String) throws(Failure) -> InitialCluster {
+    let advertised: [EndpointURL]
+    do throws(EndpointURL.Failure) {
+      advertised = try EndpointURL.list(parsing: flags.text("initial-advertise-peer-urls"))
+    } catch { throw Failure(.error, error.text) }
+    do throws(ConfigFailure) {
+      let cluster = try InitialCluster(parsing: flags.text("initial-cluster"))
+      _ = try cluster.own(name)
+      // Compare host names as text: a restore must not depend on the current DNS records.
+      try cluster.checkAdvertised(advertised, name: name, resolve: { $0 })
+      try cluster.checkDuplicates()
+      return cluster
+    } catch {
+      let prefix = "error setting up initial cluster: "
+      throw Failure(
+        .error, error.text.hasPrefix(prefix) ? String(error.text.dropFirst(prefix.count)) : error.text)
+    }
+  }
+
+  /// Logs a step, for the operator.
+  static func log(_ text: String, _ details: [(String, String)]) {
+    LogLines.info("snapshot/restore", text, details)
+  }
+
+  func run() throws(Failure) {
+    let disk = SystemDisk()
+    try refuseUsedDirectories()
+    let target = DataDirectory(dataDirectory, wal: walDirectory)
+    let details = [
+      ("path", path), ("wal-dir", walDirectory), ("data-dir", dataDirectory), ("snap-dir", target.snap),
+    ]
+    Self.log("restoring snapshot", details)
+    let (file, revision) = try checkedFile()
+    for member in members { Self.log("added member", lineFields(of: member)) }
+    let (bumped, isTooLarge) = revision.addingReportingOverflow(bump)
+    if isTooLarge || bumped > Int64(Limits.Raft.index) {
+      throw .badArguments("--bump-revision \(bump) is too large for revision \(revision)")
+    }
+    let v2: V2TreeCopy?
+    do {
+      v2 = try file.v2Tree()
+      try write(file, v2, compactedAt: bump > 0 ? bumped : nil, to: NewDataDirectory(disk, target), disk)
+    } catch { throw Failure(.error, "\(error)") }
+    let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
+    Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues)
+  }
+
+  /// Refuses directories in use. An empty directory is accepted, because it may be a mount point.
+  func refuseUsedDirectories() throws(Failure) {
+    let disk = SystemDisk()
+    for (kind, directory) in [("data", dataDirectory), ("wal", walDirectory)] {
+      let isFree: Bool
+      do throws(DiskError) { isFree = try NewDataDirectory.isFree(disk, directory) } catch {
+        throw Failure(.error, "\(error)")
+      }
+      if !isFree { throw Failure(.error, "\(kind)-dir \(goQuoted(directory)) exists") }
+    }
+  }
+
+  private func write(
+    _ file: SnapshotFile, _ v2: V2TreeCopy?, compactedAt: Int64?, to directory: NewDataDirectory,
+    _ disk: SystemDisk
+  ) throws {
+    do {
+      try file.restore(
+        to: directory.snap + "/db", consistentIndex: UInt64(members.count),
+        members: Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.json) }), compactedAt: compactedAt)
+      try writeLog(disk, directory, v2)
+      try directory.install()
+    } catch {
+      directory.discard()
+      throw error
+    }
+  }
+
+  /// Some programs wait for this line. As etcd 3.4: membership/cluster.go, AddMember.
+  private func lineFields(of member: MemberRecord) -> [(String, String)] {
+    [
+      ("cluster-id", clusterID.hex), ("local-member-id", "0"), ("added-peer-id", member.id.hex),
+      ("added-peer-peer-urls", member.peerURLs.joined(separator: ",")),
+    ]
+  }
+
+  private func checkedFile() throws(Failure) -> (SnapshotFile, revision: Int64) {
+    if access(path, R_OK) != 0 { throw Failure(.error, "open \(path): \(systemText(errno))") }
+    do throws(SnapshotError) {
+      let file = try SnapshotFile(path: path)
+      if !skipsHash { try file.checkDigest() }
+      return (file, try file.status().revision)
+    } catch {
+      switch error {
+      case .noDigest: throw Failure(.error, "snapshot missing hash but --skip-hash-check=false")
+      case .wrongDigest(_, let expected, let found):
+        throw Failure(.error, "expected sha256 \(Restore.list(expected)), got \(Restore.list(found))")
+      default: throw Failure(.error, error.description)
+      }
+    }
+  }
+
+  /// As Go's %v prints bytes.
+  private static func list(_ bytes: Bytes) -> String {
+    "[\(bytes.map { String($0) }.joined(separator: " "))]"
+  }
+
+  // MARK: Log and raft snapshot
+
+  private func writeLog(_ disk: SystemDisk, _ directory: NewDataDirectory, _ v2: V2TreeCopy?) throws {
+    guard let own = members.first(where: { $0.name == name }) else {
+      broken("a restored member is not in its cluster")
+    }
+    let metadata = WALMetadata(nodeID: own.id.rawValue, clusterID: clusterID.rawValue)
+    let wal = try WAL.create(disk, in: directory.wal, metadata: metadata.encoded())
+    let commit = UInt64(members.count)
+    let state = HardState(term: 1, vote: members[0].id.rawValue, commit: commit)
+    _ = try wal.append(entries, state: state)
+    try SnapStore(disk, directory: directory.snap).save(raftSnapshot(commit, v2))
+    _ = try wal.saveSnapshot(WALSnapshot(index: commit, term: 1))
+    try wal.close()
+  }
+
+  /// One configuration change for each member, as in a new cluster.
+  private var entries: [Entry] {
+    members.enumerated().map { place, member in
+      let change = ConfChange(type: .addNode, nodeID: member.id.rawValue, context: member.json)
+      return Entry(type: .confChange, term: 1, index: UInt64(place + 1), data: change.encoded())
+    }
+  }
+
+  /// The v2 keys are in the Raft snapshot, not in the store, so that Go's etcd finds them too.
+  private func raftSnapshot(_ commit: UInt64, _ v2: V2TreeCopy?) throws -> RaftSnapshot {
+    let tree = V2Store()
+    if let v2 { try tree.adoptClientData(of: v2.tree) }
+    let membership = ClusterMembership(clusterID: clusterID, tree: tree, backend: nil)
+    for member in members { membership.add(member) }
+    let voters = ConfState(voters: members.map(\.id.rawValue))
+    return RaftSnapshot(
+      data: tree.save(), metadata: SnapshotMetadata(confState: voters, index: commit, term: 1))
+  }
+}

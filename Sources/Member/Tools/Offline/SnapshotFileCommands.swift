@@ -1,0 +1,93 @@
+import Base
+import CLI
+import Config
+import Event
+import Glibc
+import Storage
+
+// Commands on snapshot files, of `etcdctl` and `etcdutl`. As etcd 3.4: etcdctl/ctlv3/command/snapshot_command.go.
+
+extension Command {
+  package static let snapshotRestore: Command = Command(
+    use: "restore <filename> [options]",
+    short: "Restores an etcd member snapshot to an etcd directory",
+    flags: [
+      .text("data-dir", "Path to the data directory"),
+      .text("wal-dir", "Path to the WAL directory (use --data-dir if none given)"),
+      .text(
+        "initial-cluster", "Initial cluster configuration for restore bootstrap",
+        default: "default=http://localhost:2380"),
+      .text(
+        "initial-cluster-token",
+        "Initial cluster token for the etcd cluster during restore bootstrap", default: "etcd-cluster"
+      ),
+      .text(
+        "initial-advertise-peer-urls",
+        "List of this member's peer URLs to advertise to the rest of the cluster",
+        default: "http://localhost:2380"),
+      .text("name", "Human-readable name for this member", default: "default"),
+      .bool(
+        "skip-hash-check",
+        "Ignore snapshot integrity hash value (required if copied from data directory)"),
+      .integer("bump-revision", "How much to add to the newest revision, so that none is given out again"),
+      .bool(
+        "mark-compacted",
+        "Mark everything up to the bumped revision as compacted (goes with --bump-revision)"),
+      .text(
+        "from",
+        "Restore from what members wrote to --backup-dir, instead of a file: a directory or s3://BUCKET/PREFIX"),
+      .text(
+        "at", "With --from: the moment to restore, such as 2026-12-01T03:00:00Z; without it the newest state"),
+      .integer("revision", "With --from: the revision to restore, instead of a moment"),
+    ] + Command.backupFlags, run: restore)
+
+  package static let snapshotStatus: Command = Command(
+    use: "status <filename>", short: "Gets backend snapshot status of a given file",
+    long:
+      "When --write-out is set to simple, this command prints out comma-separated status lists for each "
+      + "endpoint.\nThe items in the lists are hash, revision, total keys, total size.", run: status)
+}
+
+private func status(_ invocation: Invocation) throws(Failure) {
+  let path = try invocation.expectArguments(1, "snapshot status requires exactly one argument")[0]
+  let printer = try invocation.printer()
+  if access(path, F_OK) != 0 { throw Failure(.error, "stat \(path): \(systemText(errno))") }
+  let status: SnapshotStatus
+  let v2: V2TreeCopy?
+  do throws(SnapshotError) {
+    let file = try SnapshotFile(path: path)
+    // etcd 3.4 checks only the pages, which misses a changed byte in a value.
+    if file.hasDigest { try file.checkDigest() }
+    status = try file.status()
+    v2 = try file.v2Tree()
+  } catch { throw Failure(.error, error.description) }
+  try print(status, printer)
+  if let v2 {
+    // On standard error, because programs parse the output.
+    LogLines.info(
+      "snapshot/status", "keys of the v2 API are in the file", [("v2-keys", "\(v2.keyCount)")])
+  }
+}
+
+private func print(_ status: SnapshotStatus, _ printer: Printer) throws(Failure) {
+  let (hash, revision, keys, bytes) = (status.hash, status.revision, status.totalKeys, status.totalBytes)
+  let json: JSONValue = JSONValue([
+    "hash": .integer(hash), "revision": .integer(revision), "totalKey": .integer(keys),
+    "totalSize": .integer(bytes),
+  ])
+  try printer.show(
+    ["hash", "revision", "total keys", "total size"],
+    [[String(hash, radix: 16), "\(revision)", "\(keys)", sizeText(bytes)]],
+    fields: fieldLines(["Hash": hash, "Revision": revision, "Keys": keys, "Size": bytes]),
+    json: json.serialized())
+}
+
+private func restore(_ invocation: Invocation) throws(Failure) {
+  if invocation.flags.isChanged("from") { return try MomentRestore(invocation).run() }
+  for flag in ["at", "revision"] where invocation.flags.isChanged(flag) {
+    throw .badArguments(
+      "--\(flag) needs the place of the backups: --from DIRECTORY or --from s3://BUCKET/PREFIX")
+  }
+  let path = try invocation.expectArguments(1, "snapshot restore requires exactly one argument")[0]
+  try Restore(path: path, invocation.flags).run()
+}

@@ -1,0 +1,62 @@
+import CLI
+import Config
+import Storage
+
+/// Every command of `etcdutl`. **Add a command here.** As etcd 3.5 and 3.6: etcdutl/ctl.go.
+package enum UtilityTable {
+  package static let root: Command = Command(
+    use: "etcdutl", short: "An administrative command line tool for etcd3.",
+    persistentFlags: [Printer.formatFlag],
+    commands: [
+      backup, check, defrag, .hashKV, .migrateStore, snapshot, .version(of: "etcdutl"), .help,
+      .completion(for: "etcdutl"),
+    ])
+
+  private static let snapshot = Command(
+    use: "snapshot <subcommand>", short: "Manages etcd node snapshots",
+    commands: [save, restore, .snapshotStatus])
+
+  /// Scripts that use it get an error, as with 3.5.
+  private static let save = Command(
+    use: "save <filename>", short: "Stores an etcd node backend snapshot to a given file", isHidden: true
+  ) { _ throws(Failure) in
+    throw .badArguments("In order to download snapshot use: `etcdctl snapshot save ...`")
+  }
+
+  private static let restore: Command = {
+    var command = Command.snapshotRestore
+    command.requiredFlags = ["data-dir"]
+    return command
+  }()
+
+  private static let defrag = Command(
+    use: "defrag", short: "Defragments the storage of the etcd",
+    flags: [.text("data-dir", "Required. Defragments a data directory not in use by etcd.")],
+    requiredFlags: ["data-dir"]
+  ) { invocation throws(Failure) in
+    try defragmentDirectory(invocation.flags.text("data-dir"))
+  }
+
+  private static let backup = Command(
+    use: "backup", short: "[legacy] offline backup of etcd directory",
+    long: "Prefer: `etcdctl snapshot save` instead.",
+    flags: LegacyBackup.flags(withKeys: true), requiredFlags: ["backup-dir", "data-dir"]
+  ) { invocation throws(Failure) in
+    do throws(Failure) { try LegacyBackup.run(invocation.flags) } catch {
+      Output.errorLine(error.text)
+      throw .reported
+    }
+  }
+
+  private static let check = Command(
+    use: "check <subcommand>", short: "commands for checking properties", commands: [.checkV2Store])
+}
+
+/// Defragments the store of a data directory that no member uses.
+package func defragmentDirectory(_ directory: String) throws(Failure) {
+  let path = DataDirectory(directory).snap + "/db"
+  do { try OfflineStore.defragment(path) } catch {
+    throw Failure(.error, "Failed to defragment etcd data[\(directory)] (\(error))")
+  }
+  LogLines.info("backend", "finished defragmenting directory", [("path", path)])
+}

@@ -1,0 +1,168 @@
+import Base
+import CLI
+import Client
+import Config
+import Wire
+
+// auth, user. As etcd 3.4: etcdctl/ctlv3/command/{auth,user}_command.go.
+
+extension Command {
+  static let auth: Command = Command(
+    use: "auth <enable or disable>", short: "Enable or disable authentication",
+    commands: [
+      Command(use: "enable", short: "Enables authentication", run: enable),
+      Command(use: "disable", short: "Disables authentication", run: disable),
+      Command(use: "status", short: "Returns authentication status", run: status),
+    ])
+
+  static let user: Command = Command(
+    use: "user <subcommand>", short: "User related commands",
+    commands: [
+      Command(
+        use: "add <user name or user:password> [options]", short: "Adds a new user",
+        flags: [
+          .bool(
+            "interactive", "Read password from stdin instead of interactive terminal", default: true),
+          .text("new-user-password", "Supply password from the command line flag"),
+          .bool("no-password", "Create a user without password (CN based auth only)"),
+        ], run: addUser),
+      Command(use: "delete <user name>", short: "Deletes a user", run: deleteUser),
+      Command(
+        use: "get <user name> [options]", short: "Gets detailed information of a user",
+        flags: [.bool("detail", "Show permissions of roles granted to the user")], run: getUser),
+      Command(use: "list", short: "Lists all users", run: listUsers),
+      Command(
+        use: "passwd <user name> [options]", short: "Changes password of user",
+        flags: [
+          .bool(
+            "interactive", "If true, read password from stdin instead of interactive terminal",
+            default: true)
+        ], run: changePassword),
+      Command(
+        use: "grant-role <user name> <role name>", short: "Grants a role to a user", run: grantRole),
+      Command(
+        use: "revoke-role <user name> <role name>", short: "Revokes a role from a user", run: revokeRole),
+    ])
+}
+
+/// Enables authentication. Creates the role `root` and grants it to the user `root` if the server says that this is
+/// missing.
+private func enable(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "auth enable command does not accept any arguments")
+  _ = try invocation.client()
+  let deadline = invocation.deadline
+  let result = try invocation.call(EtcdRPC.authEnable, AuthEnableRequest(), deadline: deadline)
+  if case .failure(let failure) = result {
+    guard failure.means(.rootRoleNotGranted) else { throw Failure(.error, failure.explained) }
+    try invocation.reply(EtcdRPC.roleAdd, AuthRoleAddRequest(name: "root"))
+    try invocation.reply(EtcdRPC.userGrantRole, AuthUserGrantRoleRequest(user: "root", role: "root"))
+    try invocation.reply(EtcdRPC.authEnable, AuthEnableRequest())
+  }
+  Output.line("Authentication Enabled")
+}
+
+private func disable(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "auth disable command does not accept any arguments")
+  try invocation.reply(EtcdRPC.authDisable, AuthDisableRequest())
+  Output.line("Authentication Disabled")
+}
+
+/// As etcd 3.5: etcdctl/ctlv3/command/auth_command.go.
+private func status(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "auth status command does not accept any arguments")
+  let reply = try invocation.reply(EtcdRPC.authStatus, AuthStatusRequest())
+  try invocation.printer().show(
+    reply, "Authentication Status: \(reply.enabled)\nAuthRevision: \(reply.authRevision)")
+}
+
+private func addUser(_ invocation: Invocation) throws(Failure) {
+  var user = try invocation.expectArguments(1, "user add command requires user name as its argument")[0]
+  var query = AuthUserAddRequest(options: UserAddOptions())
+  if invocation.flags.bool("no-password") {
+    query.options?.noPassword = true
+  } else if !invocation.flags.text("new-user-password").isEmpty {
+    query.password = invocation.flags.text("new-user-password")
+  } else if let both = user.cut(at: ":") {
+    (user, query.password) = both
+    if user.isEmpty { throw .badArguments("empty user name is not allowed") }
+  } else {
+    query.password = try newPassword(invocation, user)
+  }
+  query.name = user
+  let reply = try invocation.reply(EtcdRPC.userAdd, query, isTimed: false)
+  try invocation.printer().show(reply, "User \(user) created", fields: reply.header.fields)
+}
+
+/// Reads the password twice from the terminal, or with `--interactive=false` once from standard input.
+private func newPassword(_ invocation: Invocation, _ user: String) throws(Failure) -> String {
+  guard invocation.flags.bool("interactive") else { return try pipedPassword(user) }
+  let first = Terminal.password("Password of \(user): ")
+  guard let password = first.text, !password.isEmpty else {
+    throw .badArguments("empty password" + (first.problem.map { "\n  \($0)" } ?? ""))
+  }
+  let second = Terminal.password("Type password of \(user) again for confirmation: ")
+  if second.text != password { throw .badArguments("given passwords are different") }
+  return password
+}
+
+/// The first word of a line. An empty line is an empty password, as in etcd. No line at all is none: the program that should have
+/// written the password has failed.
+private func pipedPassword(_ user: String) throws(Failure) -> String {
+  let line = Terminal.line()
+  guard let text = line.text else { throw .badArguments("no password was given: \(line.problem ?? "")") }
+  let password = text.split(whereSeparator: \.isWhitespace).first
+  if password == nil { Output.errorLine("warning: the password of \(user) is empty") }
+  return String(password ?? "")
+}
+
+private func changePassword(_ invocation: Invocation) throws(Failure) {
+  let user = try invocation.expectArguments(1, "user passwd command requires user name as its argument")[0]
+  let query = AuthUserChangePasswordRequest(name: user, password: try newPassword(invocation, user))
+  let reply = try invocation.reply(EtcdRPC.userChangePassword, query, isTimed: false)
+  try invocation.printer().show(reply, "Password updated", fields: reply.header.fields)
+}
+
+private func deleteUser(_ invocation: Invocation) throws(Failure) {
+  let user = try invocation.expectArguments(1, "user delete command requires user name as its argument")[0]
+  let reply = try invocation.reply(EtcdRPC.userDelete, AuthUserDeleteRequest(name: user), isTimed: false)
+  try invocation.printer().show(reply, "User \(user) deleted", fields: reply.header.fields)
+}
+
+private func getUser(_ invocation: Invocation) throws(Failure) {
+  let user = try invocation.expectArguments(1, "user get command requires user name as its argument")[0]
+  let reply = try invocation.reply(EtcdRPC.userGet, AuthUserGetRequest(name: user), isTimed: false)
+  let printer = try invocation.printer()
+  guard invocation.flags.bool("detail") else {
+    return try printer.show(reply, "User: \(user)\nRoles:" + reply.roles.map { " \($0)" }.joined())
+  }
+  Output.line("User: \(user)")
+  for role in reply.roles {
+    Output.line("")
+    let detail = try invocation.reply(EtcdRPC.roleGet, AuthRoleGetRequest(role: role), isTimed: false)
+    try printer.role(role, detail)
+  }
+}
+
+private func listUsers(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "user list command requires no arguments")
+  let reply = try invocation.reply(EtcdRPC.userList, AuthUserListRequest(), isTimed: false)
+  try invocation.printer().show(reply) { for user in reply.users { Output.line(user) } }
+}
+
+private func grantRole(_ invocation: Invocation) throws(Failure) {
+  let names = try invocation.expectArguments(
+    2, "user grant command requires user name and role name as its argument")
+  let query = AuthUserGrantRoleRequest(user: names[0], role: names[1])
+  let reply = try invocation.reply(EtcdRPC.userGrantRole, query, isTimed: false)
+  try invocation.printer().show(
+    reply, "Role \(names[1]) is granted to user \(names[0])", fields: reply.header.fields)
+}
+
+private func revokeRole(_ invocation: Invocation) throws(Failure) {
+  let names = try invocation.expectArguments(
+    2, "user revoke-role requires user name and role name as its argument")
+  let query = AuthUserRevokeRoleRequest(name: names[0], role: names[1])
+  let reply = try invocation.reply(EtcdRPC.userRevokeRole, query, isTimed: false)
+  try invocation.printer().show(
+    reply, "Role \(names[1]) is revoked from user \(names[0])", fields: reply.header.fields)
+}

@@ -1,0 +1,68 @@
+import Base
+import CLI
+import Client
+import Event
+import Glibc
+import Wire
+
+/// A lease that is kept alive while the command runs, for the keys of `lock` and `elect`. It is not revoked at the end,
+/// but expires. As etcd 3.4: clientv3/concurrency/session.go.
+final class Session {
+  /// In seconds. Also replaces a TTL that is not positive. As etcd 3.4: defaultSessionTTL.
+  private static let standardTTL: Int64 = 60
+
+  let lease: Int64
+  private(set) var isExpired = false
+  private var keeper: LeaseKeeper?
+
+  init(_ invocation: Invocation, ttl: Int64 = standardTTL) throws(Failure) {
+    let query = LeaseGrantRequest(ttl: ttl > 0 ? ttl : Self.standardTTL)
+    lease = try invocation.reply(EtcdRPC.leaseGrant, query, isTimed: false).id
+    keeper = LeaseKeeper(
+      try invocation.client(), lease, onReply: { _ in }, onEnd: { [unowned self] in isExpired = true })
+  }
+}
+
+/// Catches SIGINT and SIGTERM. They end the current wait, so that the command can clean up.
+final class Interruption {
+  private(set) var isRaised = false
+  private var watches: [SignalWatch] = []
+
+  init(_ loop: EventLoop) {
+    for signal in [SIGINT, SIGTERM] {
+      watches.append(SignalWatch(loop, signal) { [unowned self] in isRaised = true })
+    }
+  }
+
+  /// The error of a call that a signal ended.
+  static let failure = Failure(.error, "context canceled")
+}
+
+/// Reads the responses of one watch, one at a time.
+final class WatchReader {
+  private let invocation: Invocation
+  private var updates: [WatchStream.Update] = []
+  private var stream: WatchStream?
+
+  init(_ invocation: Invocation, _ request: WatchCreateRequest) throws(Failure) {
+    self.invocation = invocation
+    let stream = WatchStream(try invocation.client()) { [unowned self] in updates.append($1) }
+    self.stream = stream
+    _ = stream.watch(request)
+  }
+
+  /// Returns the next response that has events, or nil after a signal. Throws if the watch ends.
+  func next(_ interruption: Interruption?) throws(Failure) -> WatchResponse? {
+    while true {
+      invocation.loop.turn { !updates.isEmpty || interruption?.isRaised == true }
+      if interruption?.isRaised == true { return nil }
+      switch updates.removeFirst() {
+      case .reply(let reply) where reply.compactRevision != 0:
+        throw Failure(.error, RPCStatus.compacted.message)
+      case .reply(let reply):
+        if !reply.events.isEmpty { return reply }
+      case .ended(let reason): throw Failure(.error, reason ?? "the watch was ended by the server")
+      }
+    }
+  }
+}

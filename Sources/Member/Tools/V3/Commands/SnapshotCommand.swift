@@ -1,0 +1,128 @@
+import Base
+import CLI
+import Client
+import Config
+import Event
+import Glibc
+import OfflineCommands
+import Platform
+import Storage
+import Wire
+
+// snapshot save. As etcd 3.4: etcdctl/ctlv3/command/snapshot_command.go and clientv3/snapshot.
+
+extension Command {
+  static let snapshot: Command = Command(
+    use: "snapshot <subcommand>", short: "Manages etcd node snapshots",
+    commands: [
+      Command(
+        use: "save <filename>", short: "Stores an etcd node backend snapshot to a given file", run: save),
+      .snapshotRestore, .snapshotStatus,
+    ])
+}
+
+private func save(_ invocation: Invocation) throws(Failure) {
+  let path = try invocation.expectArguments(1, "snapshot save expects one argument")[0]
+  let endpoints = try invocation.endpoints()
+  _ = try invocation.printer()
+  guard endpoints.count == 1 else {
+    throw Failure(
+      .interrupted,
+      "snapshot must be requested to one selected node, not multiple [\(endpoints.joined(separator: " "))]")
+  }
+  let client: Client
+  do throws(Failure) { client = try invocation.client() } catch {
+    throw error.code == .badConnection ? Failure(.interrupted, error.text) : error
+  }
+  let download = try Download(path)
+  defer { download.discard() }
+  let log: (String, [(String, String)]) -> Void = { LogLines.info("snapshot/save", $0, $1) }
+  log("created temporary db file", [("path", download.part)])
+  let start = invocation.loop.now
+  log("fetching snapshot", [("endpoint", endpoints[0])])
+  try download.fetch(invocation, client, invocation.longDeadline)
+  try download.finish()
+  let took = GoDuration.text(invocation.loop.now - start)
+  log(
+    "fetched snapshot",
+    [("endpoint", endpoints[0]), ("size", sizeText(Int64(download.size))), ("took", took)])
+  log("saved", [("path", path), ("v2-keys", "\(v2KeyCount(path))")])
+  Output.line("Snapshot saved at \(path)")
+}
+
+/// Counted for the operator: the snapshot of a Go member contains no v2 keys.
+private func v2KeyCount(_ path: String) -> Int {
+  do throws(SnapshotError) { return try SnapshotFile(path: path).v2Tree()?.keyCount ?? 0 } catch { return 0 }
+}
+
+/// Writes a snapshot to `path.part`, and renames it once it is complete.
+private final class Download {
+  let path: String
+  let part: String
+  private(set) var size = 0
+  private var descriptor: Int32
+  private var problem: String?
+  private let progress = Progress()
+
+  init(_ path: String) throws(Failure) {
+    self.path = path
+    part = path + ".part"
+    descriptor = Glibc.open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+    guard descriptor >= 0 else {
+      throw Failure(.interrupted, "could not open \(part) (open \(part): \(systemText(errno)))")
+    }
+  }
+
+  func discard() {
+    if descriptor >= 0 { close(descriptor) }
+    descriptor = -1
+    unlink(part)
+  }
+
+  /// Receives the snapshot. Tries again while no data has arrived and the member is only unavailable.
+  func fetch(_ invocation: Invocation, _ client: Client, _ deadline: Instant?) throws(Failure) {
+    while true {
+      let failure = invocation.loop.wait { (done: @escaping (RPCFailure?) -> Void) in
+        let stream = client.open(
+          EtcdRPC.snapshot, RPCOptions(deadline: deadline),
+          onMessage: { [self] in append($0, at: invocation.loop.now) },
+          onEnd: done)
+        stream.send(SnapshotRequest())
+        stream.finish()
+      }
+      progress.clear()
+      if let problem { throw Failure(.interrupted, problem) }
+      guard let failure else { return }
+      guard size == 0, failure.status.code == .unavailable, !failure.isPastDeadline else {
+        throw Failure(.interrupted, failure.explained)
+      }
+    }
+  }
+
+  private func append(_ message: UnsafeRawBufferPointer, at now: Instant) {
+    guard problem == nil else { return }
+    guard let reply = try? SnapshotResponse(decoding: message) else {
+      problem = "the snapshot cannot be read"
+      return
+    }
+    if let code = BlockingIO.write(reply.blob, to: descriptor) {
+      problem = "write \(part): \(systemText(code))"
+      return
+    }
+    size += reply.blob.count
+    let total = Int64(size) + Int64(clamping: reply.remainingBytes)
+    progress.show(at: now) { "\(sizeText(Int64(size))) of \(sizeText(total))" }
+  }
+
+  func finish() throws(Failure) {
+    guard size % 512 == 32 else {
+      throw Failure(.interrupted, "sha256 checksum not found [bytes: \(size)]")
+    }
+    guard fsync(descriptor) == 0 else {
+      throw Failure(.interrupted, "fsync \(part): \(systemText(errno))")
+    }
+    guard rename(part, path) == 0 else {
+      throw Failure(.interrupted, "could not rename \(part) to \(path) (\(systemText(errno)))")
+    }
+  }
+}

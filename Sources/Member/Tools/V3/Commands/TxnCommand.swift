@@ -1,0 +1,184 @@
+import Base
+import CLI
+import Client
+import Config
+import Wire
+
+// txn. As etcd 3.4: etcdctl/ctlv3/command/txn_command.go.
+
+extension Command {
+  static let txn: Command = Command(
+    use: "txn [options]", short: "Txn processes all the requests in one transaction",
+    flags: [.bool("interactive", "Input transaction in interactive mode", shorthand: "i")]
+  ) { invocation throws(Failure) in
+    try invocation.expectArguments(0, "txn command does not accept argument")
+    _ = try invocation.client()
+    let isInteractive = invocation.flags.bool("interactive")
+    let show = { (prompt: String) in
+      guard isInteractive else { return }
+      Output.line(prompt)
+      Output.flush()
+    }
+    var query = TxnRequest()
+    show("compares:")
+    query.compare = try TxnLines.read { line throws(Failure) in try TxnLines.compare(line) }
+    show("success requests (get, put, del):")
+    query.success = try TxnLines.read { line throws(Failure) in try TxnLines.operation(line) }
+    show("failure requests (get, put, del):")
+    query.failure = try TxnLines.read { line throws(Failure) in try TxnLines.operation(line) }
+    let reply = try invocation.reply(EtcdRPC.txn, query, isTimed: false)
+    try invocation.printer().txn(reply)
+  }
+}
+
+/// Parses the lines of a transaction.
+enum TxnLines {
+  /// Reads lines up to an empty one. If the input ends before, whoever wrote it may have been stopped, so nothing is carried out.
+  static func read<T>(_ parse: (String) throws(Failure) -> T) throws(Failure) -> [T] {
+    var found: [T] = []
+    while true {
+      guard case .line(let line) = Terminal.line() else { throw Failure(.invalidInput, "EOF") }
+      let text = trimmed(line)
+      if text.isEmpty { return found }
+      found.append(try parse(text))
+    }
+  }
+
+  /// Parses `value("key") = "text"`. The targets are version, create, mod, value and lease, with some short forms.
+  static func compare(_ line: String) throws(Failure) -> Compare {
+    guard let bracket = line.firstIndex(of: "(") else {
+      throw Failure(.invalidInput, "malformed comparison: \(line)")
+    }
+    let target = String(line[..<bracket])
+    var rest = line[line.index(after: bracket)...]
+    rest = rest.drop(while: \.isWhitespace)
+    let key = GoText.readQuoted(&rest)
+    var sign = Substring()
+    var value: Bytes?
+    if key != nil, rest.first == ")" {
+      rest.removeFirst()
+      rest = rest.drop(while: \.isWhitespace)
+      sign = rest.prefix { !$0.isWhitespace }
+      rest = rest.dropFirst(sign.count)
+      rest = rest.drop(while: \.isWhitespace)
+      value = GoText.readQuoted(&rest)
+    }
+    guard let key, let value, !sign.isEmpty else {
+      throw Failure(
+        .invalidInput,
+        "malformed comparison: \(line); got \(target)(\(goQuoted(key ?? []))) \(sign) \(goQuoted(value ?? []))"
+      )
+    }
+    guard let result = result(sign) else {
+      throw Failure(.invalidInput, "malformed comparison: \(line) (unknown operator \(sign))")
+    }
+    return try compare(line, target, key, result, value)
+  }
+
+  private static func result(_ sign: Substring) -> Compare.CompareResult? {
+    switch sign {
+    case "=": .equal
+    case "!=": .notEqual
+    case ">": .greater
+    case "<": .less
+    default: nil
+    }
+  }
+
+  private static func compare(
+    _ line: String, _ target: String, _ key: Bytes, _ result: Compare.CompareResult, _ value: Bytes
+  ) throws(Failure) -> Compare {
+    var compare = Compare(result: result, key: key)
+    switch target {
+    case "ver", "version":
+      compare.target = .version
+      compare.targetUnion = .version(try number(line, value))
+    case "c", "create":
+      compare.target = .create
+      compare.targetUnion = .createRevision(try number(line, value))
+    case "m", "mod":
+      compare.target = .mod
+      compare.targetUnion = .modRevision(try number(line, value))
+    case "val", "value":
+      compare.target = .value
+      compare.targetUnion = .value(value)
+    case "lease":
+      compare.target = .lease
+      // In hex, as in all commands. "0" means no lease.
+      compare.targetUnion = .lease(try number(line, value, base: 16))
+    default:
+      throw Failure(.invalidInput, "malformed comparison: \(line) (unknown target \(target))")
+    }
+    return compare
+  }
+
+  private static func number(_ line: String, _ value: Bytes, base: Int = 10) throws(Failure) -> Int64 {
+    do throws(GoNumber.Failure) { return try GoNumber.int64(String(utf8: value), base: base) } catch {
+      throw Failure(.invalidInput, "invalid txn compare request: \(line)")
+    }
+  }
+
+  /// Parses a `get`, `put` or `del` with its flags.
+  static func operation(_ line: String) throws(Failure) -> RequestOp {
+    let words = try Words.split(line)
+    guard words.count >= 2 else { throw Failure(.invalidInput, "invalid txn compare request: \(line)") }
+    let root = Command(use: "txn", short: "", commands: [.put, .get, .del])
+    guard case .run(let path, let flags, let arguments) = CommandLineParser.parse(words, root: root) else {
+      throw Failure(.invalidInput, "invalid txn request: \(line)")
+    }
+    var operation = RequestOp()
+    switch path.command.name {
+    case "put": operation.request = .requestPut(try KeyQueries.put(arguments, flags))
+    case "get": operation.request = .requestRange(try KeyQueries.get(arguments, flags))
+    default: operation.request = .requestDeleteRange(try KeyQueries.delete(arguments, flags))
+    }
+    return operation
+  }
+}
+
+/// Splits a line into words. Words with blanks are in single or double quotes. As etcd 3.4: command/util.go, argify.
+enum Words {
+  static func split(_ line: String) throws(Failure) -> [Argument] {
+    var words: [Argument] = []
+    var rest = Substring(line)
+    while let first = rest.first {
+      if first.isWhitespace {
+        rest.removeFirst()
+      } else if first == "'" {
+        guard let end = rest.dropFirst().firstIndex(of: "'") else {
+          rest.removeFirst()
+          continue
+        }
+        words.append(Argument(String(rest[rest.index(after: rest.startIndex)..<end])))
+        rest = rest[rest.index(after: end)...]
+      } else if first == "\"" {
+        // Ignore a quote that is never closed.
+        guard hasEnd(rest.dropFirst()) else {
+          rest.removeFirst()
+          continue
+        }
+        guard let word = GoText.readQuoted(&rest) else { throw Failure(.invalidInput, "invalid syntax") }
+        words.append(Argument(word))
+      } else {
+        let word = rest.prefix { !$0.isWhitespace }
+        words.append(Argument(String(word)))
+        rest = rest.dropFirst(word.count)
+      }
+    }
+    return words
+  }
+
+  private static func hasEnd(_ text: Substring) -> Bool {
+    var isEscaped = false
+    for character in text {
+      if isEscaped {
+        isEscaped = false
+      } else if character == "\"" {
+        return true
+      } else {
+        isEscaped = character == "\\"
+      }
+    }
+    return false
+  }
+}

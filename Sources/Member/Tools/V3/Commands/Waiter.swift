@@ -1,0 +1,119 @@
+import Base
+import CLI
+import Client
+import Event
+import Wire
+
+/// An entry in the wait queue of a lock or an election: a key of the session, which waits until all older keys are
+/// deleted. As etcd 3.4: clientv3/concurrency/{mutex,election,key}.go.
+///
+/// Clients of etcd 3.4 can wait in the same queue: they name and order their keys alike.
+struct Waiter {
+  private let invocation: Invocation
+  private let session: Session
+  private let interruption: Interruption
+  private let prefix: Bytes
+  let key: Bytes
+  /// The revision that created the key. 0 before `enter`.
+  private var revision: Int64 = 0
+  private(set) var header = ResponseHeader()
+  /// No older key existed, so there is nothing to wait for.
+  private var isFirst = false
+
+  init(_ invocation: Invocation, name: Bytes, _ session: Session) {
+    self.invocation = invocation
+    self.session = session
+    interruption = Interruption(invocation.loop)
+    prefix = name + [0x2F]
+    key = prefix + String(session.lease, radix: 16).bytes
+  }
+
+  /// Joins the queue, and waits until this key is the oldest. Leaves the queue after a failure.
+  mutating func acquire(_ value: Bytes, ifLost text: String) throws(Failure) {
+    do throws(Failure) {
+      try enter(value)
+      if isFirst { return }
+      try wait()
+      try verify(ifLost: text)
+    } catch {
+      leaveQuietly()
+      throw error
+    }
+  }
+
+  /// Prints the key, stays in the queue until a signal arrives, and leaves it.
+  func hold(_ pair: RangeResponse, ifExpired text: String) throws(Failure) {
+    try invocation.printer().get(pair)
+    invocation.loop.turn { interruption.isRaised || session.isExpired }
+    guard interruption.isRaised else { throw Failure(.error, text) }
+    try leave()
+  }
+
+  /// Request for the oldest key below the prefix.
+  static func oldest(_ prefix: Bytes) -> RangeRequest {
+    RangeRequest(
+      key: prefix, rangeEnd: RangeEnd.ofPrefix(prefix), limit: 1, sortOrder: .ascend, sortTarget: .create)
+  }
+
+  /// Creates the key and reads the oldest one. The session is new, so its key cannot exist yet.
+  private mutating func enter(_ value: Bytes) throws(Failure) {
+    let put = PutRequest(key: key, value: value, lease: session.lease)
+    let query = TxnRequest(
+      compare: [Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(0))],
+      success: [
+        RequestOp(request: .requestPut(put)), RequestOp(request: .requestRange(Self.oldest(prefix))),
+      ])
+    let reply = try invocation.reply(EtcdRPC.txn, query, interruption)
+    guard reply.succeeded, reply.responses.count == 2,
+      case .responseRange(let first)? = reply.responses[1].response
+    else { throw Failure(.error, "the key of a new lease is taken") }
+    header = reply.header ?? ResponseHeader()
+    revision = header.revision
+    isFirst = first.kvs.first.map { $0.createRevision == revision } ?? true
+  }
+
+  /// Waits until no older key is left. Watches only the next older key, so that a deletion wakes one client and not
+  /// all.
+  private func wait() throws(Failure) {
+    while let (older, now) = try youngestOlder() {
+      let reader = try WatchReader(invocation, WatchCreateRequest(key: older, startRevision: now))
+      var isGone = false
+      while !isGone {
+        guard let reply = try reader.next(interruption) else { throw Interruption.failure }
+        isGone = reply.events.contains { $0.type == .delete }
+      }
+    }
+  }
+
+  private func youngestOlder() throws(Failure) -> (key: Bytes, revision: Int64)? {
+    let query = RangeRequest(
+      key: prefix, rangeEnd: RangeEnd.ofPrefix(prefix), limit: 1, sortOrder: .descend, sortTarget: .create,
+      keysOnly: true, maxCreateRevision: revision - 1)
+    let reply = try invocation.reply(EtcdRPC.range, query, interruption)
+    guard let found = reply.kvs.first else { return nil }
+    return (found.key, reply.header?.revision ?? 0)
+  }
+
+  /// Checks after the wait that the key still exists: the lease may have expired meanwhile. As etcd 3.5: mutex.go,
+  /// ErrSessionExpired.
+  private mutating func verify(ifLost text: String) throws(Failure) {
+    let reply = try pair()
+    guard reply.kvs.first?.createRevision == revision else { throw Failure(.error, text) }
+    header = reply.header ?? header
+  }
+
+  func pair() throws(Failure) -> RangeResponse {
+    try invocation.reply(EtcdRPC.range, RangeRequest(key: key), interruption)
+  }
+
+  /// Deletes the key, unless another session has created it anew.
+  func leave() throws(Failure) {
+    let query = TxnRequest(
+      compare: [Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))],
+      success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
+    try invocation.reply(EtcdRPC.txn, query, isTimed: false)
+  }
+
+  /// Deletes the key after a failure. Ignores errors, so that the first failure is reported.
+  func leaveQuietly() { if revision != 0 { try? leave() } }
+}

@@ -1,0 +1,341 @@
+import Base
+import CLI
+import Client
+import Config
+import Diagnosis
+import Event
+import TLS
+import Wire
+
+/// Asks every member over each of its client URLs, all at once, and puts together what they say.
+final class ClusterVisit {
+  private let invocation: Invocation
+  /// Empty without a user, or if none can sign in now: without a quorum nobody can.
+  private let token: String
+  /// What each endpoint said about its member.
+  private var statuses: [String: Result<StatusResponse, RPCFailure>] = [:]
+
+  init(_ invocation: Invocation) throws(Failure) {
+    self.invocation = invocation
+    // A member that is down is a finding, and no reason for a line each.
+    invocation.logsFailedAttempts = false
+    let client = try invocation.unsignedClient(for: invocation.endpoints())
+    if let failure = invocation.loop.wait({ client.signIn(deadline: invocation.deadline, $0) }) {
+      Output.errorLine("cannot sign in, so the members say little about themselves: \(failure)")
+    }
+    token = client.token
+  }
+
+  func facts() throws(Failure) -> ClusterFacts {
+    var cluster = ClusterFacts()
+    cluster.etcdctl = try EtcdctlCall(invocation)
+    let given = try invocation.endpoints()
+    let records = try memberList(given)
+    cluster.clock = TimeSpan(nanoseconds: invocation.loop.wallNanoseconds)
+    // A gRPC proxy lists itself instead of the members, without an ID.
+    if records.allSatisfy({ $0.id == 0 }) {
+      try visitProxy(&cluster, given)
+    } else {
+      try visitMembers(&cluster, records, given)
+    }
+    let originals: [String] = cluster.members.filter {
+      $0.facts != nil && $0.facts?.clock == nil && $0.unchecked[Self.machine] == nil
+    }.map(\.title)
+    if !originals.isEmpty {
+      cluster.omissions.append(
+        "\(Self.machine) of \(ClusterFacts.list(originals)): Go's etcd does not tell them")
+    }
+    if cluster.leader != nil, cluster.members.contains(where: { $0.facts == nil }) {
+      cluster.hasProvenQuorum = try readsLinearizably(given)
+    }
+    return cluster
+  }
+
+  /// What only `/diagnosis` tells.
+  private static let machine: String = "disks, clocks, certificates and settings"
+
+  private func visitProxy(_ cluster: inout ClusterFacts, _ proxies: [String]) throws(Failure) {
+    switch try survey(at: proxies) {
+    case .answered(let rows): cluster.members = rows
+    case .refused(_, let reason), .noAnswer(let reason), .notUnderstood(let reason):
+      throw Failure(
+        .error,
+        "nothing was checked: the endpoint is a proxy, and /diagnosis/cluster cannot be read through it (\(reason)). Name a member with --endpoints"
+      )
+    }
+    cluster.omissions.append("client URLs and data of the members: a proxy hides them")
+  }
+
+  private func readsLinearizably(_ endpoints: [String]) throws(Failure) -> Bool {
+    let read: RangeRequest = RangeRequest(key: "health".bytes, revision: .max)
+    return try call(EtcdRPC.rangeOnce, read, endpoints, timeout: Limits.Etcdctl.doctorTime).contains { reply in
+      // No cache of a proxy has this revision.
+      if case .failure(let failure) = reply { failure.means(.futureRevision) } else { false }
+    }
+  }
+
+  private func visitMembers(_ cluster: inout ClusterFacts, _ records: [ClusterMember], _ given: [String])
+    throws(Failure)
+  {
+    try askStatus(given + records.flatMap(\.clientURLs))
+    warnOfRefusals()
+    cluster.members = records.map(row)
+    cluster.strangers = strangers(given, records)
+    // A remedy must not wait for an endpoint that is down.
+    cluster.etcdctl.endpoints.removeAll { statuses[$0]?.reason != nil }
+    let places = records.map(place)
+    try readPages(of: &cluster.members, places)
+    try askOthers(about: &cluster.members, places)
+    if !invocation.flags.bool("no-hash") {
+      try readHashes(of: &cluster.members, places, omissions: &cluster.omissions)
+    }
+  }
+
+  // MARK: Members and their endpoints
+
+  /// Any member knows the list, also without a quorum.
+  private func memberList(_ endpoints: [String]) throws(Failure) -> [ClusterMember] {
+    let replies = try call(
+      EtcdRPC.memberList, MemberListRequest(), endpoints, timeout: Limits.Etcdctl.doctorTime)
+    let lists: [[ClusterMember]] = replies.compactMap { try? $0.get().members }
+    if let list = lists.first(where: { $0.contains { $0.id != 0 } }) ?? lists.first {
+      return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
+    }
+    if replies.contains(where: \.isRefusal) {
+      throw Failure(.error, "authentication is on: name a user with --user. Only root sees everything")
+    }
+    let reasons = zip(endpoints, replies).map { endpoint, reply in "\n  \(endpoint): \(reply.reason ?? "")" }
+    throw Failure(.error, "no endpoint replies, so nothing can be said about the cluster" + reasons.joined())
+  }
+
+  private func askStatus(_ endpoints: [String]) throws(Failure) {
+    let endpoints = Array(Set(endpoints))
+    let replies = try call(EtcdRPC.status, StatusRequest(), endpoints, timeout: Limits.Etcdctl.doctorTime)
+    statuses = Dictionary(uniqueKeysWithValues: zip(endpoints, replies))
+  }
+
+  private func warnOfRefusals() {
+    if statuses.values.contains(where: \.isRefusal) {
+      Output.errorLine("authentication is on: with --user root the members say more about themselves")
+    }
+  }
+
+  /// An endpoint that reaches the member; nil for none. Its own URLs come first.
+  private func place(of record: ClusterMember) -> String? {
+    if let own = record.clientURLs.first(where: { isPlace($0, of: record) || statuses[$0]?.isRefusal == true })
+    {
+      return own
+    }
+    return statuses.keys.sorted().first { isPlace($0, of: record) }
+  }
+
+  private func isPlace(_ endpoint: String, of record: ClusterMember) -> Bool {
+    guard case .success(let status) = statuses[endpoint] else { return false }
+    return status.header?.memberID == record.id
+  }
+
+  private func row(of record: ClusterMember) -> ClusterFacts.Member {
+    var row = ClusterFacts.Member()
+    row.name = record.name
+    row.id = MemberID(record.id)
+    row.isLearner = record.isLearner
+    row.peerURLs = record.peerURLs
+    row.clientURLs = record.clientURLs
+    for url in record.clientURLs {
+      if let reason = statuses[url]?.reason {
+        row.unreachable[url] = reason
+      } else if case .success = statuses[url], !isPlace(url, of: record) {
+        row.unreachable[url] = "another member answers there"
+      }
+    }
+    return row
+  }
+
+  /// Endpoints of `--endpoints` that do not reply, and that no member has.
+  private func strangers(_ given: [String], _ records: [ClusterMember]) -> [String: String] {
+    let known = Set(records.flatMap(\.clientURLs).map { ClientEndpoint($0).authority })
+    var found: [String: String] = [:]
+    for endpoint in given where !known.contains(ClientEndpoint(endpoint).authority) {
+      found[endpoint] = statuses[endpoint]?.reason
+    }
+    return found
+  }
+
+  // MARK: Pages
+
+  private func readPages(of members: inout [ClusterFacts.Member], _ places: [String?]) throws(Failure) {
+    let loop = invocation.loop
+    let began = loop.clock
+    let wall = loop.wallNanoseconds
+    var times: [String: TimeSpan] = [:]
+    let pages = try fetch("/diagnosis", places.compactMap { $0 }) { times[$0] = loop.clock - began }
+    for (index, place) in places.enumerated() {
+      guard let place, let page = pages[place] else { continue }
+      members[index].roundTrip = times[place]
+      switch page.json.read({ MemberFacts(json: $0) }) {
+      case .answered(let facts):
+        // Behind a proxy another member may answer. `askOthers` fills this one in.
+        guard facts.id == members[index].id else { continue }
+        members[index].facts = facts
+        let half = TimeSpan(nanoseconds: (times[place] ?? .zero).nanoseconds / 2)
+        members[index].clockOffset = facts.clock.map { $0 - TimeSpan(nanoseconds: wall) - half }
+      case .refused(_, let reason), .noAnswer(let reason):
+        members[index].unchecked[Self.machine] = reason
+        members[index].facts = try statusFacts(of: members[index], at: place)
+      case .notUnderstood: members[index].facts = try statusFacts(of: members[index], at: place)
+      }
+    }
+  }
+
+  /// What status and metrics tell of a member.
+  private func statusFacts(of member: ClusterFacts.Member, at place: String) throws(Failure) -> MemberFacts {
+    let page: Page? = try fetch("/metrics", [place])[place]
+    let metrics: Bytes? = if case .answered(let body) = page?.body { body } else { nil }
+    var facts: MemberFacts = MemberFacts(
+      (try? statuses[place]?.get()) ?? StatusResponse(), member, metrics: metrics)
+    facts.certificates = [page?.certificate].compactMap(\.self)
+    return facts
+  }
+
+  /// A member that does not reply here may reply to the others. If it does not, or has no leader, they may know why.
+  private func askOthers(about members: inout [ClusterFacts.Member], _ places: [String?]) throws(Failure) {
+    let troubled: [Int] = members.indices.filter { members[$0].facts?.leader ?? MemberID.none == MemberID.none }
+    guard !troubled.isEmpty else { return }
+    let witnesses: [String] = (members.indices.filter { !troubled.contains($0) } + troubled).compactMap {
+      places[$0]
+    }
+    let rows: [ClusterFacts.Member] =
+      if case .answered(let rows) = try survey(at: witnesses) { rows } else { [] }
+    for index in troubled {
+      let row: ClusterFacts.Member? = rows.first { $0.id == members[index].id }
+      let reasons: [String] = members[index].unreachable.values.sorted() + [row?.error].compactMap(\.self)
+      members[index].facts = members[index].facts ?? row?.facts
+      members[index].error =
+        members[index].facts != nil
+        ? row?.error ?? ""
+        : reasons.last { LinkObstacle(reason: $0) != nil } ?? reasons.first ?? "it advertises no client URL"
+    }
+  }
+
+  /// All members as the first endpoint that answers sees them.
+  private func survey(at endpoints: [String]) throws(Failure) -> CallOutcome<[ClusterFacts.Member]> {
+    var outcome: CallOutcome<[ClusterFacts.Member]> = .noAnswer("no endpoint replies")
+    for endpoint in endpoints {
+      guard let page = try fetch("/diagnosis/cluster", [endpoint])[endpoint] else { continue }
+      outcome = page.json.read { $0["members"].flatMap { [ClusterFacts.Member](json: $0) } }
+      if case .answered = outcome { break }
+    }
+    return outcome
+  }
+
+  private struct Page {
+    var body: CallOutcome<Bytes>
+    /// What the server has shown.
+    var certificate: CertificateFacts?
+
+    var json: CallOutcome<JSONValue> { body.read { try? JSONValue(parsing: $0) } }
+  }
+
+  /// The pages by endpoint.
+  private func fetch(
+    _ path: String, _ endpoints: [String], received: @escaping (String) -> Void = { _ in }
+  ) throws(Failure) -> [String: Page] {
+    var targets: [(endpoint: String, settings: ClientSettings)] = []
+    for endpoint in endpoints { targets.append((endpoint, try invocation.settings(for: [endpoint]))) }
+    var fetches: [String: PageFetch] = [:]
+    let pages: [CallOutcome<Bytes>] = invocation.gather(targets) {
+      [token, loop = invocation.loop] target, done in
+      do throws(ClientError) {
+        fetches[target.endpoint] = try PageFetch(
+          loop, target.settings, target.endpoint, path, token: token, timeout: Limits.Etcdctl.doctorTime
+        ) { page in
+          received(target.endpoint)
+          done(page)
+        }
+      } catch { done(.noAnswer(error.description)) }
+    }
+    return Dictionary(
+      zip(endpoints, pages).map {
+        ($0, Page(body: $1, certificate: fetches[$0]?.certificate.map(CertificateFacts.init)))
+      },
+      uniquingKeysWith: { first, _ in first })
+  }
+
+  // MARK: Hashes
+
+  /// Hashes each member's keys at the newest revision that all have.
+  private func readHashes(
+    of members: inout [ClusterFacts.Member], _ places: [String?], omissions: inout [String]
+  ) throws(Failure) {
+    let reached = members.indices.filter { places[$0] != nil && (members[$0].facts?.revision ?? 0) > 0 }
+    guard reached.count > 1, let revision = reached.compactMap({ members[$0].facts?.revision }).min() else {
+      return
+    }
+    let replies = try call(
+      EtcdRPC.hashKV, HashKVRequest(revision: revision), reached.compactMap { places[$0] },
+      timeout: Limits.Etcdctl.doctorHashTime)
+    for (index, reply) in zip(reached, replies) {
+      switch reply {
+      case .success(let reply) where reply.header?.memberID == members[index].id.rawValue:
+        members[index].hash = ClusterFacts.KeyHash(
+          hash: Int64(reply.hash), revision: revision, compactRevision: reply.compactRevision)
+      case .success: members[index].unchecked["the data"] = "another member answered"
+      // Learners serve no hashes, and no member has one at the revision of a compaction.
+      case .failure(let failure) where members[index].isLearner || failure.means(.compacted):
+        omissions.append("the data of \(members[index].title): \(failure.status.message)")
+      case .failure(let failure): members[index].unchecked["the data"] = failure.status.message
+      }
+    }
+  }
+
+  // MARK: Calls
+
+  /// Calls all endpoints at once. The replies are in the order of the endpoints.
+  private func call<Query, Reply>(
+    _ unary: Unary<Query, Reply>, _ query: Query, _ endpoints: [String], timeout: TimeSpan
+  ) throws(Failure) -> [Result<Reply, RPCFailure>] {
+    var clients: [Client] = []
+    for endpoint in endpoints {
+      // Without name and password: a client would sign in again, which takes long or fails while there is no quorum.
+      var settings = try invocation.settings(for: [endpoint])
+      // A member that is down is reported, not waited for.
+      settings.connectWait = ClientSettings.ConnectWait(longest: timeout, duringOutage: .zero)
+      do throws(ClientError) { clients.append(try Client(invocation.loop, settings)) } catch {
+        throw .badArguments(error.description)
+      }
+      clients.last?.token = token
+    }
+    let deadline = invocation.loop.clock + timeout
+    return invocation.gather(clients) { client, done in
+      client.attempt(unary.method, query.encoded(), RPCOptions(deadline: deadline)) { result in
+        done(result.flatMap(Self.decode))
+      }
+    }
+  }
+
+  private static func decode<Reply: WireMessage>(_ bytes: Bytes) -> Result<Reply, RPCFailure> {
+    do throws(DecodeError) { return .success(try Reply(decoding: bytes)) } catch {
+      return .failure(RPCFailure(RPCStatus(.internalError, "the reply cannot be read: \(error)")))
+    }
+  }
+}
+
+extension Result where Failure == RPCFailure {
+  /// The member replied that this user may not ask. So it is there.
+  fileprivate var isRefusal: Bool {
+    guard case .failure(let failure) = self else { return false }
+    return [.userEmpty, .permissionDenied, .invalidAuthToken].contains { failure.means($0) }
+  }
+
+  /// Why there was no reply; nil if there was one.
+  fileprivate var reason: String? {
+    guard case .failure(let failure) = self, !isRefusal else { return nil }
+    return failure.unusable.first?.explanation ?? failure.description
+  }
+}
+
+extension CertificateFacts {
+  fileprivate init(_ shown: CertificateValidity) {
+    self.init(.server, subject: shown.subject, start: shown.start, end: shown.end)
+  }
+}

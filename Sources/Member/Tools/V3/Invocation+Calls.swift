@@ -1,0 +1,82 @@
+import Base
+import CLI
+import Client
+import Event
+import Wire
+
+// Calls of the v3 API. Each waits for its reply.
+extension Invocation {
+  /// Starts a task for each item, all at once, and waits for all results. They are in the order of the items.
+  func gather<Item, Result>(_ items: [Item], _ start: (Item, @escaping (Result) -> Void) -> Void) -> [Result] {
+    var results: [Result?] = items.map { _ in nil }
+    var pending = items.count
+    for (index, item) in items.enumerated() {
+      start(item) { result in
+        results[index] = .some(result)
+        pending -= 1
+      }
+    }
+    while pending > 0 { loop.turn(waits: true) }
+    return results.compactMap { $0 }
+  }
+
+  /// Sends a request and waits for the reply. Without a deadline it may wait forever, as some commands of etcd 3.4 do.
+  func call<Query, Reply>(
+    _ unary: Unary<Query, Reply>, _ query: Query, on client: Client? = nil, deadline: Instant?
+  ) throws(Failure) -> Result<Reply, RPCFailure> {
+    let client = if let client { client } else { try self.client() }
+    let result = loop.wait { client.call(unary, query, deadline: deadline, $0) }
+    return unary.method == EtcdRPC.status.method ? result : result.mapError { explaining($0, client) }
+  }
+
+  /// Adds a reason that the failure itself does not tell: a user without a password; or after a timeout, by the member's status, that
+  /// it has no leader.
+  func explaining(_ failure: RPCFailure, _ client: Client) -> RPCFailure {
+    let settings = client.settings
+    if failure.means(.userEmpty), !settings.user.isEmpty, settings.password.isEmpty {
+      return RPCFailure(
+        failure.status,
+        unusable: [
+          EndpointFailure(endpoint: settings.user, cause: .noPassword, reason: failure.status.message)
+        ])
+    }
+    guard failure.isPastDeadline, failure.unusable.isEmpty else { return failure }
+    let limit = loop.clock + Limits.Etcdctl.statusTimeout
+    let status = loop.wait { client.call(EtcdRPC.status, StatusRequest(), deadline: limit, $0) }
+    guard case .success(let reply) = status, reply.leader == 0 else { return failure }
+    var failure = failure
+    let member = "member \(hex16(reply.header?.memberID ?? 0))"
+    failure.unusable = [
+      EndpointFailure(endpoint: member, cause: .noLeader, reason: RPCStatus.noLeader.message)
+    ]
+    return failure
+  }
+
+  /// Sends a request and returns the reply. Throws `Error: …` with `code` if it fails.
+  @discardableResult
+  func reply<Query, Reply>(
+    _ unary: Unary<Query, Reply>, _ query: Query, code: ExitCode = .error, isTimed: Bool = true
+  ) throws(Failure) -> Reply {
+    _ = try client()
+    return try call(unary, query, deadline: isTimed ? deadline : nil).reply(code)
+  }
+
+  /// Sends a request without a deadline. A signal ends it.
+  func reply<Query, Reply>(
+    _ unary: Unary<Query, Reply>, _ query: Query, _ interruption: Interruption
+  ) throws(Failure) -> Reply {
+    var result: Result<Reply, RPCFailure>?
+    try client().call(unary, query, deadline: nil) { result = $0 }
+    loop.turn { result != nil || interruption.isRaised }
+    guard let result else { throw Interruption.failure }
+    return try result.reply()
+  }
+}
+
+extension Result where Failure == RPCFailure {
+  /// The reply. Throws the failure with its causes.
+  @discardableResult
+  func reply(_ code: ExitCode = .error) throws(CLI.Failure) -> Success {
+    do throws(RPCFailure) { return try get() } catch { throw CLI.Failure(code, error.explained) }
+  }
+}

@@ -1,0 +1,51 @@
+import Base
+import CLI
+import Wire
+
+/// Prints a range page by page. The bytes are the same as for a single reply. A protobuf message may be split into parts: a parser
+/// merges them.
+struct RangePages {
+  private let printer: Printer
+  private let hasHeader: Bool
+  private var hasPairs: Bool = false
+
+  /// Prints the header.
+  init(_ printer: Printer, header: ResponseHeader?) throws(Failure) {
+    self.printer = printer
+    hasHeader = header != nil
+    switch printer.format {
+    case .simple: break
+    case .fields: Output.write(header.fields)
+    case .json: Output.write(Bytes(RangeResponse(header: header).json(.go).dropLast()))
+    case .protobuf: Output.write(RangeResponse(header: header).encoded())
+    case .table: throw printer.unsupported
+    }
+  }
+
+  mutating func add(_ pairs: [KeyValue]) {
+    switch printer.format {
+    case .simple, .table: printer.lines(pairs)
+    case .fields: for pair in pairs { Output.write(pair.fields()) }
+    case .protobuf: Output.write(RangeResponse(kvs: pairs).encoded())
+    case .json:
+      for pair in pairs {
+        Output.write(hasPairs ? "," : hasHeader ? ",\"kvs\":[" : "\"kvs\":[")
+        Output.write(pair.json(.go))
+        hasPairs = true
+      }
+    }
+  }
+
+  func end(more: Bool, count: Int64) {
+    let rest: RangeResponse = RangeResponse(more: more, count: count)
+    switch printer.format {
+    case .simple, .table: break
+    case .fields: Output.write(rest.lastFields)
+    case .protobuf: Output.write(rest.encoded())
+    case .json:
+      if hasPairs { Output.write("]") }
+      if hasHeader || hasPairs, rest != RangeResponse() { Output.write(",") }
+      Output.line(Bytes(rest.json(.go).dropFirst()))
+    }
+  }
+}

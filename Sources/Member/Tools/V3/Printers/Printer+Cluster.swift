@@ -1,0 +1,140 @@
+import Base
+import CLI
+import Wire
+
+/// The health of an endpoint.
+struct EndpointHealth {
+  var endpoint: String
+  var took: String
+  /// Empty if it is healthy.
+  var error: String = ""
+  var isHealthy: Bool { error.isEmpty }
+}
+
+extension Printer {
+  /// `Member ID added to cluster ID`.
+  func memberChange(_ id: UInt64, _ change: String, _ reply: some JSONMessage, _ header: ResponseHeader?)
+    throws(Failure)
+  {
+    // Padded with blanks to 16 characters, as Go's %16x.
+    func wide(_ id: UInt64) -> String { String(repeating: " ", count: 16 - hexText(id).count) + hexText(id) }
+    try show(reply, "Member \(wide(id)) \(change) cluster \(wide(header?.clusterID ?? 0))")
+  }
+
+  func memberList(_ reply: MemberListResponse) throws(Failure) {
+    let rows: [[String]] = reply.members.map { member in
+      [
+        hexText(member.id), member.name.isEmpty ? "unstarted" : "started", member.name,
+        member.peerURLs.joined(separator: ","), member.clientURLs.joined(separator: ","), "\(member.isLearner)",
+      ]
+    }
+    var fields: String = reply.header.fields
+    for member in reply.members {
+      fields += fieldLines(["ID": member.id, "Name": goQuoted(member.name)])
+      for url in member.peerURLs { fields += fieldLines(["PeerURL": goQuoted(url)]) }
+      for url in member.clientURLs { fields += fieldLines(["ClientURL": goQuoted(url)]) }
+      fields += fieldLines(["IsLearner": member.isLearner]) + "\n"
+    }
+    try show(
+      ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"], rows, fields: fields,
+      json: isHex ? hexJSON(reply).serialized() : reply.json(.go), protobuf: reply.encoded())
+  }
+
+  /// With `--hex`, the numbers of members and of the cluster are written as the simple format has them.
+  private func hexJSON(_ reply: MemberListResponse) -> JSONValue {
+    let header: ResponseHeader = reply.header ?? ResponseHeader()
+    let ids: JSONValue = JSONValue([
+      "cluster_id": .string(hexText(header.clusterID)), "member_id": .string(hexText(header.memberID)),
+      "raft_term": .integer(header.raftTerm),
+    ])
+    let members: [JSONValue] = reply.members.map { member in
+      JSONValue([
+        "ID": .string(hexText(member.id)), "name": .string(member.name),
+        "peerURLs": JSONValue(strings: member.peerURLs),
+        // The last letter is large in etcd 3.5, and so scripts know it.
+        "clientURLS": JSONValue(strings: member.clientURLs),
+      ])
+    }
+    return JSONValue(["header": ids, "members": .array(members)])
+  }
+
+  func health(_ list: [EndpointHealth]) throws(Failure) {
+    let rows: [[String]] = list.map { [$0.endpoint, "\($0.isHealthy)", $0.took, $0.error] }
+    let fields: [String] = list.map {
+      fieldLines([
+        "Endpoint": goQuoted($0.endpoint), "Health": $0.isHealthy, "Took": $0.took, "Error": $0.error,
+      ]) + "\n"
+    }
+    let json: [JSONValue] = list.map { item in
+      JSONValue([
+        "endpoint": .string(item.endpoint), "health": .bool(item.isHealthy), "took": .string(item.took),
+        "error": item.isHealthy ? nil : .string(item.error),
+      ])
+    }
+    let table: String = Table.text(["endpoint", "health", "took", "error"], rows)
+    try show(fields: fields.joined(), json: JSONValue.array(json).serialized(), table: table) {
+      // As etcd 3.5: only what is unhealthy goes to standard error.
+      for item in list {
+        if item.isHealthy {
+          Output.line("\(item.endpoint) is healthy: successfully committed proposal: took = \(item.took)")
+        } else {
+          Output.errorLine("\(item.endpoint) is unhealthy: failed to commit proposal: \(item.error)")
+        }
+      }
+    }
+  }
+
+  func status(_ list: [(endpoint: String, reply: StatusResponse)]) throws(Failure) {
+    let header: [String] = [
+      "endpoint", "ID", "version", "db size", "is leader", "is learner", "raft term", "raft index",
+      "raft applied index", "errors",
+    ]
+    let rows: [[String]] = list.map { endpoint, reply in
+      let id: UInt64 = reply.header?.memberID ?? 0
+      return [
+        endpoint, hexText(id), reply.version, sizeText(reply.dbSize), "\(reply.leader == id)",
+        "\(reply.isLearner)", "\(reply.raftTerm)", "\(reply.raftIndex)", "\(reply.raftAppliedIndex)",
+        reply.errors.joined(separator: ", "),
+      ]
+    }
+    let fields: [String] = list.map { endpoint, reply in
+      let own: String = fieldLines([
+        "Version": goQuoted(reply.version), "DBSize": reply.dbSize, "Leader": reply.leader,
+        "IsLearner": reply.isLearner,
+        "RaftIndex": reply.raftIndex, "RaftTerm": reply.raftTerm, "RaftAppliedIndex": reply.raftAppliedIndex,
+        "Errors": "[\(reply.errors.joined(separator: " "))]", "Endpoint": goQuoted(endpoint),
+      ])
+      return reply.header.fields + own + "\n"
+    }
+    try show(header, rows, fields: fields.joined(), json: json(list, as: "Status"))
+  }
+
+  func hashKV(_ list: [(endpoint: String, reply: HashKVResponse)]) throws(Failure) {
+    let fields: [String] = list.map { endpoint, reply in
+      reply.header.fields + fieldLines(["Endpoint": goQuoted(endpoint), "Hash": reply.hash]) + "\n"
+    }
+    let rows: [[String]] = list.map { [$0.endpoint, "\($0.reply.hash)"] }
+    try show(["endpoint", "hash"], rows, fields: fields.joined(), json: json(list, as: "HashKV"))
+  }
+
+  private func json<Reply: JSONMessage>(_ list: [(endpoint: String, reply: Reply)], as name: String) -> Bytes {
+    JSONValue.array(list.map { JSONValue(["Endpoint": .string($0.endpoint), name: $0.reply.jsonValue]) })
+      .serialized()
+  }
+
+  func alarm(_ reply: AlarmResponse) throws(Failure) {
+    let fields: [String] = reply.alarms.map {
+      fieldLines(["MemberID": $0.memberID, "AlarmType": $0.alarm.text]) + "\n"
+    }
+    try show(reply, fields: reply.header.fields + fields.joined()) {
+      for member in reply.alarms {
+        if member.memberID != 0 { Output.write("memberID:\(member.memberID) ") }
+        Output.line(member.alarm.rawValue == 0 ? "" : "alarm:\(member.alarm.text) ")
+      }
+    }
+  }
+}
+
+extension AlarmType {
+  var text: String { name ?? "\(rawValue)" }
+}

@@ -1,0 +1,43 @@
+import Base
+import CLI
+import Wire
+
+extension Printer {
+  func role(_ role: String, _ reply: AuthRoleGetResponse) throws(Failure) {
+    let fields: [String] = reply.perm.map {
+      // As etcd 3.4: two blanks before the type.
+      fieldLines([
+        "PermType": " \($0.permType.name ?? "")", "Key": goQuoted($0.key), "RangeEnd": goQuoted($0.rangeEnd),
+      ])
+    }
+    try show(reply, fields: reply.header.fields + fields.joined()) {
+      Output.line("Role \(role)")
+      Output.line("KV Read:")
+      for permission in reply.perm where permission.permType != .write { line(permission) }
+      Output.line("KV Write:")
+      for permission in reply.perm where permission.permType != .read { line(permission) }
+    }
+  }
+
+  func revocation(_ role: String, _ key: Bytes, _ end: Bytes, _ reply: AuthRoleRevokePermissionResponse)
+    throws(Failure)
+  {
+    try show(reply, fields: reply.header.fields) {
+      Output.write(
+        end.isEmpty ? "Permission of key ".bytes + key : "Permission of range ".bytes + range(key, end))
+      Output.line(" is revoked from role \(role)")
+    }
+  }
+
+  private func line(_ permission: Permission) {
+    let (key, end): (Bytes, Bytes) = (permission.key, permission.rangeEnd)
+    Output.write("\t".bytes + (end.isEmpty ? key : range(key, end)))
+    Output.line(RangeEnd.ofPrefix(key) == end ? " (prefix ".bytes + key + ")".bytes : [])
+  }
+
+  /// As etcd 3.4: an open range has no closing bracket.
+  private func range(_ key: Bytes, _ end: Bytes) -> Bytes {
+    let last: Bytes = end == RangeEnd.open ? "<open ended>".bytes : end + ")".bytes
+    return "[".bytes + key + ", ".bytes + last
+  }
+}

@@ -1,0 +1,190 @@
+import Base
+import CLI
+import Client
+import Config
+import Event
+import Glibc
+import StateMachine
+import Wire
+
+extension Command {
+  static let replaceMember = Command(
+    use: "replace <name or ID> [-- flags of etcd]", short: "Replaces a member whose machine or data is lost",
+    long:
+      "Removes the member, adds it again as a learner, prints the command that starts it, waits until it has caught up, and "
+      + "promotes it.\nIt may be interrupted: the same command goes on where it was. Flags behind -- go into the printed command.",
+    flags: [
+      .text("peer-urls", "comma separated peer URLs for the new member (default: those of the old one)"),
+      .bool("force", "replace the member although it is healthy"),
+      .bool("wait", "wait for the new member and promote it", default: true),
+    ], isOurs: true, run: { invocation throws(Failure) in try MemberReplacement(invocation).run() })
+}
+
+/// Replaces one member, step by step.
+private final class MemberReplacement {
+  private let invocation: Invocation
+  private let wanted: String
+  private let peerURLs: [String]
+  /// Made with the first change: until then a signal ends the process as usual.
+  private lazy var interruption = Interruption(invocation.loop)
+  private var note = ReplacementNote(cluster: 0)
+  private var old: MemberRecord?
+  /// Calls all healthy members but the one that goes.
+  private var cluster: Client!
+
+  init(_ invocation: Invocation) throws(Failure) {
+    guard let name = invocation.arguments.first?.text else {
+      throw .badArguments("member name or ID is not provided")
+    }
+    try invocation.printer().require(.simple)
+    self.invocation = invocation
+    invocation.logsFailedAttempts = false
+    wanted = name
+    peerURLs = invocation.flags.text("peer-urls").split(separator: ",").map { String($0) }
+    for url in peerURLs {
+      do throws(EndpointURL.Failure) { _ = try EndpointURL(parsing: url) } catch {
+        throw Failure(.error, error.text)
+      }
+    }
+  }
+
+  func run() throws(Failure) {
+    let places = try ClusterPlaces.find(invocation)
+    note = ReplacementNote(cluster: places.lazy.compactMap(\.response?.status.header?.clusterID).first ?? 0)
+    old = note.read()
+    var members = places.map(\.member)
+    while true {
+      switch try ReplacementStep.next(wanted, peerURLs: peerURLs, members, old: old) {
+      case .remove(let member):
+        try remove(member, places)
+        members.removeAll { $0.id == member.id }
+      case .add(let name, let urls):
+        try connect(places, without: old?.id.rawValue)
+        members = try add(name, urls)
+      case .promote(let member):
+        try connect(places, without: old?.id.rawValue)
+        printCommand(for: member, members)
+        guard invocation.flags.bool("wait") else {
+          return Output.line(
+            "\nRun the same command again once it has started: it waits for the member and promotes it.")
+        }
+        let endpoints = Dictionary(
+          places.compactMap { place in place.response.map { (place.member.id, $0.endpoint) } }
+        ) { $1 }
+        try LearnerWait(invocation, cluster, endpoints, member, name: name(of: member), interruption).run()
+        note.remove()
+        return Output.line("\(name(of: member)) (\(hex16(member.id))) is level and votes")
+      case .finished(let member):
+        guard old != nil else { return Output.line("\(name(of: member)) (\(hex16(member.id))) votes already") }
+        // An earlier replacement was finished by other means. The member may have been lost again since.
+        note.remove()
+        old = nil
+      }
+    }
+  }
+
+  private func name(of member: ClusterMember) -> String {
+    if !member.name.isEmpty { return member.name }
+    return old?.name ?? wanted
+  }
+
+  private func connect(_ places: [ClusterPlaces.Place], without gone: UInt64?) throws(Failure) {
+    guard cluster == nil else { return }
+    let endpoints = places.filter { $0.member.id != gone && !$0.member.isLearner }.compactMap(
+      \.response?.endpoint)
+    cluster = try invocation.client(for: endpoints.isEmpty ? invocation.endpoints() : endpoints)
+  }
+
+  // MARK: Removing
+
+  private func remove(_ member: ClusterMember, _ places: [ClusterPlaces.Place]) throws(Failure) {
+    let name = member.title
+    func voter(_ place: ClusterPlaces.Place) -> RemovalCheck.Voter {
+      RemovalCheck.Voter(name: place.member.title, isHealthy: (place.response?.status.leader ?? 0) != 0)
+    }
+    let voters = places.filter { !$0.member.isLearner }
+    guard let target = voters.first(where: { $0.member.id == member.id }).map(voter) else { return }
+    let others = voters.filter { $0.member.id != member.id }.map(voter)
+    if let obstacle = RemovalCheck.obstacle(toRemoving: target, others: others) {
+      throw Failure(.error, "\(name) is not replaced: \(obstacle)")
+    }
+    if target.isHealthy { try confirm(name) }
+    let record = MemberRecord(
+      id: MemberID(member.id), peerURLs: peerURLs.isEmpty ? member.peerURLs : peerURLs, name: member.name,
+      clientURLs: member.clientURLs)
+    if !note.write(record) {
+      Output.errorLine(
+        "should this be interrupted, go on with: etcdctl member replace \(name) --peer-urls "
+          + record.peerURLs.joined(separator: ","))
+    }
+    old = record
+    try connect(places, without: member.id)
+    try change(
+      "remove \(name)", EtcdRPC.memberRemove, MemberRemoveRequest(id: member.id), isDone: .memberNotFound)
+    Output.line("removed \(name) (\(hex16(member.id)))")
+    Output.flush()
+  }
+
+  private func confirm(_ name: String) throws(Failure) {
+    if invocation.flags.bool("force") { return }
+    let fact = "\(name) is healthy. Replacing it fetches all its data anew"
+    guard isatty(0) == 1, isatty(2) == 1 else {
+      throw Failure(.error, "\(fact); add --force if that is what you want")
+    }
+    Output.error("\(fact), and until then one failure less is survived. Go on? [y/N] ")
+    guard ["y", "yes"].contains(Terminal.line().text?.lowercased()) else {
+      throw Failure(.error, "nothing was changed")
+    }
+  }
+
+  // MARK: Adding
+
+  private func add(_ name: String, _ urls: [String]) throws(Failure) -> [ClusterMember] {
+    let reply = try change(
+      "add \(name)", EtcdRPC.memberAdd, MemberAddRequest(peerURLs: urls, isLearner: true),
+      isDone: .peerURLExists)
+    if let id = reply?.member?.id { Output.line("added \(name) again as a learner (\(hex16(id)))") }
+    if let reply { return reply.members }
+    return try LearnerWait.members(invocation, cluster)
+  }
+
+  private func printCommand(for member: ClusterMember, _ members: [ClusterMember]) {
+    // Only a member that has not started has no name.
+    guard member.name.isEmpty else { return }
+    let command = StartCommand(
+      name: name(of: member), peerURLs: member.peerURLs, clientURLs: old?.clientURLs ?? [], members: members,
+      id: member.id,
+      given: invocation.arguments.dropFirst().map(\.text), clientAuthority: invocation.clientAuthority)
+    Output.line("\nStart it on its machine:\n\n\(command.text)\n")
+    for line in command.advice { Output.line(line) }
+    Output.flush()
+  }
+
+  // MARK: Calls
+
+  /// Changes the members, again while the cluster settles. Nil: an earlier attempt had succeeded, as the error `isDone` says.
+  @discardableResult
+  private func change<Query, Reply>(
+    _ what: String, _ unary: Unary<Query, Reply>, _ query: Query, isDone: RPCStatus
+  ) throws(Failure) -> Reply? {
+    let limit = invocation.loop.now + Limits.Etcdctl.membershipPatience
+    while true {
+      switch try invocation.call(unary, query, on: cluster, deadline: invocation.deadline) {
+      case .success(let reply): return reply
+      case .failure(let failure) where failure.means(isDone): return nil
+      case .failure(let failure):
+        let isPassing = failure.status.code == .unavailable || failure.isPastDeadline
+        if interruption.isRaised { throw LearnerWait.interrupted }
+        guard isPassing, invocation.loop.now < limit else {
+          throw Failure(.error, "cannot \(what): \(failure.explained)\nThe same command goes on from here")
+        }
+        invocation.loop.pause(.seconds(1), unless: { interruption.isRaised })
+      }
+    }
+  }
+}
+
+extension Invocation {
+  /// If this command shows a certificate, the members probably want one of every client. See `StartCommand`.
+  var clientAuthority: String? { flags.text("cert").isEmpty ? nil : flags.text("cacert") }
+}

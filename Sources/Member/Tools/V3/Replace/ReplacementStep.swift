@@ -1,0 +1,108 @@
+import Base
+import CLI
+import StateMachine
+import Wire
+
+/// The next step of replacing a member. It follows from the list of members, so that an interrupted command goes on where it was.
+enum ReplacementStep: Equatable {
+  /// The member is still there.
+  case remove(ClusterMember)
+  /// It is gone, and the new one is not added yet.
+  case add(name: String, peerURLs: [String])
+  /// The new one is a learner.
+  case promote(ClusterMember)
+  /// The new one votes.
+  case finished(ClusterMember)
+
+  /// - Parameters:
+  ///   - wanted: the name or the id of the member, as the caller has given it.
+  ///   - peerURLs: those of `--peer-urls`; empty without it.
+  ///   - old: the member that an earlier run has begun to replace. The cluster forgets it with its removal.
+  static func next(
+    _ wanted: String, peerURLs: [String], _ members: [ClusterMember], old: MemberRecord?
+  ) throws(Failure) -> ReplacementStep {
+    if let old {
+      let step = next(after: old, peerURLs: peerURLs.isEmpty ? old.peerURLs : peerURLs, members)
+      if old.name == wanted || old.id.rawValue == id(wanted) { return step }
+      if case .finished = step {
+      } else if case .remove = step {
+      } else {
+        throw Failure(
+          .error,
+          "the replacement of \(old.shownName) is not finished: run `etcdctl member replace \(old.shownName)` first"
+        )
+      }
+    }
+    let found = members.filter { $0.name == wanted || $0.id == id(wanted) }
+    if found.count > 1 {
+      let ids = found.map { hex16($0.id) }.joined(separator: ", ")
+      throw Failure(.error, "\(found.count) members are called \(wanted): give the id of one, \(ids)")
+    }
+    if let member = found.first { return member.isLearner ? .promote(member) : .remove(member) }
+    if !peerURLs.isEmpty {
+      guard let member = member(at: peerURLs, members) else { return .add(name: wanted, peerURLs: peerURLs) }
+      return member.isLearner ? .promote(member) : .finished(member)
+    }
+    // A learner has no name until it has started.
+    let unnamed = members.filter { $0.isLearner && $0.name.isEmpty }
+    if unnamed.count == 1 { return .promote(unnamed[0]) }
+    let names = members.map(\.title).joined(separator: ", ")
+    throw Failure(
+      .error,
+      "the cluster has no member \(wanted), only \(names). If it was removed already, add --peer-urls with the URLs for its "
+        + "successor")
+  }
+
+  private static func next(after old: MemberRecord, peerURLs: [String], _ members: [ClusterMember])
+    -> ReplacementStep
+  {
+    if let member = members.first(where: { $0.id == old.id.rawValue }) { return .remove(member) }
+    guard let member = member(at: peerURLs, members) else { return .add(name: old.name, peerURLs: peerURLs) }
+    return member.isLearner ? .promote(member) : .finished(member)
+  }
+
+  private static func member(at urls: [String], _ members: [ClusterMember]) -> ClusterMember? {
+    members.first { !Set($0.peerURLs).isDisjoint(with: urls) }
+  }
+
+  private static func id(_ text: String) -> UInt64? {
+    text.allSatisfy(\.isHexDigit) ? UInt64(text, radix: 16) : nil
+  }
+}
+
+extension ClusterMember {
+  /// The name, or the ID of a member that has not started.
+  var title: String { name.isEmpty ? hex16(id) : name }
+}
+
+/// Decides whether a member may be removed from the cluster.
+struct RemovalCheck {
+  /// A member with a vote.
+  struct Voter {
+    var name: String
+    var isHealthy: Bool
+  }
+
+  /// The reason why the removal must not happen; nil if it may.
+  static func obstacle(toRemoving target: Voter, others: [Voter]) -> String? {
+    if others.isEmpty {
+      return
+        "\(target.name) is the only voting member, and its data would be lost. If it is lost already, restore a snapshot"
+    }
+    let missing = others.filter { !$0.isHealthy }.map(\.name)
+    let healthy = others.count - missing.count
+    let list = missing.joined(separator: ", ")
+    let needed = (others.count + 1) / 2 + 1
+    if healthy + (target.isHealthy ? 1 : 0) < needed {
+      let dead = (missing + (target.isHealthy ? [] : [target.name])).joined(separator: ", ")
+      return
+        "the quorum is lost: of \(others.count + 1) voting members \(needed) must answer, and \(dead) do not. Start one of them "
+        + "again first. If they are lost for good, no member can be replaced: restart a remaining one with --force-new-cluster"
+    }
+    if healthy < others.count / 2 + 1 {
+      return
+        "without \(target.name) the quorum would be lost: \(list) does not answer either. Start or replace \(list) first"
+    }
+    return nil
+  }
+}

@@ -1,0 +1,85 @@
+import Base
+import CLI
+import Client
+import Config
+import Event
+import Wire
+
+/// Finds an endpoint for each member of the cluster: one of `--endpoints`, or one that the member advertises.
+enum ClusterPlaces {
+  struct Place {
+    var member: ClusterMember
+    /// Nil: no reply, for the reason in `problem`.
+    var response: (endpoint: String, status: StatusResponse)?
+    var problem = ""
+    var endpoint: String { response?.endpoint ?? member.clientURLs.first ?? "" }
+    var isLeader: Bool { response.map { $0.status.leader == member.id } ?? false }
+  }
+
+  /// Returns the members sorted by ID.
+  static func find(_ invocation: Invocation) throws(Failure) -> [Place] {
+    var known: [UInt64: (endpoint: String, status: StatusResponse)] = [:]
+    for endpoint in try invocation.endpoints() {
+      guard case .success(let status) = try status(invocation, endpoint) else { continue }
+      let id = status.header?.memberID ?? 0
+      if known[id] == nil { known[id] = (endpoint, status) }
+    }
+    var places: [Place] = []
+    for member in try invocation.reply(EtcdRPC.memberList, MemberListRequest()).members {
+      var place = Place(member: member, response: known[member.id])
+      if place.response == nil { try findEndpoint(for: &place, invocation) }
+      places.append(place)
+    }
+    return places.sorted { $0.member.id < $1.member.id }
+  }
+
+  private static func findEndpoint(for place: inout Place, _ invocation: Invocation) throws(Failure) {
+    place.problem = "it has not started yet"
+    for url in place.member.clientURLs {
+      switch try status(invocation, url) {
+      case .success(let status) where status.header?.memberID == place.member.id:
+        place.response = (url, status)
+        return
+      case .success: place.problem = "another member answers at \(url)"
+      case .failure(let failure): place.problem = failure.description
+      }
+    }
+  }
+
+  static func status(
+    _ invocation: Invocation, _ endpoint: String
+  ) throws(Failure) -> Result<StatusResponse, RPCFailure> {
+    let client = try invocation.client(for: [endpoint])
+    return try invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: invocation.deadline)
+  }
+
+  /// A member's quota, from its metrics. Nil if the metrics cannot be read.
+  static func quota(_ invocation: Invocation, _ endpoint: String) throws(Failure) -> Int64? {
+    try metric("etcd_server_quota_backend_bytes", of: endpoint, invocation)
+  }
+
+  /// Reads a metric without labels from a member's `/metrics`.
+  static func metric(_ name: String, of endpoint: String, _ invocation: Invocation) throws(Failure) -> Int64? {
+    let settings = try invocation.settings(for: [endpoint])
+    let timeout: TimeSpan = invocation.flags.duration("command-timeout")
+    do throws(ClientError) {
+      let page: CallOutcome<Bytes> = try invocation.loop.wait { done throws(ClientError) in
+        try PageFetch(invocation.loop, settings, endpoint, "/metrics", timeout: timeout, done)
+      }
+      guard case .answered(let body) = page else { return nil }
+      return metric(name, in: body)
+    } catch { throw Failure(.badConnection, error.description) }
+  }
+
+  /// Finds the value of a metric without labels in a page of metrics.
+  static func metric(_ name: String, in page: Bytes) -> Int64? {
+    for line in page.split(separator: 0x0A) where line.starts(with: name.utf8) {
+      let rest = line.dropFirst(name.utf8.count)
+      guard rest.first == 0x20, let value = Double(trimmed(String(utf8: rest))), value.magnitude < 0x1p62 else {
+        continue
+      }
+      return Int64(value)
+    }
+    return nil
+  }
+}

@@ -1,0 +1,164 @@
+import Base
+import CLI
+import Client
+import Config
+import Event
+import Wire
+
+// space: shows what uses the space of the store, and frees it. etcd has no such command; its operations guide describes
+// the same steps.
+
+extension Command {
+  static let space: Command = Command(
+    use: "space", short: "Shows what fills the store",
+    long: """
+      Shows for each member its file, what of it is in use, its quota and alarms; and for the keys of the store what they
+      take, by what they begin with, and about how much history a compaction would free.
+
+      Keys are read in pages at one revision. Of a large store all keys are read but only a part of the values; the
+      output says so.
+      """,
+    flags: [
+      .integer("depth", "Parts of a key, between slashes, that make its prefix", default: 2),
+      .integer("top", "Prefixes to show", default: 10),
+      .bool("no-keys", "Show the members only"),
+    ],
+    commands: [recover], isOurs: true, run: show)
+
+  private static let recover = Command(
+    use: "recover", short: "Makes room: compacts, defragments each member in turn, disarms NOSPACE alarms",
+    long: """
+      Compacts the history up to the revision of now, defragments every member, one after another and the leader last,
+      and then disarms the NOSPACE alarms of the members that are below their quota again.
+
+      Whoever watches or reads at an older revision is told that it has been compacted.
+      """,
+    flags: [.bool("dry-run", "Only say what would be done")], run: recoverSpace)
+}
+
+private func show(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "space command accepts no arguments")
+  let printer = try invocation.printer()
+  // Reject an unsupported output format before the keys are read.
+  try printer.require(.simple, .json, .table)
+  let places = try ClusterPlaces.find(invocation)
+  var report = SpaceReport(members: try members(invocation, places))
+  if invocation.flags.bool("no-keys") {
+    report.keysProblem = "--no-keys"
+  } else {
+    do throws(Failure) {
+      report.keys = try SpaceSurvey(invocation).run(places)
+    } catch { report.keysProblem = error.text }
+  }
+  try printer.show(json: report.json.serialized(), table: report.table) { Output.write(report.text) }
+  let isWhole =
+    report.members.allSatisfy { $0.problem == nil } && (report.keys != nil || report.keysProblem == "--no-keys")
+  if !isWhole { throw .reported }
+}
+
+private func members(
+  _ invocation: Invocation, _ places: [ClusterPlaces.Place]
+) throws(Failure) -> [SpaceReport.Member] {
+  let raised = try invocation.reply(EtcdRPC.alarm, AlarmRequest(action: .get)).alarms
+  var members: [SpaceReport.Member] = []
+  for place in places {
+    var member = SpaceReport.Member(endpoint: place.endpoint, id: place.member.id, name: place.member.name)
+    member.alarms = raised.filter { $0.memberID == place.member.id }.map(\.alarm.text)
+    if let (endpoint, status) = place.response {
+      member.sizeBytes = status.dbSize
+      member.inUseBytes = status.dbSizeInUse
+      member.quotaBytes = try ClusterPlaces.quota(invocation, endpoint)
+    } else {
+      member.problem = place.problem
+    }
+    members.append(member)
+  }
+  return members
+}
+
+/// Reads the keys and adds up their sizes.
+private final class SpaceSurvey {
+  private let invocation: Invocation
+  private let depth: Int
+  private let top: Int
+
+  init(_ invocation: Invocation) {
+    self.invocation = invocation
+    depth = Int(clamping: invocation.flags.integer("depth"))
+    top = max(0, Int(clamping: invocation.flags.integer("top")))
+  }
+
+  func run(_ places: [ClusterPlaces.Place]) throws(Failure) -> SpaceReport.Keys {
+    guard let pager = RangePager(RangeRequest(key: [0], rangeEnd: RangeEnd.open)) else {
+      broken("all keys cannot be read in pages")
+    }
+    let reader = RangeReader(invocation, pager)
+    let progress = Progress()
+    var sizes = PrefixSizes(depth: depth)
+    var history = History()
+    var pages = 0
+    while sizes.total.keys < Limits.Etcdctl.spaceKeys {
+      let isMeasured =
+        reader.pager.total <= Limits.Etcdctl.spaceFullKeys || pages % Limits.Etcdctl.spaceSampledPages == 0
+      guard let page = try reader.next(keysOnly: !isMeasured) else { break }
+      if pages == 0 {
+        history.revision = page.header?.revision ?? 0
+        history.compacted = try compactedRevision(history.revision)
+      }
+      pages += 1
+      for pair in page.kvs {
+        sizes.add(pair.key, value: isMeasured ? pair.value.count : nil)
+        if pair.modRevision > history.compacted { history.living += 1 }
+      }
+      progress.show(at: invocation.loop.now) { "\(reader.pager.received) of \(reader.pager.total) keys" }
+    }
+    progress.clear()
+    return summed(sizes, reader.pager.count, history, places)
+  }
+
+  private struct History {
+    var revision: Int64 = 0
+    /// 0: no compaction yet.
+    var compacted: Int64 = 0
+    /// Keys changed since the last compaction.
+    var living: Int64 = 0
+
+    /// True if a compaction would remove nothing, because every change since the last one is still the current value.
+    /// An empty store has revision 1.
+    var isEmpty: Bool { revision - max(1, compacted) <= living }
+  }
+
+  private func summed(
+    _ sizes: PrefixSizes, _ total: Int64, _ history: History, _ places: [ClusterPlaces.Place]
+  ) -> SpaceReport.Keys {
+    let (prefixes, rest) = sizes.largest(top)
+    let counted = sizes.total.keys
+    var live = sizes.total.bytes(otherwise: sizes.average)
+    if counted > 0, counted < total { live = Int64(Double(live) * Double(total) / Double(counted)) }
+    let inUse = places.compactMap { $0.response?.status.dbSizeInUse }.min() ?? 0
+    // 64: approximate overhead of a live row beside its key and value (its own key, its revisions, its entry in a
+    // page).
+    let overhead = total * 64 + Limits.Etcdctl.emptyStoreBytes
+    return SpaceReport.Keys(
+      revision: history.revision, compacted: history.compacted, total: total, counted: counted,
+      measured: sizes.total.measured,
+      liveBytes: live, prefixes: prefixes, rest: rest,
+      historyBytes: history.isEmpty ? 0 : max(0, inUse - live - overhead))
+  }
+
+  /// Finds the last compacted revision by binary search for the oldest readable revision, because no RPC returns it.
+  private func compactedRevision(_ revision: Int64) throws(Failure) -> Int64 {
+    var gone: Int64 = 0
+    var there = max(1, revision)
+    while gone + 1 < there {
+      let middle = gone + (there - gone) / 2
+      let query = RangeRequest(key: [0], revision: middle, keysOnly: true)
+      switch try invocation.call(EtcdRPC.range, query, deadline: invocation.deadline) {
+      case .success: there = middle
+      case .failure(let failure) where failure.means(.compacted): gone = middle
+      case .failure(let failure): throw Failure(.error, failure.explained)
+      }
+    }
+    return there == 1 ? 0 : there
+  }
+}

@@ -1,0 +1,133 @@
+import Base
+import CLI
+import Wire
+
+/// The result of `space`.
+struct SpaceReport {
+  struct Member {
+    var endpoint: String
+    var id: UInt64
+    var name: String
+    var sizeBytes: Int64 = 0
+    var inUseBytes: Int64 = 0
+    /// Nil: unknown.
+    var quotaBytes: Int64?
+    var alarms: [String] = []
+    /// Why the member's status is unknown.
+    var problem: String?
+
+    /// Size of the store in percent of the quota.
+    var usedPercent: Int64? {
+      guard let quotaBytes, quotaBytes > 0 else { return nil }
+      return sizeBytes * 100 / quotaBytes
+    }
+  }
+  struct Keys {
+    var revision: Int64
+    /// 0: no compaction yet.
+    var compacted: Int64
+    var total: Int64
+    var counted: Int64
+    var measured: Int64
+    var liveBytes: Int64
+    var prefixes: [(prefix: Bytes, keys: Int64, bytes: Int64)]
+    var rest: (keys: Int64, bytes: Int64)
+    var historyBytes: Int64
+
+    var historyRevisions: Int64 { max(0, revision - compacted) }
+    /// Says which part of the keys and values was read, and that the rest is estimated.
+    var method: String {
+      if counted < total { return "the first \(counted) of \(total) keys, the rest reckoned from them" }
+      if measured < total { return "all keys, \(measured) values, the rest reckoned from them" }
+      return "all keys and values"
+    }
+  }
+
+  var members: [Member]
+  /// Nil: not counted, for the reason in `keysProblem`.
+  var keys: Keys?
+  var keysProblem = ""
+
+  // MARK: Forms
+
+  var text: String {
+    func lines(_ rows: [[String]]) -> String { rows.map { $0.joined(separator: ", ") + "\n" }.joined() }
+    let start: String = lines([Self.memberHeader] + memberRows()) + "\n" + summary
+    return keys == nil ? start : start + "\n" + lines([Self.prefixHeader] + prefixRows())
+  }
+
+  var table: String {
+    Table.text(Self.memberHeader, memberRows()) + summary
+      + (keys == nil ? "" : Table.text(Self.prefixHeader, prefixRows()))
+  }
+
+  private static let memberHeader = [
+    "endpoint", "ID", "name", "db size", "in use", "quota", "db size of quota", "alarms",
+  ]
+
+  private func memberRows() -> [[String]] {
+    members.map { member in
+      let id = hexText(member.id)
+      if let problem = member.problem { return [member.endpoint, id, member.name, "", "", "", "", problem] }
+      return [
+        member.endpoint, id, member.name, sizeText(member.sizeBytes), sizeText(member.inUseBytes),
+        member.quotaBytes.map { $0 > 0 ? sizeText($0) : "none" } ?? "unknown",
+        member.usedPercent.map { "\($0)%" } ?? "unknown", member.alarms.joined(separator: " "),
+      ]
+    }
+  }
+
+  private static let prefixHeader = ["prefix", "keys", "bytes", "share"]
+
+  private func prefixRows() -> [[String]] {
+    guard let keys else { return [] }
+    let share = { (bytes: Int64) in keys.liveBytes > 0 ? "\(bytes * 100 / keys.liveBytes)%" : "0%" }
+    var rows = keys.prefixes.map {
+      [goQuoted($0.prefix), "\($0.keys)", sizeText($0.bytes), share($0.bytes)]
+    }
+    if keys.rest.keys > 0 {
+      rows.append(["others", "\(keys.rest.keys)", sizeText(keys.rest.bytes), share(keys.rest.bytes)])
+    }
+    return rows
+  }
+
+  private var summary: String {
+    guard let keys else { return "keys were not counted: \(keysProblem)\n" }
+    return "live: \(keys.total) keys, \(sizeText(keys.liveBytes)) (\(keys.method))\n"
+      + "history: \(keys.historyRevisions) revisions (\(keys.compacted) to \(keys.revision)), about "
+      + "\(sizeText(keys.historyBytes)) that compaction frees\n"
+  }
+
+  var json: JSONValue {
+    let list: JSONValue = .array(members.map(Self.json(of:)))
+    guard let keys else { return JSONValue(["members": list]) }
+    let prefixes: [JSONValue] = keys.prefixes.map {
+      JSONValue([
+        "prefix": .string(Base64.encode($0.prefix)), "keys": .integer($0.keys), "bytes": .integer($0.bytes),
+      ])
+    }
+    let others: JSONValue = JSONValue(["keys": .integer(keys.rest.keys), "bytes": .integer(keys.rest.bytes)])
+    return JSONValue([
+      "members": list, "revision": .integer(keys.revision), "compactRevision": .integer(keys.compacted),
+      "keys": .integer(keys.total), "keysCounted": .integer(keys.counted),
+      "valuesMeasured": .integer(keys.measured),
+      "liveBytes": .integer(keys.liveBytes), "historyBytes": .integer(keys.historyBytes),
+      "prefixes": .array(prefixes),
+      "others": others,
+    ])
+  }
+
+  private static func json(of member: Member) -> JSONValue {
+    let (endpoint, id, name): (JSONValue, JSONValue, JSONValue) = (
+      .string(member.endpoint), .integer(member.id), .string(member.name)
+    )
+    if let problem = member.problem {
+      return JSONValue(["endpoint": endpoint, "id": id, "name": name, "error": .string(problem)])
+    }
+    return JSONValue([
+      "endpoint": endpoint, "id": id, "name": name, "dbSize": .integer(member.sizeBytes),
+      "dbSizeInUse": .integer(member.inUseBytes), "quota": member.quotaBytes.map { .integer($0) },
+      "alarms": JSONValue(strings: member.alarms),
+    ])
+  }
+}
