@@ -51,6 +51,37 @@ import Wire
     #expect(ClusterPlaces.metric("other", in: page) == nil && ClusterPlaces.metric("quota", in: page) == nil)
   }
 
+  @Test("the quota is the one that the member's status tells")
+  func quotaFromStatus() throws {
+    let loop = EventLoop()
+    let network = MemoryNetwork(loop)
+    // It serves no metrics.
+    let member = try LocalServer(loop) { exchange, path, _ in
+      let status = StatusResponse(
+        header: ResponseHeader(memberID: 7), dbSize: 250, dbSizeInUse: 100, dbSizeQuota: 1_000)
+      let members = MemberListResponse(members: [ClusterMember(id: 7, name: "m1")])
+      exchange.replyUnary(
+        path.hasSuffix("/Status") ? status.encoded() : path.hasSuffix("/MemberList") ? members.encoded() : [])
+    }
+    let printed = try Printed {
+      try Invocation(["--endpoints", member.endpoint, "space", "--no-keys"], on: loop).run()
+    }
+    #expect(
+      printed.output.contains("\n\(member.endpoint), 7, m1, 250 B, 100 B, 1.0 kB, 25%, \n"), "\(printed.output)"
+    )
+    withExtendedLifetime((network, member)) {}
+  }
+
+  @Test("a member whose status has no quota is asked for its metrics")
+  func quotaFromMetrics() throws {
+    let cluster = try ScriptedCluster()
+    cluster.replies["GET /metrics"] = (200, "etcd_server_quota_backend_bytes 2.147483648e+09\n")
+    let invocation = try Invocation(["space"], on: cluster.loop)
+    #expect(try ClusterPlaces.quota(StatusResponse(), at: ScriptedCluster.first, invocation) == 2_147_483_648)
+    cluster.replies = [:]
+    #expect(try ClusterPlaces.quota(StatusResponse(), at: ScriptedCluster.first, invocation) == nil)
+  }
+
   @Test("progress shows itself after a while, then now and then, and leaves nothing")
   func progress() {
     final class Screen { var texts: [String] = [] }

@@ -20,13 +20,13 @@ extension MemberFacts {
     var store = StoreFacts()
     store.sizeBytes = status.dbSize
     store.inUseBytes = status.dbSizeInUse
-    store.quotaBytes = status.dbSizeQuota > 0 ? status.dbSizeQuota : nil
+    store.quotaBytes = status.quotaBytes
     if let metrics { read(metrics, &store) }
     self.store = store
   }
 
   private mutating func read(_ metrics: Bytes, _ store: inout StoreFacts) {
-    store.quotaBytes = store.quotaBytes ?? ClusterPlaces.metric("etcd_server_quota_backend_bytes", in: metrics)
+    store.quotaBytes = store.quotaBytes ?? ClusterPlaces.metric(ClusterPlaces.quotaMetric, in: metrics)
     residentBytes = ClusterPlaces.metric("process_resident_memory_bytes", in: metrics)
   }
 }

@@ -53,9 +53,14 @@ enum ClusterPlaces {
     return try invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: invocation.deadline)
   }
 
-  /// A member's quota, from its metrics. Nil if the metrics cannot be read.
-  static func quota(_ invocation: Invocation, _ endpoint: String) throws(Failure) -> Int64? {
-    try metric("etcd_server_quota_backend_bytes", of: endpoint, invocation)
+  static let quotaMetric: String = "etcd_server_quota_backend_bytes"
+
+  /// A member's quota, from its status, or else from its metrics. Nil if those cannot be read.
+  static func quota(_ status: StatusResponse, at endpoint: String, _ invocation: Invocation) throws(Failure)
+    -> Int64?
+  {
+    if let quota = status.quotaBytes { return quota }
+    return try metric(quotaMetric, of: endpoint, invocation)
   }
 
   /// Reads a metric without labels from a member's `/metrics`.
@@ -82,4 +87,9 @@ enum ClusterPlaces {
     }
     return nil
   }
+}
+
+extension StatusResponse {
+  /// Nil if the member does not tell it: earlier releases lack the field, and a member without a quota sends 0 too.
+  var quotaBytes: Int64? { dbSizeQuota > 0 ? dbSizeQuota : nil }
 }

@@ -67,7 +67,7 @@ private func members(
     if let (endpoint, status) = place.response {
       member.sizeBytes = status.dbSize
       member.inUseBytes = status.dbSizeInUse
-      member.quotaBytes = try ClusterPlaces.quota(invocation, endpoint)
+      member.quotaBytes = try ClusterPlaces.quota(status, at: endpoint, invocation)
     } else {
       member.problem = place.problem
     }

@@ -100,7 +100,7 @@ private final class SpaceRecovery {
     guard let place = places.first(where: { $0.member.id == id }) else { return nil }
     let status = place.member.isLearner ? place.response?.status : done[id]
     guard let status else { return "the member was not defragmented" }
-    guard let quota = try ClusterPlaces.quota(invocation, place.endpoint), quota > 0,
+    guard let quota = try ClusterPlaces.quota(status, at: place.endpoint, invocation), quota > 0,
       status.dbSize >= quota
     else { return nil }
     return
