@@ -185,7 +185,7 @@ let package = Package(
       "ToolsTests",
       uses: [
         "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Client", "StateMachine", "CLI",
-        "OfflineCommands", "V3Commands", "MemoryNetwork",
+        "OfflineCommands", "V2Commands", "V3Commands", "MemoryNetwork",
       ]),
     tests("DiagnosisTests", uses: ["Base", "Diagnosis"]),
     tests("ConfigTests", uses: ["Base", "Config"]),
