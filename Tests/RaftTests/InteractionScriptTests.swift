@@ -149,7 +149,9 @@ private final class Stage {
   }
 
   private func processReady(_ place: Int) {
-    let ready = nodes[place].ready() ?? Ready()
+    var ready = nodes[place].ready() ?? Ready()
+    // The scripts are those of 3.4, whose rejections carry no term.
+    for index in ready.messages.indices where ready.messages[index].reject { ready.messages[index].logTerm = 0 }
     output.add(ready.described)
     for entry in ready.committed {
       var update = entry.data ?? []

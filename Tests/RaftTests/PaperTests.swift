@@ -320,7 +320,7 @@ private func append(
   }
 
   @Test(
-    "An append is refused where the logs differ before it, with a hint of the last index (5.3)",
+    "An append is refused where the logs differ before it, with a hint of where they may agree (5.3)",
     arguments: [((1, 1), false), ((2, 2), false), ((1, 2), true), ((3, 3), true)]
       as [((index: UInt64, term: UInt64), Bool)])
   func check(previous: (index: UInt64, term: UInt64), rejected: Bool) throws {
@@ -328,7 +328,9 @@ private func append(
     try node.step(append(term: 2, previous: previous, []))
     let answers = node.takeMessages()
     #expect(answers.map(\.reject) == [rejected])
-    if rejected { #expect(answers[0].rejectHint == 2 && answers[0].index == previous.index) }
+    if rejected {
+      #expect(answers[0].rejectHint == min(2, previous.index) && answers[0].index == previous.index)
+    }
   }
 
   @Test("A late repetition of an earlier append cuts nothing off")

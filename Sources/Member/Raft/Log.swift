@@ -54,6 +54,19 @@ package struct RaftLog {
     index <= lastIndex && self.term(at: index) == term
   }
 
+  /// The highest index through `index` whose entry may be of `term` or an earlier one. A log whose entry at `index`
+  /// is of `term` cannot match this one above that. As etcd 3.5: raft/log.go, findConflictByTerm.
+  func possibleMatch(through index: UInt64, term: UInt64) -> UInt64 {
+    // Terms never fall along the log. Compacted entries count as term 0, so the search ends at them.
+    var low: UInt64 = 0
+    var high: UInt64 = min(index, lastIndex)
+    while low < high {
+      let middle: UInt64 = high - (high - low) / 2
+      if self.term(at: middle) <= term { low = middle } else { high = middle - 1 }
+    }
+    return low
+  }
+
   /// True if a log that ends with (`term`, `index`) holds everything that this one may have committed.
   func isUpToDate(index: UInt64, term: UInt64) -> Bool {
     let lastTerm = lastTerm

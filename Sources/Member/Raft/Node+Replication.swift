@@ -186,7 +186,10 @@ extension Node {
       .debug,
       "\(hexID) received MsgAppResp(MsgApp was rejected, lastindex: \(m.rejectHint)) from \(m.from.hex) "
         + "for index \(m.index)")
-    guard tracker.members[place].refuse(m.index, last: m.rejectHint) else { return }
+    // The member's entries up to the hint have at most `logTerm`, so ours of later terms cannot match. Members of 3.4
+    // send no term.
+    let hint: UInt64 = m.logTerm > 0 ? log.possibleMatch(through: m.rejectHint, term: m.logTerm) : m.rejectHint
+    guard tracker.members[place].refuse(m.index, hint: hint) else { return }
     logger(.debug, "\(hexID) decreased progress of \(m.from.hex) to [\(tracker.members[place])]")
     if tracker.members[place].state == .replicate { tracker.members[place].becomeProbe() }
     sendAppend(at: place, evenIfEmpty: true)
@@ -226,9 +229,13 @@ extension Node {
       .debug,
       "\(hexID) [logterm: \(log.term(at: m.index)), index: \(m.index)] rejected MsgApp "
         + "[logterm: \(m.logTerm), index: \(m.index)] from \(m.from.hex)")
+    // The leader's entries up to `m.index` have at most `m.logTerm`, so ours of later terms cannot match. With both
+    // sides skipping, a probe passes a whole term. As etcd 3.5: raft/raft.go, handleAppendEntries.
+    let hint: UInt64 = log.possibleMatch(through: m.index, term: m.logTerm)
     send(
       RaftMessage(
-        type: .appResp, to: m.from, index: m.index, reject: true, rejectHint: log.lastIndex))
+        type: .appResp, to: m.from, logTerm: log.term(at: hint), index: m.index, reject: true, rejectHint: hint)
+    )
   }
 
   /// Handles a heartbeat. A leader never sends a commit index that this member has not acknowledged. If the log ends

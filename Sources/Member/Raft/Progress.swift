@@ -82,9 +82,9 @@ package struct Progress: Equatable, Sendable {
     return isNews
   }
 
-  /// Handles a rejected append behind index `refused`. `last` is the member's last index. False if the message is old
-  /// and changes nothing.
-  package mutating func refuse(_ refused: UInt64, last: UInt64) -> Bool {
+  /// Handles a rejected append behind index `refused`. The logs cannot match above `hint`. False if the message is
+  /// old and changes nothing.
+  package mutating func refuse(_ refused: UInt64, hint: UInt64) -> Bool {
     if state == .replicate {
       if refused <= match { return false }
       next = match + 1
@@ -94,7 +94,7 @@ package struct Progress: Equatable, Sendable {
     if next &- 1 != refused { return false }
     // Not below the acknowledged index, whatever a late rejection says. As etcd 3.6. etcd 3.4 lacks this bound, which
     // costs it a round trip.
-    next = max(match + 1, min(refused, last &+ 1))
+    next = max(match + 1, min(refused, hint &+ 1))
     isProbeSent = false
     return true
   }
