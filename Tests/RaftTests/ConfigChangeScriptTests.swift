@@ -6,8 +6,8 @@ import Wire
 
 @Suite struct ConfigChangeScriptTests {
   @Test(
-    "The Go core's scripts about changes of members hold here, unchanged",
-    arguments: GoScripts.paths(in: "confchange/testdata"))
+    "the Go core's scripts about changes of members hold here, unchanged",
+    GoScripts.installed, arguments: GoScripts.paths(in: "confchange/testdata"))
   func script(path: String) {
     var tracker = Tracker(inflightMessages: 10)
     var lastIndex: UInt64 = 0
@@ -35,7 +35,7 @@ import Wire
     }
   }
 
-  @Test("A stored state of members is rebuilt, joint or not")
+  @Test("a stored state of members is rebuilt, joint or not")
   func restore() throws {
     let states = [
       ConfState(voters: [1, 2, 3]),

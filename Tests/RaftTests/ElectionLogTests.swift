@@ -17,7 +17,7 @@ private final class CountingSink: LogSink {
 
 @Suite struct ElectionLogTests {
   @Test(
-    "Without a quorum the first elections are logged, and again after there was a leader",
+    "without a quorum the first elections are logged, and again after there was a leader",
     arguments: [true, false])
   func repeated(preVotes: Bool) throws {
     let sink = CountingSink()

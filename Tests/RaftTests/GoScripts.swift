@@ -5,13 +5,15 @@ import Testing
 enum GoScripts {
   static let root = "/usr/share/gocode/src/go.etcd.io/etcd/raft"
 
-  /// The scripts of a folder. Empty, with a notice, if the package is not installed.
+  /// Without the package, the tests are reported as skipped.
+  static var installed: ConditionTrait {
+    .enabled(if: Transcript.files(in: root) != nil, "golang-etcd-server-dev is not installed")
+  }
+
+  /// The scripts of a folder. If there are none, the folder itself: that fails, where no arguments would pass.
   static func paths(in folder: String) -> [String] {
-    guard let files = Transcript.files(in: "\(root)/\(folder)") else {
-      print("notice: \(root)/\(folder) is not installed; its scripts are skipped")
-      return []
-    }
-    return files.map { "\(root)/\(folder)/\($0)" }
+    let files = Transcript.files(in: "\(root)/\(folder)") ?? []
+    return files.isEmpty ? ["\(root)/\(folder)"] : files.map { "\(root)/\(folder)/\($0)" }
   }
 
   /// Runs one script and fails at the first difference.

@@ -8,8 +8,8 @@ import Wire
 
 @Suite struct InteractionScriptTests {
   @Test(
-    "The Go core's scripts about whole clusters hold here, unchanged, down to the log lines",
-    arguments: GoScripts.paths(in: "testdata"))
+    "the Go core's scripts about whole clusters hold here, unchanged, down to the log lines",
+    GoScripts.installed, arguments: GoScripts.paths(in: "testdata"))
   func script(path: String) {
     let stage = Stage()
     GoScripts.run(path) { stage.handle($0) }

@@ -23,7 +23,8 @@ import Wire
     return ticks
   }
 
-  @Test func `The others stand in turn, once the votes of all may be had`() throws {
+  @Test("the others stand in turn, once the votes of all may be had")
+  func othersStandTurn() throws {
     for seed in 1...40 as ClosedRange<UInt64> {
       var first = try follower(1, seed: seed)
       var second = try follower(3, seed: seed)
@@ -38,7 +39,8 @@ import Wire
     #expect((10...19).contains(ticksUntilCampaign(&late)), "never later than by chance")
   }
 
-  @Test func `A word from the leader takes it back`() throws {
+  @Test("a word from the leader takes it back")
+  func wordLeaderTakes() throws {
     var seen: Set<Int> = []
     for seed in 1...60 as ClosedRange<UInt64> {
       var node = try follower(1, seed: seed)
@@ -50,7 +52,8 @@ import Wire
     #expect(seen.count >= 8 && seen.max() ?? 0 > 13)
   }
 
-  @Test func `A learner and a member without a leader do not stand because of it`() throws {
+  @Test("a learner and a member without a leader do not stand because of it")
+  func learnerMemberWithout() throws {
     var learner = makeNode(4, learners: [4])
     try learner.step(RaftMessage(type: .heartbeat, to: 4, from: 2, term: 1))
     learner.leaderIsGone()

@@ -19,7 +19,7 @@ import Wire
   }
 
   @Test(
-    "A term that no cluster comes to is refused, and a later one is not", arguments: RaftMessage.answeredKinds)
+    "a term that no cluster comes to is refused, and a later one is not", arguments: RaftMessage.answeredKinds)
   func terms(kind: MessageType) {
     for term in [1 << 33, 1 << 62, .max - 1, .max] as [UInt64] {
       var node = makeNode(terms: [1])
@@ -30,7 +30,7 @@ import Wire
     #expect(refusal(&node, RaftMessage(type: kind, to: 1, from: 2, term: 1 << 20)) == nil)
   }
 
-  @Test("What has no term of its own does not come with one, and all else has one")
+  @Test("what has no term of its own does not come with one, and all else has one")
   func missingTerms() {
     var node = makeNode()
     let entry = Entry(data: [1])
@@ -43,7 +43,7 @@ import Wire
     for message in all { #expect(refusal(&node, message) == .malformed, "\(message.type.name)") }
   }
 
-  @Test("Entries that the log could not be read with are refused, proposed and appended")
+  @Test("entries that the log could not be read with are refused, proposed and appended")
   func entries() {
     var node = makeNode()
     let long = Bytes(repeating: 0, count: Limits.Raft.entryBytes + 1)
@@ -60,7 +60,7 @@ import Wire
     #expect(throws: RaftError.entryTooLarge) { try node.propose(long) }
   }
 
-  @Test("A commit index beyond the log's end is reported, and what the log holds stays in use")
+  @Test("a commit index beyond the log's end is reported, and what the log holds stays in use")
   func commitBeyondTheEnd() {
     var node = makeNode(terms: [1, 1])
     #expect(refusal(&node, RaftMessage(type: .heartbeat, to: 1, from: 2, term: 1, commit: 3)) == .logCutShort)
@@ -71,7 +71,7 @@ import Wire
     #expect(node.committedIndex == 2)
   }
 
-  @Test("A leader knows everybody of its term, and who decides alone knows everybody")
+  @Test("a leader knows everybody of its term, and who decides alone knows everybody")
   func strangers() {
     var leader = makeNode()
     leader.win(2)
@@ -84,7 +84,7 @@ import Wire
     #expect(alone.term == 1)
   }
 
-  @Test("A snapshot that no cluster comes to is refused")
+  @Test("a snapshot that no cluster comes to is refused")
   func snapshots() {
     func message(_ index: UInt64, _ term: UInt64, _ state: ConfState) -> RaftMessage {
       let metadata = SnapshotMetadata(confState: state, index: index, term: term)

@@ -23,6 +23,21 @@ func makeNode(
 }
 
 extension Node {
+  var committedIndex: UInt64 { log.committed }
+  var lastIndex: UInt64 { log.lastIndex }
+
+  /// Proposes several entries, all or none, as one append to every member.
+  mutating func propose(batch: [Bytes]) throws(RaftError) {
+    if batch.isEmpty { return }
+    try propose(entries: batch.map { Entry(data: $0) })
+  }
+
+  /// Reports that a `Ready` was handled completely. For `.withReady`.
+  mutating func advance(_ ready: Ready) {
+    applied(through: ready.appliedCursor)
+    if let batch = ready.batch { stable(through: batch) }
+  }
+
   /// Returns all messages, after writing and applying everything.
   mutating func takeMessages() -> [RaftMessage] {
     var sent: [RaftMessage] = []
@@ -67,7 +82,7 @@ private func append(
 }
 
 @Suite struct ElectionTests {
-  @Test("Whoever hears of a higher term follows in it (5.1)", arguments: [Role.follower, .candidate, .leader])
+  @Test("whoever hears of a higher term follows in it (5.1)", arguments: [Role.follower, .candidate, .leader])
   func higherTerm(role: Role) throws {
     var node = makeNode()
     if role != .follower { node.campaign() }
@@ -77,7 +92,7 @@ private func append(
     #expect(node.role == .follower && node.hardState.term == 9 && node.lead == 2)
   }
 
-  @Test("Messages of an old term change nothing (5.1)")
+  @Test("messages of an old term change nothing (5.1)")
   func oldTerm() throws {
     var node = makeNode(terms: [1], term: 3)
     try node.step(append(term: 2, previous: (1, 1), [2]))
@@ -86,7 +101,7 @@ private func append(
     #expect(sent1.isEmpty)
   }
 
-  @Test("A member that hears nothing campaigns within once and twice the election timeout (5.2)")
+  @Test("a member that hears nothing campaigns within once and twice the election timeout (5.2)")
   func timeout() {
     var seen: Set<Int> = []
     for seed in 1...60 as ClosedRange<UInt64> {
@@ -106,7 +121,7 @@ private func append(
   }
 
   @Test(
-    "A candidate wins with a majority and loses with one against it (5.2)",
+    "a candidate wins with a majority and loses with one against it (5.2)",
     arguments: [
       ([1], [:], Role.leader),
       ([1, 2, 3], [2: true], .leader), ([1, 2, 3], [2: false, 3: false], .follower),
@@ -123,7 +138,7 @@ private func append(
     #expect(node.role == outcome)
   }
 
-  @Test("One vote a term, and the same answer when asked again (5.2)")
+  @Test("one vote a term, and the same answer when asked again (5.2)")
   func oneVote() throws {
     var node = makeNode()
     try node.step(RaftMessage(type: .vote, to: 1, from: 2, term: 1))
@@ -135,7 +150,7 @@ private func append(
   }
 
   @Test(
-    "A vote only for a log that is at least as new (5.4.1)",
+    "a vote only for a log that is at least as new (5.4.1)",
     arguments: [
       ([1], 1, 1, false), ([1], 1, 2, false), ([1, 1], 1, 1, true), ([1], 2, 1, false),
       ([1], 2, 2, false), ([1, 1], 2, 1, false), ([2], 1, 1, true), ([2], 1, 2, true),
@@ -148,7 +163,7 @@ private func append(
     #expect(sent4.map(\.reject) == [rejected])
   }
 
-  @Test("A learner votes when asked, and does not campaign")
+  @Test("a learner votes when asked, and does not campaign")
   func learner() throws {
     var node = makeNode(4, learners: [4])
     for _ in 0..<50 { node.tick() }
@@ -158,7 +173,7 @@ private func append(
     #expect(sent5.map(\.reject) == [false])
   }
 
-  @Test("Asked ahead of an election, neither term nor vote changes on either side (thesis 9.6)")
+  @Test("asked ahead of an election, neither term nor vote changes on either side (thesis 9.6)")
   func preVote() throws {
     var candidate = makeNode(terms: [1]) { $0.preVotes = true }
     candidate.campaign()
@@ -174,7 +189,7 @@ private func append(
     #expect(candidate.role == .candidate && candidate.hardState.term == 2)
   }
 
-  @Test("A member that came back from a partition does not unseat a leader that is heard (6)")
+  @Test("a member that came back from a partition does not unseat a leader that is heard (6)")
   func lease() throws {
     for preVotes in [false, true] {
       var node = makeNode(terms: [1]) {
@@ -197,7 +212,7 @@ private func append(
     }
   }
 
-  @Test("A leader that hears of no quorum for an election timeout steps down; one that does stays")
+  @Test("a leader that hears of no quorum for an election timeout steps down; one that does stays")
   func checkQuorum() throws {
     var lonely = makeNode { $0.checksQuorum = true }
     lonely.win(2)
@@ -210,7 +225,7 @@ private func append(
     #expect(lonely.role == .follower && heard.role == .leader)
   }
 
-  @Test("A stale leader is told the newer term, so that it steps down")
+  @Test("a stale leader is told the newer term, so that it steps down")
   func staleLeader() throws {
     var node = makeNode(term: 5) { $0.checksQuorum = true }
     try node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: 3))
@@ -218,7 +233,7 @@ private func append(
     #expect(sent8 == [RaftMessage(type: .appResp, to: 2, from: 1, term: 5)])
   }
 
-  @Test("No campaign while a change of members is committed and not applied")
+  @Test("no campaign while a change of members is committed and not applied")
   func pendingChange() throws {
     var node = makeNode(terms: [1])
     let change = ConfChange(type: .addNode, nodeID: 4)
@@ -235,7 +250,7 @@ private func append(
     #expect(node.role == .candidate)
   }
 
-  @Test("No campaign before a received snapshot is installed")
+  @Test("no campaign before a received snapshot is installed")
   func pendingSnapshot() throws {
     var node = makeNode(writing: .behind)
     let metadata = SnapshotMetadata(confState: ConfState(voters: [1, 2, 3]), index: 9, term: 2)
@@ -252,7 +267,7 @@ private func append(
     #expect(node.role == .candidate)
   }
 
-  @Test("Messages for another member, of local kinds and from strangers are refused")
+  @Test("messages for another member, of local kinds and from strangers are refused")
   func refused() {
     var node = makeNode()
     #expect(throws: RaftError.notForMe) { try node.step(RaftMessage(type: .app, to: 2, from: 3, term: 9)) }
@@ -263,7 +278,7 @@ private func append(
     #expect(node.hardState == HardState())
   }
 
-  @Test("Messages that no member sends are refused before they change anything")
+  @Test("messages that no member sends are refused before they change anything")
   func malformed() {
     var node = makeNode()
     let nobody = RaftMessage(type: .heartbeat, to: 1, from: 0, term: 4)
@@ -280,7 +295,7 @@ private func append(
     #expect(node.progress[1].match == 0 && node.committedIndex == 0)
   }
 
-  @Test("An append behind a place the log does not reach is refused, even with term 0")
+  @Test("an append behind a place the log does not reach is refused, even with term 0")
   func beyondTheEnd() throws {
     var node = makeNode(terms: [1])
     try node.step(append(term: 1, previous: (7, 0), [1]))
@@ -291,7 +306,7 @@ private func append(
 
 @Suite struct LogReplicationTests {
   @Test(
-    "A follower cuts off what contradicts the leader and appends the rest (5.3, figure 7)",
+    "a follower cuts off what contradicts the leader and appends the rest (5.3, figure 7)",
     arguments: [
       ([1, 1, 1, 4, 4, 5, 5, 6, 6], "lacks the last"),
       ([1, 1, 1, 4], "lacks many"),
@@ -320,7 +335,7 @@ private func append(
   }
 
   @Test(
-    "An append is refused where the logs differ before it, with a hint of where they may agree (5.3)",
+    "an append is refused where the logs differ before it, with a hint of where they may agree (5.3)",
     arguments: [((1, 1), false), ((2, 2), false), ((1, 2), true), ((3, 3), true)]
       as [((index: UInt64, term: UInt64), Bool)])
   func check(previous: (index: UInt64, term: UInt64), rejected: Bool) throws {
@@ -333,7 +348,7 @@ private func append(
     }
   }
 
-  @Test("A late repetition of an earlier append cuts nothing off")
+  @Test("a late repetition of an earlier append cuts nothing off")
   func lateRepetition() throws {
     var node = makeNode(terms: [1, 1])
     try node.step(append(term: 1, previous: (2, 1), [1, 1, 1]))
@@ -342,7 +357,7 @@ private func append(
   }
 
   @Test(
-    "The commit index follows the leader's, but not beyond what the append covers (5.3)",
+    "the commit index follows the leader's, but not beyond what the append covers (5.3)",
     arguments: [(1, 1), (2, 2), (3, 3), (4, 3)] as [(UInt64, UInt64)])
   func commit(told: UInt64, expected: UInt64) throws {
     var node = makeNode(terms: [1, 1])
@@ -351,7 +366,7 @@ private func append(
   }
 
   @Test(
-    "Entries commit once a majority has them",
+    "entries commit once a majority has them",
     arguments: [(1, []), (3, [2]), (5, [2, 3]), (5, [4, 5])] as [(UInt64, [UInt64])])
   func majority(size: UInt64, acknowledging: [UInt64]) throws {
     var node = makeNode(voters: Array(1...size))
@@ -369,7 +384,7 @@ private func append(
     #expect(node.committedIndex == 2)
   }
 
-  @Test("A leader commits by counting only entries of its own term (5.4.2, figure 8)")
+  @Test("a leader commits by counting only entries of its own term (5.4.2, figure 8)")
   func ownTerm() throws {
     var node = makeNode(terms: [1, 2], term: 2)
     node.win(2)
@@ -380,7 +395,7 @@ private func append(
     #expect(node.committedIndex == 3)
   }
 
-  @Test("A learner is fed and does not count")
+  @Test("a learner is fed and does not count")
   func learner() throws {
     var node = makeNode(voters: [1, 2], learners: [3])
     node.win(2)
@@ -393,7 +408,7 @@ private func append(
     #expect(node.committedIndex == 2)
   }
 
-  @Test("The window of unacknowledged appends is bounded, and opens with each acknowledgement")
+  @Test("the window of unacknowledged appends is bounded, and opens with each acknowledgement")
   func window() throws {
     var node = makeNode(voters: [1, 2]) { $0.maxInflightMessages = 3 }
     node.win(2)
@@ -410,7 +425,7 @@ private func append(
     #expect(node.progress[1].inflights.count <= 3)
   }
 
-  @Test("A full window moves on by one when only heartbeats are answered")
+  @Test("a full window moves on by one when only heartbeats are answered")
   func windowAndHeartbeats() throws {
     var node = makeNode(voters: [1, 2]) { $0.maxInflightMessages = 2 }
     node.win(2)
@@ -422,7 +437,7 @@ private func append(
     #expect(sent11.flatMap(\.entries).map(\.index) == [4, 5])
   }
 
-  @Test("Messages are cut by size, with at least one entry each")
+  @Test("messages are cut by size, with at least one entry each")
   func messageSize() throws {
     var node = makeNode(voters: [1, 2]) { $0.maxMessageBytes = 40 }
     node.win(2)
@@ -433,7 +448,7 @@ private func append(
     #expect(sent.map(\.entries.count) == [1, 1, 1])
   }
 
-  @Test("Proposals are refused beyond the limit of uncommitted bytes, but one of any size passes alone")
+  @Test("proposals are refused beyond the limit of uncommitted bytes, but one of any size passes alone")
   func uncommitted() throws {
     var node = makeNode(voters: [1, 2]) { $0.maxUncommittedBytes = 10 }
     node.win(2)
@@ -445,7 +460,7 @@ private func append(
     try node.propose([1])
   }
 
-  @Test("A member that fell behind the log gets a snapshot, once, and follows after it")
+  @Test("a member that fell behind the log gets a snapshot, once, and follows after it")
   func snapshot() throws {
     let store = MemoryLog()
     store.append((1...10).map { Entry(term: 1, index: $0) }[...])
@@ -472,7 +487,7 @@ private func append(
     #expect(node.progress[2].state == .replicate)
   }
 
-  @Test("Leadership goes to a member once it is up to date; meanwhile proposals are refused")
+  @Test("leadership goes to a member once it is up to date; meanwhile proposals are refused")
   func transfer() throws {
     var node = makeNode()
     node.win(2)
@@ -490,7 +505,7 @@ private func append(
     #expect(node.leadTransferee == 0)
   }
 
-  @Test("A follower passes a wish for another leader on, with the chosen one's id")
+  @Test("a follower passes a wish for another leader on, with the chosen one's id")
   func transferForwarded() throws {
     var node = makeNode()
     try node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: 1))

@@ -5,8 +5,8 @@ import Testing
 
 @Suite struct QuorumScriptTests {
   @Test(
-    "The Go core's scripts about quorums hold here, unchanged",
-    arguments: GoScripts.paths(in: "quorum/testdata"))
+    "the Go core's scripts about quorums hold here, unchanged",
+    GoScripts.installed, arguments: GoScripts.paths(in: "quorum/testdata"))
   func script(path: String) {
     GoScripts.run(path) { step in
       let joint = step["cfgj"] != nil

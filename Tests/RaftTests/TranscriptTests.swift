@@ -26,7 +26,7 @@ import Testing
     ----
     """
 
-  @Test("A transcript falls into commands, arguments, input and expected output")
+  @Test("a transcript falls into commands, arguments, input and expected output")
   func parse() throws {
     let steps = try #require(Transcript.parse(Self.script))
     #expect(steps.map(\.command) == ["add", "show", "silent"])
@@ -41,7 +41,7 @@ import Testing
     #expect(steps[0].line == 2)
   }
 
-  @Test("The first step whose outcome differs is told, and nothing behind it runs")
+  @Test("the first step whose outcome differs is told, and nothing behind it runs")
   func difference() throws {
     let steps = try #require(Transcript.parse(Self.script))
     var seen: [String] = []

@@ -5,7 +5,7 @@ import Wire
 @testable import Raft
 
 @Suite struct WritingBehindTests {
-  @Test("A lone voter commits only what is durable, while further writes are under way")
+  @Test("a lone voter commits only what is durable, while further writes are under way")
   func alone() throws {
     var node = makeNode(voters: [1], writing: .behind)
     node.campaign()
@@ -26,7 +26,7 @@ import Wire
     #expect(ready2?.committed.map(\.index) == [2, 3])
   }
 
-  @Test("A read on a lone voter waits until it knows what its predecessors committed")
+  @Test("a read on a lone voter waits until it knows what its predecessors committed")
   func readAlone() throws {
     // Entry 2 was acknowledged before the crash. The commit index on disk is older.
     var node = makeNode(voters: [1], terms: [1, 1], commit: 1, writing: .behind)
@@ -39,7 +39,7 @@ import Wire
     #expect(ready3?.readStates == [ReadState(index: 3, context: "r".bytes)])
   }
 
-  @Test("An acknowledgement leaves when its entries are durable, not before")
+  @Test("an acknowledgement leaves when its entries are durable, not before")
   func acknowledgement() throws {
     var node = makeNode(writing: .behind)
     try node.step(
@@ -56,7 +56,7 @@ import Wire
     #expect(ready5?.messages.map(\.index) == [1, 1])
   }
 
-  @Test("A vote leaves when it is durable, and so does the request for one")
+  @Test("a vote leaves when it is durable, and so does the request for one")
   func vote() throws {
     var voter = makeNode(writing: .behind)
     try voter.step(RaftMessage(type: .vote, to: 1, from: 2, term: 1))
@@ -76,7 +76,7 @@ import Wire
     #expect(ready7?.messages.map(\.type) == [.vote, .vote])
   }
 
-  @Test("A leader sends entries while it writes them, and counts itself only when they are written")
+  @Test("a leader sends entries while it writes them, and counts itself only when they are written")
   func leader() throws {
     var node = makeNode(writing: .behind)
     node.win(2)
@@ -99,7 +99,7 @@ import Wire
     #expect(ready9?.committed.map(\.index) == [2])
   }
 
-  @Test("A write that was overtaken by another leader's entries does not pass for theirs")
+  @Test("a write that was overtaken by another leader's entries does not pass for theirs")
   func overtaken() throws {
     var node = makeNode(writing: .behind)
     try node.step(
@@ -122,7 +122,7 @@ import Wire
     #expect(ready11?.committed.map(\.term) == [1, 2])
   }
 
-  @Test("A snapshot is installed before anything behind it is given out")
+  @Test("a snapshot is installed before anything behind it is given out")
   func snapshot() throws {
     var node = makeNode(writing: .behind)
     let metadata = SnapshotMetadata(confState: ConfState(voters: [1, 2, 3]), index: 9, term: 2)
@@ -143,7 +143,7 @@ import Wire
     #expect(ready12?.committed.map(\.index) == [10])
   }
 
-  @Test("A new cluster's first write holds the members and the whole state")
+  @Test("a new cluster's first write holds the members and the whole state")
   func bootstrap() throws {
     var config = Node.Config(id: 1, random: SeededRandom(seed: 1))
     config.writing = .behind
@@ -169,7 +169,7 @@ import Wire
     return node
   }
 
-  @Test("A read is answered once a quorum has confirmed the leader, and takes the older ones with it")
+  @Test("a read is answered once a quorum has confirmed the leader, and takes the older ones with it")
   func quorum() throws {
     var node = try leader()
     try node.readIndex("a".bytes)
@@ -188,7 +188,7 @@ import Wire
     #expect(answer.messages.contains { $0.type == .readIndexResp && $0.to == 3 && $0.index == 1 })
   }
 
-  @Test("Late confirmations of an answered read do not confirm a repetition under the same context")
+  @Test("late confirmations of an answered read do not confirm a repetition under the same context")
   func repeatedContext() throws {
     var node = try leader()
     try node.readIndex("same".bytes)
@@ -202,7 +202,7 @@ import Wire
     #expect(ready15?.readStates.isEmpty == true)
   }
 
-  @Test("A new leader answers no read before it has committed an entry of its term")
+  @Test("a new leader answers no read before it has committed an entry of its term")
   func early() throws {
     var node = makeNode(terms: [1], term: 1)
     node.win(2)
@@ -217,7 +217,7 @@ import Wire
     #expect(ready17?.readStates == [ReadState(index: 2, context: "a".bytes)])
   }
 
-  @Test("With a lease the leader answers at once")
+  @Test("with a lease the leader answers at once")
   func lease() throws {
     var node = try leader {
       $0.checksQuorum = true
@@ -228,7 +228,7 @@ import Wire
     #expect(ready18?.readStates == [ReadState(index: 1, context: "a".bytes)])
   }
 
-  @Test("Waiting reads are bounded, and forgotten with the office")
+  @Test("waiting reads are bounded, and forgotten with the office")
   func bound() throws {
     var node = try leader()
     for _ in 0..<Limits.Raft.pendingReads { try node.readIndex([1]) }
@@ -237,7 +237,7 @@ import Wire
     #expect(node.reads.count == 0)
   }
 
-  @Test("A follower passes reads on and hands the answer out under the reader's context")
+  @Test("a follower passes reads on and hands the answer out under the reader's context")
   func forwarded() throws {
     var node = makeNode()
     try node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: 1))

@@ -1,7 +1,7 @@
 import Base
 import Wire
 
-// Texts for logs and transcripts, exactly as Go's raft writes them (raft/util.go and the formatting of Go values), so
+// Texts for logs, exactly as Go's raft writes them (raft/util.go and the formatting of Go values), so
 // that its scripts and an operator's searches keep working.
 
 extension UInt64 {
@@ -65,17 +65,6 @@ extension MessageType {
   var voteResponse: MessageType { self == .preVote ? .preVoteResp : .voteResp }
 }
 
-extension EntryType {
-  package var name: String {
-    switch self {
-    case .normal: "EntryNormal"
-    case .confChange: "EntryConfChange"
-    case .confChangeV2: "EntryConfChangeV2"
-    case .unrecognized(let number): "\(number)"
-    }
-  }
-}
-
 extension ConfChangeType {
   fileprivate var name: String {
     switch self {
@@ -84,16 +73,6 @@ extension ConfChangeType {
     case .updateNode: "ConfChangeUpdateNode"
     case .addLearnerNode: "ConfChangeAddLearnerNode"
     case .unrecognized(let number): "\(number)"
-    }
-  }
-
-  fileprivate var abbreviation: String {
-    switch self {
-    case .addNode: "v"
-    case .removeNode: "r"
-    case .updateNode: "u"
-    case .addLearnerNode: "l"
-    case .unrecognized: "unknown"
     }
   }
 }
@@ -162,10 +141,6 @@ extension ConfChangeTransition {
 }
 
 extension ConfState {
-  package var described: String {
-    "Voters:\(goList(voters)) VotersOutgoing:\(goList(votersOutgoing)) Learners:\(goList(learners)) "
-      + "LearnersNext:\(goList(learnersNext)) AutoLeave:\(autoLeave)"
-  }
   var goValue: String {
     "{\(goList(voters)) \(goList(learners)) \(goList(votersOutgoing)) "
       + "\(goList(learnersNext)) \(autoLeave) []}"
@@ -173,65 +148,6 @@ extension ConfState {
 }
 
 /// A Go slice, as `%v` prints it.
-private func goList(_ elements: [some CustomStringConvertible]) -> String {
+func goList(_ elements: [some CustomStringConvertible]) -> String {
   "[" + elements.map(\.description).joined(separator: " ") + "]"
-}
-
-extension RaftSnapshot {
-  package var described: String {
-    "Index:\(metadata.index) Term:\(metadata.term) ConfState:\(metadata.confState.described)"
-  }
-}
-
-extension HardState {
-  package var described: String {
-    "Term:\(term)\(vote != 0 ? " Vote:\(vote)" : "") Commit:\(commit)"
-  }
-}
-
-extension Entry {
-  package var described: String {
-    let payload: String
-    switch type {
-    case .confChange, .confChangeV2:
-      if let change = MemberChange(self) {
-        payload = change.asV2.changes.map { "\($0.type.abbreviation)\($0.nodeID)" }.joined(separator: " ")
-      } else {
-        payload = "undecodable"
-      }
-    default: payload = goQuoted(data ?? [])
-    }
-    return "\(term)/\(index) \(type.name)\(payload.isEmpty ? "" : " " + payload)"
-  }
-}
-
-extension RaftMessage {
-  package var described: String {
-    var text = "\(from.hex)->\(to.hex) \(type.name) Term:\(term) Log:\(logTerm)/\(index)"
-    if reject { text += " Rejected (Hint: \(rejectHint))" }
-    if commit != 0 { text += " Commit:\(commit)" }
-    if !entries.isEmpty {
-      text += " Entries:[\(entries.map(\.described).joined(separator: ", "))]"
-    }
-    if !snapshot.isEmpty { text += " Snapshot: \(snapshot.described)" }
-    return text
-  }
-}
-
-extension Ready {
-  package var described: String {
-    var text = ""
-    if let state = softState { text += "Lead:\(state.lead) State:\(state.role.name)\n" }
-    if let state = hardState { text += "HardState \(state.described)\n" }
-    if !readStates.isEmpty {
-      text += "ReadStates \(goList(readStates.map { "{\($0.index) \(goList($0.context))}" }))\n"
-    }
-    if !entries.isEmpty { text += "Entries:\n" + entries.map { $0.described + "\n" }.joined() }
-    if let snapshot { text += "Snapshot \(snapshot.described)\n" }
-    if !committed.isEmpty {
-      text += "CommittedEntries:\n" + committed.map { $0.described + "\n" }.joined()
-    }
-    if !messages.isEmpty { text += "Messages:\n" + messages.map { $0.described + "\n" }.joined() }
-    return text.isEmpty ? "<empty Ready>" : "Ready MustSync=\(mustSync):\n\(text)"
-  }
 }

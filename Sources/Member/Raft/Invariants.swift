@@ -1,9 +1,9 @@
 import Base
-import Wire
 
-/// Checks the rules of the Raft paper on one node, on a node over time, and across a cluster.
+/// Checks the rules of the Raft paper on one node.
 ///
-/// Tests run all of them after every step. The node checks the cheap ones itself, where the fields change.
+/// Tests and the simulator run them after every step. They stand here because they read its private state.
+/// The node checks the cheap ones itself, where the fields change.
 package enum Invariants {
   /// Checks what must always hold for a node.
   package static func check(_ node: Node) {
@@ -68,97 +68,6 @@ package enum Invariants {
     if let own = node.tracker[node.id] {
       invariant(
         own.match <= node.ownMatch, "\(node.hexID) counts its own log beyond what is durable")
-    }
-  }
-}
-
-extension Invariants {
-  /// Checks a cluster over time.
-  package struct ClusterChecker {
-    /// The leader of each term. Election safety: there is at most one.
-    private var leaders: [UInt64: UInt64] = [:]
-    /// Each committed entry, as first seen. State machine safety: no member commits another one at this index.
-    private var committed: [UInt64: Entry] = [:]
-    private var marks: [UInt64: (term: UInt64, commit: UInt64)] = [:]
-    package private(set) var highestCommitted: UInt64 = 0
-
-    package init() {}
-
-    /// Checks all running nodes.
-    /// - Parameter thoroughly: also compares whole logs, which is slow.
-    package mutating func check(_ nodes: [Node], thoroughly: Bool = true) {
-      for node in nodes {
-        checkProgress(node)
-        if node.isLeader { checkLeaderOfTerm(node) }
-        checkCommitted(node)
-        if thoroughly { Invariants.check(node) } else { Invariants.checkWithoutLog(node) }
-      }
-      if thoroughly { checkLogMatching(nodes) }
-    }
-
-    /// A member restarted from its disk. What was only in memory is gone.
-    package mutating func restarted(_ id: UInt64) { marks[id] = nil }
-
-    /// Records a committed entry when the state machine gets it.
-    package mutating func applied(_ entry: Entry, by id: UInt64) {
-      if let known = committed[entry.index] {
-        invariant(known == entry, "\(id.hex) applies another entry at \(entry.index)")
-      } else {
-        committed[entry.index] = entry
-      }
-    }
-
-    private mutating func checkProgress(_ node: Node) {
-      let now = (term: node.term, commit: node.log.committed)
-      if let before = marks[node.id] {
-        invariant(before.term <= now.term, "\(node.hexID): the term fell")
-        invariant(before.commit <= now.commit, "\(node.hexID): the commit index fell")
-      }
-      marks[node.id] = now
-    }
-
-    private mutating func checkLeaderOfTerm(_ node: Node) {
-      if let known = leaders[node.term] {
-        invariant(known == node.id, "term \(node.term) has two leaders: \(known.hex) and \(node.hexID)")
-      } else {
-        leaders[node.term] = node.id
-        // Leader completeness: an elected leader holds everything that was committed before.
-        for (index, entry) in committed where index >= node.log.firstIndex && entry.term < node.term {
-          invariant(
-            node.log.term(at: index) == entry.term,
-            "\(node.hexID) leads term \(node.term) without the committed entry \(index)")
-        }
-      }
-    }
-
-    private mutating func checkCommitted(_ node: Node) {
-      let log = node.log
-      var index = max(log.firstIndex, min(highestCommitted, log.committed))
-      while index <= log.committed {
-        guard let entry = log.entries(index..<index + 1, maxBytes: .max)?.first else { break }
-        applied(entry, by: node.id)
-        index += 1
-      }
-      highestCommitted = max(highestCommitted, log.committed)
-    }
-
-    /// Log matching: two logs that agree on the term at an index agree on everything before it.
-    private func checkLogMatching(_ nodes: [Node]) {
-      for (i, a) in nodes.enumerated() {
-        for b in nodes[(i + 1)...] {
-          var index = min(a.log.lastIndex, b.log.lastIndex)
-          let first = max(a.log.firstIndex, b.log.firstIndex)
-          while index >= first && a.log.term(at: index) != b.log.term(at: index) { index -= 1 }
-          while index >= first {
-            let (own, other) = (
-              a.log.entries(index..<index + 1, maxBytes: .max)?.first,
-              b.log.entries(index..<index + 1, maxBytes: .max)?.first
-            )
-            invariant(own == other, "\(a.hexID) and \(b.hexID) differ at \(index) and agree above it")
-            index -= 1
-          }
-        }
-      }
     }
   }
 }

@@ -15,7 +15,7 @@ package struct RaftLog {
   /// Highest index the owner has reported as applied.
   package private(set) var applied: UInt64
   /// Stored, not computed: every message needs it.
-  private(set) var lastIndex: UInt64
+  package private(set) var lastIndex: UInt64
   /// Encoded bytes of committed entries in one batch to apply.
   let maxApplyBytes: Int
   let log: Log
@@ -31,7 +31,7 @@ package struct RaftLog {
     applied = committed
   }
 
-  var firstIndex: UInt64 {
+  package var firstIndex: UInt64 {
     if unstable.hasSnapshot, let snapshot = unstable.snapshot { return snapshot.metadata.index + 1 }
     return store.firstIndex
   }
@@ -42,7 +42,7 @@ package struct RaftLog {
   var isAwaitingSnapshot: Bool { unstable.hasSnapshot || applied + 1 < firstIndex }
 
   /// The term at `index`. 0 outside the log, and where it has been compacted.
-  func term(at index: UInt64) -> UInt64 {
+  package func term(at index: UInt64) -> UInt64 {
     if index > lastIndex { return 0 }
     if let term = unstable.term(at: index) { return term }
     if index &+ 1 < firstIndex { return 0 }
@@ -74,7 +74,7 @@ package struct RaftLog {
   }
 
   /// Entries of `range` up to `maxBytes`. Nil if the first ones are no longer held.
-  func entries(_ range: Range<UInt64>, maxBytes: Int) -> [Entry]? {
+  package func entries(_ range: Range<UInt64>, maxBytes: Int) -> [Entry]? {
     if range.lowerBound < firstIndex { return nil }
     invariant(range.upperBound <= lastIndex + 1, "entries \(range) beyond last \(lastIndex)")
     if range.isEmpty { return [] }
@@ -138,14 +138,6 @@ package struct RaftLog {
     }
     commit(through: min(committed, last))
     return last
-  }
-
-  /// Appends entries and replaces those at the same indexes. The caller knows that they belong there.
-  mutating func replace(with entries: [Entry]) {
-    guard let first = entries.first, let last = entries.last else { return }
-    invariant(first.index > committed, "entry \(first.index) replaces a committed one (\(committed))")
-    unstable.replace(with: entries[...])
-    lastIndex = last.index
   }
 
   /// Position of the first entry that this log does not have.

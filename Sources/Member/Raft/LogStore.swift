@@ -56,8 +56,6 @@ package final class MemoryLog: LogStore {
 
   package var firstIndex: UInt64 { entries[0].index + 1 }
   package var lastIndex: UInt64 { entries[0].index + UInt64(entries.count) - 1 }
-  /// Entries held.
-  package var count: Int { entries.count - 1 }
 
   package func term(at index: UInt64) throws(LogStoreError) -> UInt64 {
     let offset = entries[0].index

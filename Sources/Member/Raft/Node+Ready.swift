@@ -151,12 +151,6 @@ extension Node {
     leaveJointIfDue(applied: index)
   }
 
-  /// Reports that a `Ready` was handled completely. For `.withReady`.
-  package mutating func advance(_ ready: Ready) {
-    applied(through: ready.appliedCursor)
-    if let batch = ready.batch { stable(through: batch) }
-  }
-
   /// Entries passed to the state machine no longer count as uncommitted.
   private mutating func release(_ entries: [Entry]) {
     if uncommittedBytes == 0 { return }

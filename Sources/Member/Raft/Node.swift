@@ -131,9 +131,7 @@ package struct Node {
   }
   package var confState: ConfState { tracker.membership.confState }
   package var membership: Membership { tracker.membership }
-  package var committedIndex: UInt64 { log.committed }
   package var appliedIndex: UInt64 { log.applied }
-  package var lastIndex: UInt64 { log.lastIndex }
   /// Highest index durable on this member.
   package var stableIndex: UInt64 { log.stableIndex }
   /// The member that leadership is being transferred to, or 0.
@@ -167,13 +165,7 @@ package struct Node {
     try propose(entries: CollectionOfOne(Entry(data: data)))
   }
 
-  /// Proposes several entries, all or none, as one append to every member.
-  package mutating func propose(batch: [Bytes]) throws(RaftError) {
-    if batch.isEmpty { return }
-    try propose(entries: batch.map { Entry(data: $0) })
-  }
-
-  private mutating func propose(entries: some MutableCollection<Entry>) throws(RaftError) {
+  mutating func propose(entries: some MutableCollection<Entry>) throws(RaftError) {
     for entry in entries where !entry.isStorable { throw .entryTooLarge }
     if role == .leader { return try handleProposal(of: entries) }
     try receive(RaftMessage(type: .prop, from: id, entries: Array(entries)))

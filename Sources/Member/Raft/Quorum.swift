@@ -18,7 +18,6 @@ package struct Majority: Equatable, Sendable {
   }
 
   package var isEmpty: Bool { ids.isEmpty }
-  package var count: Int { ids.count }
   package func contains(_ id: UInt64) -> Bool { ids.contains(id) }
 
   package mutating func insert(_ id: UInt64) {

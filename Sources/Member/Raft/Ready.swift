@@ -49,7 +49,7 @@ package struct ReadState: Equatable, Sendable {
 /// 5. **Reply** to `readStates` when the applied index has reached theirs.
 ///
 /// With `.withReady`, as Go's `RawNode`, for transcripts and simple owners: write, sync, send, apply, then call
-/// `advance(_:)` before the next `ready()`. Only a leader's messages may leave before the write, and a single voter
+/// `applied` and `stable` before the next `ready()`. Only a leader's messages may leave before the write, and a single voter
 /// must write before it applies. As etcd 3.4: raft/node.go, Ready.
 package struct Ready: Sendable {
   /// Set if leader or role changed since the last `Ready`.

@@ -31,10 +31,10 @@ extension Replica {
   /// applied, leaders of Go's write an empty entry instead, and the caller waits for nothing.
   func mustWait(_ message: RaftMessage, now: Instant) -> Bool {
     guard message.entries.contains(where: { $0.type == .confChange }),
-      waitingChanges.count < Limits.Replica.waitingChanges,
+      waiters.changes.count < Limits.Replica.waitingChanges,
       node.lead == 0 || node.refusesChanges || handsOver(before: message, now: now)
     else { return false }
-    waitingChanges.append(WaitingChange(message: message, since: now))
+    waiters.changes.append(WaitingChange(message: message, since: now))
     return true
   }
 
@@ -60,15 +60,15 @@ extension Replica {
 
   /// Whether a change waits and can be proposed now.
   var canProposeWaitingChange: Bool {
-    !waitingChanges.isEmpty && !node.refusesChanges && node.leadTransferee == 0 && node.lead != 0
+    !waiters.changes.isEmpty && !node.refusesChanges && node.transferee == 0 && node.lead != 0
   }
 
   /// Proposes the next change of members that waited, unless its caller has given up.
   func proposeWaitingChange(now: Instant) {
     guard canProposeWaitingChange else { return }
-    waitingChanges.removeAll { now - $0.since > options.requestTimeout }
-    guard !waitingChanges.isEmpty else { return }
-    let change = waitingChanges.removeFirst().message
+    waiters.changes.removeAll { now - $0.since > options.requestTimeout }
+    guard !waiters.changes.isEmpty else { return }
+    let change = waiters.changes.removeFirst().message
     do throws(RaftError) { try receive(change, now: now) } catch {
       log(.debug, "a change of members of \(MemberID(change.from).hex) was refused: \(error)")
     }

@@ -20,7 +20,7 @@ extension Replica {
     if data.count > options.maxRequestBytes, !isOwn { throw .requestTooLarge }
     if canReachLeader(now: now) {
       try send(data)
-    } else if !held.add(data, id: id) {
+    } else if !waiters.held.add(data, id: id) {
       counters.failedProposals += 1
       throw .noLeader
     }
@@ -65,8 +65,8 @@ extension Replica {
 
   /// Proposes the requests that waited for a leader, unless their callers have given up.
   func proposeHeld(now: Instant) {
-    guard !held.isEmpty, canReachLeader(now: now) else { return }
-    let (own, messages) = held.removeAll()
+    guard !waiters.held.isEmpty, canReachLeader(now: now) else { return }
+    let (own, messages) = waiters.held.removeAll()
     for message in messages {
       do throws(RaftError) { try node.step(message) } catch {
         log(.debug, "a proposal of \(MemberID(message.from).hex) was refused: \(error)")
@@ -105,6 +105,6 @@ extension Replica {
     for waiting in proposals.removeExpired(now: now) {
       output.failures.append((waiting.caller, node.lead == 0 ? .noLeader : .timeout))
     }
-    held.drop(now: now, electionTimeout: options.electionTimeout) { proposals.contains($0) }
+    waiters.held.drop(now: now, electionTimeout: options.electionTimeout) { proposals.contains($0) }
   }
 }

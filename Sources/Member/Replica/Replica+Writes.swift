@@ -135,6 +135,10 @@ struct ReplicaWaiters {
   var nextCommit: [() -> Void] = []
   var applied: [AppliedWaiter] = []
   var transfers: [LeadershipTransfer] = []
+  /// Changes of members that came before an earlier one was applied, with the time when they came.
+  var changes: [WaitingChange] = []
+  /// Proposals that wait for a leader.
+  var held = HeldProposals()
 }
 
 struct AppliedWaiter {

@@ -29,11 +29,7 @@ package final class Replica {
 
   package var requestIDs: RequestIDs
   package var proposals = Proposals()
-  /// Changes of members that came before an earlier one was applied, with the time when they came.
-  var waitingChanges: [WaitingChange] = []
   package var reads: Reads
-  /// Proposals that wait for a leader.
-  var held = HeldProposals()
   var writes = PendingWrites()
   var leadership = Leadership()
   var snapshots: SnapshotProgress
@@ -64,8 +60,6 @@ package final class Replica {
   }
 
   package var isLeader: Bool { node.role == .leader }
-  /// First entry that the log in memory holds.
-  package var firstLogIndex: UInt64 { entries.firstIndex }
   /// This member has no vote.
   package var isLearner: Bool { confState.learners.contains(id.rawValue) }
   var backend: any Backend { stateMachine.backend }
@@ -94,8 +88,8 @@ package final class Replica {
     if isStalled, message.type == .app { return }
     if message.type == .prop, mustWait(message, now: now) { return }
     do throws(RaftError) { try node.step(message) } catch {
-      let needsLeader = message.type == .prop && (node.lead == 0 || node.leadTransferee != 0)
-      if error == .proposalDropped, needsLeader, held.add(message, now: now) { return }
+      let needsLeader = message.type == .prop && (node.lead == 0 || node.transferee != 0)
+      if error == .proposalDropped, needsLeader, waiters.held.add(message, now: now) { return }
       throw error
     }
   }
@@ -200,7 +194,7 @@ package final class Replica {
     }
     if former != 0 {
       leadership.lostLeader = former
-      proposals.orphan(until: now + options.electionTimeout) { held.contains($0) }
+      proposals.orphan(until: now + options.electionTimeout) { waiters.held.contains($0) }
     }
     leadership.leader = leader
     leadership.leaderlessSince = leader == 0 ? now : nil
