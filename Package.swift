@@ -203,7 +203,7 @@ let package = Package(
     support("MemoryStore", uses: ["Base", "Storage"]),
     tests("BackupTests", uses: ["Base", "Platform", "Wire", "Storage", "Backup"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
-    tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage"]),
+    tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage", "MemoryStore"]),
     tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
     tests("StateMachineTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     tests(
@@ -257,14 +257,18 @@ let package = Package(
     tests("ProjectTests", uses: []),
     .target(
       name: "FuzzTargets",
-      dependencies: ["Base", "Wire", "Config", "HTTP", "Storage", "V2Tree", "StateMachine", "Discovery"],
+      dependencies: [
+        "Base", "Wire", "Config", "HTTP", "Storage", "V2Tree", "StateMachine", "Discovery", "MemoryStore",
+      ],
       path: "Tests/Fuzz/Targets", swiftSettings: settings),
     .executableTarget(
       name: "fuzz", dependencies: ["Base", "FuzzTargets"], path: "Tests/Fuzz/Program", swiftSettings: settings),
     tests("FuzzTests", uses: ["Base", "FuzzTargets"]),
     .executableTarget(
       name: "simulate",
-      dependencies: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Mirror"],
+      dependencies: [
+        "Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Mirror", "MemoryStore",
+      ],
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),
   ],

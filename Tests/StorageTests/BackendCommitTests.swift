@@ -1,12 +1,13 @@
 import Base
 import Foundation
+import MemoryStore
 import Platform
 import Testing
 
 @testable import Storage
 
 struct BackendCommitTests {
-  @Test("A killed process finds what was committed, together with its consistent index, and nothing else")
+  @Test("a killed process finds what was committed, together with its consistent index, and nothing else")
   func killKeepsCommits() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -28,7 +29,7 @@ struct BackendCommitTests {
     #expect(try openStore(folder.file("db")).consistentIndex == 8)
   }
 
-  @Test("Rows stay readable while they move from the batch to the file")
+  @Test("rows stay readable while they move from the batch to the file")
   func readableThroughout() throws {
     let folder = TemporaryFolder()
     let box = Mailbox<Int>()
@@ -48,7 +49,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("A second seal is refused while a commit is under way, and the batch goes on gathering")
+  @Test("a second seal is refused while a commit is under way, and the batch goes on gathering")
   func oneCommitAtATime() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -62,7 +63,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("A frozen view keeps what it saw, read on another thread after later writes")
+  @Test("a frozen view keeps what it saw, read on another thread after later writes")
   func frozenViewStays() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -79,7 +80,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("A view continues behind a given key, there or not")
+  @Test("a view continues behind a given key, there or not")
   func viewContinues() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -104,7 +105,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("The store's file is private to its owner and held against a second opener")
+  @Test("the store's file is private to its owner and held against a second opener")
   func privateAndLocked() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -116,7 +117,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("A file of neither format is refused and left alone")
+  @Test("a file of neither format is refused and left alone")
   func foreignFile() throws {
     let folder = TemporaryFolder()
     let bytes = Bytes(repeating: 0x41, count: 9000)
@@ -125,9 +126,9 @@ struct BackendCommitTests {
     #expect(FileManager.default.contents(atPath: path) == Data(bytes))
   }
 
-  @Test("The plain backend forgets in a crash what was not committed")
+  @Test("the store in memory forgets in a crash what was not committed")
   func memoryForgets() {
-    let store = MemoryBackend(commits: .onDemand)
+    let store = MemoryStore(commits: .onDemand)
     store.appendRow(Revision(main: 2), isTombstone: false, record: "a".bytes)
     store.put(.lease, "l".bytes, "1".bytes)
     store.consistentIndex = 3

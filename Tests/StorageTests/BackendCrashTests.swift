@@ -7,7 +7,7 @@ import Testing
 
 /// Processes that are killed. Each test runs its body in a child process.
 struct BackendCrashTests {
-  @Test("A member whose commit fails ends with a text that says why")
+  @Test("a member whose commit fails ends with a text that says why")
   func failedCommitEnds() async throws {
     let result = await #expect(
       processExitsWith: .signal(SIGABRT), observing: [\.standardErrorContent]
@@ -24,7 +24,7 @@ struct BackendCrashTests {
     #expect(text.contains("the store could not be made durable"), "\(text)")
   }
 
-  @Test("Killed in the middle of writes, commits and defragmentations, a member finds whole transactions only")
+  @Test("killed in the middle of writes, commits and defragmentations, a member finds whole transactions only")
   func killed() async throws {
     let folder = TemporaryFolder()
     for round in 0..<5 {

@@ -5,7 +5,7 @@ import Testing
 @testable import Storage
 
 struct BackendDefragmentTests {
-  @Test("Defragmenting shrinks the file while writes and commits go on, and loses none of them")
+  @Test("defragmenting shrinks the file while writes and commits go on, and loses none of them")
   func shrinksUnderWrites() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -47,7 +47,7 @@ struct BackendDefragmentTests {
     again.close()
   }
 
-  @Test("Defragmenting again and again keeps the content, and closing in the middle leaves the store whole")
+  @Test("defragmenting again and again keeps the content, and closing in the middle leaves the store whole")
   func againAndAgain() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -68,7 +68,7 @@ struct BackendDefragmentTests {
     again.close()
   }
 
-  @Test("What a crash left beside the store is removed at the next start")
+  @Test("what a crash left beside the store is removed at the next start")
   func leftovers() throws {
     let folder = TemporaryFolder()
     for name in ["db.defrag", "db.defrag-lock", "db.import", "db.import-lock"] { _ = folder.write([1], name) }

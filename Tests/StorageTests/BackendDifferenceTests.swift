@@ -8,7 +8,7 @@ import Testing
 /// the same content.
 struct BackendDifferenceTests {
   @Test(
-    "The durable backend answers as the plain one, across commits and reopening", arguments: [1, 2, 3, 4, 5, 6])
+    "the durable backend answers as the plain one, across commits and reopening", arguments: [1, 2, 3, 4, 5, 6])
   func answersAlike(seed: UInt64) throws {
     let folder = TemporaryFolder()
     let path = folder.file("db")

@@ -34,7 +34,7 @@ struct BackendFaultTests {
     store.close()
   }
 
-  @Test("A defragmentation that cannot be made leaves the store as it is")
+  @Test("a defragmentation that cannot be made leaves the store as it is")
   func noDefragmentation() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -58,7 +58,7 @@ struct BackendFaultTests {
     again.close()
   }
 
-  @Test("A store that is open in this process cannot be opened again, and is not harmed by the attempt")
+  @Test("a store that is open in this process cannot be opened again, and is not harmed by the attempt")
   func secondOpening() throws {
     let folder = TemporaryFolder()
     let path = folder.file("db")

@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import MemoryStore
 import Testing
 
 @testable import Storage
@@ -7,7 +8,7 @@ import Testing
 struct BackendImportTests {
   private let image = Bytes(GoSnapshot.bytes.dropLast(32))
 
-  @Test("A bbolt file in the store's place is taken over and kept beside")
+  @Test("a bbolt file in the store's place is taken over and kept beside")
   func takesOver() throws {
     let folder = TemporaryFolder()
     let path = folder.write(image, "db")
@@ -24,7 +25,7 @@ struct BackendImportTests {
     again.close()
   }
 
-  @Test("A takeover cut short anywhere is done again at the next start")
+  @Test("a takeover cut short anywhere is done again at the next start")
   func cutShort() throws {
     // After the import was started, and after the file got its second name.
     for isNamed in [false, true] {
@@ -39,7 +40,7 @@ struct BackendImportTests {
     }
   }
 
-  @Test("A second takeover does not touch the file kept from the first")
+  @Test("a second takeover does not touch the file kept from the first")
   func keepsBoth() throws {
     let folder = TemporaryFolder()
     _ = folder.write([1, 2, 3], "db.bbolt-1")
@@ -49,7 +50,7 @@ struct BackendImportTests {
     #expect(FileManager.default.contents(atPath: folder.file("db.bbolt-1")) == Data([1, 2, 3]))
   }
 
-  @Test("A damaged bbolt file is refused by its page, and left as it was")
+  @Test("a damaged bbolt file is refused by its page, and left as it was")
   func damaged() throws {
     let folder = TemporaryFolder()
     var bytes = image
@@ -62,14 +63,14 @@ struct BackendImportTests {
     #expect(FileManager.default.contents(atPath: path) == Data(bytes))
   }
 
-  @Test("An imported store that is not installed leaves nothing behind")
+  @Test("an imported store that is not installed leaves nothing behind")
   func notInstalled() throws {
     let folder = TemporaryFolder()
     _ = try ImportedStore(image: folder.write(image, "received"), path: folder.file("db"))
     #expect(folder.names == ["received"])
   }
 
-  @Test("An installed image replaces the store, also while a view of the old one is read")
+  @Test("an installed image replaces the store, also while a view of the old one is read")
   func installs() throws {
     let folder = TemporaryFolder()
     let old = try openStore(folder.file("db"))

@@ -6,7 +6,8 @@ import Testing
 /// When rows are read one after another, the cursor moves to the next one instead of searching. All results must be
 /// the same.
 @Suite struct BackendNeighbourTests {
-  @Test func `rows read in order are those that a search finds, holes and tombstones included`() throws {
+  @Test("rows read in order are those that a search finds, holes and tombstones included")
+  func rowsReadOrder() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     var expected: [Revision: Bytes] = [:]

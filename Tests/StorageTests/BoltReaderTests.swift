@@ -4,22 +4,22 @@ import Testing
 @testable import Storage
 
 struct BoltReaderTests {
-  @Test("A snapshot of the original shows its buckets and pairs")
+  @Test("a snapshot of the original shows its buckets and pairs")
   func readsOriginal() throws {
     let reader = try BoltReader(BoltFile(copying: GoSnapshot.bytes))
     try reader.check()
     #expect(reader.bucketNames.map { String(utf8: $0) } == Bucket.allCases.map(\.name))
-    #expect(try reader.value("cluster".bytes, "clusterVersion".bytes) == "3.4.0".bytes)
-    #expect(try reader.value("auth".bytes, "authRevision".bytes) == [0, 0, 0, 0, 0, 0, 0, 6])
-    #expect(try reader.value("auth".bytes, "none".bytes) == nil)
-    #expect(try reader.value("none".bytes, "none".bytes) == nil)
-    let record = try reader.value("key".bytes, RevisionKey.encode(Revision(main: 3), isTombstone: false))
+    #expect(try reader.value(.cluster, Key("clusterVersion")) == "3.4.0".bytes)
+    #expect(try reader.value(.auth, Key("authRevision")) == [0, 0, 0, 0, 0, 0, 0, 6])
+    #expect(try reader.value(.auth, Key("none")) == nil)
+    #expect(try reader.value(.lease, Key("none")) == nil)
+    let record = try reader.value(.key, Key(RevisionKey.encode(Revision(main: 3), isTombstone: false)))
     #expect(hex(record ?? []) == "0a03666f6f1002180320022a0462617232")
-    let tombstone = try reader.value("key".bytes, RevisionKey.encode(Revision(main: 7), isTombstone: true))
+    let tombstone = try reader.value(.key, Key(RevisionKey.encode(Revision(main: 7), isTombstone: true)))
     #expect(hex(tombstone ?? []) == "0a03612f32")
   }
 
-  @Test("A walk may begin behind any key, in trees with branches as well")
+  @Test("a walk may begin behind any key, in trees with branches as well")
   func walksBehind() throws {
     let reader = try BoltReader(BoltFile(copying: try image(of: manyRows(3_000))))
     let place = try #require(reader.bucketNames.firstIndex(of: "key".bytes))
@@ -33,7 +33,7 @@ struct BoltReaderTests {
     }
   }
 
-  @Test("The valid meta page with the greater transaction is taken, and one damaged one is lived with")
+  @Test("the valid meta page with the greater transaction is taken, and one damaged one is lived with")
   func choosesMeta() throws {
     var bytes = GoSnapshot.bytes
     #expect(try BoltReader(BoltFile(copying: bytes)).meta.transaction == 22)
@@ -43,7 +43,7 @@ struct BoltReaderTests {
     #expect(throws: BoltError.self) { try BoltReader(BoltFile(copying: bytes)) }
   }
 
-  @Test("A cut file is refused by the pages it lacks")
+  @Test("a cut file is refused by the pages it lacks")
   func cutFile() {
     for count in [0, 1, 20, 80, 4095, 4096, 8192, 12_288, 28_671] {
       #expect(throws: BoltError.self) {
@@ -52,7 +52,7 @@ struct BoltReaderTests {
     }
   }
 
-  @Test("A stored list of free pages is read, and a page neither reached nor free is found")
+  @Test("a stored list of free pages is read, and a page neither reached nor free is found")
   func storedFreeList() throws {
     for (listed, isRight) in [([6], true), ([], false), ([6, 6], false), ([5, 6], false), ([6, 900], false)] {
       let file = BoltFile(copying: withFreeList(listed.map(UInt64.init)))
@@ -61,7 +61,7 @@ struct BoltReaderTests {
     }
   }
 
-  @Test("A page reached twice is named")
+  @Test("a page reached twice is named")
   func reachedTwice() throws {
     let rows = try image(of: manyRows(3_000))
     let reader = try BoltReader(BoltFile(copying: rows))
@@ -77,7 +77,7 @@ struct BoltReaderTests {
   }
 
   @Test(
-    "Damage anywhere gives an error or other content, never a trap", arguments: [11, 12, 13, 14] as [UInt64])
+    "damage anywhere gives an error or other content, never a trap", arguments: [11, 12, 13, 14] as [UInt64])
   func survivesDamage(seed: UInt64) throws {
     var random = SeededRandom(seed: seed)
     let whole = [GoSnapshot.bytes, try image(of: manyRows(900)), withFreeList([6])]
@@ -99,17 +99,30 @@ struct BoltReaderTests {
     #expect(errors > 25)
   }
 
-  @Test("Numbers at their greatest in every field of every page give errors")
+  @Test("numbers at their greatest give errors in the structure of every page, and never a trap elsewhere")
   func extremes() throws {
     let whole = try image(of: manyRows(900))
-    for page in stride(from: 0, to: whole.count, by: 4096) {
-      for field in stride(from: 0, to: 96, by: 4) {
-        var bytes = whole
-        for place in page + field..<page + field + 4 { bytes[place] = 0xFF }
-        guard let reader = try? BoltReader(BoltFile(copying: bytes)) else { continue }
-        _ = try? reader.check()
-        _ = try? SnapshotStatus(of: reader)
+    func read(_ places: [Int]) throws {
+      var bytes = whole
+      for place in places { bytes.replaceSubrange(place..<place + 4, with: [0xFF, 0xFF, 0xFF, 0xFF]) }
+      let reader = try BoltReader(BoltFile(copying: bytes))
+      try reader.check()
+      _ = try SnapshotStatus(of: reader)
+    }
+    try read([])
+    for page in stride(from: 2 * 4096, to: whole.count, by: 4096) {
+      // The page's number, its type and count, its overflow, and where the key of its first element lies.
+      for field in [0, 4, 8, 12, 20] {
+        #expect(throws: BoltError.self, "page \(page / 4096), byte \(field)") { try read([page + field]) }
       }
+      // These may be flags, keys or values, which can have any bytes.
+      for field in stride(from: 16, to: 96, by: 4) { try? read([page + field]) }
+    }
+    // One meta page stands in for the other, but both must not be damaged. The checksum covers all their fields.
+    for field in stride(from: 16, to: 80, by: 4) where whole[field..<field + 4] != [0xFF, 0xFF, 0xFF, 0xFF] {
+      try read([field])
+      try read([4096 + field])
+      #expect(throws: BoltError.self, "byte \(field) of the meta pages") { try read([field, 4096 + field]) }
     }
   }
 

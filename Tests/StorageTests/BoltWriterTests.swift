@@ -1,11 +1,12 @@
 import Base
+import MemoryStore
 import Testing
 
 @testable import Storage
 
 struct BoltWriterTests {
   @Test(
-    "What was written is read back the same, for every size of store", arguments: [0, 1, 9, 10, 11, 300, 5_000])
+    "what was written is read back the same, for every size of store", arguments: [0, 1, 9, 10, 11, 300, 5_000])
   func roundTrip(count: Int) throws {
     let store = count == 0 ? MemoryBackend() : manyRows(count)
     let reader = try BoltReader(BoltFile(copying: try image(of: store)))
@@ -13,7 +14,7 @@ struct BoltWriterTests {
   }
 
   @Test(
-    "Random pairs of every length come back, long keys and values over many pages too",
+    "random pairs of every length come back, long keys and values over many pages too",
     arguments: [21, 22, 23] as [UInt64])
   func randomPairs(seed: UInt64) throws {
     var random = SeededRandom(seed: seed)
@@ -37,7 +38,7 @@ struct BoltWriterTests {
     }
   }
 
-  @Test("The size is known before the first byte, and slices of any size give the same image")
+  @Test("the size is known before the first byte, and slices of any size give the same image")
   func slices() throws {
     let store = manyRows(2_000)
     let whole = try image(of: store)
@@ -56,7 +57,7 @@ struct BoltWriterTests {
     }
   }
 
-  @Test("Small buckets lie in line, byte for byte as the original writes them")
+  @Test("small buckets lie in line, byte for byte as the original writes them")
   func inLine() throws {
     let store = MemoryBackend()
     store.put(.cluster, "clusterVersion".bytes, "3.4.0".bytes)
@@ -71,20 +72,20 @@ struct BoltWriterTests {
     ] { #expect(written.contains(golden)) }
   }
 
-  @Test("The first page is the original's, field by field")
+  @Test("the first page is the original's, field by field")
   func metaPage() {
     let meta = BoltMeta(pageBytes: 4096, root: 2, highWater: 7, transaction: 22)
     #expect(meta.page(number: 0) == Bytes(GoSnapshot.bytes.prefix(4096)))
   }
 
-  @Test("Changes are laid over a source in order: set, replaced, removed, emptied")
+  @Test("changes are laid over a source in order: set, replaced, removed, emptied")
   func changes() throws {
     let base = MemoryBackend()
     for key in ["b", "d", "f"] { base.put(.auth, key.bytes, key.bytes) }
     base.put(.members, "m".bytes, "m".bytes)
     base.commitAndWait()
     let changed = ChangedSource(
-      ViewSource(base.frozenView()),
+      ExportSource(base.frozenView(), v2: nil),
       setting: [
         "auth".bytes: [
           Key("a"): "1".bytes, Key("d"): "2".bytes, Key("f"): nil, Key("g"): "3".bytes, Key("h"): nil,

@@ -1,11 +1,12 @@
 import Base
 import Foundation
+import MemoryStore
 import Testing
 
 @testable import Storage
 
 struct ExchangeFileTests {
-  @Test("Hashes and sums of the original's snapshot are the original's")
+  @Test("hashes and sums of the original's snapshot are the original's")
   func hashes() throws {
     let folder = TemporaryFolder()
     let file = try SnapshotFile(path: folder.write(GoSnapshot.bytes, "snapshot"))
@@ -20,7 +21,7 @@ struct ExchangeFileTests {
       StoreHash.maintenance(try BoltView(BoltReader(BoltFile(path: file.path)))) == GoSnapshot.maintenanceHash)
   }
 
-  @Test("One changed byte is found by the digest, and a file without one is told apart")
+  @Test("one changed byte is found by the digest, and a file without one is told apart")
   func digest() throws {
     let folder = TemporaryFolder()
     var bytes = GoSnapshot.bytes
@@ -33,7 +34,7 @@ struct ExchangeFileTests {
     #expect(try bare.status().hash == GoSnapshot.statusHash)
   }
 
-  @Test("A missing, empty or foreign file gives an error, each its own")
+  @Test("a missing, empty or foreign file gives an error, each its own")
   func noSnapshot() throws {
     let folder = TemporaryFolder()
     #expect(throws: SnapshotError.failed(call: "open", path: folder.file("no"), code: ENOENT)) {
@@ -45,7 +46,7 @@ struct ExchangeFileTests {
   }
 
   @Test(
-    "Through the store and out again the hashes stay, and the restored image has its new index, term and members, and nothing of the old cluster"
+    "through the store and out again the hashes stay, and the restored image has its new index, term and members, and nothing of the old cluster"
   )
   func throughTheStore() throws {
     let folder = TemporaryFolder()

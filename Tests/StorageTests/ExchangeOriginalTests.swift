@@ -14,7 +14,7 @@ struct ExchangeOriginalTests {
     var totalSize: Int64
   }
 
-  @Test("The original's etcdctl finds no fault in our file, says of it what we say, and restores it")
+  @Test("the original's etcdctl finds no fault in our file, says of it what we say, and restores it")
   func acceptsOurFile() throws {
     let folder = TemporaryFolder()
     let store = try LMDBBackend(
@@ -48,7 +48,7 @@ struct ExchangeOriginalTests {
     taken.close()
   }
 
-  @Test("A killed member's data is taken over, and the original starts again from what we export")
+  @Test("a killed member's data is taken over, and the original starts again from what we export")
   func takesOverAndHandsBack() throws {
     let folder = TemporaryFolder()
     let member = try Original.Member(folder.file("data"))

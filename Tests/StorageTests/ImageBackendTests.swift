@@ -4,7 +4,7 @@ import Testing
 @testable import Storage
 
 struct ImageBackendTests {
-  @Test("A file read as a backend has the rows and pairs of the store made from it")
+  @Test("a file read as a backend has the rows and pairs of the store made from it")
   func sameAsStore() throws {
     let folder = TemporaryFolder()
     let snapshot = folder.write(GoSnapshot.bytes, "snapshot")

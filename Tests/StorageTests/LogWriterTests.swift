@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import MemoryStore
 import Storage
 import Testing
 import Wire
@@ -29,7 +30,8 @@ import Wire
     }
   }
 
-  @Test func `a small write is durable when it returns`() throws {
+  @Test("a small write is durable when it returns")
+  func smallWriteDurable() throws {
     let setup = try Setup()
     let syncs = setup.disk.syncs
     guard case .written(batch: 1, let work) = setup.writer.writeAtOnce(setup.task(1)) else {
@@ -39,7 +41,8 @@ import Wire
     #expect(try WAL.read(setup.disk, in: setup.directory, at: WALSnapshot()).entries == [entry(1, "v")])
   }
 
-  @Test func `what could take longer is left to the thread`() throws {
+  @Test("what could take longer is left to the thread")
+  func couldTakeLonger() throws {
     let setup = try Setup()
     let large = String(repeating: "v", count: Limits.WAL.atOnceBytes)
     let snapshot = RaftSnapshot(data: [], metadata: SnapshotMetadata(index: 1, term: 1))
@@ -60,7 +63,8 @@ import Wire
     #expect(try WAL.read(setup.disk, in: setup.directory, at: WALSnapshot()).entries.count == Int(index))
   }
 
-  @Test func `after a full disk the thread writes what the caller could not`() throws {
+  @Test("after a full disk the thread writes what the caller could not")
+  func fullDiskThread() throws {
     let setup = try Setup()
     setup.disk.failingOperation = setup.disk.operations + 1
     setup.disk.failureCode = ENOSPC
@@ -71,7 +75,8 @@ import Wire
     #expect(try WAL.read(setup.disk, in: setup.directory, at: WALSnapshot()).entries.map(\.index) == [1, 2])
   }
 
-  @Test func `after a failed sync nothing more is written`() throws {
+  @Test("after a failed sync nothing more is written")
+  func failedSyncNothing() throws {
     let setup = try Setup()
     setup.disk.failingOperation = setup.disk.operations + 2
     guard case .kept(batch: 1) = setup.writer.writeAtOnce(setup.task(1)) else {

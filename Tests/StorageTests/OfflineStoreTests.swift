@@ -4,7 +4,7 @@ import Testing
 @testable import Storage
 
 struct OfflineStoreTests {
-  @Test("A store of ours is rewritten densely with the same content, and only while nobody has it open")
+  @Test("a store of ours is rewritten densely with the same content, and only while nobody has it open")
   func ours() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
@@ -29,7 +29,7 @@ struct OfflineStoreTests {
     #expect(folder.names.allSatisfy { !$0.contains("defrag") })
   }
 
-  @Test("A bbolt file stays one, with the same content")
+  @Test("a bbolt file stays one, with the same content")
   func bolt() throws {
     let folder = TemporaryFolder()
     let path = folder.write(Bytes(GoSnapshot.bytes.dropLast(32)), "db")
@@ -40,7 +40,7 @@ struct OfflineStoreTests {
     #expect(folder.names == ["db"])
   }
 
-  @Test("Nothing, and what is no store, is refused and left alone")
+  @Test("nothing, and what is no store, is refused and left alone")
   func refusals() throws {
     let folder = TemporaryFolder()
     #expect(throws: BackendError.failed(call: "open", path: folder.file("no"), code: 2)) {
@@ -51,7 +51,7 @@ struct OfflineStoreTests {
     #expect(folder.names == ["foreign"])
   }
 
-  @Test("A restored store can go on at a later revision with everything before compacted")
+  @Test("a restored store can go on at a later revision with everything before compacted")
   func bumped() throws {
     let folder = TemporaryFolder()
     let file = try SnapshotFile(path: folder.write(GoSnapshot.bytes, "snapshot"))

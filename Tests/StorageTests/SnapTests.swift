@@ -1,7 +1,9 @@
 import Base
-import Storage
+import MemoryStore
 import Testing
 import Wire
+
+@testable import Storage
 
 @Suite("Snapshot files")
 struct SnapTests {
@@ -62,7 +64,7 @@ struct SnapTests {
     #expect(try store.newest { _ in true } == snapshot(10))
     let left = try disk.names(in: "/data/snap")
     #expect(left.filter { $0.hasSuffix(".broken") }.count == 3)
-    #expect(try store.files().map(\.index) == [10, 5])
+    #expect(try store.names().map(\.index) == [10, 5])
   }
 
   @Test("a snapshot the log does not know is passed over and stays")
@@ -76,7 +78,7 @@ struct SnapTests {
     #expect(try store.newest(knownToLogIn: "/data/wal") == snapshot(5))
     _ = try wal.saveSnapshot(WALSnapshot(index: 15, term: 1))
     #expect(try store.newest(knownToLogIn: "/data/wal") == snapshot(15))
-    #expect(try store.files().count == 2)
+    #expect(try store.names().count == 2)
   }
 
   @Test("what a crash left half made goes at start")
@@ -92,7 +94,7 @@ struct SnapTests {
     for index in 1...8 { try store.save(snapshot(UInt64(index))) }
     for index in 1...3 { disk.put(store.databasePath(index: UInt64(index)), [1]) }
     #expect(try store.purge(keep: 5) == [name(1), name(2), name(3)])
-    #expect(try store.files().map(\.index) == [8, 7, 6, 5, 4])
+    #expect(try store.names().map(\.index) == [8, 7, 6, 5, 4])
   }
 
   @Test("a received store is adopted under its index and released when overtaken")

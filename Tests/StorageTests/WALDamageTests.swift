@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 import Wire
@@ -70,7 +71,7 @@ struct WALDamageTests {
     #expect(error == .damaged(.checksum, path: path, offset: start))
     #expect(error?.description.hasPrefix("walpb: crc mismatch at offset \(start) of \(path)") == true)
     #expect(disk.bytes(of: path) == bytes)
-    #expect(disk.nodes[path + ".broken"] == nil)
+    #expect((try? disk.exists(path + ".broken")) == false)
   }
 
   @Test("a changed bit is never taken for a torn end, wherever the record's padding lies")

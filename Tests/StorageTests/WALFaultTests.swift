@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import MemoryStore
 import Storage
 import Testing
 import Wire

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 import Wire

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 import Wire
@@ -219,7 +220,7 @@ struct WALTests {
       try WAL.open(disk, in: directory, at: WALSnapshot(), options: smallFiles())
     }
     #expect(throws: WALError.fileNotFound(directory: "/data/none")) {
-      disk.nodes["/data/none"] = MemoryDisk.Node(isDirectory: true)
+      try disk.makeDirectory("/data/none")
       return try WAL.open(disk, in: "/data/none", at: WALSnapshot(), options: smallFiles())
     }
   }

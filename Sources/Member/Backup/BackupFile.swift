@@ -1,4 +1,5 @@
 import Base
+import Storage
 
 /// One file of a backup. Its name says everything that is needed to find a moment:
 ///
@@ -46,7 +47,9 @@ extension BackupFile {
     guard parts.count >= 4, parts[1].first == "r", let revision = Int64(parts[1].dropFirst()), revision >= 0,
       let from = BackupTime(name: parts[2])
     else { return nil }
-    let numbers = parts[0].split(separator: "-", omittingEmptySubsequences: false).map { Self.index($0) }
+    let numbers = parts[0].split(separator: "-", omittingEmptySubsequences: false).map {
+      number(hex16: $0.utf8)
+    }
     if parts.count == 4, parts[3] == "db", numbers.count == 1, let index = numbers[0] {
       self = .snapshot(at: index, revision: revision, taken: from)
     } else if parts.count == 5, parts[4] == "log", numbers.count == 2, let first = numbers[0],
@@ -57,10 +60,5 @@ extension BackupFile {
     } else {
       return nil
     }
-  }
-
-  private static func index(_ text: some StringProtocol) -> UInt64? {
-    guard text.utf8.count == 16, let bytes = bytes(hex: text), bytes.count == 8 else { return nil }
-    return bytes.reduce(0) { $0 << 8 | UInt64($1) }
   }
 }

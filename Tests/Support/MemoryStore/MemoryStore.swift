@@ -40,7 +40,6 @@ package final class MemoryStore: DurableStore {
   package func completeCommit() {
     guard let sealed, !isReported, shortage == nil else { return }
     for write in sealed { write(durable) }
-    durable.commitAndWait()
     isReported = true
     onCommitted()
   }
@@ -75,7 +74,6 @@ package final class MemoryStore: DurableStore {
         return true
       }
     }
-    copy.commitAndWait()
     return copy
   }
 

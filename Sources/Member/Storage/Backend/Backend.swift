@@ -103,3 +103,43 @@ extension FrozenView {
     _ bucket: Bucket, _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
   ) { scan(bucket, after: nil, visit) }
 }
+
+/// Visits pairs in order and behind `after`, until `visit` returns false.
+func visitInOrder(
+  _ pairs: [(key: Bytes, value: Bytes)], after: Bytes?,
+  _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
+) {
+  for (key, value) in pairs.sorted(by: { compareBytes($0.key, $1.key) < 0 }) {
+    if let after, compareBytes(key, after) <= 0 { continue }
+    if !key.withUnsafeBytes({ k in value.withUnsafeBytes { v in visit(k, v) } }) { return }
+  }
+}
+
+/// A backend that writes to no disk, and so has nothing to commit.
+package protocol DisklessBackend: Backend {}
+
+extension DisklessBackend {
+  package func row(
+    at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void
+  ) -> Bool {
+    var isFound = false
+    scanRows(from: revision, through: revision) { _, isTombstone, record in
+      body(record, isTombstone)
+      isFound = true
+      return false
+    }
+    return isFound
+  }
+
+  var storedIndex: UInt64 {
+    self.get(.meta, MetaKey.consistentIndex.bytes)?.withUnsafeBytes(MetaKey.decode) ?? 0
+  }
+
+  package var pendingOperations: Int { 0 }
+  package var hasUnsealed: Bool { false }
+  package var isCommitting: Bool { false }
+  @discardableResult package func seal() -> Bool { true }
+  package func commitAndWait() {}
+  package func reapCommit() {}
+  package func endTurn() {}
+}

@@ -1,143 +1,100 @@
 import Base
 
-/// The backend in memory, for tests and the simulator: the same behaviour, with a disk that can forget.
+/// A backend without a disk, for state that need not outlive the process. Nothing ever waits for a commit.
 ///
 /// It shares no code with the durable one, so that tests can compare the two.
-package final class MemoryBackend: Backend {
-  package enum Commits: Sendable {
-    /// `seal` makes the batch durable at once.
-    case immediately
-    /// `seal` only starts a commit. `completeCommit` ends it.
-    case onDemand
+package final class MemoryBackend: DisklessBackend {
+  private var content: Content = Content()
+  private var deletedCount: Int = 0
+  private var lastRevision: Revision = Revision(main: -1)
+  package private(set) var sizeInUseBytes: Int64 = 4 * 4096
+  package var sizeBytes: Int64 { sizeInUseBytes }
+
+  private struct Row {
+    let revision: Revision
+    let isTombstone: Bool
+    /// Nil if the row is deleted. It stays in place until half of all rows are, so that a compaction is not quadratic.
+    var record: Bytes?
+    var sizeBytes: Int64 { record.map { Int64($0.count + 28) } ?? 0 }
   }
 
-  private var state = MemoryState()
-  private let commits: Commits
-  private let onCommitted: @Sendable () -> Void
-  /// Number of undo steps that belong to the commit in progress.
-  private var sealedSteps: Int?
-  private var isReported = false
+  private struct Content {
+    var rows: [Row] = []
+    var tables: [Bucket: [Key: Bytes]] = [:]
 
-  package init(commits: Commits = .immediately, onCommitted: @escaping @Sendable () -> Void = {}) {
-    self.commits = commits
-    self.onCommitted = onCommitted
+    func pairs(_ bucket: Bucket) -> [(key: Bytes, value: Bytes)] {
+      tables[bucket, default: [:]].sorted { $0.key < $1.key }.map { ($0.key.bytes, $0.value) }
+    }
+
+    func scanRows(from: Revision, through: Revision, _ visit: (Revision, Bool, UnsafeRawBufferPointer) -> Bool)
+    {
+      for row in rows[rows.lowerBound { $0.revision < from }...] {
+        if row.revision > through { return }
+        if row.record?.withUnsafeBytes({ visit(row.revision, row.isTombstone, $0) }) == false { return }
+      }
+    }
   }
+
+  package init() {}
 
   package func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
-    state.append(revision, isTombstone: isTombstone, record: record)
-  }
-
-  package func row(
-    at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void
-  ) -> Bool {
-    guard let row = state.row(at: revision) else { return false }
-    row.record.withUnsafeBytes { body($0, row.isTombstone) }
-    return true
+    invariant(revision > lastRevision, "row \(revision) appended after \(lastRevision)")
+    lastRevision = revision
+    let row: Row = Row(revision: revision, isTombstone: isTombstone, record: record)
+    content.rows.append(row)
+    sizeInUseBytes += row.sizeBytes
   }
 
   package func scanRows(
     from: Revision, through: Revision,
     _ visit: (_ revision: Revision, _ isTombstone: Bool, _ record: UnsafeRawBufferPointer) -> Bool
-  ) {
-    let rows = state.rows
-    var place = rows.lowerBound { $0.revision < from }
-    while place < rows.count, rows[place].revision <= through {
-      let row = rows[place]
-      place += 1
-      if row.isDeleted { continue }
-      if !row.record.withUnsafeBytes({ visit(row.revision, row.isTombstone, $0) }) { return }
-    }
+  ) { content.scanRows(from: from, through: through, visit) }
+
+  package func deleteRow(_ revision: Revision, isTombstone: Bool) {
+    let place: Int = content.rows.lowerBound { $0.revision < revision }
+    guard place < content.rows.count, content.rows[place].revision == revision else { return }
+    sizeInUseBytes -= content.rows[place].sizeBytes
+    content.rows[place].record = nil
+    deletedCount += 1
+    guard deletedCount > content.rows.count / 2 else { return }
+    content.rows.removeAll { $0.record == nil }
+    deletedCount = 0
   }
 
-  package func deleteRow(_ revision: Revision, isTombstone: Bool) { state.delete(revision) }
+  package func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) { set(bucket, key, value) }
+  package func delete(_ bucket: Bucket, _ key: Bytes) { set(bucket, key, nil) }
+  package func get(_ bucket: Bucket, _ key: Bytes) -> Bytes? { content.tables[bucket]?[Key(key)] }
+  package func pairs(_ bucket: Bucket) -> [(key: Bytes, value: Bytes)] { content.pairs(bucket) }
 
-  package func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) { state.set(bucket, Key(key), value) }
-  package func delete(_ bucket: Bucket, _ key: Bytes) { state.set(bucket, Key(key), nil) }
-  package func get(_ bucket: Bucket, _ key: Bytes) -> Bytes? { state.table(bucket)[Key(key)] }
-
-  package func pairs(_ bucket: Bucket) -> [(key: Bytes, value: Bytes)] {
-    state.table(bucket).sorted { $0.key < $1.key }.map { ($0.key.bytes, $0.value) }
+  private func set(_ bucket: Bucket, _ key: Bytes, _ value: Bytes?) {
+    sizeInUseBytes += Int64((value?.count ?? 0) - (get(bucket, key)?.count ?? 0))
+    content.tables[bucket, default: [:]][Key(key)] = value
   }
 
   package var consistentIndex: UInt64 {
-    get { state.consistentIndex }
-    set { state.setConsistentIndex(newValue) }
+    get { storedIndex }
+    set {
+      invariant(newValue >= storedIndex, "consistent index \(newValue) below \(storedIndex)")
+      if newValue > 0 { put(.meta, MetaKey.consistentIndex.bytes, MetaKey.encode(newValue)) }
+    }
   }
 
-  package var pendingOperations: Int { state.undo.count - (sealedSteps ?? 0) }
-  package var hasUnsealed: Bool { pendingOperations > 0 }
-  package var isCommitting: Bool { sealedSteps != nil }
+  package func frozenView() -> any FrozenView { View(content) }
 
-  @discardableResult package func seal() -> Bool {
-    if isCommitting { return false }
-    if state.undo.isEmpty { return true }
-    sealedSteps = state.undo.count
-    if commits == .immediately { completeCommit() }
-    return true
-  }
+  private final class View: FrozenView {
+    private let content: Content
+    init(_ content: Content) { self.content = content }
 
-  /// The current commit becomes durable, as if the commit thread had reported it.
-  package func completeCommit() {
-    guard let steps = sealedSteps, !isReported else { return }
-    state.undo.removeFirst(steps)
-    sealedSteps = 0
-    isReported = true
-    onCommitted()
-  }
-
-  package func reapCommit() {
-    guard isReported else { return }
-    isReported = false
-    sealedSteps = nil
-  }
-
-  package func commitAndWait() {
-    completeCommit()
-    reapCommit()
-    seal()
-    completeCommit()
-    reapCommit()
-  }
-
-  package func endTurn() {}
-
-  package var sizeBytes: Int64 { state.bytes + 4 * 4096 }
-  package var sizeInUseBytes: Int64 { state.bytes + 4 * 4096 }
-
-  package func frozenView() -> any FrozenView { MemoryView(state.durable) }
-
-  /// Drops everything that was not durable, as a crash does.
-  package func crash() {
-    state.rollBack()
-    sealedSteps = nil
-    isReported = false
-  }
-
-  /// A new backend with the durable state, as after a restart.
-  package func reopened(commits: Commits? = nil, onCommitted: @escaping @Sendable () -> Void = {})
-    -> MemoryBackend
-  {
-    let other = MemoryBackend(commits: commits ?? self.commits, onCommitted: onCommitted)
-    other.state = state.durable
-    return other
-  }
-
-  /// Replaces the content with that of `view`, durable at once: a received snapshot.
-  package func load(_ view: any FrozenView) {
-    var loaded = MemoryState()
-    for bucket in Bucket.allCases {
-      view.scan(bucket) { key, value in
-        if bucket != .key {
-          loaded.set(bucket, Key(Bytes(key)), Bytes(value))
-        } else if let (revision, isTombstone) = RevisionKey.decode(key) {
-          loaded.append(revision, isTombstone: isTombstone, record: Bytes(value))
-        }
-        return true
+    func scan(
+      _ bucket: Bucket, after: Bytes?,
+      _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
+    ) {
+      guard bucket == .key else { return visitInOrder(content.pairs(bucket), after: after, visit) }
+      let last: Revision = after?.withUnsafeBytes(RevisionKey.decode)?.revision ?? Revision(main: -1)
+      content.scanRows(from: last, through: Revision(main: .max, sub: .max)) { revision, isTombstone, record in
+        revision == last
+          || RevisionKey.encode(revision, isTombstone: isTombstone).withUnsafeBytes { visit($0, record) }
       }
     }
-    loaded.undo = []
-    state = loaded
-    sealedSteps = nil
-    isReported = false
   }
 }

@@ -62,18 +62,6 @@ package final class BoltReader: Sendable {
     }
   }
 
-  /// The value of a key. Nil if the bucket or the key does not exist.
-  package func value(_ bucket: Bytes, _ key: Bytes) throws(BoltError) -> Bytes? {
-    guard let place = buckets.firstIndex(where: { $0.name == bucket }) else { return nil }
-    var found: Bytes?
-    try scan(place) { name, value in
-      let order = key.withUnsafeBytes { compareBytes(name, $0) }
-      if order == 0 { found = Bytes(value) }
-      return order < 0
-    }
-    return found
-  }
-
   private static func readBuckets(_ pages: BoltPages, _ root: UInt64) throws(BoltError) -> [(
     name: Bytes, root: Root
   )] {

@@ -16,18 +16,6 @@ package protocol BoltSource: AnyObject {
 
 extension BoltReader: BoltSource {}
 
-/// A frozen view as a source.
-package final class ViewSource: BoltSource {
-  private let view: any FrozenView
-  package init(_ view: any FrozenView) { self.view = view }
-
-  package let bucketNames = Bucket.allCases.map { $0.name.bytes }
-  package func scan(
-    _ bucket: Int, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) { view.scan(Bucket.allCases[bucket], after: after, visit) }
-}
-
 /// A source with some pairs set or removed, or whole buckets emptied: a restored snapshot differs from its file in
 /// this way.
 package final class ChangedSource: BoltSource {

@@ -1,7 +1,7 @@
 import Base
 
 /// A file with a store as a backend that is only read: tools compute from it what members compute from theirs.
-package final class ImageBackend: Backend {
+package final class ImageBackend: DisklessBackend {
   private let image: any StoreImage
 
   /// Checks the file first, so that later reads cannot fail.
@@ -11,18 +11,6 @@ package final class ImageBackend: Backend {
       try image.check()
       try image.checkContent()
     } catch { throw .damaged(path: file.path, error) }
-  }
-
-  package func row(
-    at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void
-  ) -> Bool {
-    var isFound = false
-    scanRows(from: revision, through: revision) { _, isTombstone, record in
-      body(record, isTombstone)
-      isFound = true
-      return false
-    }
-    return isFound
   }
 
   package func scanRows(
@@ -66,17 +54,10 @@ package final class ImageBackend: Backend {
   package func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) { refuse() }
   package func delete(_ bucket: Bucket, _ key: Bytes) { refuse() }
   package var consistentIndex: UInt64 {
-    get { get(.meta, MetaKey.consistentIndex.bytes).flatMap { $0.withUnsafeBytes(MetaKey.decode) } ?? 0 }
+    get { storedIndex }
     set { refuse() }
   }
   private func refuse() -> Never { broken("a write to a store file that is only read") }
 
-  package let pendingOperations = 0
-  package let hasUnsealed = false
-  package let isCommitting = false
-  package func seal() -> Bool { true }
-  package func commitAndWait() {}
-  package func reapCommit() {}
-  package func endTurn() {}
   package func frozenView() -> any FrozenView { broken("a frozen view of a store file: read the file itself") }
 }

@@ -62,13 +62,13 @@ package final class SnapshotFile {
   private static func image(_ file: BoltFile, _ path: String) throws(SnapshotError) -> any StoreImage {
     if let image: any StoreImage = try defaultStoreEngine.image(of: file, path: path) { return image }
     let image: BoltReader
-    do throws(BoltError) { image = try BoltReader(file) } catch { throw .damaged(path: path, error) }
-    do { try V2TreeCopy.checkVersion(in: image, path) } catch let error as BoltError {
-      throw .damaged(path: path, error)
-    } catch let error as LaterRelease {
+    let version: UInt64?
+    do throws(BoltError) {
+      image = try BoltReader(file)
+      version = try V2TreeCopy.version(in: image)
+    } catch { throw .damaged(path: path, error) }
+    do throws(LaterRelease) { try DiskFormat.v2Copy.check(version ?? 1, path) } catch {
       throw .laterRelease(error)
-    } catch {
-      broken("an error of no known type: \(error)")
     }
     return image
   }
@@ -151,26 +151,6 @@ package final class SnapshotFile {
     try SnapshotWriter(changed).write(to: target, withDigest: false)
     do throws(BackendError) { try StoreFile.syncDirectory(of: target) } catch {
       throw .failed(call: "sync", path: target, code: EIO)
-    }
-  }
-}
-
-/// A checked bbolt file as a frozen view. `MemoryBackend` loads a snapshot from it.
-package final class BoltView: FrozenView {
-  private let reader: BoltReader
-
-  package init(_ reader: BoltReader) throws(BoltError) {
-    try reader.check()
-    self.reader = reader
-  }
-
-  package func scan(
-    _ bucket: Bucket, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) {
-    guard let place = reader.bucketNames.firstIndex(of: bucket.name.bytes) else { return }
-    do throws(BoltError) { try reader.scan(place, after: after, visit) } catch {
-      broken("a checked bbolt file changed under its reader: \(error)")
     }
   }
 }

@@ -17,7 +17,7 @@ package final class SnapshotWriter {
   private var isDone = false
 
   package init(_ source: any BoltSource) { writer = BoltWriter(source) }
-  package convenience init(_ view: any FrozenView) { self.init(ViewSource(view)) }
+  package convenience init(_ view: any FrozenView) { self.init(ExportSource(view, v2: nil)) }
 
   /// Counts about `pairs` more pairs. True when the size is known. A million rows take about a tenth of a second.
   package func count(pairs: Int = .max) throws(BoltError) -> Bool {

@@ -21,16 +21,16 @@ package struct V2TreeCopy: Sendable, Equatable {
   /// Written from version 2 on.
   private static let versionKey = "version".bytes
 
-  /// Throws if a later release has written the bucket.
-  static func checkVersion(in image: BoltReader, _ path: String) throws {
-    guard let place = image.bucketNames.firstIndex(of: bucket) else { return }
+  /// The version of the bucket. Nil if it has none.
+  static func version(in image: BoltReader) throws(BoltError) -> UInt64? {
+    guard let place = image.bucketNames.firstIndex(of: bucket) else { return nil }
     var version: UInt64?
     // Not through the tree: a key without its last byte sorts right before the whole one.
     try image.scan(place, after: versionKey.dropLast()) { key, value in
       if Bytes(key) == versionKey { version = DiskFormat.parsed(Bytes(value)) }
       return false
     }
-    if let version { try DiskFormat.v2Copy.check(version, path) }
+    return version
   }
 
   /// Nil if there is no such bucket, or if the file was changed since: Go's etcd, restored from such a file, keeps
@@ -73,14 +73,14 @@ package struct V2TreeCopy: Sendable, Equatable {
 
 /// A store with its v2 keys, as clients receive it.
 package final class ExportSource: BoltSource {
-  private let store: ViewSource
+  private let view: any FrozenView
   private let v2: V2TreeCopy?
 
   package init(_ view: any FrozenView, v2: V2TreeCopy?) {
-    store = ViewSource(view)
+    self.view = view
     self.v2 = v2
     // The name of its bucket sorts behind those of the store.
-    bucketNames = store.bucketNames + (v2 == nil ? [] : [V2TreeCopy.bucket])
+    bucketNames = Bucket.allCases.map { $0.name.bytes } + (v2 == nil ? [] : [V2TreeCopy.bucket])
   }
 
   package let bucketNames: [Bytes]
@@ -88,7 +88,7 @@ package final class ExportSource: BoltSource {
     _ bucket: Int, after: Bytes?,
     _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
   ) {
-    if bucket < store.bucketNames.count { return store.scan(bucket, after: after, visit) }
+    if bucket < Bucket.allCases.count { return view.scan(Bucket.allCases[bucket], after: after, visit) }
     v2?.visit(after: after, visit)
   }
 }

@@ -60,7 +60,7 @@ final class LMDBImage: StoreImage {
       pairs.append((Bytes(key), Bytes(value)))
       return true
     }
-    LongKey.visit(pairs, after: after, visit)
+    visitInOrder(pairs, after: after, visit)
   }
 
   private func longPairs(_ bucket: Bucket) throws(BoltError) -> [(key: Bytes, value: Bytes)] {

@@ -108,9 +108,7 @@ final class LMDBReader {
     standsOn = nil
     isScanning = true
     defer { isScanning = false }
-    var name = RowName(from)
-    withUnsafeBytes(of: &name.bytes) { bytes in
-      var key = MDB_val(UnsafeRawBufferPointer(rebasing: bytes[..<RevisionKey.plainLength]))
+    withRowKey(from, isTombstone: false) { key in
       var value = MDB_val()
       var code = mdb_cursor_get(rows, &key, &value, MDB_SET_RANGE)
       while code == 0 {
@@ -166,7 +164,7 @@ final class LMDBReader {
       pairs.append((Bytes(key), Bytes(value)))
       return true
     }
-    LongKey.visit(pairs, after: after, visit)
+    visitInOrder(pairs, after: after, visit)
   }
 
   private func longPairs(_ bucket: Bucket) -> [(key: Bytes, value: Bytes)] {
@@ -218,12 +216,15 @@ private func compareBytes(_ a: UnsafeRawBufferPointer, _ b: Bytes) -> Int {
   b.withUnsafeBytes { Base.compareBytes(a, $0) }
 }
 
-/// The key of a row, without an allocation.
-struct RowName {
-  var bytes: (UInt64, UInt64, UInt64) = (0, 0, 0)
-
-  init(_ revision: Revision, isTombstone: Bool = false) {
-    withUnsafeMutableBytes(of: &bytes) { RevisionKey.store(revision, isTombstone: isTombstone, in: $0) }
+/// The key of a row for the duration of the call, without an allocation.
+@inline(__always)
+func withRowKey<Result>(_ revision: Revision, isTombstone: Bool, _ body: (inout MDB_val) -> Result) -> Result {
+  var name: (UInt64, UInt64, UInt64) = (0, 0, 0)
+  return withUnsafeMutableBytes(of: &name) { bytes in
+    RevisionKey.store(revision, isTombstone: isTombstone, in: bytes)
+    let count: Int = isTombstone ? RevisionKey.tombstoneLength : RevisionKey.plainLength
+    var key: MDB_val = MDB_val(mv_size: count, mv_data: bytes.baseAddress)
+    return body(&key)
   }
 }
 

@@ -44,12 +44,9 @@ struct LMDBWriter: ~Copyable {
 
   /// Rows must come in ascending order, above every row of the table.
   func append(_ revision: Revision, isTombstone: Bool, _ record: UnsafeRawBufferPointer) throws(BackendError) {
-    var name = RowName(revision, isTombstone: isTombstone)
-    let code = withUnsafeBytes(of: &name.bytes) { bytes in
-      let count = isTombstone ? RevisionKey.tombstoneLength : RevisionKey.plainLength
-      var key = MDB_val(UnsafeRawBufferPointer(rebasing: bytes[..<count]))
-      var value = MDB_val(record)
-      return mdb_cursor_put(rows, &key, &value, UInt32(MDB_APPEND))
+    var value = MDB_val(record)
+    let code = withRowKey(revision, isTombstone: isTombstone) {
+      mdb_cursor_put(rows, &$0, &value, UInt32(MDB_APPEND))
     }
     invariant(code != MDB_KEYEXIST, "row \(revision) is not above the rows of the store")
     try checkWrite(code)
@@ -57,11 +54,8 @@ struct LMDBWriter: ~Copyable {
 
   /// Missing rows are ignored.
   func deleteRow(_ revision: Revision, isTombstone: Bool) throws(BackendError) {
-    var name = RowName(revision, isTombstone: isTombstone)
-    let code = withUnsafeBytes(of: &name.bytes) { bytes in
-      let count = isTombstone ? RevisionKey.tombstoneLength : RevisionKey.plainLength
-      var key = MDB_val(UnsafeRawBufferPointer(rebasing: bytes[..<count]))
-      return mdb_del(handle, environment.table(.key), &key, nil)
+    let code = withRowKey(revision, isTombstone: isTombstone) {
+      mdb_del(handle, environment.table(.key), &$0, nil)
     }
     if code != MDB_NOTFOUND { try checkWrite(code) }
   }

@@ -1,5 +1,4 @@
 import Base
-import COpenSSL
 
 /// Pairs of small buckets whose key is too long for LMDB. In etcd, names of users and roles have no limit.
 ///
@@ -11,9 +10,7 @@ enum LongKey {
   static func isLong(_ key: Bytes) -> Bool { key.count > Limits.Store.keyBytes }
 
   static func name(_ bucket: Bucket, _ key: Bytes) -> Bytes {
-    var digest = Bytes(repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
-    SHA256(key, key.count, &digest)
-    return [bucket.rawValue] + digest
+    [bucket.rawValue] + key.withUnsafeBytes { Digest256.of($0) }
   }
 
   static func pack(_ key: Bytes, _ value: Bytes) -> Bytes {
@@ -30,17 +27,5 @@ enum LongKey {
     let count = Int(UInt32(littleEndian: packed.loadUnaligned(as: UInt32.self)))
     invariant(packed.count >= 4 + count, "a long key of \(count) bytes in \(packed.count)")
     return (Bytes(packed[4..<4 + count]), Bytes(packed[(4 + count)...]))
-  }
-
-  /// Visits the pairs of a bucket, including those with long keys, in order and behind `after`, until `visit` returns
-  /// false.
-  static func visit(
-    _ pairs: [(key: Bytes, value: Bytes)], after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) {
-    for (key, value) in pairs.sorted(by: { compareBytes($0.key, $1.key) < 0 }) {
-      if let after, compareBytes(key, after) <= 0 { continue }
-      if !key.withUnsafeBytes({ k in value.withUnsafeBytes { v in visit(k, v) } }) { return }
-    }
   }
 }

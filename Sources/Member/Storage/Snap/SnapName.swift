@@ -14,7 +14,7 @@ package struct SnapName: Equatable, Comparable, Sendable {
   package init?(_ text: String) {
     let characters = Array(text.utf8)
     guard characters.count == 38, characters[16] == UInt8(ascii: "-"), text.hasSuffix(".snap"),
-      let term = number(characters[0..<16]), let index = number(characters[17..<33])
+      let term = number(hex16: characters[0..<16]), let index = number(hex16: characters[17..<33])
     else { return nil }
     self.init(term: term, index: index)
   }

@@ -36,11 +36,7 @@ package struct SnapStore {
   }
 
   /// Snapshot files by name, newest first, readable or not.
-  package func files() throws(SnapError) -> [SnapName] {
-    try onDisk { () throws(DiskError) in try names() }
-  }
-
-  private func names() throws(DiskError) -> [SnapName] {
+  func names() throws(DiskError) -> [SnapName] {
     try disk.names(in: directory).compactMap(SnapName.init).sorted(by: >)
   }
 
@@ -134,8 +130,7 @@ package struct SnapStore {
   package func releaseDatabases(before index: UInt64) throws(SnapError) {
     try onDisk { () throws(DiskError) in
       for name in try disk.names(in: directory) where name.hasSuffix(".snap.db") {
-        guard let bytes = bytes(hex: name.dropLast(8)), bytes.count == 8 else { continue }
-        if bytes.reduce(0, { $0 << 8 | UInt64($1) }) >= index { continue }
+        guard let found: UInt64 = number(hex16: name.utf8.dropLast(8)), found < index else { continue }
         log(.warning, "found orphaned .snap.db file; deleting: \(name)")
         try disk.remove(path(name))
       }

@@ -15,7 +15,8 @@ struct WALName: Equatable, Comparable, Sendable {
   init?(_ text: String) {
     let characters = Array(text.utf8)
     guard characters.count == 37, characters[16] == UInt8(ascii: "-"), text.hasSuffix(".wal"),
-      let sequence = number(characters[0..<16]), sequence < .max, let firstIndex = number(characters[17..<33])
+      let sequence = number(hex16: characters[0..<16]), sequence < .max,
+      let firstIndex = number(hex16: characters[17..<33])
     else { return nil }
     self.init(sequence: sequence, firstIndex: firstIndex)
   }
@@ -25,8 +26,8 @@ struct WALName: Equatable, Comparable, Sendable {
   static func < (a: WALName, b: WALName) -> Bool { a.sequence < b.sequence }
 }
 
-/// Accepts hex digits only. The standard conversion would also accept a sign.
-func number(_ digits: ArraySlice<UInt8>) -> UInt64? {
-  guard let bytes = bytes(hex: String(decoding: digits, as: UTF8.self)), bytes.count == 8 else { return nil }
-  return bytes.reduce(0) { $0 << 8 | UInt64($1) }
+/// Reads a number in the name of a file: 16 hex digits. The standard conversion would also accept a sign.
+package func number(hex16 digits: some Collection<UInt8>) -> UInt64? {
+  guard digits.count == 16, digits.allSatisfy({ hexValue($0) != nil }) else { return nil }
+  return UInt64(String(decoding: digits, as: UTF8.self), radix: 16)
 }
