@@ -205,7 +205,9 @@ let package = Package(
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage", "MemoryStore"]),
     tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
-    tests("StateMachineTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
+    tests("V2TreeTests", uses: ["Base", "Wire", "V2Tree", "Golden"]),
+    tests(
+      "StateMachineTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Golden", "MemoryStore"]),
     tests(
       "ServicesTests",
       uses: [

@@ -6,7 +6,8 @@ import Wire
 @testable import StateMachine
 
 @Suite struct AlarmTests {
-  @Test func alarmsAreKeptAsKeysAndComeBack() {
+  @Test("alarms are kept as keys and come back")
+  func alarmsKeptKeys() {
     let backend = MemoryBackend()
     let alarms = Alarms(backend: backend)
     let member = MemberID(0xd01f_a0eb_dd07_c5a4)
@@ -25,7 +26,8 @@ import Wire
     #expect(backend.pairs(.alarm).count == 1)
   }
 
-  @Test func anAlarmOfNoKindByNobodyHasNoRow() {
+  @Test("an alarm of no kind by nobody has no row")
+  func alarmNoKind() {
     let backend = MemoryBackend()
     let alarms = Alarms(backend: backend)
     #expect(alarms.activate(.none, by: .none) == AlarmMember())
@@ -40,12 +42,14 @@ import Wire
     RequestOp(request: .requestPut(PutRequest(key: [1], value: Bytes(repeating: 0, count: size))))
   }
 
-  @Test func aPutCostsItsBytesAndAnOverhead() {
+  @Test("a put costs its bytes and an overhead")
+  func putCostsBytes() {
     #expect(Quota.cost(PutRequest(key: [1, 2], value: [1, 2, 3])) == 261)
     #expect(Quota.leaseCost == 64)
   }
 
-  @Test func aTransactionCostsItsDearerBranchNestedPutsIncluded() {
+  @Test("a transaction costs its dearer branch, nested puts included")
+  func transactionCostsDearer() {
     let nested = RequestOp(request: .requestTxn(TxnRequest(success: [put(10)], failure: [put(20), put(1)])))
     let txn = TxnRequest(success: [put(100)], failure: [nested, put(0), RequestOp()])
     #expect(Quota.cost(txn) == 277 + 258 + 257)
@@ -53,19 +57,20 @@ import Wire
     #expect(Quota.cost(TxnRequest(success: [RequestOp(request: .requestRange(RangeRequest()))])) == 0)
   }
 
-  @Test func zeroMeansTwoGiBAndANegativeQuotaNone() {
+  @Test("zero means 2 GiB, and a negative quota none")
+  func zeroMeansTwo() {
     #expect(Quota(quotaBackendBytes: 0).limitBytes == 2_147_483_648)
     #expect(Quota(quotaBackendBytes: -1).limitBytes == nil)
     #expect(Quota(quotaBackendBytes: -1).admits(cost: .max, sizeBytes: .max))
     #expect(!Quota(quotaBackendBytes: -1).isNearlyFull(sizeBytes: .max))
   }
 
-  @Test func whatReachesTheQuotaIsRefusedWhatCostsNothingPasses() {
+  @Test("what reaches the quota is refused, what costs nothing passes")
+  func reachesQuotaRefused() {
     let quota = Quota(quotaBackendBytes: 1_000)
     #expect(quota.admits(cost: 99, sizeBytes: 900))
     #expect(!quota.admits(cost: 100, sizeBytes: 900))
     #expect(quota.admits(cost: 0, sizeBytes: 5_000))
     #expect(!quota.isNearlyFull(sizeBytes: 799) && quota.isNearlyFull(sizeBytes: 800))
-    #expect(quota.remaining(sizeBytes: 400) == 600)
   }
 }

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 import Wire
@@ -8,14 +9,14 @@ import Wire
 
 /// A state machine that is fed with entries, as in a member.
 private final class Replica {
-  private(set) var backend = MemoryBackend()
+  private(set) var backend = MemoryStore()
   private(set) var stateMachine: StateMachine
   private var index: UInt64 = 0
   var who = Credential.nobody
 
   init() { stateMachine = Self.stateMachine(backend) }
 
-  private static func stateMachine(_ backend: MemoryBackend) -> StateMachine {
+  private static func stateMachine(_ backend: MemoryStore) -> StateMachine {
     let tree = V2Store()
     var options = StateMachine.Options(quota: Quota(quotaBackendBytes: -1), seed: 1)
     options.hashPassword = { "hash of \($0)".bytes }

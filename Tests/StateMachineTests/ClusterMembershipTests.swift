@@ -1,4 +1,5 @@
 import Base
+import Golden
 import Storage
 import Testing
 import Wire
@@ -33,7 +34,8 @@ import Wire
     }
   }
 
-  @Test func sha1MatchesItsPublishedVectors() {
+  @Test("SHA-1 matches its published vectors")
+  func shaMatchesPublished() {
     #expect(hex(SHA1.digest([])) == "da39a3ee5e6b4b0d3255bfef95601890afd80709")
     #expect(hex(SHA1.digest("abc".bytes)) == "a9993e364706816aba3e25717850c26c9cd0d89d")
     #expect(
@@ -43,7 +45,8 @@ import Wire
       hex(SHA1.digest(Bytes(repeating: 0x61, count: 10_000))) == "a080cbda64850abb7b7f67ee875ba068074ff6fe")
   }
 
-  @Test func idsAreThoseOfGo() {
+  @Test("IDs are those of Go")
+  func idsGo() {
     func id(_ port: Int) -> MemberID {
       MemberRecord(name: "m", peerURLs: ["http://127.0.0.1:\(port)"], clusterToken: "tok-interop").id
     }
@@ -56,7 +59,8 @@ import Wire
     #expect(late.id.hex == "5aadb5c4aeaf1db5")
   }
 
-  @Test func recordsAreWrittenAsGoWritesThem() throws {
+  @Test("records are written as Go writes them")
+  func recordsWrittenGo() throws {
     let first = MemberRecord(
       id: MemberID(7_585_732_241_447_472_124), peerURLs: ["http://127.0.0.1:42191"], name: "m1")
     #expect(
@@ -75,7 +79,8 @@ import Wire
     #expect(MemberRecord(json: #"{"id":5,"peerURLs":null}"#.bytes)?.peerURLs == [])
   }
 
-  @Test func membersComeBackFromASnapshotOfGo() throws {
+  @Test("members come back from a snapshot of Go")
+  func membersComeBack() throws {
     try tree.recover(V2Golden.snapshot.bytes)
     try membership.recover()
     #expect(membership.ids.map(\.hex) == ["6945ef485cb44bfc", "9b179123b67580be", "ef682e59c713f921"])
@@ -85,7 +90,8 @@ import Wire
     #expect(membership.clientURLs.first == "http://127.0.0.1:42171")
   }
 
-  @Test func changesReachTheTreeTheBucketsAndTheNextStart() throws {
+  @Test("changes reach the tree, the buckets and the next start")
+  func changesReachTree() throws {
     let one = member(0x10, "http://a", name: "one")
     let two = member(0x20, "http://b", isLearner: true)
     for it in [one, two] { try membership.apply(change(it.isLearner ? .addLearnerNode : .addNode, it)) }
@@ -105,7 +111,8 @@ import Wire
     #expect(again.members == membership.members && again.removed == membership.removed)
   }
 
-  @Test func changesAreRefusedAsGoRefusesThem() throws {
+  @Test("changes are refused as Go refuses them")
+  func changesRefusedGo() throws {
     for it in [member(1, "http://a"), member(2, "http://b", isLearner: true), member(3, "http://c")] {
       membership.add(it)
     }
@@ -128,7 +135,8 @@ import Wire
     #expect(MembershipError.tooManyLearners.text == "membership: too many learner members in cluster")
   }
 
-  @Test func newURLsDoNotPromoteALearner() throws {
+  @Test("new URLs do not promote a learner")
+  func newUrlsNot() throws {
     membership.add(member(2, "http://b", isLearner: true))
     try membership.apply(change(.updateNode, member(2, "http://new")))
     #expect(membership[MemberID(2)] == member(2, "http://new", isLearner: true))
@@ -136,7 +144,8 @@ import Wire
     #expect(membership[MemberID(2)]?.isLearner == true)
   }
 
-  @Test func membersKnownBeforeTheLogAreNoObstacleToIt() throws {
+  @Test("members known before the log are no obstacle to it")
+  func membersKnownLog() throws {
     let one = member(1, "http://a", name: "one")
     membership.adopt([one], clusterID: ClusterID(9))
     #expect(membership.clusterID == ClusterID(9) && membership.ids == [MemberID(1)])
@@ -146,7 +155,8 @@ import Wire
     #expect(tree.index == 1)
   }
 
-  @Test func versionsCompareByNumber() {
+  @Test("versions compare by number")
+  func versionsCompareNumber() {
     #expect(SemanticVersion("3.4.23") == SemanticVersion(major: 3, minor: 4, patch: 23))
     #expect(SemanticVersion("3.4.23+swift")?.clusterVersion.text == "3.4.0")
     #expect(SemanticVersion(major: 3, minor: 10) > SemanticVersion(major: 3, minor: 9, patch: 99))
@@ -178,7 +188,8 @@ import Wire
     StrictReconfiguration(members: members) { !down.contains($0.rawValue) }
   }
 
-  @Test func addingNeedsAQuorumOfStartedAndOfConnected() {
+  @Test("adding needs a quorum of started and of connected")
+  func addingNeedsQuorum() {
     func add(_ check: StrictReconfiguration, learner: Bool = false) -> ReconfigurationRefusal? {
       refusal { () throws(ReconfigurationRefusal) in try check.checkAdd(isLearner: learner) }
     }
@@ -195,7 +206,8 @@ import Wire
     #expect(add(strict(members(started: 3, learners: 1), down: [4])) == nil)
   }
 
-  @Test func removingKeepsAQuorumOfActiveMembers() {
+  @Test("removing keeps a quorum of active members")
+  func removingKeepsQuorum() {
     func remove(_ check: StrictReconfiguration, _ id: UInt64, active: Bool = true) -> ReconfigurationRefusal? {
       refusal { () throws(ReconfigurationRefusal) in try check.checkRemove(MemberID(id), isActive: active) }
     }
@@ -208,7 +220,8 @@ import Wire
     #expect(remove(strict(members(started: 1)), 1) == .notEnoughStartedMembers)
   }
 
-  @Test func onlyAStartedLearnerIsPromoted() {
+  @Test("only a started learner is promoted")
+  func onlyStartedLearner() {
     func promote(_ check: StrictReconfiguration, _ id: UInt64) -> ReconfigurationRefusal? {
       refusal { () throws(ReconfigurationRefusal) in try check.checkPromote(MemberID(id)) }
     }

@@ -9,18 +9,20 @@ import Wire
 @Suite struct ClusterVersionPolicyTests {
   private func version(_ text: String) -> SemanticVersion? { SemanticVersion(text + ".0") }
 
-  @Test(arguments: [
-    // current, lowest, target, next
-    ("", "", "", "3.0"), ("", "3.4", "", "3.4"), ("", "3.5", "", "3.5"),
-    ("3.4", "3.5", "", "3.5"), ("3.0", "3.5", "", "3.5"), ("3.5", "3.5", "", ""), ("3.5", "", "", ""),
-    // A 3.4 with --next-cluster-version-compatible came in.
-    ("3.5", "3.4", "", "3.4"), ("3.5", "3.3", "", ""),
-    // A cluster of 3.6 stays one when a member of ours comes in, and goes down only when it is told to.
-    ("3.6", "3.5", "", ""), ("3.6", "3.5", "3.5", "3.5"), ("3.6", "3.4", "3.5", ""),
-    // Held.
-    ("3.4", "3.5", "3.4", ""), ("3.5", "3.5", "3.4", ""), ("3.5", "3.4", "3.4", "3.4"),
-  ])
-  func `the leader follows the lowest member, or the target`(
+  @Test(
+    "the leader follows the lowest member, or the target",
+    arguments: [
+      // current, lowest, target, next
+      ("", "", "", "3.0"), ("", "3.4", "", "3.4"), ("", "3.5", "", "3.5"),
+      ("3.4", "3.5", "", "3.5"), ("3.0", "3.5", "", "3.5"), ("3.5", "3.5", "", ""), ("3.5", "", "", ""),
+      // A 3.4 with --next-cluster-version-compatible came in.
+      ("3.5", "3.4", "", "3.4"), ("3.5", "3.3", "", ""),
+      // A cluster of 3.6 stays one when a member of ours comes in, and goes down only when it is told to.
+      ("3.6", "3.5", "", ""), ("3.6", "3.5", "3.5", "3.5"), ("3.6", "3.4", "3.5", ""),
+      // Held.
+      ("3.4", "3.5", "3.4", ""), ("3.5", "3.5", "3.4", ""), ("3.5", "3.4", "3.4", "3.4"),
+    ])
+  func leaderFollowsLowest(
     _ example: (current: String, lowest: String, target: String, next: String)
   ) {
     let policy = ClusterVersionPolicy(
@@ -29,7 +31,8 @@ import Wire
     #expect(policy.next(after: version(example.current)) == version(example.next))
   }
 
-  @Test func `a downgrade ends when all members are of its target`() throws {
+  @Test("a downgrade ends when all members are of its target")
+  func downgradeEndsAll() throws {
     let target = try #require(version("3.5"))
     let policy = ClusterVersionPolicy(own: target, lowest: target, target: target)
     let patched = try #require(SemanticVersion("3.5.30"))
@@ -68,7 +71,8 @@ import Wire
     return found
   }
 
-  @Test func `entries of 3.6 set the version and the attributes, also when they come again after a crash`()
+  @Test("entries of 3.6 set the version and the attributes, also when they come again after a crash")
+  func entriesSetVersion()
     throws
   {
     backend.consistentIndex = 9
@@ -81,7 +85,8 @@ import Wire
     #expect(found[MemberID(7)]?.name == "a" && found[MemberID(7)]?.clientURLs == ["http://a:2"])
   }
 
-  @Test func `an announced downgrade is stored as Go stores it`() throws {
+  @Test("an announced downgrade is stored as Go stores it")
+  func announcedDowngradeStored() throws {
     apply(.downgradeInfoSet(DowngradeInfoSetRequest(enabled: true, ver: "3.5.0")), index: 1)
     #expect(
       backend.get(.cluster, "downgrade".bytes) == #"{"target-version":"3.5.0","enabled":true}"#.bytes)
@@ -91,14 +96,15 @@ import Wire
     #expect(try restarted().downgradeTarget == nil)
   }
 
-  @Test func `a held version survives a restart, and ends with the next version`() throws {
-    let applier = V2Applier(store: tree, membership: membership)
-    _ = applier.apply(V2Request(method: "PUT", path: MembershipPath.version, val: "3.4.0", quorum: true))
+  @Test("a held version survives a restart, and ends with the next version")
+  func heldVersionSurvives() throws {
+    _ = membership.applyToTree(
+      V2Request(method: "PUT", path: MembershipPath.version, val: "3.4.0", quorum: true))
     #expect(membership.isHeld && membership.version?.text == "3.4.0")
     #expect(try restarted().downgradeTarget?.text == "3.4.0")
     // Go members of 3.5 would end if they found this row.
     #expect(backend.get(.cluster, "downgrade".bytes) == nil)
-    _ = applier.apply(V2Request(method: "PUT", path: MembershipPath.version, val: "3.5.0"))
+    _ = membership.applyToTree(V2Request(method: "PUT", path: MembershipPath.version, val: "3.5.0"))
     #expect(!membership.isHeld)
     #expect(try !restarted().isHeld)
   }

@@ -1,11 +1,13 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 import Wire
 
 @testable import StateMachine
 
-@Test func `compactions of the past and the future are refused`() throws {
+@Test("compactions of the past and the future are refused")
+func compactionsPastFuture() throws {
   let test = TestStore()
   test.put("a", "1")
   test.put("a", "2")
@@ -18,7 +20,8 @@ import Wire
   #expect(test.store.compactRevision == 2)
 }
 
-@Test func `a compaction keeps the newest record of each key and a tombstone at its own revision`() throws {
+@Test("a compaction keeps the newest record of each key and a tombstone at its own revision")
+func compactionKeepsNewest() throws {
   let test = TestStore()
   test.put("a", "1")  // 2
   test.put("b", "1")  // 3
@@ -40,7 +43,8 @@ import Wire
   #expect(test.store.counters.compactedRows == 5)
 }
 
-@Test func `compactions are done in slices, one after the other, and tell when they are done`() throws {
+@Test("compactions are done in slices, one after the other, and tell when they are done")
+func compactionsDoneSlices() throws {
   let test = TestStore()
   for number in 0..<6_000 { test.put("key\(number % 3_000)", "\(number)") }
   test.put("last", "")
@@ -60,7 +64,8 @@ import Wire
   test.store.index.checkStructure()
 }
 
-@Test func `rows of several runs are removed in ascending order`() {
+@Test("rows of several runs are removed in ascending order")
+func rowsSeveralRuns() {
   var work = CompactionWork()
   var random = SeededRandom(seed: 3)
   var all: [Int64] = []
@@ -77,9 +82,10 @@ import Wire
   #expect(!work.isRemoving && work.pendingRows == 0)
 }
 
-@Test func `a compaction waits while the backend has much to commit`() throws {
+@Test("a compaction waits while the backend has much to commit")
+func compactionWaitsWhile() throws {
   let leases = TestLeases()
-  let backend = MemoryBackend(commits: .onDemand)
+  let backend = MemoryStore(commits: .onDemand)
   let store = Store(backend: backend, leases: leases)
   var changes: [Change] = []
   for _ in 0...Limits.Compaction.unsealedOperations {
@@ -96,7 +102,8 @@ import Wire
   #expect(store.compactSlice() == .working)
 }
 
-@Test func `an unfinished compaction goes on after a restart`() throws {
+@Test("an unfinished compaction goes on after a restart")
+func unfinishedCompactionGoes() throws {
   let test = TestStore()
   for number in 0..<3_000 { test.put("key\(number % 10)", "\(number)") }
   let all = RangeRequest(key: [0], rangeEnd: [0])
@@ -116,7 +123,8 @@ import Wire
   #expect(try test.range(all) == before)
 }
 
-@Test func `the revision does not go back when everything up to it was compacted`() throws {
+@Test("the revision does not go back when everything up to it was compacted")
+func revisionNotGo() throws {
   let test = TestStore()
   test.put("a", "1")
   test.delete("a")
@@ -135,7 +143,8 @@ import Wire
   #expect(test.store.currentRevision == 5 && test.store.compactRevision == 5)
 }
 
-@Test func `a crash at any point of a compaction brings no key back`() throws {
+@Test("a crash at any point of a compaction brings no key back")
+func crashAnyPoint() throws {
   let original = TestStore()
   for number in 0..<300 {
     if number % 3 == 2 {
@@ -160,7 +169,8 @@ import Wire
   }
 }
 
-@Test func `random histories read the same after any compaction`() throws {
+@Test("random histories read the same after any compaction")
+func randomHistoriesRead() throws {
   var random = SeededRandom(seed: 11)
   let whole = TestStore()
   let compacted = TestStore()

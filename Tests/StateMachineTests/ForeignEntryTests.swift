@@ -34,7 +34,8 @@ import Wire
     return stateMachine.apply(entry, now: Instant(nanoseconds: 0), needsReply: { _ in false })
   }
 
-  @Test func `What cannot be read changes nothing`() {
+  @Test("what cannot be read changes nothing")
+  func cannotReadChanges() {
     let before = tree.save()
     for type in [.normal, .confChange, .confChangeV2, .unrecognized(9)] as [EntryType] {
       let applied = apply(type, [0xFF, 0xFF, 1, 2])
@@ -47,7 +48,8 @@ import Wire
     #expect(tree.save() == before && stateMachine.store.currentRevision == 1)
   }
 
-  @Test func `An alarm of no kind by nobody, which an earlier member took into its log, is applied`() {
+  @Test("an alarm of no kind by nobody, which an earlier member took into its log, is applied")
+  func alarmNoKindNobody() {
     let request = InternalRaftRequest(
       body: .alarm(AlarmRequest(action: .activate)), header: RequestHeader(id: 1))
     guard case .alarm(let reply) = apply(.normal, request.encoded()).result else {
@@ -57,7 +59,8 @@ import Wire
     #expect(reply.alarms.isEmpty && backend.pairs(.alarm).isEmpty)
   }
 
-  @Test func `Members stay who can decide something, and each is itself`() throws {
+  @Test("members stay who can decide something, and each is itself")
+  func membersStayCan() throws {
     #expect(apply(.confChange, change(.removeNode, 0).encoded()).change?.isAccepted == false)
     let other = MemberRecord(id: MemberID(9), peerURLs: ["http://127.0.0.1:9"])
     #expect(apply(.confChange, change(.addNode, 10, other).encoded()).change?.isAccepted == false)

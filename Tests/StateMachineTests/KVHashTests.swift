@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 import Wire
@@ -18,7 +19,8 @@ private func goldenStore() throws -> TestStore {
   return test
 }
 
-@Test func `hashes are those of etcd`() throws {
+@Test("hashes are those of etcd")
+func hashesEtcd() throws {
   #expect(try TestStore().hash() == 1_084_519_789)
   let test = try goldenStore()
   #expect(test.store.currentRevision == 8)
@@ -28,7 +30,8 @@ private func goldenStore() throws -> TestStore {
   #expect(try test.hash() == 4_218_292_806)
 }
 
-@Test func `hashes after a compaction are those of etcd, before and after its rows are gone`() throws {
+@Test("hashes after a compaction are those of etcd, before and after its rows are gone")
+func hashesCompactionEtcd() throws {
   let test = try goldenStore()
   try test.store.compact(at: 6)
   for _ in 0..<2 {
@@ -42,7 +45,8 @@ private func goldenStore() throws -> TestStore {
   #expect(try test.hash() == 1_100_338_470)
 }
 
-@Test func `the hash before a compaction is that of its revision`() throws {
+@Test("the hash before a compaction is that of its revision")
+func hashCompactionRevision() throws {
   let test = try goldenStore()
   try test.store.compact(at: 5)
   func hash(before compacted: Int64) throws(RPCStatus) -> UInt32 {
@@ -57,7 +61,8 @@ private func goldenStore() throws -> TestStore {
   #expect(try hash(before: 5) == later)
 }
 
-@Test func `tombstones at the compacted revision do not count, though we keep them and older members do not`()
+@Test("tombstones at the compacted revision do not count, though we keep them and older members do not")
+func tombstonesCompactedRevision()
   throws
 {
   let test = try goldenStore()
@@ -71,7 +76,8 @@ private func goldenStore() throws -> TestStore {
   #expect(try test.hash() == 3_221_892_700)
 }
 
-@Test func `a hash is the same in slices, with writes between them, and after a restart`() throws {
+@Test("a hash is the same in slices, with writes between them, and after a restart")
+func hashSameSlices() throws {
   var random = SeededRandom(seed: 5)
   let test = TestStore()
   for step in 0..<1_500 {
@@ -95,7 +101,8 @@ private func goldenStore() throws -> TestStore {
   #expect(try test.hash(revision) == whole.hash)
 }
 
-@Test func `a compaction between two slices begins the hash anew or ends it`() throws {
+@Test("a compaction between two slices begins the hash anew or ends it")
+func compactionBetweenTwo() throws {
   let test = TestStore()
   for step in 0..<100 { test.put("k\(step % 10)", "\(step)") }
   let early = try HashComputation(store: test.store, revision: 50)

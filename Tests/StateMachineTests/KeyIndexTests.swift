@@ -16,7 +16,8 @@ private func exampleIndex() -> KeyIndex {
   return index
 }
 
-@Test func `a key's state follows its lives`() {
+@Test("a key's state follows its lives")
+func keyStateFollows() {
   let index = exampleIndex()
   let key = "foo".bytes
   #expect(index.state(key, at: 0) == nil)
@@ -33,11 +34,12 @@ private func exampleIndex() -> KeyIndex {
 }
 
 @Test(
+  "a compaction drops what no later reader can reach and keeps a tombstone at its own revision",
   arguments: [
     (1, []), (2, [1]), (4, [1]), (5, [1, 2]), (6, [1, 2, 5]), (7, [1, 2, 5]), (8, [1, 2, 5, 6]),
     (10, [1, 2, 5, 6, 8]), (11, [1, 2, 5, 6, 8, 10]),
   ] as [(Int64, [Int64])])
-func `a compaction drops what no later reader can reach and keeps a tombstone at its own revision`(
+func compactionDropsNo(
   at: Int64, dropped: [Int64]
 ) {
   var index = exampleIndex()
@@ -48,14 +50,16 @@ func `a compaction drops what no later reader can reach and keeps a tombstone at
   index.checkStructure()
 }
 
-@Test func `versions and created revisions survive a compaction`() {
+@Test("versions and created revisions survive a compaction")
+func versionsCreatedRevisions() {
   var index = exampleIndex()
   _ = index.compactAll(at: 9)
   #expect(
     index.state("foo".bytes, at: 9) == KeyState(modified: Revision(main: 8), created: 6, version: 2))
 }
 
-@Test func `a put after a tombstone begins a new life`() {
+@Test("a put after a tombstone begins a new life")
+func putTombstoneBegins() {
   var index = exampleIndex()
   let outcome = index.put("foo".bytes, at: Revision(main: 12, sub: 3))
   #expect(outcome.created == 12 && outcome.version == 1 && outcome.previous == nil)
@@ -65,7 +69,8 @@ func `a compaction drops what no later reader can reach and keeps a tombstone at
   #expect(index.put("foo".bytes, at: Revision(main: 14)).wasLeased)
 }
 
-@Test func `restored rows give the index that the changes gave`() {
+@Test("restored rows give the index that the changes gave")
+func restoredRowsGive() {
   var index = KeyIndex()
   func restore(_ main: Int64, _ created: Int64, _ version: Int64, dead: Bool) {
     "foo".bytes.withUnsafeBytes {
@@ -83,7 +88,8 @@ func `a compaction drops what no later reader can reach and keeps a tombstone at
   index.checkStructure()
 }
 
-@Test func `a tombstone whose put was compacted is restored and goes with the next compaction`() {
+@Test("a tombstone whose put was compacted is restored and goes with the next compaction")
+func tombstoneWhosePut() {
   var index = KeyIndex()
   "foo".bytes.withUnsafeBytes {
     index.restore($0, at: Revision(main: 5), created: 0, version: 0, isTombstone: true, isLeased: false)
@@ -95,7 +101,8 @@ func `a compaction drops what no later reader can reach and keeps a tombstone at
   #expect(index.keyCount == 0)
 }
 
-@Test func `ranges follow etcd's rules for their end`() {
+@Test("ranges follow etcd's rules for their end")
+func rangesFollowEtcd() {
   var index = KeyIndex()
   for (offset, key) in ["a", "b", "ba", "c", "d"].enumerated() {
     _ = index.put(key.bytes, at: Revision(main: Int64(offset) + 2))
@@ -115,7 +122,8 @@ func `a compaction drops what no later reader can reach and keeps a tombstone at
   #expect(index.liveKey(rank: 5) == nil)
 }
 
-@Test func `keys with zeros, long prefixes and huge lengths keep their order`() {
+@Test("keys with zeros, long prefixes and huge lengths keep their order")
+func keysZerosLong() {
   var index = KeyIndex()
   var keys: [Bytes] = [
     [0], [0, 0], [0, 0, 0], [255], [255, 255], "a".bytes, [97, 0], [97, 0, 0, 0, 0, 0, 0, 0, 0],

@@ -15,7 +15,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     return lessor
   }
 
-  @Test func grantingChecksIDAndTTLAndRaisesShortOnes() throws {
+  @Test("granting checks ID and TTL and raises short ones")
+  func grantingChecksId() throws {
     let lessor = lessor()
     #expect(try lessor.grant(LeaseID(1), ttl: 60, now: at(0)) == 60)
     for ttl in [-5, 0, 1, 2] as [Int64] {
@@ -27,7 +28,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(throws: LeaseError.notFound) { try lessor.grant(.none, ttl: 5, now: at(0)) }
   }
 
-  @Test func aLeaseIsStoredAsGoStoresItAndComesBackWithItsFullTime() throws {
+  @Test("a lease is stored as Go stores it and comes back with its full time")
+  func leaseStoredGo() throws {
     let id = LeaseID(0x7921_a207_b8a7_8b0a)
     _ = try lessor().grant(id, ttl: 600, now: at(0))
     let row = backend.pairs(.lease).first
@@ -41,7 +43,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(again.state(of: LeaseID(5), now: at(0)) == nil)
   }
 
-  @Test func revokingGivesTheKeysInBytewiseOrderAndForgetsTheLease() throws {
+  @Test("revoking gives the keys in bytewise order and forgets the lease")
+  func revokingGivesKeys() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 10, now: at(0))
     for key in ["b", "a", "ab", "\u{1}", "a\u{0}"] { lessor.attach(LeaseID(1), key: Key(key)) }
@@ -54,7 +57,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(throws: LeaseError.notFound) { try lessor.renew(LeaseID(1), now: at(1)) }
   }
 
-  @Test func renewingPutsTheDeadlineOffAndAnExpiredLeaseIsRefused() throws {
+  @Test("renewing puts the deadline off and an expired lease is refused")
+  func renewingPutsDeadline() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 10, now: at(0))
     #expect(try lessor.renew(LeaseID(1), now: at(9)) == .renewed(ttl: 10))
@@ -66,7 +70,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(throws: LeaseError.notPrimary) { try lessor.renew(LeaseID(1), now: at(1)) }
   }
 
-  @Test func onlyThePrimaryExpires() throws {
+  @Test("only the primary expires")
+  func onlyPrimaryExpires() throws {
     let lessor = lessor(primary: false)
     _ = try lessor.grant(LeaseID(1), ttl: 2, now: at(0))
     #expect(lessor.expiring(now: at(100)).isEmpty && lessor.nextExpiry == nil)
@@ -77,7 +82,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(lessor.expiring(now: at(200)).isEmpty)
   }
 
-  @Test func aRevocationThatGetsLostIsProposedAgain() throws {
+  @Test("a revocation that gets lost is proposed again")
+  func revocationGetsLost() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 2, now: at(0))
     #expect(lessor.expiring(now: at(2)) == [LeaseID(1)])
@@ -89,7 +95,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(lessor.nextExpiry == nil)
   }
 
-  @Test func aStormOfLeasesIsCutIntoSlices() throws {
+  @Test("a storm of leases is cut into slices")
+  func stormLeasesCut() throws {
     let lessor = lessor()
     for id in 1...2_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 2, now: at(0)) }
     #expect(lessor.expiring(now: at(2)).count == 16, "sixteen at once")
@@ -111,7 +118,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(now > 3.4 && now < 3.7)
   }
 
-  @Test func aNewLeaderSpreadsLeasesThatWouldExpireTogether() throws {
+  @Test("a new leader spreads leases that would expire together")
+  func newLeaderSpreads() throws {
     let lessor = lessor(primary: false)
     for id in 1...3_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 5, now: at(0)) }
     lessor.promote(now: at(10), extension: .seconds(1))
@@ -124,7 +132,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(perSecond.values.allSatisfy { $0 <= 1_000 })
   }
 
-  @Test func checkpointsCarryTheRemainingTimeToTheNextLeader() throws {
+  @Test("checkpoints carry the remaining time to the next leader")
+  func checkpointsCarryRemaining() throws {
     let options = LessorOptions(checkpoints: true, persistsCheckpoints: true)
     let first = lessor(options)
     _ = try first.grant(LeaseID(1), ttl: 1_000, now: at(0))
@@ -146,14 +155,16 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(second.state(of: LeaseID(1), now: at(401))?.remaining == 1_000)
   }
 
-  @Test func checkpointsStayInMemoryWithoutTheOption() throws {
+  @Test("checkpoints stay in memory without the option")
+  func checkpointsStayMemory() throws {
     let lessor = lessor(LessorOptions(checkpoints: true))
     _ = try lessor.grant(LeaseID(1), ttl: 1_000, now: at(0))
     lessor.checkpoint(LeaseID(1), remainingTTL: 700, now: at(1))
     #expect(hex(backend.pairs(.lease)[0].value) == "080110e807")
   }
 
-  @Test func leasesAreListedByTheirDeadline() throws {
+  @Test("leases are listed by their deadline")
+  func leasesListedDeadline() throws {
     let lessor = lessor()
     for (id, ttl) in [(3, 30), (1, 50), (2, 10)] as [(Int64, Int64)] {
       _ = try lessor.grant(LeaseID(id), ttl: ttl, now: at(0))
@@ -162,8 +173,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
   }
 
   /// Compares random grants, renewals, revokes, changes of leader and passing time with a simple table of deadlines.
-  @Test(arguments: 1...20)
-  func everyLeaseExpiresAtItsDeadlineAndNotBefore(seed: Int) throws {
+  @Test("every lease expires at its deadline and not before", arguments: 1...20)
+  func everyLeaseExpires(seed: Int) throws {
     var random = SeededRandom(seed: UInt64(seed))
     let lessor = lessor()
     var deadlines: [LeaseID: Double] = [:]

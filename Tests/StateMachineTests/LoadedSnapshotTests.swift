@@ -42,7 +42,8 @@ import Wire
     }
   }
 
-  @Test func `Keys, leases, revision and compaction are the leader's afterwards`() throws {
+  @Test("keys, leases, revision and compaction are the leader's afterwards")
+  func keysLeasesRevision() throws {
     let leader = Subject()
     leader.apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 7)))
     for number in 0..<500 { leader.put("k\(number)", "v\(number)", lease: number % 3 == 0 ? 7 : 0) }
@@ -69,7 +70,8 @@ import Wire
     #expect(arrived.store.keyCount == 0 && behind.content.count == 499)
   }
 
-  @Test func `What is written afterwards goes to the store that arrived`() throws {
+  @Test("what is written afterwards goes to the store that arrived")
+  func writtenAfterwardsGoes() throws {
     let leader = Subject()
     leader.put("a", "1")
     let behind = Subject()

@@ -26,7 +26,7 @@ struct PlaceTests {
     backend.get(.meta, MetaKey.term.bytes).flatMap { $0.withUnsafeBytes(MetaKey.decode) }
   }
 
-  @Test("The store has the term of its last entry, and entries applied again do not bring back an older one")
+  @Test("the store has the term of its last entry, and entries applied again do not bring back an older one")
   func termOfLastEntry() {
     let first = machine()
     apply(first, 1, term: 1)
@@ -41,7 +41,7 @@ struct PlaceTests {
     #expect(term == 5)
   }
 
-  @Test("Members are stored as Go writes them, unless the store is ahead of their entry")
+  @Test("members are stored as Go writes them, unless the store is ahead of their entry")
   func members() {
     let state = machine()
     apply(state, 7, term: 2)

@@ -32,9 +32,11 @@ import Wire
     return (try? SnapshotValidator.check(RaftSnapshot(data: data ?? tree.save()), reader)) != nil
   }
 
-  @Test func `A member's own state is taken`() throws { #expect(try isTaken()) }
+  @Test("a member's own state is taken")
+  func memberOwnState() throws { #expect(try isTaken()) }
 
-  @Test func `A tree that cannot be read, or that names no members as it should, is refused`() throws {
+  @Test("a tree that cannot be read, or that names no members as it should, is refused")
+  func treeCannotRead() throws {
     #expect(try !isTaken([]))
     #expect(try !isTaken("{}".bytes))
     let good = String(utf8: tree.save())
@@ -44,17 +46,20 @@ import Wire
       try !isTaken(good.replacing("\"CurrentIndex\":", with: "\"CurrentIndex\":9223372036854775807").bytes))
   }
 
-  @Test func `Rows that no member writes are refused`() throws {
+  @Test("rows that no member writes are refused")
+  func rowsNoMember() throws {
     backend.put(.alarm, [0xFF], [])
     #expect(try !isTaken())
   }
 
-  @Test func `A revision that nothing can follow is refused`() throws {
+  @Test("a revision that nothing can follow is refused")
+  func revisionNothingCan() throws {
     add(.max, KeyValue(key: "a".bytes, createRevision: 2, modRevision: .max, version: 2))
     #expect(try !isTaken())
   }
 
-  @Test func `A record that is none is refused`() throws {
+  @Test("a record that is none is refused")
+  func recordNoneRefused() throws {
     backend.appendRow(Revision(main: 3), isTombstone: false, record: [0xFF, 0xFF])
     #expect(try !isTaken())
   }

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 
@@ -17,7 +18,8 @@ import Testing
     estimate.largest(10).first { $0.prefix == prefix.bytes }?.share ?? SpaceEstimate.Share()
   }
 
-  @Test func `a small store is read whole`() {
+  @Test("a small store is read whole")
+  func smallStoreRead() {
     let test = TestStore()
     for number in 0..<10 { test.put("/registry/pods/\(number)", String(repeating: "v", count: 100)) }
     test.put("plain", "v")
@@ -28,7 +30,8 @@ import Testing
     #expect(estimate.total.keys == 11 && estimate.total.oldBytes == 0)
   }
 
-  @Test func `the history of one busy key is found among many quiet ones`() {
+  @Test("the history of one busy key is found among many quiet ones")
+  func historyBusyKey() {
     let test = TestStore()
     for number in 0..<2_000 { test.put("/quiet/keys/\(number)", "v") }
     for _ in 0..<500 { test.put("/busy/key/a", String(repeating: "v", count: 1_000)) }
@@ -39,7 +42,8 @@ import Testing
     #expect((1_900...2_100).contains(estimate.total.keys))
   }
 
-  @Test func `what a compaction removed is not counted`() throws {
+  @Test("what a compaction removed is not counted")
+  func compactionRemovedNot() throws {
     let test = TestStore()
     for _ in 0..<50 { test.put("a/b/c", String(repeating: "v", count: 100)) }
     #expect(estimate(test.store, samples: 100).total.oldBytes > 4_000)
@@ -48,7 +52,8 @@ import Testing
     #expect(estimate(test.store, samples: 100).total.oldBytes == 0)
   }
 
-  @Test func `an empty store, and one that shrinks meanwhile, are no problem`() {
+  @Test("an empty store, and one that shrinks meanwhile, are no problem")
+  func emptyStoreShrinks() {
     let test = TestStore()
     #expect(estimate(test.store, samples: 100).total == SpaceEstimate.Share())
     for number in 0..<50 { test.put("k\(number)", "v") }

@@ -22,7 +22,8 @@ private func request(_ change: (inout RangeRequest) -> Void = { _ in }) -> Range
 
 private func keys(_ response: RangeResponse) -> [String] { response.kvs.map { String(utf8: $0.key) } }
 
-@Test func `a limit cuts the answer but not the count`() throws {
+@Test("a limit cuts the answer but not the count")
+func limitCutsAnswer() throws {
   let test = filled()
   let page = try test.range(request { $0.limit = 2 })
   #expect(keys(page) == ["k1", "k2"] && page.more && page.count == 3)
@@ -32,7 +33,8 @@ private func keys(_ response: RangeResponse) -> [String] { response.kvs.map { St
   #expect(keys(past) == ["k1"] && past.more && past.count == 2 && past.header?.revision == 5)
 }
 
-@Test func `a page reads no more rows than it answers`() throws {
+@Test("a page reads no more rows than it answers")
+func pageReadsNo() throws {
   let test = TestStore()
   for number in 0..<500 { test.put("k\(number)", "v") }
   let page = try test.store.plan(request { $0.limit = 10 })
@@ -41,7 +43,8 @@ private func keys(_ response: RangeResponse) -> [String] { response.kvs.map { St
   #expect(last.hits.count == 10 && last.count == 500 && last.more)
 }
 
-@Test func `reads name a revision; too old and future ones are refused`() throws {
+@Test("reads name a revision; too old and future ones are refused")
+func readsNameRevision() throws {
   let test = filled()
   #expect(try test.get("k1", at: 4)?.value == "c".bytes)
   #expect(try test.get("k1", at: 5)?.value == "d".bytes)
@@ -53,7 +56,8 @@ private func keys(_ response: RangeResponse) -> [String] { response.kvs.map { St
   #expect(try test.get("k1", at: 4)?.value == "c".bytes)
 }
 
-@Test func `counting and keys alone`() throws {
+@Test("counting and keys alone")
+func countingKeysAlone() throws {
   let test = filled()
   let count = try test.range(request { ($0.countOnly, $0.limit) = (true, 1) })
   #expect(count.kvs.isEmpty && count.count == 3 && !count.more)
@@ -63,7 +67,8 @@ private func keys(_ response: RangeResponse) -> [String] { response.kvs.map { St
   #expect(blank.kvs.map(\.modRevision) == [5, 3, 4])
 }
 
-@Test func `filters are inclusive, come after the count and before the limit`() throws {
+@Test("filters are inclusive, come after the count and before the limit")
+func filtersInclusiveCome() throws {
   let test = filled()
   let new = try test.range(request { $0.minModRevision = 4 })
   #expect(keys(new) == ["k1", "k3"] && new.count == 3 && !new.more)
@@ -74,14 +79,16 @@ private func keys(_ response: RangeResponse) -> [String] { response.kvs.map { St
   #expect(keys(cut) == ["k1"] && cut.more && cut.count == 3)
 }
 
-@Test(arguments: [
-  (RangeRequest.SortTarget.key, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
-  (.version, ["k2", "k3", "k1"], ["k1", "k2", "k3"]),
-  (.create, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
-  (.mod, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
-  (.value, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
-])
-func `ranges are sorted by what the request names`(
+@Test(
+  "ranges are sorted by what the request names",
+  arguments: [
+    (RangeRequest.SortTarget.key, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
+    (.version, ["k2", "k3", "k1"], ["k1", "k2", "k3"]),
+    (.create, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
+    (.mod, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
+    (.value, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
+  ])
+func rangesSortedRequest(
   target: RangeRequest.SortTarget, ascending: [String], descending: [String]
 ) throws {
   let test = filled()
@@ -94,7 +101,8 @@ func `ranges are sorted by what the request names`(
   #expect(keys(past) == ["k2"] && past.more && past.count == 2)
 }
 
-@Test func `without an order the limit comes before the sorting`() throws {
+@Test("without an order the limit comes before the sorting")
+func withoutOrderLimit() throws {
   // As etcd 3.4.23 replies: the first three keys by name, sorted by value, cut to two.
   let test = filled()
   test.put("k4", "0")
@@ -102,7 +110,8 @@ func `ranges are sorted by what the request names`(
   #expect(keys(page) == ["k2", "k3"] && page.more && page.count == 4)
 }
 
-@Test func `unknown sort orders and targets are ignored`() throws {
+@Test("unknown sort orders and targets are ignored")
+func unknownSortOrders() throws {
   let test = filled()
   #expect(keys(try test.range(request { $0.sortOrder = .init(rawValue: 9) })) == ["k1", "k2", "k3"])
   #expect(
@@ -110,7 +119,8 @@ func `ranges are sorted by what the request names`(
       == ["k1", "k2", "k3"])
 }
 
-@Test func `random ranges agree with filtering everything by hand`() throws {
+@Test("random ranges agree with filtering everything by hand")
+func randomRangesAgree() throws {
   var random = SeededRandom(seed: 42)
   let test = TestStore()
   for step in 0..<600 {
@@ -159,7 +169,8 @@ private func sliced(
   return output.bytes
 }
 
-@Test func `a range in slices gives what it would have given at once, whatever happens meanwhile`() throws {
+@Test("a range in slices gives what it would have given at once, whatever happens meanwhile")
+func rangeSlicesGives() throws {
   var random = SeededRandom(seed: 9)
   let test = TestStore()
   for step in 0..<700 {
@@ -191,7 +202,8 @@ private func sliced(
   }
 }
 
-@Test func `a compaction waits for a range in slices`() throws {
+@Test("a compaction waits for a range in slices")
+func compactionWaitsRange() throws {
   let test = TestStore()
   for number in 0..<200 { test.put("k\(number)", "v") }
   let asked = request { $0.revision = 150 }
@@ -210,7 +222,8 @@ private func sliced(
   #expect(test.store.pinCount == 0 && test.store.compactSlice() == .working)
 }
 
-@Test func `a range in slices ends as compacted when the compaction waits no longer`() throws {
+@Test("a range in slices ends as compacted when the compaction waits no longer")
+func rangeSlicesEnds() throws {
   let test = TestStore()
   for number in 0..<200 { test.put("k\(number)", "v") }
   let work = try RangeComputation(
@@ -223,7 +236,8 @@ private func sliced(
   #expect(refusal { () throws(RPCStatus) in _ = try work.measure(rows: 7) } == .compacted)
 }
 
-@Test func `a compaction at the revision of a range, or before it, does not wait`() throws {
+@Test("a compaction at the revision of a range, or before it, does not wait")
+func compactionRevisionRange() throws {
   let test = TestStore()
   for number in 0..<200 { test.put("k\(number)", "v") }
   let work = try RangeComputation(
@@ -237,7 +251,8 @@ private func sliced(
   #expect(try RangeResponse(decoding: output.bytes).kvs.count == 179)
 }
 
-@Test func `a range of more bytes than a slice is not answered at once`() throws {
+@Test("a range of more bytes than a slice is not answered at once")
+func rangeMoreBytes() throws {
   let test = TestStore()
   for number in 0..<10 { test.put("k\(number)", String(repeating: "v", count: 1_000)) }
   var output = ByteWriter()
@@ -250,7 +265,8 @@ private func sliced(
       RangeRequest(key: "k1".bytes), header: header, byteLimit: 10, to: &output))
 }
 
-@Test func `values that are too many to sort by are refused`() throws {
+@Test("values that are too many to sort by are refused")
+func valuesTooMany() throws {
   let test = TestStore()
   let large = String(repeating: "v", count: 9 * 1024 * 1024)
   for number in 0..<8 { test.put("k\(number)", large) }
@@ -259,7 +275,8 @@ private func sliced(
   #expect(error?.code == .resourceExhausted)
 }
 
-@Test func `a sliced sort gives what sorting at once gives, and keeps equal things in order`() {
+@Test("a sliced sort gives what sorting at once gives, and keeps equal things in order")
+func slicedSortGives() {
   var random = SeededRandom(seed: 4)
   for count in [0, 1, 255, 256, 257, 1_000, 5_000] {
     let input = (0..<count).map { (random.below(50), $0) }
@@ -270,7 +287,8 @@ private func sliced(
   }
 }
 
-@Test func `a range is large when it reads many rows`() {
+@Test("a range is large when it reads many rows")
+func rangeLargeReads() {
   let test = TestStore()
   for number in 0...Limits.Range.sliceRows { test.put("k\(number)", "v") }
   #expect(test.store.isLarge(request()))

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Wire
 
@@ -16,12 +17,12 @@ final class TestLeases: LeaseAttachments {
 /// A store in memory with short helper functions.
 final class TestStore {
   let leases = TestLeases()
-  private(set) var backend: MemoryBackend
+  private(set) var backend: MemoryStore
   private(set) var store: Store
   var changes: [Change] = []
 
   init() {
-    backend = MemoryBackend()
+    backend = MemoryStore()
     store = Store(backend: backend, leases: leases)
   }
 

@@ -1,18 +1,21 @@
 import Base
+import MemoryStore
 import Storage
 import Testing
 import Wire
 
 @testable import StateMachine
 
-@Test func `an empty store is at revision 1 and its first write makes 2`() throws {
+@Test("an empty store is at revision 1 and its first write makes 2")
+func emptyStoreRevision() throws {
   let test = TestStore()
   #expect(test.store.currentRevision == 1 && test.store.compactRevision == -1)
   #expect(try test.range(RangeRequest(key: "a".bytes)).header?.revision == 1)
   #expect(test.put("a", "1") == 2)
 }
 
-@Test func `a put keeps the created revision and counts the version until the key is deleted`() throws {
+@Test("a put keeps the created revision and counts the version until the key is deleted")
+func putKeepsCreated() throws {
   let test = TestStore()
   test.put("foo", "bar")
   test.put("foo", "bar2")
@@ -28,7 +31,8 @@ import Wire
   #expect(test.store.keyCount == 1)
 }
 
-@Test func `rows have the bytes that etcd writes`() {
+@Test("rows have the bytes that etcd writes")
+func rowsBytesEtcd() {
   let test = TestStore()
   test.put("foo", "bar")
   test.delete("foo")
@@ -45,7 +49,8 @@ import Wire
     ])
 }
 
-@Test func `a deletion of a range makes one revision and counts what it deleted`() throws {
+@Test("a deletion of a range makes one revision and counts what it deleted")
+func deletionRangeMakes() throws {
   let test = TestStore()
   for key in ["a", "b", "c", "d"] { test.put(key, key) }
   test.changes = []
@@ -60,7 +65,8 @@ import Wire
   #expect(test.store.currentRevision == 7 && test.store.keyCount == 0)
 }
 
-@Test func `changes carry what watchers are sent`() throws {
+@Test("changes carry what watchers are sent")
+func changesCarryWatchers() throws {
   let test = TestStore()
   test.put("a", "1")
   test.put("a", "2")
@@ -82,7 +88,8 @@ import Wire
   #expect(again.map(\.revision) == test.changes.map(\.revision))
 }
 
-@Test func `the previous record is the one just before a change, as long as it is there`() throws {
+@Test("the previous record is the one just before a change, as long as it is there")
+func previousRecordJust() throws {
   let test = TestStore()
   test.put("a", "1")
   test.put("a", "2")
@@ -101,7 +108,8 @@ import Wire
   #expect(try previous(4) == "2".bytes)
 }
 
-@Test func `a put returns the previous pair and keeps value or lease where asked`() throws {
+@Test("a put returns the previous pair and keeps value or lease where asked")
+func putReturnsPrevious() throws {
   let test = TestStore()
   test.leases.known = [7]
   test.put("a", "1", lease: 7)
@@ -126,7 +134,8 @@ import Wire
   #expect(test.store.currentRevision == 4)
 }
 
-@Test func `leases follow the newest record of a key, through a restart too`() {
+@Test("leases follow the newest record of a key, through a restart too")
+func leasesFollowNewest() {
   let test = TestStore()
   test.leases.known = [7, 8]
   test.put("a", "1", lease: 7)
@@ -143,7 +152,8 @@ import Wire
   #expect(test.leases.attached == expected)
 }
 
-@Test func `the end of a lease deletes its keys in order in one revision`() {
+@Test("the end of a lease deletes its keys in order in one revision")
+func endLeaseDeletes() {
   let test = TestStore()
   test.leases.known = [7]
   for key in ["c", "a", "b"] { test.put(key, "1", lease: 7) }
@@ -156,7 +166,8 @@ import Wire
   #expect(test.store.delete(keys: [Key("a")], into: &test.changes) == 5)
 }
 
-@Test func `a restart finds the same keys, revisions and versions`() throws {
+@Test("a restart finds the same keys, revisions and versions")
+func restartFindsSame() throws {
   let test = TestStore()
   for step in 0..<50 { test.put("key\(step % 7)", "\(step)") }
   test.delete("key3")
@@ -168,7 +179,8 @@ import Wire
   #expect(test.put("key0", "x") == 53)
 }
 
-@Test func `counters tell puts, deletes, ranges and transactions apart`() throws {
+@Test("counters tell puts, deletes, ranges and transactions apart")
+func countersTellPuts() throws {
   let test = TestStore()
   test.put("a", "1")
   test.delete("a")

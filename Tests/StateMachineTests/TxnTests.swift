@@ -23,7 +23,8 @@ private func filled() -> TestStore {
   return test
 }
 
-@Test func `comparisons look at version, revisions, value and lease`() {
+@Test("comparisons look at version, revisions, value and lease")
+func comparisonsLookVersion() {
   let store = filled().store
   #expect(store.holds(compare("a", .version, .equal, .version(2))))
   #expect(store.holds(compare("a", .create, .less, .createRevision(3))))
@@ -38,7 +39,8 @@ private func filled() -> TestStore {
   #expect(!store.holds(compare("a", .version, .equal, .modRevision(2))))
 }
 
-@Test func `a missing key compares as zeros, but never by value`() {
+@Test("a missing key compares as zeros, but never by value")
+func missingKeyCompares() {
   let store = filled().store
   #expect(store.holds(compare("x", .version, .equal, .version(0))))
   #expect(store.holds(compare("x", .mod, .less, .modRevision(1))))
@@ -46,7 +48,8 @@ private func filled() -> TestStore {
   #expect(!store.holds(compare("x", .value, .notEqual, .value("1".bytes))))
 }
 
-@Test func `a comparison of a range holds when every key does`() {
+@Test("a comparison of a range holds when every key does")
+func comparisonRangeHolds() {
   let store = filled().store
   #expect(store.holds(compare("a", .create, .greater, .createRevision(1), end: "z".bytes)))
   #expect(!store.holds(compare("a", .version, .equal, .version(2), end: "z".bytes)))
@@ -54,7 +57,8 @@ private func filled() -> TestStore {
   #expect(!store.holds(compare("x", .value, .equal, .value([]), end: [0])))
 }
 
-@Test func `writes of a transaction share a revision and later operations see them`() throws {
+@Test("writes of a transaction share a revision and later operations see them")
+func writesTransactionShare() throws {
   let test = filled()
   test.changes = []
   let response = try test.txn(
@@ -81,13 +85,15 @@ private func filled() -> TestStore {
   #expect(rest.kvs.map(\.key) == ["c".bytes] && rest.count == 1)
 }
 
-@Test func `a transaction without changes makes no revision`() throws {
+@Test("a transaction without changes makes no revision")
+func transactionWithoutChanges() throws {
   let test = filled()
   let response = try test.txn(TxnRequest(success: [op(get: "a"), op(delete: "missing")]))
   #expect(response.header?.revision == 4 && test.store.currentRevision == 4)
 }
 
-@Test func `nested branches are chosen before anything is written`() throws {
+@Test("nested branches are chosen before anything is written")
+func nestedBranchesChosen() throws {
   let test = filled()
   let inner = TxnRequest(
     compare: [compare("n", .version, .equal, .version(0))], success: [op(put: "m", "then")],
@@ -102,7 +108,8 @@ private func filled() -> TestStore {
   #expect(test.store.currentRevision == 5)
 }
 
-@Test func `what may fail is checked on the chosen way before anything is applied`() throws {
+@Test("what may fail is checked on the chosen way before anything is applied")
+func mayFailChecked() throws {
   let test = filled()
   let hash = try test.hash()
   func refused(_ operations: [RequestOp]) -> RPCStatus? {
@@ -126,7 +133,8 @@ private func filled() -> TestStore {
   try test.txn(TxnRequest(success: [put], failure: [op(get: "a", at: 1000)]))
 }
 
-@Test func `in a mixed cluster a failing range on the top level does not stop the writes`() throws {
+@Test("in a mixed cluster a failing range on the top level does not stop the writes")
+func mixedClusterFailing() throws {
   let rules = TxnRules(skipsTopLevelRanges: true, needsReply: true)
   let test = filled()
   let request = TxnRequest(success: [op(put: "x", "1"), op(get: "a", at: 1000)])
@@ -141,7 +149,8 @@ private func filled() -> TestStore {
       == .futureRevision)
 }
 
-@Test func `whether ranges are run for an answer does not change the state`() throws {
+@Test("whether ranges are run for an answer does not change the state")
+func whetherRangesRun() throws {
   let request = TxnRequest(success: [op(put: "x", "1"), op(get: "a"), op(delete: "b")])
   let asked = filled()
   let unasked = filled()
@@ -153,7 +162,8 @@ private func filled() -> TestStore {
   #expect(asked.changes.map(\.record) == unasked.changes.map(\.record))
 }
 
-@Test func `a deletion from a key on and a put behind it may share a transaction`() throws {
+@Test("a deletion from a key on and a put behind it may share a transaction")
+func deletionKeyPut() throws {
   // As etcd 3.4.23 replies: deleted 2, then the key is created again at the same revision.
   let test = filled()
   let request = TxnRequest(success: [op(delete: "a", [0]), op(put: "b", "x")])
@@ -166,7 +176,8 @@ private func filled() -> TestStore {
   #expect(try test.get("b")?.version == 1)
 }
 
-@Test func `read-only transactions are told from writing ones`() {
+@Test("read-only transactions are told from writing ones")
+func readOnlyTransactions() {
   #expect(TxnRequest(success: [op(get: "a")]).isReadOnly)
   #expect(TxnRequest().isReadOnly && TxnRequest().isSerializable)
   #expect(!TxnRequest(success: [op(get: "a")], failure: [op(put: "a", "")]).isReadOnly)
@@ -182,7 +193,8 @@ private func refused(_ request: TxnRequest, limit: Int = 128) -> RPCStatus? {
   refusal { () throws(RPCStatus) in try RequestChecks.check(request, operationLimit: limit) }
 }
 
-@Test func `requests that break a rule by themselves are refused`() {
+@Test("requests that break a rule by themselves are refused")
+func requestsBreakRule() {
   #expect(
     refusal { () throws(RPCStatus) in try RequestChecks.check(RangeRequest()) } == .keyNotProvided)
   #expect(
@@ -200,7 +212,8 @@ private func refused(_ request: TxnRequest, limit: Int = 128) -> RPCStatus? {
   #expect(refused(TxnRequest(success: [op(put: "", "1")])) == .keyNotProvided)
 }
 
-@Test func `a transaction has at most so many operations, nested ones what is left over`() {
+@Test("a transaction has at most so many operations, nested ones what is left over")
+func transactionMostMany() {
   func puts(_ count: Int) -> [RequestOp] { (0..<count).map { op(put: "k\($0)", "") } }
   #expect(refused(TxnRequest(success: puts(128))) == nil)
   #expect(refused(TxnRequest(success: puts(129))) == .tooManyOperations)
@@ -212,7 +225,8 @@ private func refused(_ request: TxnRequest, limit: Int = 128) -> RPCStatus? {
   #expect(refused(TxnRequest(success: [op(txn: TxnRequest(success: puts(128)))])) == .tooManyOperations)
 }
 
-@Test func `a key may be written once on each way`() {
+@Test("a key may be written once on each way")
+func keyMayWritten() {
   #expect(refused(TxnRequest(success: [op(put: "a", "1"), op(put: "a", "2")])) == .duplicateKey)
   #expect(refused(TxnRequest(success: [op(put: "b", "1"), op(delete: "a", "c".bytes)])) == .duplicateKey)
   #expect(refused(TxnRequest(success: [op(put: "c", "1"), op(delete: "a", "c".bytes)])) == nil)

@@ -10,17 +10,15 @@ import Wire
   private let store = V2Store()
   private let backend = MemoryBackend()
   private let membership: ClusterMembership
-  private let applier: V2Applier
 
   init() {
     membership = ClusterMembership(clusterID: ClusterID(1), tree: store, backend: backend)
-    applier = V2Applier(store: store, membership: membership)
   }
 
   private func put(
     _ path: String, _ value: String = "", exists: Bool? = nil, value previous: String = "", index: UInt64 = 0
   ) -> String {
-    let outcome = applier.apply(
+    let outcome = membership.applyToTree(
       V2Request(
         method: "PUT", path: path, val: value, prevValue: previous, prevIndex: index, prevExist: exists))
     switch outcome {
@@ -32,7 +30,8 @@ import Wire
     }
   }
 
-  @Test func putChoosesItsActionByItsConditions() {
+  @Test("put chooses its action by its conditions")
+  func putChoosesAction() {
     #expect(put("/1/a", "x", exists: true) == "100")
     #expect(put("/1/a", "x", exists: false) == "create")
     #expect(put("/1/a", "x", exists: false) == "105")
@@ -43,25 +42,28 @@ import Wire
     #expect(put("/1/a", "z") == "set")
   }
 
-  @Test func theOtherMethodsAreApplied() {
-    #expect(applier.apply(V2Request(method: "FOO")) == .unknownMethod)
-    guard case .event(let made) = applier.apply(V2Request(method: "POST", path: "/1/q", val: "v")),
-      case .event(let read) = applier.apply(V2Request(method: "QGET", path: made.node.key)),
-      case .event(let gone) = applier.apply(V2Request(method: "DELETE", path: made.node.key, prevValue: "v"))
+  @Test("the other methods are applied")
+  func otherMethodsApplied() {
+    #expect(membership.applyToTree(V2Request(method: "FOO")) == .unknownMethod)
+    guard case .event(let made) = membership.applyToTree(V2Request(method: "POST", path: "/1/q", val: "v")),
+      case .event(let read) = membership.applyToTree(V2Request(method: "QGET", path: made.node.key)),
+      case .event(let gone) = membership.applyToTree(
+        V2Request(method: "DELETE", path: made.node.key, prevValue: "v"))
     else {
       Issue.record("a request failed")
       return
     }
     #expect(made.action == .create && read.node.value == "v" && gone.action == .compareAndDelete)
     let end: Int64 = 1_900_000_000_000_000_000
-    _ = applier.apply(V2Request(method: "PUT", path: "/1/t", val: "v", expiration: end))
-    #expect(applier.apply(V2Request(method: "SYNC", time: end - 1)) == .done)
+    _ = membership.applyToTree(V2Request(method: "PUT", path: "/1/t", val: "v", expiration: end))
+    #expect(membership.applyToTree(V2Request(method: "SYNC", time: end - 1)) == .done)
     #expect(store.hasExpiringKeys)
-    #expect(applier.apply(V2Request(method: "SYNC", time: end)) == .done)
+    #expect(membership.applyToTree(V2Request(method: "SYNC", time: end)) == .done)
     #expect(!store.hasExpiringKeys)
   }
 
-  @Test func aMemberPublishesItselfAndTheVersionIsSetThroughV2Paths() throws {
+  @Test("a member publishes itself and the version is set through v2 paths")
+  func memberPublishesItself() throws {
     let id = MemberID(0xef68_2e59_c713_f921)
     membership.add(MemberRecord(id: id, peerURLs: ["http://127.0.0.1:42192"]))
     let attributes = #"{"name":"m2","clientURLs":["http://127.0.0.1:42172"]}"#
@@ -79,13 +81,14 @@ import Wire
           hex:
             "0884989ec5fbc0a8fe4b12035055541a0a2f302f76657273696f6e2205332e342e3028003200380048005000580060006800700078 00800100"
         )))
-    #expect(applier.apply(request) == .done)
+    #expect(membership.applyToTree(request) == .done)
     #expect(membership.version == SemanticVersion(major: 3, minor: 4))
     #expect(backend.get(.cluster, "clusterVersion".bytes) == "3.4.0".bytes)
     #expect(store.index == 3)
   }
 
-  @Test func unknownMembersAndUnreadableValuesChangeNothing() throws {
+  @Test("unknown members and unreadable values change nothing")
+  func unknownMembersUnreadable() throws {
     let before = store.save()
     #expect(put("/0/members/77/attributes", #"{"name":"x"}"#) == "done")
     #expect(put("/0/members/77/attributes", "nonsense") == "done")
@@ -95,7 +98,8 @@ import Wire
     #expect(put("/0/members/12345678901234567/attributes", "a key") == "107")
   }
 
-  @Test func `What would not be read at the next start is refused, whoever proposed it`() throws {
+  @Test("what would not be read at the next start is refused, whoever proposed it")
+  func wouldNotRead() throws {
     let before = store.save()
     for path in ["/0/members/x", "/0/version/x", "/0/members/77/raftAttributes", "/1/../0/x"] {
       #expect(put(path, "x") == "107")
@@ -103,7 +107,8 @@ import Wire
     }
     for method in ["POST", "DELETE"] {
       guard
-        case .failure = applier.apply(V2Request(method: method, path: "/0/members", dir: true, recursive: true))
+        case .failure = membership.applyToTree(
+          V2Request(method: method, path: "/0/members", dir: true, recursive: true))
       else {
         Issue.record("\(method) below /0 was taken")
         continue

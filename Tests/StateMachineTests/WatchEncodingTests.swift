@@ -32,7 +32,8 @@ import Wire
 
   private let header = ResponseHeader(clusterID: 5, memberID: 6, revision: 1, raftTerm: 7)
 
-  @Test func eventsEncodeAsTheMessageWould() throws {
+  @Test("events encode as the message would")
+  func eventsEncodeMessage() throws {
     let records = [record("a", 3, revision: 9), record("b", 300, revision: 9)]
     let output = output(records)
     let before = record("b", 1, revision: 4)
@@ -54,7 +55,8 @@ import Wire
     }
   }
 
-  @Test func deletesProgressAndCompactionHaveTheirForms() throws {
+  @Test("deletes, progress and compaction have their forms")
+  func deletesProgressCompaction() throws {
     let gone = KeyValue(key: "a".bytes, modRevision: 9)
     let deletes = output([gone], isDelete: true)
     func response(_ output: WatchOutput, _ kind: WatchDelivery.Kind, id: Int64) throws -> WatchResponse {
@@ -68,7 +70,8 @@ import Wire
     #expect(compacted.canceled && compacted.compactRevision == 77)
   }
 
-  @Test func fragmentsStayBelowTheLimitAndNeverCutAnEvent() throws {
+  @Test("fragments stay below the limit and never cut an event")
+  func fragmentsStayBelow() throws {
     let records = [10, 500, 10, 10, 90, 40, 10].map { record("k", $0, revision: 9) }
     let output = output(records)
     let encoding = WatchEncoding(delivery(output, .events, .fragment), of: output, header: header)

@@ -6,7 +6,8 @@ import Testing
 @Suite struct WatchHubTests {
   private let start = Instant(nanoseconds: 0)
 
-  @Test func watchIDsCountFromZeroAndRequestedOnesAreHonoured() throws {
+  @Test("watch IDs count from zero and requested ones are honoured")
+  func watchIdsCount() throws {
     let world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     func create(_ id: Int64 = 0) throws -> Int64 {
@@ -22,9 +23,10 @@ import Testing
     #expect(try create(1) == 1)
   }
 
-  @Test func aStreamOfManyWatchersClosesInSlicesAndHearsNothingMore() throws {
+  @Test("a stream of many watchers closes in slices and hears nothing more")
+  func streamManyWatchers() throws {
     var world = WatchWorld()
-    world.hub.removalsAtOnce = 4
+    world.hub.slice.removals = 4
     let crowded = world.hub.openStream(now: start)
     for n in 0..<10 {
       _ = try world.hub.create(
@@ -49,7 +51,8 @@ import Testing
     #expect(world.hub.openStream(now: start).index == crowded.index)
   }
 
-  @Test func emptyAndReversedRangesAreRefused() {
+  @Test("empty and reversed ranges are refused")
+  func emptyReversedRanges() {
     let world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     for end in ["a", "b"] {
@@ -64,7 +67,8 @@ import Testing
     #expect(world.hub.counters.watchers == 0)
   }
 
-  @Test func anEmptyKeyWithZeroEndWatchesEverything() throws {
+  @Test("an empty key with zero end watches everything")
+  func emptyKeyZero() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: [], rangeEnd: [0], startRevision: 0)
@@ -72,9 +76,10 @@ import Testing
     #expect(world.received["0/0"]?.map(\.sub) == [0, 1, 2])
   }
 
-  @Test func aChangeForManyWatchersIsToldToTheFirstAtOnceAndToAllOnce() throws {
+  @Test("a change for many watchers is told to the first at once and to all once")
+  func changeManyWatchers() throws {
     var world = WatchWorld()
-    world.hub.fanOut = 3
+    world.hub.slice.fanOut = 3
     let stream = world.hub.openStream(now: start)
     for _ in 0..<10 {
       _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: "c".bytes, startRevision: 0)
@@ -89,7 +94,8 @@ import Testing
     for revisions in world.received.values { #expect(revisions.map(\.main) == [2, 2, 3, 4]) }
   }
 
-  @Test func aWatchInThePastReplaysHistoryAndGoesOnWithoutGap() throws {
+  @Test("a watch in the past replays history and goes on without gap")
+  func watchPastReplays() throws {
     var world = WatchWorld()
     for _ in 0..<5 { world.put("a") }
     let stream = world.hub.openStream(now: start)
@@ -104,7 +110,8 @@ import Testing
     #expect(world.hub.counters.events == 6 && world.hub.counters.pendingEvents == 6)
   }
 
-  @Test func aWatchOfTheFutureSeesNothingEarlierNotEvenAfterARestore() throws {
+  @Test("a watch of the future sees nothing earlier, not even after a restore")
+  func watchFutureSees() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 6)
@@ -117,7 +124,8 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [6, 7])
   }
 
-  @Test func afterARestoreASyncedWatcherGetsWhatItMissedAndNothingTwice() throws {
+  @Test("after a restore a synced watcher gets what it missed and nothing twice")
+  func restoreSyncedWatcher() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0)
@@ -130,7 +138,8 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 5])
   }
 
-  @Test func aCompactedStartIsCancelledWithTheCompactRevisionAndRevisionZero() throws {
+  @Test("a compacted start is cancelled with the compact revision and revision zero")
+  func compactedStartCancelled() throws {
     var world = WatchWorld()
     for _ in 0..<5 { world.put("a") }
     world.hub.compacted(to: 4)
@@ -146,9 +155,10 @@ import Testing
     #expect(!world.hub.cancel(0, on: stream))
   }
 
-  @Test func aCompactionOvertakingAWatcherThatIsBehindCancelsIt() throws {
+  @Test("a compaction overtaking a watcher that is behind cancels it")
+  func compactionOvertakingWatcher() throws {
     var world = WatchWorld()
-    world.hub.sliceRows = 2
+    world.hub.slice.rows = 2
     for _ in 0..<10 { world.put("a") }
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 2)
@@ -160,9 +170,10 @@ import Testing
     #expect(world.cancelledAt["0/0"] == 8)
   }
 
-  @Test func allChangesOfARevisionComeTogetherEvenInSmallSlices() throws {
+  @Test("all changes of a revision come together even in small slices")
+  func allChangesRevision() throws {
     var world = WatchWorld()
-    world.hub.sliceRows = 1
+    world.hub.slice.rows = 1
     for _ in 0..<3 { world.put("a", "b", "c") }
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: [], rangeEnd: [0], startRevision: 2)
@@ -175,7 +186,8 @@ import Testing
     #expect(world.received["0/0"]?.count == 9)
   }
 
-  @Test func filtersHoldBackPutsOrDeletes() throws {
+  @Test("filters hold back puts or deletes")
+  func filtersHoldBack() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     for options in [WatchOptions.noPuts, .noDeletes, [.noPuts, .noDeletes]] {
@@ -188,7 +200,8 @@ import Testing
     #expect(world.received["0/2"] == nil)
   }
 
-  @Test func aFullStreamIsNotQueuedForAndHoldsUpNobodyElse() throws {
+  @Test("a full stream is not queued for and holds up nobody else")
+  func fullStreamNot() throws {
     var world = WatchWorld()
     let slow = world.hub.openStream(now: start)
     let quick = world.hub.openStream(now: start)
@@ -205,9 +218,10 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 4, 5])
   }
 
-  @Test func aStreamThatFillsInTheMiddleOfAReplayStopsThere() throws {
+  @Test("a stream that fills in the middle of a replay stops there")
+  func streamFillsMiddle() throws {
     var world = WatchWorld()
-    world.hub.sliceRows = 2
+    world.hub.slice.rows = 2
     for _ in 0..<6 { world.put("a") }
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 2)
@@ -220,20 +234,22 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 4, 5, 6, 7])
   }
 
-  @Test func manyWatchersBehindAreServedByOneScan() throws {
+  @Test("many watchers behind are served by one scan")
+  func manyWatchersBehind() throws {
     var world = WatchWorld()
     for _ in 0..<100 { world.put("a") }
     let stream = world.hub.openStream(now: start)
     for _ in 0..<300 {
       _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 2)
     }
-    world.hub.sliceEvents = .max
+    world.hub.slice.events = .max
     world.catchUpFully()
     #expect(world.history.scannedRows == 100)
     #expect(world.received.values.allSatisfy { $0.count == 100 })
   }
 
-  @Test func aProgressRequestWaitsForWatchersThatAreBehind() throws {
+  @Test("a progress request waits for watchers that are behind")
+  func progressRequestWaits() throws {
     var world = WatchWorld()
     for _ in 0..<3 { world.put("a") }
     let stream = world.hub.openStream(now: start)
@@ -252,7 +268,8 @@ import Testing
     #expect(world.output.isEmpty, "no progress speaks for a watcher of the future")
   }
 
-  @Test func progressIsReportedToQuietSyncedWatchersOncePerInterval() throws {
+  @Test("progress is reported to quiet synced watchers once per interval")
+  func progressReportedQuiet() throws {
     var world = WatchWorld(interval: .seconds(10))
     let stream = world.hub.openStream(now: start)
     for options in [WatchOptions.progressNotify, [], .progressNotify] {

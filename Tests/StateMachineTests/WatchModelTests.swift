@@ -120,10 +120,10 @@ private struct ModelRun {
   init(seed: UInt64) {
     world = WatchWorld(seed: seed)
     random = SeededRandom(seed: seed &* 77)
-    world.hub.sliceRows = 1 + random.below(7)
-    world.hub.sliceEvents = 1 + random.below(20)
-    world.hub.batchSize = 1 + random.below(6)
-    world.hub.removalsAtOnce = 1 + Int(seed % 3)
+    world.hub.slice.rows = 1 + random.below(7)
+    world.hub.slice.events = 1 + random.below(20)
+    world.hub.slice.batchSize = 1 + random.below(6)
+    world.hub.slice.removals = 1 + Int(seed % 3)
     for _ in 0..<3 { streams.append(world.hub.openStream(now: Instant(nanoseconds: 0))) }
   }
 
@@ -242,14 +242,16 @@ private struct ModelRun {
 }
 
 @Suite struct WatchModelTests {
-  @Test(arguments: 1...60)
-  func everyWatcherGetsItsEventsOnceInOrderThroughPausesCompactionsAndRestores(seed: Int) {
+  @Test(
+    "every watcher gets its events once in order through pauses, compactions and restores", arguments: 1...60)
+  func everyWatcherGets(seed: Int) {
     var run = ModelRun(seed: UInt64(seed))
     for _ in 0..<400 { run.step() }
     run.finish()
   }
 
-  @Test func theIndexAnswersAsAListDoes() {
+  @Test("the index answers as a list does")
+  func indexAnswersList() {
     var random = SeededRandom(seed: 5)
     var index = WatchIndex(seed: 9)
     var model: [Int32: (key: Bytes, end: Bytes?, isOnward: Bool, entry: Int32)] = [:]
@@ -263,7 +265,7 @@ private struct ModelRun {
         let kind = random.below(3)
         if kind == 1 && compareBytes(start, end) >= 0 { continue }
         let entry = index.insert(
-          watcher: Int32(round), key: start, extent: kind == 0 ? .key : kind == 1 ? .to(end) : .onward)
+          watcher: Int32(round), key: start, extent: kind == 0 ? .single : kind == 1 ? .before(end) : .open)
         model[Int32(round)] = (start, kind == 1 ? end : nil, kind == 2, entry)
       } else if let victim = model.keys.sorted().dropFirst(random.below(model.count)).first {
         if let entry = model.removeValue(forKey: victim)?.entry { index.remove(entry: entry) }

@@ -21,17 +21,12 @@ package final class Alarms {
 
   package init(backend: any Backend) {
     self.backend = backend
-    restore()
+    restore(from: backend)
   }
 
   /// Replaces the alarms with those of another store.
   package func restore(from backend: any Backend) {
     self.backend = backend
-    restore()
-  }
-
-  /// Reads the alarms again, after the backend's rows were replaced.
-  package func restore() {
     raised.removeAll()
     for row in backend.pairs(.alarm) {
       guard let alarm = try? AlarmMember(decoding: row.key) else {

@@ -1,4 +1,5 @@
 import Base
+import V2Tree
 import Wire
 
 /// The result of applying one entry, for its proposer.
@@ -29,12 +30,6 @@ package struct Applied: Sendable {
   package var result: ApplyResult
   /// A membership change that passed or failed its checks. The owner passes it to Raft.
   package var change: CheckedConfigChange?
-
-  package init(requestID: UInt64, result: ApplyResult, change: CheckedConfigChange? = nil) {
-    self.requestID = requestID
-    self.result = result
-    self.change = change
-  }
 }
 
 /// A membership change for Raft. If the membership refused it, its node is 0, on every member alike.

@@ -31,9 +31,6 @@ package struct Quota: Sendable {
     }
   }
 
-  /// Bytes left. Nil without a quota.
-  package func remaining(sizeBytes: Int64) -> Int64? { limitBytes.map { $0 - sizeBytes } }
-
   /// True if operators should be warned before writes are refused.
   package func isNearlyFull(sizeBytes: Int64) -> Bool {
     guard let limitBytes else { return false }

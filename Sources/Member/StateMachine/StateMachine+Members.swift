@@ -1,4 +1,5 @@
 import Base
+import V2Tree
 import Wire
 
 // Entries about members and the v2 tree. Both are stored in raft snapshots, not in the backend, so these entries are
@@ -6,8 +7,7 @@ import Wire
 
 extension StateMachine {
   func applyV2(_ request: V2Request) -> Applied {
-    let outcome = V2Applier(store: v2, membership: membership).apply(request)
-    return Applied(requestID: request.id, result: .v2(outcome))
+    Applied(requestID: request.id, result: .v2(membership.applyToTree(request)))
   }
 
   /// Applies the requests 1300 to 1302, by which members of 3.5 and 3.6 tell what others tell through the v2 tree. False for any

@@ -6,10 +6,10 @@ import Wire
 // StateMachine: the replicated state, and how entries change it.
 //
 // Its main types are `StateMachine`, which applies entries, `Store` (keys and their history), `Lessor`, `WatchHub`,
-// `AuthStore`, `ClusterMembership` and `V2Store`.
+// `AuthStore` and `ClusterMembership`.
 //
-// The module is pure: the same entries in the same order give the same rows on every member. It may import Base, Wire
-// and Storage, and knows disks only as a `Backend`. It never reads a clock: the caller passes the time, and no stored
+// The module is pure: the same entries in the same order give the same rows on every member. It may import Base, Wire,
+// V2Tree and Storage, and knows disks only as a `Backend`. It never reads a clock: the caller passes the time, and no stored
 // state depends on it.
 
 /// Everything that log entries change: keys, leases, alarms, members, users and the v2 tree. It also owns the
@@ -34,14 +34,22 @@ package final class StateMachine {
   /// Changes of the last applied entry.
   package private(set) var changes: [Change] = []
 
+  /// Rule: no option may change what an entry writes. Members of one cluster may differ in their options, and tools
+  /// replay a log without knowing them. An option may change replies, and what is only in memory. `OptionTests` checks it.
+  ///
+  /// Go's etcd forces two exceptions, each of one field that no other entry reads. `hashPassword` decides the hash of a
+  /// password that came as clear text. `LessorOptions.persistsCheckpoints` decides whether a lease's row has its last
+  /// checkpoint: members of Go's without that flag would never clear one that they got in a snapshot.
+  ///
+  /// `ClusterMembership.maxLearners` does decide about entries, as in Go's etcd. So it is no option here.
   package struct Options: Sendable {
     package var lessor = LessorOptions()
     package var quota: Quota
     package var watchProgressInterval = TimeSpan.seconds(600)
-    /// Seeds the watch index's hash and the interval of progress reports. No stored state depends on it.
+    /// Seeds the watch index and the interval of progress reports. No stored state depends on it.
     package var seed: UInt64
     package var tokens = TokenKind.simple(ttl: .seconds(300))
-    /// Hashes passwords in entries of members of 3.4.
+    /// Hashes passwords in entries of members of 3.4. Without a hash, the user cannot sign in by password.
     package var hashPassword: PasswordHasher = { _ in nil }
     package init(quota: Quota, seed: UInt64) {
       self.quota = quota
@@ -56,7 +64,6 @@ package final class StateMachine {
     self.membership = membership
     quota = options.quota
     lessor = Lessor(backend: backend, options: options.lessor)
-    lessor.restore()
     store = Store(backend: backend, leases: lessor)
     alarms = Alarms(backend: backend)
     auth = AuthStore(backend: backend, tokens: options.tokens, hashPassword: options.hashPassword)

@@ -14,21 +14,10 @@ final class V2Node {
   /// False once the node was removed or replaced.
   var isAttached = true
 
-  init(file path: String, value: String, index: UInt64, parent: V2Node?) {
-    self.path = path
-    self.value = value
-    createdIndex = index
-    modifiedIndex = index
-    self.parent = parent
-  }
-
-  init(directory path: String, index: UInt64, parent: V2Node?) {
-    self.path = path
-    value = ""
-    createdIndex = index
-    modifiedIndex = index
-    self.parent = parent
-    children = [:]
+  convenience init(path: String, value: String = "", isDirectory: Bool, index: UInt64, parent: V2Node?) {
+    self.init(
+      path: path, createdIndex: index, modifiedIndex: index, expiry: nil, value: isDirectory ? "" : value,
+      isDirectory: isDirectory, parent: parent)
   }
 
   /// A node from a snapshot.

@@ -15,7 +15,7 @@ extension V2Store {
   package func install(_ reply: V2Event, followedBy events: [V2Event]) -> Bool {
     expiries = BinaryHeap()
     expiringNodes = 0
-    root = V2Node(directory: "/", index: 0, parent: nil)
+    root = V2Node(path: "/", isDirectory: true, index: 0, parent: nil)
     add(reply.node, to: root)
     index = reply.etcdIndex
     var isExact = true

@@ -58,7 +58,7 @@ extension V2Store {
   /// Copies the clients' data of another cluster's tree: keys, users and roles, but not its members.
   package func adoptClientData(of tree: Bytes) throws(V2RecoveryError) {
     try recover(tree)
-    root.children?[V2Name("0")] = V2Node(directory: "/0", index: 0, parent: root)
+    root.children?[V2Name("0")] = V2Node(path: "/0", isDirectory: true, index: 0, parent: root)
   }
 
   /// Number of keys that clients see, without directories. Nil if clients have no data at all, including users and

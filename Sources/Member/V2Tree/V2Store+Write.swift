@@ -171,7 +171,7 @@ extension V2Store {
     return event
   }
 
-  private func removeAndRecord(_ node: V2Node, _ action: V2Action, key: String) -> V2Event {
+  func removeAndRecord(_ node: V2Node, _ action: V2Action, key: String) -> V2Event {
     index += 1
     var event = V2Event(action, key: key, modifiedIndex: index, createdIndex: node.createdIndex)
     event.etcdIndex = index
@@ -200,14 +200,9 @@ extension V2Store {
       event.previous = old.view(recursive: false, now: unixNow)
       remove(old, announcing: nil)
     }
-    let node: V2Node
-    if isDirectory {
-      event.node.isDirectory = true
-      node = V2Node(directory: path, index: next, parent: directory)
-    } else {
-      event.node.value = value
-      node = V2Node(file: path, value: value, index: next, parent: directory)
-    }
+    let node: V2Node = V2Node(
+      path: path, value: value, isDirectory: isDirectory, index: next, parent: directory)
+    if isDirectory { event.node.isDirectory = true } else { event.node.value = value }
     directory.children?[name] = node
     setExpiry(of: node, to: expiry)
     (event.node.expiration, event.node.ttl) = node.expirationAndTTL(now: unixNow)
@@ -225,7 +220,7 @@ extension V2Store {
         guard child.isDirectory else { throw failure(.notDirectory, child.path) }
         node = child
       } else {
-        let child = V2Node(directory: V2Path.join(node.path, part), index: next, parent: node)
+        let child = V2Node(path: V2Path.join(node.path, part), isDirectory: true, index: next, parent: node)
         node.children?[name] = child
         node = child
       }

@@ -12,7 +12,7 @@ package final class V2Store {
   /// The wall clock in nanoseconds since 1970. The caller sets it. TTLs in replies are computed from it.
   package var unixNow: Int64 = 0
 
-  var root = V2Node(directory: "/", index: 0, parent: nil)
+  var root = V2Node(path: "/", isDirectory: true, index: 0, parent: nil)
   var history = V2History()
   var watchers = Slab<V2Watcher>()
   /// The watchers of each path.
@@ -41,7 +41,8 @@ package final class V2Store {
   package init(namespaces: [String] = ["/0", "/1"]) {
     readOnly = Set(namespaces + ["/"])
     for path in namespaces {
-      root.children?[V2Name(V2Path.split(path).name)] = V2Node(directory: path, index: 0, parent: root)
+      root.children?[V2Name(V2Path.split(path).name)] = V2Node(
+        path: path, isDirectory: true, index: 0, parent: root)
     }
   }
 
@@ -81,36 +82,31 @@ package final class V2Store {
       throw error
     }
     if node.isDirectory, nodeLimit < .max, node.hasMore(than: nodeLimit, recursive: recursive) { return nil }
-    stats.getsSuccess &+= 1
-    var event = V2Event(.get, key: path, modifiedIndex: node.modifiedIndex, createdIndex: node.createdIndex)
-    event.node = node.listing(key: path, recursive: recursive, now: unixNow)
-    event.etcdIndex = index
-    return event
+    return read(node, key: path, recursive: recursive, isSorted: true)
   }
 
   /// As `get`, but the children are unsorted. See `V2NodeView.sort`.
   package func unsortedListing(_ path: String, recursive: Bool) throws(V2Error) -> V2Event {
-    let node = try find(path)
+    read(try find(path), key: path, recursive: recursive, isSorted: false)
+  }
+
+  private func read(_ node: V2Node, key: String, recursive: Bool, isSorted: Bool) -> V2Event {
     stats.getsSuccess &+= 1
-    var event = V2Event(.get, key: path, modifiedIndex: node.modifiedIndex, createdIndex: node.createdIndex)
-    event.node = node.listing(key: path, recursive: recursive, isSorted: false, now: unixNow)
+    var event = V2Event(.get, key: key, modifiedIndex: node.modifiedIndex, createdIndex: node.createdIndex)
+    event.node = node.listing(key: key, recursive: recursive, isSorted: isSorted, now: unixNow)
     event.etcdIndex = index
     return event
   }
 
   /// The value of a file, for the member itself. Not counted as a client's read.
   package func value(at path: String) -> String? {
-    do throws(V2Error) {
-      let node = try find(path)
-      return node.isDirectory ? nil : node.value
-    } catch { return nil }
+    guard let node: V2Node = try? find(path), !node.isDirectory else { return nil }
+    return node.value
   }
 
   /// The names in a directory that are not hidden, sorted. Empty if there is no directory. Not counted either.
   package func names(at path: String) -> [String] {
-    do throws(V2Error) { return try find(path).sortedChildren.filter { !$0.isHidden }.map(\.name.text) } catch {
-      return []
-    }
+    (try? find(path))?.sortedChildren.filter { !$0.isHidden }.map(\.name.text) ?? []
   }
 
   func find(_ path: String) throws(V2Error) -> V2Node {
@@ -158,14 +154,8 @@ package final class V2Store {
   }
 
   private func expire(_ node: V2Node) {
-    index += 1
-    var event = V2Event(.expire, key: node.path, modifiedIndex: index, createdIndex: node.createdIndex)
-    event.etcdIndex = index
-    event.previous = node.view(recursive: false, now: unixNow)
-    event.node.isDirectory = node.isDirectory
-    remove(node, announcing: event)
+    _ = removeAndRecord(node, .expire, key: node.path)
     stats.expireCount &+= 1
-    record(event)
   }
 
   /// Sets or clears the expiry of a node.

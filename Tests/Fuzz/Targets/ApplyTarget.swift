@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import StateMachine
 import Storage
 import V2Tree
@@ -40,12 +41,12 @@ func fuzzApply(_ bytes: UnsafeRawBufferPointer) {
 }
 
 private struct Replica {
-  private(set) var backend = MemoryBackend()
+  private(set) var backend = MemoryStore()
   private(set) var stateMachine: StateMachine
 
   init() { stateMachine = Self.stateMachine(backend) }
 
-  private static func stateMachine(_ backend: MemoryBackend) -> StateMachine {
+  private static func stateMachine(_ backend: MemoryStore) -> StateMachine {
     let tree = V2Store()
     let membership = ClusterMembership(clusterID: ClusterID(1), tree: tree, backend: backend)
     return StateMachine(

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 
 /// Reads and checks a bbolt image, once as it is and once with corrected checksums in its meta pages. A byte in front

@@ -44,7 +44,7 @@ private func carryOut(_ asked: V2KeyRequest, _ now: Int64) {
     broken("a request does not survive the log")
   }
   invariant(again == request, "a request changes in the log")
-  switch V2Applier(store: store, membership: nil).apply(request) {
+  switch store.apply(request) {
   case .event(let event):
     checkJSON(event.clientLine())
     checkJSON(event.clientLine(hidesNodes: true))

@@ -16,13 +16,12 @@ func fuzzV2(_ bytes: UnsafeRawBufferPointer) {
   }
   checkSaved(store)
   var program = Program(UnsafeRawBufferPointer(rebasing: bytes[min(end + 1, bytes.count)...]))
-  let applier = V2Applier(store: store, membership: nil)
   let before = store.index
   var count = 0
   while !program.isAtEnd, count < 200 {
     count += 1
     if program.below(8) == 0 { _ = try? store.watch(path(&program), recursive: true, stream: true, since: 0) }
-    _ = applier.apply(request(&program))
+    _ = store.apply(request(&program))
     _ = store.nextNotifications()
   }
   invariant(store.index >= before || before > .max - 1000, "the index went back")

@@ -12,7 +12,7 @@ extension AuthStore {
     // etcd stores options even if none were given.
     let options = request.options ?? UserAddOptions()
     var record = AuthUser(name: key.bytes, options: options)
-    if !options.noPassword { record.password = try hash(request.password, request.hashedPassword) }
+    if !options.noPassword { record.password = hash(request.password, request.hashedPassword) }
     put(record)
     advance()
     return AuthUserAddResponse()
@@ -32,7 +32,7 @@ extension AuthStore {
     -> AuthUserChangePasswordResponse
   {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
-    record.password = try hash(request.password, request.hashedPassword)
+    record.password = hash(request.password, request.hashedPassword)
     put(record)
     advance()
     tokens.forget(user: request.name)
@@ -41,11 +41,11 @@ extension AuthStore {
 
   /// Returns the hash in the request, which is in base64 from 3.5 on. Members of 3.4 send the password itself, as clear text
   /// in the log, and each member hashes it with its own salt.
-  private func hash(_ password: String, _ ready: String) throws(RPCStatus) -> Bytes {
+  private func hash(_ password: String, _ ready: String) -> Bytes {
     // Earlier logs of ours have it as it is. Its first letter is none of base64.
     if !ready.isEmpty { return (try? Base64.decode(ready)) ?? ready.bytes }
-    guard let hash = hashPassword(password) else { throw .unmapped("auth: the password cannot be hashed") }
-    return hash
+    // The other members have applied the entry, and later entries build on it. No password matches an empty hash.
+    return hashPassword(password) ?? []
   }
 
   func user(_ request: AuthUserGetRequest) throws(RPCStatus) -> AuthUserGetResponse {

@@ -49,19 +49,14 @@ package final class AuthStore {
     } else {
       tokens = SimpleTokens(ttl: .zero)
     }
-    restore()
+    restore(from: backend)
     // As etcd 3.4: NewAuthStore. A new store begins at 1, so that 0 can mean "no user".
     if revision == 0 { advance() }
   }
 
-  /// Reads users and roles of another backend, after a leader's snapshot was installed. Tokens stay: they belong to
-  /// this member.
+  /// Reads users and roles, also after a leader's snapshot was installed. Tokens stay: they belong to this member.
   func restore(from backend: any Backend) {
     self.backend = backend
-    restore()
-  }
-
-  private func restore() {
     isEnabled = backend.get(.auth, Self.enabledKey) == [1]
     revision = 0
     if let row = backend.get(.auth, Self.revisionKey) {
@@ -109,7 +104,7 @@ package final class AuthStore {
   func advance() {
     revision += 1
     generation &+= 1
-    backend.put(.auth, Self.revisionKey, withUnsafeBytes(of: revision.bigEndian) { Bytes($0) })
+    backend.put(.auth, Self.revisionKey, MetaKey.encode(revision))
   }
 
   func put(_ record: AuthUser) {

@@ -1,4 +1,5 @@
 import Base
+import Storage
 
 /// A set of keys as merged ranges, so that one search shows whether a range lies inside.
 ///
@@ -30,7 +31,7 @@ struct KeyIntervals: Equatable, Sendable {
   }
 
   /// Separate ranges, ordered by first key.
-  private let merged: [Interval]
+  let ranges: [Interval]
 
   init(_ intervals: [Interval] = []) {
     var merged: [Interval] = []
@@ -41,11 +42,11 @@ struct KeyIntervals: Equatable, Sendable {
       }
       if last.ends(before: interval.end) { merged[merged.count - 1].end = interval.end }
     }
-    self.merged = merged
+    ranges = merged
   }
 
   /// True if every key lies inside.
-  var holdsEverything: Bool { merged.first.map { $0.begin == [0] && $0.end == nil } ?? false }
+  var holdsEverything: Bool { ranges.first.map { $0.begin == [0] && $0.end == nil } ?? false }
 
   /// True if every key of the request's range lies inside. A range that ends before it begins has no keys. As in
   /// etcd, its first key decides, so that all members decide alike.
@@ -65,12 +66,7 @@ struct KeyIntervals: Equatable, Sendable {
 
   /// The last merged interval that begins at or before `key`.
   private func last(from key: Bytes) -> Interval? {
-    var low = 0
-    var high = merged.count
-    while low < high {
-      let middle = (low + high) / 2
-      if compareBytes(merged[middle].begin, key) <= 0 { low = middle + 1 } else { high = middle }
-    }
-    return low > 0 ? merged[low - 1] : nil
+    let end: Int = ranges.lowerBound { compareBytes($0.begin, key) <= 0 }
+    return end > 0 ? ranges[end - 1] : nil
   }
 }

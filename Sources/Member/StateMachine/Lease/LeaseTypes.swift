@@ -34,9 +34,9 @@ package enum LeaseRenewal: Sendable, Equatable {
   case needsCheckpointClear
 }
 
-/// Settings of the lessor.
+/// Settings of the lessor. The rule of `StateMachine.Options` holds for them.
 package struct LessorOptions: Sendable {
-  /// ceil(1.5 x election timeout) in seconds. Part of the replicated state, so equal on all members.
+  /// ceil(1.5 x election timeout) in seconds. A shorter TTL counts as this one.
   package var minimumTTL: Int64
   /// `--experimental-enable-lease-checkpoint`
   package var checkpoints: Bool

@@ -5,7 +5,6 @@ import Wire
 /// All leases at one time. Any thread may sort them.
 package struct LeaseList: Sendable {
   fileprivate var dues: [Lessor.Due]
-  package var count: Int { dues.count }
   /// The next to expire first.
   package var sorted: [LeaseID] { dues.sorted().map(\.id) }
 }
@@ -54,7 +53,13 @@ package final class Lessor {
   package init(backend: any Backend, options: LessorOptions) {
     self.backend = backend
     self.options = options
-    restore()
+    for row in backend.pairs(.lease) {
+      guard let record = try? LeaseRecord(decoding: row.value) else {
+        broken("lease row \(hex(row.key)) cannot be read")
+      }
+      leases[LeaseID(record.id)] = Lease(
+        grantedTTL: max(record.ttl, options.minimumTTL), remainingTTL: record.remainingTTL)
+    }
   }
 
   package var count: Int { leases.count }
@@ -66,29 +71,18 @@ package final class Lessor {
     swap(&leases, &other.leases)
   }
 
-  /// Reads all leases again, after the backend's rows were replaced. The lessor is not primary then.
-  package func restore() {
-    demote()
-    leases.removeAll()
-    for row in backend.pairs(.lease) {
-      guard let record = try? LeaseRecord(decoding: row.value) else {
-        broken("lease row \(hex(row.key)) cannot be read")
-      }
-      leases[LeaseID(record.id)] = Lease(
-        grantedTTL: max(record.ttl, options.minimumTTL), remainingTTL: record.remainingTTL)
-    }
-  }
-
   // MARK: Replicated requests
 
   /// Applies a grant. Returns the TTL, at least the minimum.
+  ///
+  /// The row has the TTL of the request, since the minimum is an option. Go's members and ours raise it when they read it.
   package func grant(_ id: LeaseID, ttl: Int64, now: Instant) throws(LeaseError) -> Int64 {
     guard id != .none else { throw .notFound }
     guard ttl <= Lessor.maximumTTL else { throw .ttlTooLarge }
     guard leases[id] == nil else { throw .exists }
     let lease = Lease(grantedTTL: max(ttl, options.minimumTTL))
     leases[id] = lease
-    persist(id, lease)
+    persist(LeaseRecord(id: id.rawValue, ttl: ttl))
     if isPrimary {
       refresh(id, now: now)
       scheduleCheckpoint(id, now: now)
@@ -109,10 +103,15 @@ package final class Lessor {
 
   /// Applies a checkpoint of the remaining seconds. Unknown leases are ignored.
   package func checkpoint(_ id: LeaseID, remainingTTL: Int64, now: Instant) {
-    guard var lease = leases[id] else { return }
-    lease.remainingTTL = remainingTTL
+    guard let row: Bytes = backend.get(.lease, Lessor.rowKey(id)), var record = try? LeaseRecord(decoding: row)
+    else { return }
     leases[id]?.remainingTTL = remainingTTL
-    if options.persistsCheckpoints { persist(id, lease) }
+    // An older checkpoint must not stay in the row: the lease may have been renewed since, and would end too early.
+    let stored: Int64 = options.persistsCheckpoints ? remainingTTL : 0
+    if record.remainingTTL != stored {
+      record.remainingTTL = stored
+      persist(record)
+    }
     if isPrimary { scheduleCheckpoint(id, now: now) }
   }
 
@@ -131,7 +130,9 @@ package final class Lessor {
   }
 
   package func state(of id: LeaseID, now: Instant) -> LeaseState? {
-    leases[id].map { state(id, $0, now: now) }
+    guard let lease: Lease = leases[id] else { return nil }
+    let left = lease.expiry.map { ($0 - now).nanoseconds / 1_000_000_000 } ?? Int64.max / 1_000_000_000
+    return LeaseState(id: id, grantedTTL: lease.grantedTTL, remaining: left)
   }
 
   /// The keys of a lease in bytewise order. Nil if there is no such lease.
@@ -140,11 +141,6 @@ package final class Lessor {
   /// All leases as they are now.
   package var leaseList: LeaseList {
     LeaseList(dues: leases.map { Due(at: $1.expiry ?? Instant(nanoseconds: .max), id: $0) })
-  }
-
-  private func state(_ id: LeaseID, _ lease: Lease, now: Instant) -> LeaseState {
-    let left = lease.expiry.map { ($0 - now).nanoseconds / 1_000_000_000 } ?? Int64.max / 1_000_000_000
-    return LeaseState(id: id, grantedTTL: lease.grantedTTL, remaining: left)
   }
 
   // MARK: Keys
@@ -226,9 +222,8 @@ package final class Lessor {
     expiries.push(Due(at: expiry, id: id))
   }
 
-  func persist(_ id: LeaseID, _ lease: Lease) {
-    let record = LeaseRecord(id: id.rawValue, ttl: lease.grantedTTL, remainingTTL: lease.remainingTTL)
-    backend.put(.lease, Lessor.rowKey(id), record.encoded())
+  private func persist(_ record: LeaseRecord) {
+    backend.put(.lease, Lessor.rowKey(LeaseID(record.id)), record.encoded())
   }
 
   static func rowKey(_ id: LeaseID) -> Bytes { withUnsafeBytes(of: id.rawValue.bigEndian) { Bytes($0) } }

@@ -9,10 +9,11 @@ struct CompactionWork {
   }
 
   /// The rows that one slice of the index found, ascending. Those before `next` are removed.
-  private struct Run {
+  private struct Run: Comparable {
     var rows: [Row]
     var next = 0
     var first: Row { rows[next] }
+    static func < (a: Run, b: Run) -> Bool { a.first < b.first }
   }
 
   /// Position in the index. Nil if no compaction is in progress.
@@ -20,7 +21,7 @@ struct CompactionWork {
   private var waiting: [Int64] = []
   /// Rows to remove. Each slice has its own array: one large array would be copied as it grows, which takes
   /// milliseconds for a million rows.
-  private var runs: [Run] = []
+  private var runs: BinaryHeap<Run> = BinaryHeap()
   /// Rows that are found and not removed yet.
   private(set) var pendingRows = 0
   /// True while rows are being removed.
@@ -43,42 +44,21 @@ struct CompactionWork {
   mutating func add(_ found: [Row]) {
     if found.isEmpty { return }
     pendingRows += found.count
-    runs.append(Run(rows: found.sorted()))
+    runs.push(Run(rows: found.sorted()))
   }
 
-  /// Starts to remove rows: the runs become a heap by their first row.
-  mutating func beginRemoving() {
-    isRemoving = true
-    for place in stride(from: runs.count / 2 - 1, through: 0, by: -1) { sink(place) }
-  }
+  mutating func beginRemoving() { isRemoving = true }
 
   /// Removes and returns the lowest row. Nil if none is left.
   mutating func nextRow() -> Row? {
-    guard let first = runs.first else {
+    guard var run: Run = runs.pop() else {
       isRemoving = false
       return nil
     }
-    let row = first.first
+    let row: Row = run.first
     pendingRows -= 1
-    runs[0].next += 1
-    if runs[0].next == runs[0].rows.count {
-      let last = runs.removeLast()
-      if !runs.isEmpty { runs[0] = last }
-    }
-    sink(0)
+    run.next += 1
+    if run.next < run.rows.count { runs.push(run) }
     return row
-  }
-
-  private mutating func sink(_ start: Int) {
-    var place = start
-    while true {
-      var lowest = place
-      for child in [2 * place + 1, 2 * place + 2] where child < runs.count {
-        if runs[child].first < runs[lowest].first { lowest = child }
-      }
-      if lowest == place { return }
-      runs.swapAt(place, lowest)
-      place = lowest
-    }
   }
 }

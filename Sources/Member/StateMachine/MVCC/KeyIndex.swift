@@ -133,11 +133,6 @@ package struct KeyIndex: ~Copyable {
     find(key)?.state(at: at)
   }
 
-  /// The changes of the key from main revision `since` on, ascending.
-  package func revisions(_ key: UnsafeRawBufferPointer, since: Int64) -> [Revision] {
-    find(key)?.revisions(since: since) ?? []
-  }
-
   func find(_ key: UnsafeRawBufferPointer) -> KeyRecord? {
     var node = root
     for _ in 0..<height { node = node.child(node.childIndex(for: key)) }

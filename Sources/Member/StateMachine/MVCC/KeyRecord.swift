@@ -115,20 +115,6 @@ struct KeyRecord {
     return KeyHistory(block).state(at: at, created: head.pointee.created, version: head.pointee.version)
   }
 
-  /// Revisions from main revision `since` on, ascending. Of several with one main revision, only the last. As etcd
-  /// 3.4: mvcc/key_index.go, since.
-  func revisions(since: Int64) -> [Revision] {
-    var found: [Revision] = []
-    func add(_ revision: Revision) {
-      if revision.main < since { return }
-      if found.last?.main == revision.main { found.removeLast() }
-      found.append(revision)
-    }
-    if let block = head.pointee.history { KeyHistory(block).forEachRevision { revision, _ in add(revision) } }
-    add(modified)
-    return found
-  }
-
   /// Drops the changes that a compaction at main revision `at` makes unreachable. Reports each, ascending. Returns
   /// true if nothing is left of the key.
   ///

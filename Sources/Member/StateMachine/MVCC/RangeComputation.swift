@@ -211,11 +211,7 @@ package final class RangeComputation: SlicedReply {
   private func collectLastPage() {
     let taken = min(Int(clamping: request.limit), plan.count)
     plan.more = plan.count > taken
-    if taken == 0 { return }
-    guard let first = store.index.liveKey(rank: store.index.rank(range.key) + plan.count - taken) else {
-      broken("the index counts keys it does not find")
-    }
-    stage = .collecting(range.from(first))
+    if taken > 0 { stage = .collecting(store.lastKeys(taken, of: range, count: plan.count)) }
   }
 
   private func collect(_ rest: KeyRange, keyBudget: Int) {
@@ -232,17 +228,16 @@ package final class RangeComputation: SlicedReply {
 
   /// As `Store.sort`, in slices.
   private func sort() {
-    if request.sortTarget == .value {
-      if case .unrecognized = request.sortOrder { return arrange(plan.hits) }
-      return stage = .readingValues
+    if case .unrecognized = request.sortOrder { return arrange(plan.hits) }
+    switch request.sortTarget {
+    case .value: stage = .readingValues
+    case .version, .create, .mod:
+      stage = .sorting(SlicedSort(plan.hits, by: HitOrder(request).precedes))
+      plan.hits = []
+    case .key, .unrecognized:
+      store.sort(&plan.hits, request)
+      arrange(plan.hits)
     }
-    guard let order = request.order else {
-      if request.sortOrder == .descend, request.sortTarget == .key { plan.hits.reverse() }
-      return arrange(plan.hits)
-    }
-    let hits = plan.hits
-    plan.hits = []
-    stage = .sorting(SlicedSort(hits, by: order))
   }
 
   private func readValues(_ rows: Int) throws(RPCStatus) {
@@ -302,21 +297,6 @@ package final class RangeComputation: SlicedReply {
 extension RangeRequest {
   /// Keys come in their own order, filtered or not: nothing is sorted.
   var isInKeyOrder: Bool { sortTarget == .key && (sortOrder == .none || sortOrder == .ascend) }
-
-  /// How hits are compared. Nil if they keep their order or are sorted by value.
-  fileprivate var order: ((RangePlan.Hit, RangePlan.Hit) -> Bool)? {
-    if case .unrecognized = sortOrder { return nil }
-    let isDescending = sortOrder == .descend
-    switch sortTarget {
-    case .version: return { isDescending ? $0.version > $1.version : $0.version < $1.version }
-    case .create: return { isDescending ? $0.created > $1.created : $0.created < $1.created }
-    case .mod:
-      return {
-        isDescending ? $0.modified.main > $1.modified.main : $0.modified.main < $1.modified.main
-      }
-    case .key, .value, .unrecognized: return nil
-    }
-  }
 }
 
 extension KeyRange {

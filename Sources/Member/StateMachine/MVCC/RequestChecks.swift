@@ -89,52 +89,24 @@ package enum RequestChecks {
 
 /// The ranges that a list of operations deletes. They are merged on the first lookup.
 private struct DeletedRanges {
-  private struct Stretch {
-    var from: Key
-    var before: Key
-  }
-  private var stretches: [Stretch] = []
-  private var isMerged = true
+  private var merged: KeyIntervals = KeyIntervals()
+  private var added: [KeyIntervals.Interval] = []
 
-  var isEmpty: Bool { stretches.isEmpty }
+  var isEmpty: Bool { added.isEmpty && merged.ranges.isEmpty }
 
   /// A range end of one zero byte is taken literally, so that the range is empty. etcd 3.4 does not notice that a
   /// deletion "from key on" overlaps a put. Clients rely on such a transaction being accepted.
   mutating func insert(_ key: Bytes, _ rangeEnd: Bytes) {
-    let before = rangeEnd.isEmpty ? Key(key + [0]) : Key(rangeEnd)
-    if Key(key) < before { add(Stretch(from: Key(key), before: before)) }
+    guard rangeEnd != RangeEnd.open, let range = KeyIntervals.Interval(key: key, rangeEnd: rangeEnd) else {
+      return
+    }
+    added.append(range)
   }
 
-  mutating func insert(_ other: DeletedRanges) { for stretch in other.stretches { add(stretch) } }
-
-  private mutating func add(_ stretch: Stretch) {
-    stretches.append(stretch)
-    isMerged = false
-  }
+  mutating func insert(_ other: DeletedRanges) { added += other.merged.ranges + other.added }
 
   mutating func contains(_ key: Key) -> Bool {
-    merge()
-    var low = 0
-    var high = stretches.count
-    while low < high {
-      let middle = (low + high) / 2
-      if stretches[middle].from <= key { low = middle + 1 } else { high = middle }
-    }
-    return low > 0 && key < stretches[low - 1].before
-  }
-
-  private mutating func merge() {
-    if isMerged { return }
-    isMerged = true
-    stretches.sort { $0.from < $1.from }
-    var merged: [Stretch] = []
-    for stretch in stretches {
-      if let last = merged.last, stretch.from <= last.before {
-        merged[merged.count - 1].before = max(last.before, stretch.before)
-      } else {
-        merged.append(stretch)
-      }
-    }
-    stretches = merged
+    if !added.isEmpty { (merged, added) = (KeyIntervals(merged.ranges + added), []) }
+    return merged.contains(key.bytes)
   }
 }

@@ -16,7 +16,4 @@ extension Store {
 
   /// Lets the waiting compaction start although readers have pinned older revisions. Their ranges end as *compacted*.
   package func overridePins() { ignoresPins = true }
-
-  /// Number of readers that pin a revision now.
-  package var pinCount: Int { pins.count }
 }

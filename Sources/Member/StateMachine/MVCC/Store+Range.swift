@@ -244,16 +244,22 @@ extension Store {
     let taken = min(limit, plan.count)
     plan.more = plan.count > taken
     if taken == 0 { return }
-    let first = range.isSingle ? range.key : index.liveKey(rank: index.rank(range.key) + plan.count - taken)
-    guard let first else { broken("the index counts keys it does not find") }
-    var rest = range
-    rest.key = first
+    let rest: KeyRange = lastKeys(taken, of: range, count: plan.count)
     var hits: [RangePlan.Hit] = []
     index.forEach(rest, at: nil) { found in
       hits.append(RangePlan.Hit(found.state))
       return hits.count < taken
     }
     plan.hits = hits.reversed()
+  }
+
+  /// The part of a range of `count` keys that has the last `taken` ones, at least one.
+  func lastKeys(_ taken: Int, of range: KeyRange, count: Int) -> KeyRange {
+    if range.isSingle { return range }
+    guard let first: Bytes = index.liveKey(rank: index.rank(range.key) + count - taken) else {
+      broken("the index counts keys it does not find")
+    }
+    return range.from(first)
   }
 
   /// All keys of the range (or its first ones, see `sortedLimit`), filtered, sorted, then cut.
@@ -280,12 +286,7 @@ extension Store {
     if case .unrecognized = request.sortOrder { return }
     switch request.sortTarget {
     case .key: if isDescending { hits.reverse() }
-    case .version: hits.sort { isDescending ? $0.version > $1.version : $0.version < $1.version }
-    case .create: hits.sort { isDescending ? $0.created > $1.created : $0.created < $1.created }
-    case .mod:
-      hits.sort {
-        isDescending ? $0.modified.main > $1.modified.main : $0.modified.main < $1.modified.main
-      }
+    case .version, .create, .mod: hits.sort(by: HitOrder(request).precedes)
     case .value: sortByValue(&hits, isDescending: isDescending)
     case .unrecognized: return
     }
@@ -303,16 +304,32 @@ extension Store {
   }
 }
 
+/// The order of hits by version, created or modified revision.
+struct HitOrder {
+  private let target: RangeRequest.SortTarget
+  private let isDescending: Bool
+  init(_ request: RangeRequest) { (target, isDescending) = (request.sortTarget, request.sortOrder == .descend) }
+
+  func precedes(_ a: RangePlan.Hit, _ b: RangePlan.Hit) -> Bool {
+    isDescending ? number(a) > number(b) : number(a) < number(b)
+  }
+
+  private func number(_ hit: RangePlan.Hit) -> Int64 {
+    switch target {
+    case .version: hit.version
+    case .create: hit.created
+    default: hit.modified.main
+    }
+  }
+}
+
 extension RangeRequest {
   private var hasFilters: Bool {
     minModRevision != 0 || maxModRevision != 0 || minCreateRevision != 0 || maxCreateRevision != 0
   }
 
   /// No filters, and the order of the keys.
-  var isPlain: Bool {
-    if hasFilters || sortTarget != .key { return false }
-    return sortOrder == .none || sortOrder == .ascend
-  }
+  var isPlain: Bool { !hasFilters && isInKeyOrder }
 
   /// A limit with descending keys: only the end of the range is read.
   var isLastPage: Bool {

@@ -154,11 +154,6 @@ extension Store {
     return ChosenBranch(succeeded: succeeded, nested: nested)
   }
 
-  func holds(_ compare: Compare) -> Bool {
-    var budget = Int.max
-    return holds(compare, &budget)
-  }
-
   /// True if the comparison holds for every key of the range. A range without keys is compared as one key with zeros.
   /// A comparison with the value of a missing key fails.
   private func holds(_ compare: Compare, _ budget: inout Int) -> Bool {

@@ -40,7 +40,6 @@ package final class ClusterMembership {
   package var voters: [MemberRecord] { members.filter { !$0.isLearner } }
   package var ids: [MemberID] { records.keys.sorted() }
   package var count: Int { records.count }
-  package var peerURLs: [String] { records.values.flatMap(\.peerURLs).sorted() }
   package var clientURLs: [String] { records.values.flatMap(\.clientURLs).sorted() }
   package subscript(id: MemberID) -> MemberRecord? { records[id] }
   package func isRemoved(_ id: MemberID) -> Bool { removed.contains(id) }
@@ -181,24 +180,39 @@ package final class ClusterMembership {
     backend?.put(.membersRemoved, id.hex.bytes, "removed".bytes)
   }
 
-  package func promote(_ id: MemberID) {
-    guard var member = records[id] else { return }
-    member.isLearner = false
-    records[id] = member
-    updateTree(member)
-    save(member)
-  }
+  package func promote(_ id: MemberID) { update(id) { $0.isLearner = false } }
 
   /// Changes only the peer URLs: a learner stays one. 3.4 copies all attributes and so promotes it (fixed in 3.5.31).
-  package func updatePeerURLs(of id: MemberID, to urls: [String]) {
+  package func updatePeerURLs(of id: MemberID, to urls: [String]) { update(id) { $0.peerURLs = urls } }
+
+  private func update(_ id: MemberID, _ change: (inout MemberRecord) -> Void) {
     guard var member = records[id] else { return }
-    member.peerURLs = urls
+    change(&member)
     records[id] = member
     updateTree(member)
     save(member)
   }
 
   // MARK: What arrives through v2 requests
+
+  /// Applies a v2 request: one that a member made about itself, one of the leader about the version, or a client's.
+  /// Unreadable ones of members are ignored. Go panics there.
+  package func applyToTree(_ request: V2Request) -> V2Outcome {
+    guard request.method == "PUT", request.prevExist == nil, request.prevIndex == 0, request.prevValue.isEmpty
+    else { return tree.apply(request) }
+    if let id: MemberID = MembershipPath.attributesOwner(request.path) {
+      var record: MemberRecord = MemberRecord(id: id, peerURLs: [])
+      if let json: JSONValue = try? JSONValue(parsing: request.val), record.readAttributes(json) {
+        updateAttributes(of: id, name: record.name, clientURLs: record.clientURLs)
+      }
+      return .done
+    }
+    guard request.path == MembershipPath.version else { return tree.apply(request) }
+    if let version: SemanticVersion = SemanticVersion(request.val) {
+      setVersion(version, isHeld: request.quorum)
+    }
+    return .done
+  }
 
   /// A member publishes its name and client URLs. False if there is no such member: then nothing changes. Go ignores
   /// removed members and panics at unknown ones.

@@ -136,11 +136,6 @@ package struct MemberRecord: Sendable, Equatable {
     guard readRaftAttributes(json), readAttributes(json) else { return nil }
   }
 
-  package init?(json: Bytes) {
-    guard let value = try? JSONValue(parsing: json) else { return nil }
-    self.init(value)
-  }
-
   /// Reads the body of a peer's `/members`. Nil if it is none.
   package static func readList(_ json: Bytes) -> [MemberRecord]? {
     guard let values = (try? JSONValue(parsing: json))?.array else { return nil }

@@ -52,7 +52,7 @@ extension WatchHub {
 
   private func chooseBatch(into output: inout WatchOutput) {
     var chosen = WatchBatch(seed: random.next())
-    while chosen.members.count < batchSize, queue.first >= 0 {
+    while chosen.members.count < slice.batchSize, queue.first >= 0 {
       let watcher = queue.first
       unlink(watcher, from: &queue)
       if streams[Int(watchers[Int(watcher)].stream)].isPaused {
@@ -126,7 +126,7 @@ extension WatchHub {
     var isCut = false
     history.scan(from: current.position, through: revision) { change in
       if change.revision.main != last {
-        if rows >= sliceRows || matches.count >= sliceEvents || bytes >= Limits.Watch.sliceBytes {
+        if rows >= slice.rows || matches.count >= slice.events || bytes >= Limits.Watch.sliceBytes {
           isCut = true
           return false
         }

@@ -19,7 +19,7 @@ extension WatchHub {
       }
     }
     if matches.isEmpty { return }
-    if matches.count > fanOut { keepFirstMatches() }
+    if matches.count > slice.fanOut { keepFirstMatches() }
     output.changes.append(contentsOf: changes)
     deliverMatches(at: main, single: changes.count == 1, into: &output)
   }
@@ -33,7 +33,7 @@ extension WatchHub {
     var kept: Set<Int32> = []
     var first: [Match] = []
     for match in matches {
-      if kept.count < fanOut || kept.contains(match.watcher) {
+      if kept.count < slice.fanOut || kept.contains(match.watcher) {
         kept.insert(match.watcher)
         first.append(match)
       } else if watchers[Int(match.watcher)].state == .synced {

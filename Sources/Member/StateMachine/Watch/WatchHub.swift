@@ -69,6 +69,15 @@ package final class WatchHub {
     var change: Int32
   }
 
+  /// The work of one call. Tests make it smaller.
+  package struct SliceLimits {
+    package var rows: Int = Limits.Watch.sliceRows
+    var events: Int = Limits.Watch.sliceEvents
+    var batchSize: Int = Limits.Watch.watchersPerScan
+    var fanOut: Int = Limits.Watch.watchersPerChange
+    var removals: Int = Limits.Watch.removalsPerCall
+  }
+
   var streams = Slab<Stream>()
   var watchers: [Watcher] = []
   private var freeWatcher: Int32 = -1
@@ -82,12 +91,7 @@ package final class WatchHub {
   /// Streams whose last watcher caught up while a progress reply is due.
   var settled: [Int] = []
   var random: SeededRandom
-  /// The limits of one slice. Tests make them smaller.
-  package var sliceRows = Limits.Watch.sliceRows
-  var sliceEvents = Limits.Watch.sliceEvents
-  var batchSize = Limits.Watch.watchersPerScan
-  var fanOut = Limits.Watch.watchersPerChange
-  var removalsAtOnce = Limits.Watch.removalsPerCall
+  package var slice: SliceLimits = SliceLimits()
   let progressInterval: TimeSpan
   var earliestProgress = Instant(nanoseconds: .max)
   package internal(set) var counters = WatchCounters()
@@ -99,7 +103,7 @@ package final class WatchHub {
   /// Changes below this revision are gone. Watchers that still need them are cancelled.
   package internal(set) var compactedRevision: Int64
 
-  /// `seed` keys the hash of the index and spreads progress reports. `progressInterval` is
+  /// `seed` balances the index and spreads progress reports. `progressInterval` is
   /// `--experimental-watch-progress-notify-interval`, 10 minutes in 3.4.
   package init(
     revision: Int64, compactedRevision: Int64, seed: UInt64, progressInterval: TimeSpan = .seconds(600)
@@ -132,7 +136,7 @@ package final class WatchHub {
 
   /// Removes some watchers of streams that are closing.
   func removeClosingWatchers() {
-    var left = removalsAtOnce
+    var left = slice.removals
     while let last = closing.indices.last {
       while let watcher = closing[last].rest.next() {
         remove(watcher)
@@ -183,15 +187,8 @@ package final class WatchHub {
     requestedID: Int64 = 0
   ) throws(WatchRefusal) -> Int64 {
     let key = key.isEmpty ? [0] : key
-    let extent: WatchIndex.Extent
-    if rangeEnd.isEmpty {
-      extent = .key
-    } else if rangeEnd == [0] {
-      extent = .onward
-    } else {
-      guard compareBytes(key, rangeEnd) < 0 else { throw .emptyRange }
-      extent = .to(rangeEnd)
-    }
+    let extent: KeyRange.End = KeyRange(key, rangeEnd).end
+    if case .before(let end) = extent, compareBytes(key, end) >= 0 { throw .emptyRange }
     guard startRevision >= 0 else { throw .negativeStart }
     let id = try chooseID(on: stream, requested: requestedID)
     let watcher = newSlot()

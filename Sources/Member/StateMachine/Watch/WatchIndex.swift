@@ -1,18 +1,11 @@
 import Base
 
-/// Finds the watchers of a key: a seeded hash for single keys and an interval tree for ranges.
+/// Finds the watchers of a key: a hash table for single keys and an interval tree for ranges.
 ///
 /// Watchers of the same key or range share one group, so that many watchers of one prefix cost one tree node. Groups,
 /// entries and table are plain structs in arrays or raw memory and refer to each other by index. A key is stored
 /// once, in one allocation with its range end. Measured against a hash with Go's tree in `mvcc/watcher_group.go`.
 struct WatchIndex: ~Copyable {
-  /// The end of a watched range. `to` is exclusive.
-  enum Extent {
-    case key
-    case to(Bytes)
-    case onward
-  }
-
   private struct Group {
     /// The key's bytes, then those of the range end.
     var bytes: UnsafeMutableRawPointer
@@ -50,14 +43,10 @@ struct WatchIndex: ~Copyable {
   /// Open addressing with linear probing. Holds group numbers, or -1 for a free slot. The size is a power of two.
   private var table: [Int32] = Array(repeating: none, count: 8)
   private var root = none
-  private let hasher: KeyHasher
   private var random: SeededRandom
   private var stack: [Int32] = []
 
-  init(seed: UInt64) {
-    random = SeededRandom(seed: seed)
-    hasher = KeyHasher(k0: random.next(), k1: random.next())
-  }
+  init(seed: UInt64) { random = SeededRandom(seed: seed) }
 
   deinit {
     for group in groups where group.keyLength != UInt32.max { group.bytes.deallocate() }
@@ -66,13 +55,13 @@ struct WatchIndex: ~Copyable {
   var isEmpty: Bool { liveGroups == 0 }
 
   /// Adds a watcher. Returns its entry for `remove`.
-  mutating func insert(watcher: Int32, key: Bytes, extent: Extent) -> Int32 {
+  mutating func insert(watcher: Int32, key: Bytes, extent: KeyRange.End) -> Int32 {
     let end: Bytes
     let endLength: UInt32
     switch extent {
-    case .key: (end, endLength) = ([], Self.single)
-    case .to(let bytes): (end, endLength) = (bytes, UInt32(bytes.count))
-    case .onward: (end, endLength) = ([], Self.endless)
+    case .single: (end, endLength) = ([], Self.single)
+    case .before(let bytes): (end, endLength) = (bytes, UInt32(bytes.count))
+    case .open: (end, endLength) = ([], Self.endless)
     }
     return key.withUnsafeBytes { key in
       end.withUnsafeBytes { end in
@@ -105,9 +94,8 @@ struct WatchIndex: ~Copyable {
   /// Appends the watchers of `key`, each once, in no particular order.
   mutating func match(_ key: UnsafeRawBufferPointer, into watchers: inout [Int32]) {
     if liveGroups == 0 { return }
-    let place = findPlace(
-      hash: UInt32(truncatingIfNeeded: hasher.hash(key)), key: key, end: .init(start: nil, count: 0),
-      endLength: Self.single)
+    let end: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0)
+    let place = findPlace(hash: groupHash(key: key, end: end), key: key, end: end, endLength: Self.single)
     if table[place] != Self.none { appendEntries(of: table[place], into: &watchers) }
     if root != Self.none { stab(key, into: &watchers) }
   }
@@ -142,7 +130,7 @@ struct WatchIndex: ~Copyable {
   private mutating func groupFor(
     key: UnsafeRawBufferPointer, end: UnsafeRawBufferPointer, endLength: UInt32
   ) -> Int32 {
-    let hash = groupHash(key: key, end: end, endLength: endLength)
+    let hash = groupHash(key: key, end: end)
     let place = findPlace(hash: hash, key: key, end: end, endLength: endLength)
     if table[place] != Self.none { return table[place] }
     let group = newGroup(key: key, end: end, endLength: endLength, hash: hash)
@@ -198,11 +186,16 @@ struct WatchIndex: ~Copyable {
 
   // MARK: The hash table
 
-  private func groupHash(key: UnsafeRawBufferPointer, end: UnsafeRawBufferPointer, endLength: UInt32) -> UInt32
-  {
-    let ofKey = hasher.hash(key)
-    if endLength == Self.single { return UInt32(truncatingIfNeeded: ofKey) }
-    return UInt32(truncatingIfNeeded: (ofKey &* 31) ^ hasher.hash(end) ^ UInt64(endLength))
+  /// `Hasher` has a secret key for each process, so no client can make the keys of others collide. Only positions in
+  /// the table depend on it, no result.
+  private func groupHash(key: UnsafeRawBufferPointer, end: UnsafeRawBufferPointer) -> UInt32 {
+    var hasher: Hasher = Hasher()
+    hasher.combine(bytes: key)
+    if !end.isEmpty {
+      hasher.combine(bytes: end)
+      hasher.combine(end.count)
+    }
+    return UInt32(truncatingIfNeeded: hasher.finalize())
   }
 
   /// Position of the group, or the free one where it belongs.

@@ -1,7 +1,7 @@
 import Base
+import Golden
 import Testing
 
-@testable import StateMachine
 @testable import V2Tree
 
 private let second: Int64 = 1_000_000_000
@@ -24,7 +24,8 @@ private let second: Int64 = 1_000_000_000
     return String(utf8: writer.bytes)
   }
 
-  @Test func aSnapshotOfGoIsReadAndWrittenBackByteForByte() throws {
+  @Test("a snapshot of Go is read and written back byte for byte")
+  func snapshotGoRead() throws {
     try store.recover(V2Golden.snapshot.bytes)
     #expect(store.index == 11)
     #expect(String(utf8: store.save()) == V2Golden.snapshot)
@@ -35,7 +36,8 @@ private let second: Int64 = 1_000_000_000
     #expect(next.node.modifiedIndex == 12)
   }
 
-  @Test func dataOfClientsIsToldFromThatOfMembers() throws {
+  @Test("data of clients is told from that of members")
+  func dataClientsTold() throws {
     let store = V2Store()
     #expect(!store.hasClientData)
     _ = try store.set("/0/members/1/attributes", value: "x")
@@ -49,7 +51,8 @@ private let second: Int64 = 1_000_000_000
     #expect(store.hasClientData)
   }
 
-  @Test func damagedSnapshotsChangeNothing() throws {
+  @Test("damaged snapshots change nothing")
+  func damagedSnapshotsChange() throws {
     _ = try store.set("/1/a", value: "x")
     let before = store.save()
     for text in [
@@ -61,7 +64,8 @@ private let second: Int64 = 1_000_000_000
     #expect(store.save() == before)
   }
 
-  @Test func setAnswers201OnceAndThePreviousNodeAfterwards() throws {
+  @Test("set answers 201 once and the previous node afterwards")
+  func setAnswersOnce() throws {
     let first = try store.set("/1/foo", value: "a")
     #expect(
       first.isCreation
@@ -77,7 +81,8 @@ private let second: Int64 = 1_000_000_000
     #expect(again.etcdIndex == 2)
   }
 
-  @Test func readingListsOneLevelSortedAndHidesUnderscores() throws {
+  @Test("reading lists one level sorted and hides underscores")
+  func readingListsLevel() throws {
     for path in ["/1/d/b/x", "/1/d/a", "/1/d/_h", "/1/d/c"] { _ = try store.set(path, value: path) }
     let flat = try store.get("/1/d")
     #expect(flat.node.nodes.map(\.key) == ["/1/d/a", "/1/d/b", "/1/d/c"])
@@ -88,7 +93,8 @@ private let second: Int64 = 1_000_000_000
     #expect(refusal { () throws(V2Error) in try store.get("/1/d/a/x") } == "104 /1/d/a 4")
   }
 
-  @Test func creatingWhereSomethingStandsIsRefused() throws {
+  @Test("creating where something stands is refused")
+  func creatingWhereSomething() throws {
     _ = try store.create("/1/a", value: "x")
     #expect(refusal { () throws(V2Error) in try store.create("/1/a", value: "y") } == "105 /1/a 1")
     #expect(refusal { () throws(V2Error) in try store.set("/1/a/b", value: "y") } == "104 /1/a 1")
@@ -99,14 +105,16 @@ private let second: Int64 = 1_000_000_000
     #expect(refusal { () throws(V2Error) in try store.set("/1/dir", value: "y") } == "102 /1/dir 2")
   }
 
-  @Test func inOrderKeysHaveTwentyDigits() throws {
+  @Test("in-order keys have twenty digits")
+  func orderKeysTwenty() throws {
     let first = try store.create("/1/queue", value: "a", unique: true)
     #expect(first.node.key == "/1/queue/00000000000000000001")
     let second = try store.create("/1/queue/", value: "b", unique: true)
     #expect(second.node.key == "/1/queue/00000000000000000002")
   }
 
-  @Test func comparingSwapsOnlyOnEqualValueAndIndex() throws {
+  @Test("comparing swaps only on equal value and index")
+  func comparingSwapsOnly() throws {
     _ = try store.set("/1/a", value: "x")
     func swap(_ value: String, _ index: UInt64) -> String {
       refusal { () throws(V2Error) in
@@ -125,7 +133,8 @@ private let second: Int64 = 1_000_000_000
       } == "107 / 2")
   }
 
-  @Test func comparingDeletesOnlyOnEqualValueAndIndex() throws {
+  @Test("comparing deletes only on equal value and index")
+  func comparingDeletesOnly() throws {
     _ = try store.set("/1/d/a", value: "x")
     func delete(_ path: String, _ value: String, _ index: UInt64) -> String {
       refusal { () throws(V2Error) in
@@ -138,7 +147,8 @@ private let second: Int64 = 1_000_000_000
     #expect(store.index == 2)
   }
 
-  @Test func directoriesAreRemovedOnlyWhenAskedFor() throws {
+  @Test("directories are removed only when asked for")
+  func directoriesRemovedOnly() throws {
     _ = try store.set("/1/d/a", value: "x")
     #expect(refusal { () throws(V2Error) in try store.delete("/1/d") } == "102 /1/d 1")
     #expect(refusal { () throws(V2Error) in try store.delete("/1/d", isDirectory: true) } == "108 /1/d 1")
@@ -150,7 +160,8 @@ private let second: Int64 = 1_000_000_000
     #expect(refusal { () throws(V2Error) in try store.get("/1/d/a") } == "100 /1/d 2")
   }
 
-  @Test func updatingKeepsTheCreationAndRefusesAValueForADirectory() throws {
+  @Test("updating keeps the creation and refuses a value for a directory")
+  func updatingKeepsCreation() throws {
     _ = try store.create("/1/d", isDirectory: true)
     _ = try store.set("/1/a", value: "x")
     #expect(refusal { () throws(V2Error) in try store.update("/1/d", value: "v") } == "102 /1/d 2")
@@ -161,7 +172,8 @@ private let second: Int64 = 1_000_000_000
     #expect(store.hasExpiringKeys)
   }
 
-  @Test func nodesExpireByTheReplicatedTimeAndNotBefore() throws {
+  @Test("nodes expire by the replicated time and not before")
+  func nodesExpireReplicated() throws {
     let now = 1_800_000_000 * second
     store.unixNow = now
     let set = try store.set("/1/a", value: "x", lifetime: V2Lifetime(expiry: now + 5 * second + 1))
@@ -177,7 +189,8 @@ private let second: Int64 = 1_000_000_000
     #expect(store.index == 5 && !store.hasExpiringKeys && store.stats.expireCount == 2)
   }
 
-  @Test func replacingOrUpdatingANodeMovesItsEnd() throws {
+  @Test("replacing or updating a node moves its end")
+  func replacingUpdatingNode() throws {
     let now = 1_800_000_000 * second
     func until(_ seconds: Int64) -> V2Lifetime { V2Lifetime(expiry: now + seconds * second) }
     for name in ["longer", "shorter", "forever", "replaced"] {
@@ -199,7 +212,8 @@ private let second: Int64 = 1_000_000_000
     #expect(old.node.expiration == nil, "times before 2000 mean no end")
   }
 
-  @Test func refreshedKeysLeaveNoPileOfOldDeadlines() throws {
+  @Test("refreshed keys leave no pile of old deadlines")
+  func refreshedKeysLeave() throws {
     let now = 1_800_000_000 * second
     for round in 1...2_000 as ClosedRange<Int64> {
       _ = try store.set("/1/a", value: "x", lifetime: V2Lifetime(expiry: now + round * second))
@@ -209,7 +223,8 @@ private let second: Int64 = 1_000_000_000
     #expect(store.index == 2_001)
   }
 
-  @Test func theErrorTableHasGoTextsAndStatuses() {
+  @Test("the error table has Go's texts and statuses")
+  func errorTableGo() {
     let table = V2Error.Code.allCases.map { code in
       "\(code.rawValue) \(V2Error(code).status) \(code.message)"
     }
@@ -224,7 +239,8 @@ private let second: Int64 = 1_000_000_000
       String(utf8: error.json) == #"{"errorCode":100,"message":"Key not found","cause":"/nope","index":4}"#)
   }
 
-  @Test func timesAreWrittenAndReadAsGoDoes() {
+  @Test("times are written and read as Go does")
+  func timesWrittenRead() {
     #expect(V2Time.text(0) == "1970-01-01T00:00:00Z")
     #expect(V2Time.text(-1) == "1969-12-31T23:59:59.999999999Z")
     #expect(V2Time.text(951_782_400 * second + 120_000_000) == "2000-02-29T00:00:00.12Z")
@@ -243,13 +259,15 @@ private let second: Int64 = 1_000_000_000
     }
   }
 
-  @Test func pathsAreSplitAsGoDoes() {
+  @Test("paths are split as Go does")
+  func pathsSplitGo() {
     #expect(V2Path.ancestry("/a/b") == ["/", "/a", "/a/b"])
     #expect(V2Path.isHidden("/a/_b/c", from: "/a") && !V2Path.isHidden("/a/_b/c", from: "/a/_b"))
   }
 
   /// To `String` both are equal. To Go they differ.
-  @Test func `letters written in two ways are two keys`() throws {
+  @Test("letters written in two ways are two keys")
+  func lettersWrittenTwo() throws {
     let store = V2Store()
     _ = try store.set("/1/\u{e9}", value: "one")
     _ = try store.set("/1/e\u{301}", value: "two")
@@ -266,7 +284,8 @@ private let second: Int64 = 1_000_000_000
     #expect(copy.save() == store.save())
   }
 
-  @Test func `A listing that is sorted later is the same`() throws {
+  @Test("a listing that is sorted later is the same")
+  func listingSortedLater() throws {
     let store = V2Store()
     for number in 0..<300 {
       _ = try store.set("/1/d/\(number % 7)/\(number * 7919 % 1000)", value: "\(number)")
@@ -281,7 +300,8 @@ private let second: Int64 = 1_000_000_000
     #expect(try store.get("/1/d", recursive: false, nodeLimit: 8) != nil)
   }
 
-  @Test func `Of very many nodes that end some end at a time`() throws {
+  @Test("of very many nodes that end some end at a time")
+  func veryManyNodes() throws {
     let store = V2Store()
     let now: Int64 = 1_800_000_000_000_000_000
     store.unixNow = now

@@ -1,7 +1,7 @@
 /// The data of a `.snap` file of Go etcd 3.4.23: three members, the cluster version, user keys, one of them with a
 /// TTL, and eleven events of history.
-enum V2Golden {
-  static let snapshot = head + String(repeating: ",null", count: 989) + tail
+package enum V2Golden {
+  package static let snapshot = head + String(repeating: ",null", count: 989) + tail
 
   private static let head =
     #"""

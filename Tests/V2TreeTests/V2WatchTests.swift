@@ -1,7 +1,6 @@
 import Base
 import Testing
 
-@testable import StateMachine
 @testable import V2Tree
 
 @Suite struct V2WatchTests {
@@ -19,7 +18,8 @@ import Testing
     try #require(try store.watch(path, recursive: recursive, stream: stream, since: since).watcher)
   }
 
-  @Test func aLongPollGetsOneEventAndAStreamGoesOn() throws {
+  @Test("a long poll gets one event and a stream goes on")
+  func longPollGets() throws {
     let poll = try watch("/1/a")
     let stream = try watch("/1/a", stream: true)
     _ = try store.set("/1/a", value: "x")
@@ -32,7 +32,8 @@ import Testing
     #expect(store.watcherCount == 0 && store.watchersByPath.isEmpty)
   }
 
-  @Test func recursiveWatchersSeeWhatIsBelowExceptHiddenKeys() throws {
+  @Test("recursive watchers see what is below except hidden keys")
+  func recursiveWatchersSee() throws {
     _ = try watch("/1/d")
     let all = try watch("/1/d", recursive: true, stream: true)
     let hidden = try watch("/1/d/_h", recursive: true, stream: true)
@@ -41,7 +42,8 @@ import Testing
     #expect(told() == ["\(all):set /1/d/x", "\(hidden):set /1/d/_h/y"])
   }
 
-  @Test func removingADirectoryReachesWatchersBelowIt() throws {
+  @Test("removing a directory reaches watchers below it")
+  func removingDirectoryReaches() throws {
     _ = try store.set("/1/d/a/b", value: "x")
     let below = try watch("/1/d/a/b")
     let absent = try watch("/1/d/zz")
@@ -51,7 +53,8 @@ import Testing
     #expect(store.watchers.contains(absent))
   }
 
-  @Test func `Of a removed directory the watchers of its children hear first, in order`() throws {
+  @Test("of a removed directory the watchers of its children hear first, in order")
+  func removedDirectoryWatchers() throws {
     for path in ["/1/d/b/x", "/1/d/b-c", "/1/d/a/y"] { _ = try store.set(path, value: "x") }
     let paths = ["/1/d", "/1/d/b", "/1/d/b-c", "/1/d/b/x", "/1/d/a/y", "/1/d/a", "/1/e"]
     let watchers = try paths.map { try watch($0) }
@@ -59,7 +62,8 @@ import Testing
     #expect(told() == [4, 5, 3, 1, 2, 0].map { "\(watchers[$0]):delete /1/d last" })
   }
 
-  @Test func expiryIsAnEventToo() throws {
+  @Test("expiry is an event too")
+  func expiryEventToo() throws {
     let poll = try watch("/1/a")
     store.unixNow = 1_800_000_000_000_000_000
     _ = try store.create("/1", value: "ignored", unique: true)
@@ -69,7 +73,8 @@ import Testing
     #expect(told() == ["\(poll):set /1/a last", "\(next):expire /1/a last"])
   }
 
-  @Test func aRefreshIsNotAnnounced() throws {
+  @Test("a refresh is not announced")
+  func refreshNotAnnounced() throws {
     let end = V2Lifetime(expiry: 2_000_000_000_000_000_000, isRefresh: true)
     _ = try store.set("/1/a", value: "x")
     _ = try watch("/1/a")
@@ -81,7 +86,8 @@ import Testing
     #expect(past.past.isEmpty && past.watcher != nil)
   }
 
-  @Test func thePastIsAnsweredFromHistoryAndAStreamGetsAllOfIt() throws {
+  @Test("the past is answered from history and a stream gets all of it")
+  func pastAnsweredHistory() throws {
     for value in ["1", "2", "3"] { _ = try store.set("/1/a", value: value) }
     let poll = try store.watch("/1/a", recursive: false, stream: false, since: 2)
     #expect(poll.watcher == nil && poll.past.map(\.node.value) == ["2"] && poll.startIndex == 3)
@@ -91,7 +97,8 @@ import Testing
     #expect(told().count == 1)
   }
 
-  @Test func historyKeepsAThousandEventsAlsoOverASnapshot() throws {
+  @Test("history keeps a thousand events also over a snapshot")
+  func historyKeepsThousand() throws {
     for value in 1...1_005 { _ = try store.set("/1/a", value: "\(value)") }
     func cause(_ store: V2Store) -> V2Error? {
       do throws(V2Error) {
@@ -113,7 +120,8 @@ import Testing
 
   /// A long poll that has its last event keeps its number until the notification was returned. No other watcher may
   /// get that number before.
-  @Test func `a watcher's number is not given away while notifications for it wait`() throws {
+  @Test("a watcher's number is not given away while notifications for it wait")
+  func watcherNumberNot() throws {
     let poll = try watch("/1/a")
     _ = try store.set("/1/a", value: "x")
     let other = try watch("/1/b")
@@ -125,7 +133,8 @@ import Testing
     #expect(try watch("/1/d") == poll)
   }
 
-  @Test func `watchers of one path leave in any order`() throws {
+  @Test("watchers of one path leave in any order")
+  func watchersPathLeave() throws {
     let all = try (0..<5).map { _ in try watch("/1/a", stream: true) }
     for leaver in [2, 0, 4] { store.removeWatcher(all[leaver]) }
     _ = try store.set("/1/a", value: "x")
@@ -135,7 +144,8 @@ import Testing
     #expect(store.watchersByPath.isEmpty && store.watcherCount == 0)
   }
 
-  @Test func `notifications are taken in pieces, and a watcher too far behind ends`() throws {
+  @Test("notifications are taken in pieces, and a watcher too far behind ends")
+  func notificationsTakenPieces() throws {
     let stream = try watch("/1", recursive: true, stream: true)
     for number in 0..<(Limits.V2.unreadEvents + 5) { _ = try store.set("/1/a", value: "\(number)") }
     #expect(store.watcherCount == 0)
@@ -148,7 +158,8 @@ import Testing
     #expect(!store.hasNotifications && !store.watchers.contains(stream))
   }
 
-  @Test func `watchers hear what a snapshot tells of the time between, or end`() throws {
+  @Test("watchers hear what a snapshot tells of the time between, or end")
+  func watchersHearSnapshot() throws {
     let ahead = V2Store()
     for number in 0..<3 {
       _ = try store.set("/1/d/k\(number)", value: "x")

@@ -2,7 +2,6 @@ import Base
 import Testing
 import Wire
 
-@testable import StateMachine
 @testable import V2Tree
 
 @Suite struct V2TranscriptTests {
@@ -56,13 +55,13 @@ import Wire
     }
   }
 
-  @Test func everyRequestIsAnsweredAsGoAnsweredIt() throws {
+  @Test("every request is answered as Go answered it")
+  func everyRequestAnswered() throws {
     let store = V2Store()
     for name in 1...3 { _ = try store.create("/0/\(name)") }
-    let applier = V2Applier(store: store, membership: nil)
     let lines = V2Transcript.text.split(separator: "\n")
     for place in stride(from: 0, to: lines.count, by: 2) {
-      let answer = body(applier.apply(Call(lines[place]).request))
+      let answer = body(store.apply(Call(lines[place]).request))
       #expect(answer == String(lines[place + 1]), "\(lines[place])")
     }
     // The resulting tree must also survive a snapshot.
