@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Raft
 import StateMachine
 import Storage
@@ -94,7 +95,7 @@ extension World {
   }
 
   private var isLevel: Bool {
-    guard let last = leader?.member?.node.lastIndex else { return false }
+    guard let last = leader?.member?.node.log.lastIndex else { return false }
     return belonging.allSatisfy { $0.member?.node.appliedIndex == last }
   }
 

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import StateMachine
 import Storage
 import Wire
@@ -9,9 +10,11 @@ final class Host {
   let record: MemberRecord
   /// The members it was founded with; nil where it joins a cluster that exists.
   let founders: [MemberRecord]?
-  let disk = FalseDisk(directories: Host.directories)
+  let disk = DiskContent(directories: Host.directories)
+  /// Whole stores that arrived from leaders, by index: durable beside the snapshot files, as `.snap.db` files are.
+  var receivedStores: [UInt64: any FrozenView] = [:]
   /// The store's file, as the last process left it.
-  var backend = MemoryBackend(commits: .onDemand)
+  var backend = MemoryStore(commits: .onDemand)
   var member: SimulatedMember?
   var processes: UInt32 = 0
 

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Replica
 import StateMachine
 import Storage
@@ -23,7 +24,7 @@ extension SimulatedMember {
   /// The disk thread has done the tasks that it took.
   func finishDiskWork() {
     if let failure = host.diskFailure {
-      disk.failure = failure
+      disk.fail(after: failure.after, code: failure.code)
       host.diskFailure = nil
     }
     var tasks: [DiskTask] = []
@@ -50,7 +51,7 @@ extension SimulatedMember {
     case .snapshotSaved(let index, _):
       replica.snapshotSaved(index: index, now: now)
       world.count(.snapshotSaved)
-      host.disk.receivedStores = host.disk.receivedStores.filter { $0.key >= index }
+      host.receivedStores = host.receivedStores.filter { $0.key >= index }
       if world.random.below(4) == 0 {
         post(.purge(logs: world.plan.keptFiles, snapshots: world.plan.keptFiles))
       }

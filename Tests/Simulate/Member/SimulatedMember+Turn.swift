@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Raft
 import Replica
 import StateMachine
@@ -93,7 +94,7 @@ extension SimulatedMember {
   /// The snapshot of a leader takes the place of everything this member had.
   private func install(_ snapshot: RaftSnapshot) {
     let index = snapshot.metadata.index
-    guard let store = host.disk.receivedStores[index] else {
+    guard let store = host.receivedStores[index] else {
       finding("\(name): no store for the snapshot at \(index)")
     }
     expect(
@@ -145,7 +146,7 @@ extension SimulatedMember {
   }
 
   func receive(_ message: RaftMessage, store: (any FrozenView)?) {
-    if message.type == .snap, let store { host.disk.receivedStores[message.snapshot.metadata.index] = store }
+    if message.type == .snap, let store { host.receivedStores[message.snapshot.metadata.index] = store }
     do throws(RaftError) { try replica.receive(message, now: now) } catch {
       invariant(error != .logCutShort, "\(id.hex): \(error)")
     }

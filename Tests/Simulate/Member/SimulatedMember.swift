@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Raft
 import Replica
 import StateMachine
@@ -14,7 +15,7 @@ final class SimulatedMember {
   unowned let host: Host
   let process: UInt32
   let replica: Replica
-  let backend: MemoryBackend
+  let backend: MemoryStore
 
   /// Its own removal was applied, or others told it of it.
   var isRemoved = false
@@ -24,7 +25,7 @@ final class SimulatedMember {
   var delayed: [(at: Int64, work: () -> Void)] = []
 
   // The disk thread.
-  let disk: ProcessDisk
+  let disk: MemoryDisk
   private(set) var logWriter: LogWriter!
   var queuedTasks: [DiskTask] = []
   /// The tasks that the thread is working on.
@@ -41,7 +42,7 @@ final class SimulatedMember {
   private(set) var watches: WatchStreams!
 
   init(
-    _ start: ReplicaStart, _ disk: ProcessDisk, _ wal: WAL, _ snapshots: SnapStore, _ backend: MemoryBackend,
+    _ start: ReplicaStart, _ disk: MemoryDisk, _ wal: WAL, _ snapshots: SnapStore, _ backend: MemoryStore,
     world: World, host: Host
   ) {
     self.world = world
@@ -57,7 +58,7 @@ final class SimulatedMember {
     replica = Replica(start, options: options, log: .silent)
     replica.isLinked = { [unowned self] in isLinked(to: $0) }
     // Watchers that are behind get the history in slices. With the usual ones no simulated history would need two.
-    stateMachine.hub.sliceRows = [1, 10, Limits.Watch.sliceRows][Int(world.seed % 3)]
+    stateMachine.hub.slice.rows = [1, 10, Limits.Watch.sliceRows][Int(world.seed % 3)]
     watches = WatchStreams(
       hub: stateMachine.hub, store: stateMachine.store, name: host.name, header: { [unowned self] in header() },
       wake: { [unowned self] in wake() })

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Raft
 import Replica
 import StateMachine
@@ -19,8 +20,8 @@ struct Starter {
 
   func start() throws -> SimulatedMember {
     host.processes += 1
-    let disk = ProcessDisk(host.disk, process: host.processes)
-    disk.failure = host.diskFailure
+    let disk = MemoryDisk(host.disk)
+    if let failure = host.diskFailure { disk.fail(after: failure.after, code: failure.code) }
     host.diskFailure = nil
     do {
       let isUsed = WAL.exists(disk, in: directory.wal)
@@ -37,7 +38,7 @@ struct Starter {
     }
   }
 
-  private func found(_ disk: ProcessDisk, _ snapshots: SnapStore) throws -> SimulatedMember {
+  private func found(_ disk: MemoryDisk, _ snapshots: SnapStore) throws -> SimulatedMember {
     expect(host.promise.acknowledged == 0, "\(host.name) finds no log and has acknowledged entries")
     let metadata = WALMetadata(nodeID: host.record.id.rawValue, clusterID: world.clusterID.rawValue)
     let wal = try WAL.create(disk, in: directory.wal, metadata: metadata.encoded(), options: options)
@@ -52,7 +53,7 @@ struct Starter {
     node.bootstrap(founders.sorted { $0.id < $1.id }.map { (id: $0.id.rawValue, context: $0.json) })
   }
 
-  private func restart(_ disk: ProcessDisk, _ snapshots: SnapStore) throws -> SimulatedMember {
+  private func restart(_ disk: MemoryDisk, _ snapshots: SnapStore) throws -> SimulatedMember {
     let snapshot = try snapshots.newest(knownToLogIn: directory.wal)
     let position = snapshot?.metadata ?? SnapshotMetadata()
     let (wal, contents) = try WAL.open(
@@ -87,14 +88,14 @@ struct Starter {
   }
 
   private func assemble(
-    _ disk: ProcessDisk, _ snapshots: SnapStore, _ wal: WAL, _ raftLog: MemoryLog, _ node: Node,
+    _ disk: MemoryDisk, _ snapshots: SnapStore, _ wal: WAL, _ raftLog: MemoryLog, _ node: Node,
     snapshot: RaftSnapshot?
   ) throws -> SimulatedMember {
     let index = snapshot?.metadata.index ?? 0
     let backend = host.backend
     if backend.consistentIndex < index {
       // The process ended between the snapshot's note in the log and the store's replacement.
-      guard let store = host.disk.receivedStores[index] else {
+      guard let store = host.receivedStores[index] else {
         finding("\(host.name): the store ends at \(backend.consistentIndex), the snapshot at \(index)")
       }
       backend.load(store)

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Mirror
 import StateMachine
 import Storage
@@ -15,7 +16,7 @@ final class SimulatedProxy {
   private(set) var mirror: Mirror!
   private(set) var watches: WatchStreams!
   /// The store that the mirror got last, finished or not.
-  private var newestStore: MemoryBackend?
+  private var newestStore: MemoryStore?
   private var committing: [ObjectIdentifier] = []
   private var isTurnScheduled = false
   private var confirmationScheduled: Instant?
@@ -56,7 +57,7 @@ final class SimulatedProxy {
 
   // MARK: Processes
 
-  func start(with kept: MemoryBackend? = nil) {
+  func start(with kept: MemoryStore? = nil) {
     process += 1
     newestStore = kept
     mirror = Mirror(options, backend: kept, now: now)
@@ -72,7 +73,7 @@ final class SimulatedProxy {
   func kill() {
     world.count(.proxyKilled)
     upstream?.close()
-    let stores = [newestStore, mirror.store.backend as? MemoryBackend].compactMap { $0 }
+    let stores = [newestStore, mirror.store.backend as? MemoryStore].compactMap { $0 }
     let kept = below(3) == 0 ? nil : world.pick(stores)?.reopened(commits: .onDemand)
     world.say("\(name) is killed\(kept == nil ? ", its disk lost" : "")")
     watches.breakAll()
@@ -151,7 +152,7 @@ final class SimulatedProxy {
       if $0.below(10) == 0 {
         $0.mirror.backendFailed(now: $0.now)
       } else {
-        let backend = MemoryBackend(commits: .onDemand)
+        let backend = MemoryStore(commits: .onDemand)
         $0.newestStore = backend
         $0.mirror.backendReady(backend, now: $0.now)
       }
@@ -160,7 +161,7 @@ final class SimulatedProxy {
   }
 
   private func driveCommits() {
-    for case let backend? in [newestStore, mirror.store.backend as? MemoryBackend] {
+    for case let backend? in [newestStore, mirror.store.backend as? MemoryStore] {
       let id = ObjectIdentifier(backend)
       guard backend.isCommitting, !committing.contains(id) else { continue }
       committing.append(id)

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import Storage
 import Wire
 
@@ -43,8 +44,8 @@ struct BitRot {
     var snapshot: UInt64
   }
 
-  private func read(_ disk: FalseDisk) -> Found? {
-    let process = ProcessDisk(disk, process: 1)
+  private func read(_ disk: DiskContent) -> Found? {
+    let process = MemoryDisk(disk)
     let directory = DataDirectory("/data")
     let snapshots = SnapStore(process, directory: directory.snap)
     let newest: RaftSnapshot?

@@ -104,12 +104,12 @@ final class Director {
       cut(other, third, by: 1)
       cut(first, third, by: -1)
       second = other
-      tail = first.member?.node.lastIndex ?? start
+      tail = first.member?.node.log.lastIndex ?? start
       next("\(other.name) leads and is cut off, \(first.name) reaches \(third.name) again")
     case 2:
       guard let first, let other = second, let third, let leading = first.member, leading.isLeader,
         leading.node.hardState.term > other.member?.node.hardState.term ?? .max,
-        let last = third.member?.node.lastIndex,
+        let last = third.member?.node.log.lastIndex,
         last > start, last <= tail
       else { return }
       // The third has an entry of the old term and none of the new one: only its answer still gets through.
@@ -126,7 +126,7 @@ final class Director {
       else {
         return
       }
-      if third?.member?.node.committedIndex ?? 0 > tail { over(isPlayed: true) }
+      if third?.member?.node.log.committed ?? 0 > tail { over(isPlayed: true) }
     default: settle()
     }
   }
@@ -137,7 +137,7 @@ final class Director {
       guard let leader = readyLeader() else { return }
       isolate(leader, by: 1)
       propose(300, at: leader)
-      tail = leader.member?.node.lastIndex ?? start
+      tail = leader.member?.node.log.lastIndex ?? start
       next("\(leader.name) is cut off with entries after \(start) to \(tail)")
     case 1:
       guard let other = newLeader() else { return }
@@ -148,7 +148,7 @@ final class Director {
       propose(30, at: other)
       next("\(other.name) goes on")
     case 5:
-      guard let other = second?.member, other.replica.firstLogIndex > start + 1 else { return }
+      guard let other = second?.member, other.node.log.firstIndex > start + 1 else { return }
       if other.node.appliedIndex < tail { over(isPlayed: true) } else { over(isPlayed: false) }
     default: settle()
     }
@@ -294,7 +294,7 @@ final class Director {
       // Two writes: the report of the first one must not count for the second.
       propose(1, at: leader)
       propose(1, at: leader)
-      tail = leader.member?.node.lastIndex ?? start
+      tail = leader.member?.node.log.lastIndex ?? start
       next("\(leader.name) writes slowly")
     case 1:
       guard let first, let other = second, let third, let stable = first.member?.node.stableIndex
@@ -322,11 +322,11 @@ final class Director {
     guard world.now - since > Int64(1 + world.random.below(2_000)) * Self.millisecond,
       present.allSatisfy(\.isRunning), let leader = world.leader, let member = leader.member,
       present.allSatisfy({ $0.member?.node.lead == member.id.rawValue }),
-      member.node.committedIndex == member.node.lastIndex
+      member.node.log.committed == member.node.log.lastIndex
     else { return nil }
     first = leader
     second = nil
-    start = member.node.lastIndex
+    start = member.node.log.lastIndex
     term = member.node.hardState.term
     return leader
   }

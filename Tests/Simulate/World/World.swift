@@ -24,7 +24,7 @@ final class World {
   var hosts: [Host] = []
   let network: Network
   private(set) var truth = Truth(minimumTTL: World.minimumTTL)
-  var watch = Invariants.ClusterChecker()
+  var watch = ClusterChecker()
   private var turns = 0
 
   var operations: [Operation] = []
@@ -150,7 +150,7 @@ final class World {
     do {
       let member = try Starter(world: self, host: host).start()
       host.member = member
-      say("\(host.name) starts at applied \(member.node.appliedIndex), last \(member.node.lastIndex)")
+      say("\(host.name) starts at applied \(member.node.appliedIndex), last \(member.node.log.lastIndex)")
       let first = now + Int64(random.below(Int(World.tickNanoseconds)))
       agenda.add(.tick(host: host.place, process: member.process), at: first)
     } catch {
@@ -265,8 +265,8 @@ final class World {
     hosts.map { host in
       guard let node = host.member?.node else { return "\(host.name): \(host.isRetired ? "gone" : "down")" }
       return "\(host.name) \(String(node.id, radix: 16)): \(node.role) term \(node.hardState.term) lead "
-        + "\(String(node.lead, radix: 16)) last \(node.lastIndex) stable \(node.stableIndex) "
-        + "committed \(node.committedIndex) applied \(node.appliedIndex) \(node.membership.described)"
+        + "\(String(node.lead, radix: 16)) last \(node.log.lastIndex) stable \(node.stableIndex) "
+        + "committed \(node.log.committed) applied \(node.appliedIndex) \(node.membership.described)"
         + node.progress.map { "\n    \(String($0.id, radix: 16)): \($0)" }.joined()
     }.joined(separator: "\n")
   }
