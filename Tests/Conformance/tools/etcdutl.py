@@ -119,6 +119,20 @@ def in_place_after_kill(score):
     in_place(score, "kill")
 
 
+def two_learners(score):
+    """`migrate` replays the log without the member's `--experimental-max-learners`."""
+    server = Server(OURS, flags=["--experimental-max-learners", "2"])
+    client = Client(server.endpoint)
+    for _ in range(3):
+        client.call("Cluster/MemberAdd", peerURLs=["http://127.0.0.1:%d" % free_port()], isLearner=True)
+    server.stop()
+    migrated(score, server)
+    server = handed(server, OURS)
+    members = json.loads(run([OURCTL, "--endpoints", server.endpoint, "member", "list", "-w", "json"])[1])["members"]
+    score.equal("the learners that were accepted stay", sum("isLearner" in member for member in members), 2)
+    server.kill()
+
+
 def back_to_34(score):
     """A directory of 3.4 comes here and goes back, although its cluster was at 3.5 meanwhile."""
     for how in ("stop", "kill"):
@@ -296,4 +310,4 @@ def backups(score):
     again.kill()
 
 
-Score("etcdutl").run([commands, snapshots, hashes_of_files, in_place, in_place_after_kill, back_to_34, cluster_to_34, users, in_a_cluster, directory_of_36, later_cluster, tools_of_go, files_in_use, backups])
+Score("etcdutl").run([commands, snapshots, hashes_of_files, in_place, in_place_after_kill, two_learners, back_to_34, cluster_to_34, users, in_a_cluster, directory_of_36, later_cluster, tools_of_go, files_in_use, backups])

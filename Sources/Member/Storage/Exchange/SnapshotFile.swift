@@ -154,3 +154,10 @@ package final class SnapshotFile {
     }
   }
 }
+
+extension SnapshotFile {
+  /// Whether the store has this member, also as a removed one.
+  package func knowsMember(_ id: MemberID) -> Bool {
+    [Bucket.members, .membersRemoved].contains { (try? image.value($0, Key(id.hex))) != nil }
+  }
+}

@@ -13,7 +13,9 @@ struct ReplayedLog {
   let snapshot: SnapshotMetadata
 
   /// - Parameter index: the consistent index of the store.
-  init(_ directory: DataDirectory, through index: UInt64) throws {
+  /// - Parameter isStored: whether the store knows a member, also as a removed one.
+  init(_ directory: DataDirectory, through index: UInt64, isStored: (MemberID) -> Bool = { _ in false }) throws
+  {
     let disk = SystemDisk()
     let saved = try SnapStore(disk, directory: directory.snap).newest(knownToLogIn: directory.wal)
     snapshot = saved?.metadata ?? SnapshotMetadata()
@@ -32,6 +34,10 @@ struct ReplayedLog {
       backend: backend, v2: tree, membership: membership,
       options: StateMachine.Options(quota: Quota(quotaBackendBytes: -1), seed: 0))
     for entry in entries where entry.index <= index {
+      // Only the member knew its `--max-learners`. Its store shows which learners it accepted.
+      if entry.type == .confChange, let change = try? ConfChange(decoding: entry.data ?? []) {
+        membership.maxLearners = isStored(MemberID(change.nodeID)) ? .max : Limits.Raft.learners
+      }
       _ = state.apply(entry, now: Instant(nanoseconds: 0)) { _ in false }
     }
   }

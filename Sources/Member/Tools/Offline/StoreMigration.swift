@@ -60,7 +60,7 @@ struct StoreMigration {
       defer { lock.close() }
       let store = try SnapshotFile(path: directory.snap + "/db")
       let index = try store.consistentIndex()
-      let log = try ReplayedLog(directory, through: index)
+      let log = try ReplayedLog(directory, through: index, isStored: store.knowsMember)
       if index < log.snapshot.index {
         throw Failure(
           .error,
