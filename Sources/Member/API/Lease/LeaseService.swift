@@ -53,6 +53,8 @@ final class LeaseService: Service {
     var request = request
     // The proposer chooses the ID, so that every member applies the same one.
     if request.id == 0 { request.id = proposer.newLeaseID() }
+    // Go's members raise it when they apply the entry. So all rows are alike.
+    request.ttl = max(request.ttl, lessor.options.minimumTTL)
     try requests.propose(.leaseGrant(request), for: call)
   }
 
