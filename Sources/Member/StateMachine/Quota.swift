@@ -9,11 +9,7 @@ package struct Quota: Sendable {
   /// Nil if there is no quota.
   package let limitBytes: Int64?
 
-  /// `--quota-backend-bytes`: 0 means 2 GiB, a negative number no quota.
-  package init(quotaBackendBytes: Int64) {
-    limitBytes =
-      quotaBackendBytes < 0 ? nil : quotaBackendBytes == 0 ? Limits.Store.defaultQuotaBytes : quotaBackendBytes
-  }
+  package init(quotaBackendBytes: Int64) { limitBytes = backendQuota(given: quotaBackendBytes) }
 
   /// True if a request of this cost fits. Requests without a cost always fit: deletes and compactions must pass.
   package func admits(cost: Int, sizeBytes: Int64) -> Bool {

@@ -12,7 +12,7 @@ enum LockRecipe {
   static func prefix(_ name: Bytes) -> Bytes { name + [0x2F] }
 
   /// The end of the prefix's range: its last byte, the slash, plus one.
-  static func prefixEnd(_ name: Bytes) -> Bytes { name + [0x30] }
+  static func prefixEnd(_ name: Bytes) -> Bytes { RangeEnd.ofPrefix(prefix(name)) }
 
   /// As Go prints the lease ID: a negative number has a minus sign.
   static func key(_ name: Bytes, lease: Int64) -> Bytes {
