@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import StateMachine
 import Storage
 import Testing
@@ -119,7 +120,7 @@ import Wire
     cluster.run()
     let pages = cluster.pages
     cluster.mirror.store.backend.commitAndWait()
-    cluster.restart(keeping: (cluster.mirror.store.backend as? MemoryBackend)?.reopened())
+    cluster.restart(keeping: (cluster.mirror.store.backend as? MemoryStore)?.reopened())
     #expect(cluster.mirror.store.keyCount == 199)
     cluster.put("k7", "during the restart")
     cluster.run()
@@ -139,10 +140,10 @@ import Wire
       case 0...4: cluster.put(key)
       case 5, 6: cluster.delete(key)
       case 7: cluster.put(together: ["k1", "k2"])
-      case 8: (cluster.mirror.store.backend as? MemoryBackend)?.completeCommit()
+      case 8: (cluster.mirror.store.backend as? MemoryStore)?.completeCommit()
       case 9: cluster.advance(.seconds(Int64(random.below(40))))
       case 10 where random.below(4) == 0:
-        cluster.restart(keeping: (cluster.mirror.store.backend as? MemoryBackend)?.reopened())
+        cluster.restart(keeping: (cluster.mirror.store.backend as? MemoryStore)?.reopened())
       default: cluster.run()
       }
     }
@@ -155,7 +156,7 @@ import Wire
   }
 
   @Test func anUnfinishedCopyIsNotUsed() {
-    let backend = MemoryBackend()
+    let backend = MemoryStore()
     let half = Store(backend: backend, leases: NoLeases())
     half.beginCopy(at: 9)
     let pair = KeyValue(key: "a".bytes, createRevision: 5, modRevision: 5, version: 1)

@@ -1,4 +1,5 @@
 import Base
+import MemoryStore
 import StateMachine
 import Storage
 import Wire
@@ -7,7 +8,7 @@ import Wire
 
 /// A cluster of one store, and a mirror of it. What the mirror asks for is done when the test calls `run`.
 final class MirroredStore {
-  let store = Store(backend: MemoryBackend(), leases: NoLeases())
+  let store = Store(backend: MemoryStore(), leases: NoLeases())
   let hub: WatchHub
   var mirror: Mirror
   var now = Instant(nanoseconds: 1_000_000_000)
@@ -20,7 +21,7 @@ final class MirroredStore {
   /// Why the mirror discarded its state.
   private(set) var contradictions: [String] = []
   /// What new stores do with commits.
-  var commits = MemoryBackend.Commits.immediately
+  var commits = MemoryStore.Commits.immediately
   private(set) var usedBytesWhenStopped: Int64?
   private var streams: [UInt64: StreamID] = [:]
 
@@ -94,7 +95,7 @@ final class MirroredStore {
 
   private func carryOut(_ effect: MirrorEffect) {
     switch effect {
-    case .openBackend: mirror.backendReady(MemoryBackend(commits: commits), now: now)
+    case .openBackend: mirror.backendReady(MemoryStore(commits: commits), now: now)
     case .discard: break
     case .endWatchers(let reason): contradictions.append(reason)
     case .fetchPage(let range, let number):

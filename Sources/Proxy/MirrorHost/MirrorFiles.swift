@@ -14,7 +14,7 @@ final class MirrorFiles {
   /// Signalled when a store has committed.
   private let wake = Wake()
   private var wakeWatch: WakeWatch?
-  private var paths: [ObjectIdentifier: String] = [:]
+  private var opened: [ObjectIdentifier: (store: any DurableStore, path: String)] = [:]
   private var lastNumber = 0
 
   /// Throws if the directory cannot be created, or another process uses it.
@@ -31,17 +31,18 @@ final class MirrorFiles {
   }
 
   /// The newest store with a finished copy, from an earlier process. All others are deleted.
-  func openKept() -> LMDBBackend? {
+  func openKept() -> (any DurableStore)? {
     let names = (try? disk.names(in: directory)) ?? []
     let numbers = names.compactMap { $0.hasSuffix(Self.suffix) ? Int($0.dropLast(Self.suffix.count)) : nil }
     lastNumber = numbers.max() ?? 0
-    var kept: LMDBBackend?
+    var kept: (any DurableStore)?
     for number in numbers.sorted(by: >) {
       if kept == nil, let backend = openOrExplain(number) {
         if Mirror.holdsCopy(backend) {
           kept = backend
           continue
         }
+        opened[ObjectIdentifier(backend)] = nil
         backend.close()
       }
       remove(path(number))
@@ -50,21 +51,23 @@ final class MirrorFiles {
   }
 
   /// A copy that cannot be opened, such as one of a later release, is no loss: the members have its keys.
-  private func openOrExplain(_ number: Int) -> LMDBBackend? {
+  private func openOrExplain(_ number: Int) -> (any DurableStore)? {
     do throws(BackendError) { return try open(number) } catch {
       log(.warning, "the mirror is loaded anew: \(error)")
       return nil
     }
   }
 
-  func create() throws(BackendError) -> LMDBBackend {
+  func create() throws(BackendError) -> any DurableStore {
     lastNumber += 1
     return try open(lastNumber)
   }
 
-  private func open(_ number: Int) throws(BackendError) -> LMDBBackend {
-    let backend = try LMDBBackend(path: path(number), log: log, onCommitted: { [wake] in wake.signal() })
-    paths[ObjectIdentifier(backend)] = path(number)
+  private func open(_ number: Int) throws(BackendError) -> any DurableStore {
+    let backend: any DurableStore = try defaultStoreEngine.open(
+      path: path(number), unsafeNoSync: false, log: log
+    ) { [wake] in wake.signal() }
+    opened[ObjectIdentifier(backend)] = (backend, path(number))
     return backend
   }
 
@@ -72,16 +75,17 @@ final class MirrorFiles {
   ///
   /// - Parameter keys: the index of the store, which is freed there too.
   func discard(_ backend: any Backend, keys: Store?) {
-    guard let backend = backend as? LMDBBackend else { return }
-    let path = paths.removeValue(forKey: ObjectIdentifier(backend))
+    guard let (backend, path) = opened.removeValue(forKey: ObjectIdentifier(backend)) else { return }
     let given = TransferBox((backend: backend, keys: keys))
     _ = Thread(name: "mirror-discard") {
       given.value.backend.close()
-      if let path { try? SystemDisk().remove(path) }
+      try? SystemDisk().remove(path)
     }
   }
 
   func close() {
+    for (store, _) in opened.values { store.close() }
+    opened = [:]
     wakeWatch = nil
     lock.close()
   }

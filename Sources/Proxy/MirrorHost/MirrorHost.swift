@@ -112,7 +112,6 @@ final class MirrorHost {
     stream?.rpc.cancel()
     client.close()
     members.close()
-    if let backend = mirror.store.backend as? LMDBBackend { backend.close() }
     files.close()
   }
 
@@ -317,7 +316,7 @@ final class MirrorHost {
     if rights.wasOpen { backend.put(.meta, Self.openMark, [1]) } else { backend.delete(.meta, Self.openMark) }
   }
 
-  private static func age(of backend: LMDBBackend?, _ loop: EventLoop) -> TimeSpan {
+  private static func age(of backend: (any DurableStore)?, _ loop: EventLoop) -> TimeSpan {
     guard let stored = backend?.get(.meta, confirmedAt), let time = Int64(String(utf8: stored)) else {
       return .always
     }

@@ -7,7 +7,7 @@ import Synchronization
 /// The durable backend: an LMDB file below a batch in memory, and a commit thread between them.
 ///
 /// The file is `DATA/member/snap/db`. If a Go member left a bbolt file there, it is converted on opening.
-package final class LMDBBackend: DurableStore {
+final class LMDBBackend: DurableStore {
   private let committer: CommitThread
   private let unsafeNoSync: Bool
 
@@ -24,7 +24,7 @@ package final class LMDBBackend: DurableStore {
   /// A defragmentation may keep the batch until its end. Then it must not be emptied here.
   private var isCommittingKept = false
   private var isClosing = false
-  package private(set) var shortage: BackendError?
+  private(set) var shortage: BackendError?
   /// An empty batch whose memory the next one uses.
   private var spare: Batch?
   private var lastRevision: Revision
@@ -32,12 +32,12 @@ package final class LMDBBackend: DurableStore {
   /// The consistent index of the last sealed batch. The current one may be higher.
   private var sealedIndex: UInt64
 
-  package private(set) var lastCommitSeconds: Double?
-  package private(set) var commits: UInt64 = 0
-  package private(set) var isDefragmenting = false
+  private(set) var lastCommitSeconds: Double?
+  private(set) var commits: UInt64 = 0
+  private(set) var isDefragmenting = false
   private var defragmentResult: Result<Void, BackendError>?
 
-  package convenience init(
+  convenience init(
     path: String, unsafeNoSync: Bool = false, log: Log = .silent,
     onCommitted: @escaping @Sendable () -> Void
   ) throws(BackendError) {
@@ -45,7 +45,7 @@ package final class LMDBBackend: DurableStore {
     try self.init(environment, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
   }
 
-  package convenience init(
+  convenience init(
     of imported: ImportedStore, onCommitted: @escaping @Sendable () -> Void
   ) throws(BackendError) {
     try self.init(imported.environment, unsafeNoSync: imported.unsafeNoSync, onCommitted: onCommitted)
@@ -68,7 +68,7 @@ package final class LMDBBackend: DurableStore {
 
   deinit { if openReader != nil { committer.stop() } }
 
-  package func close() {
+  func close() {
     isClosing = true
     commitAndWait()
     committer.stop()
@@ -77,25 +77,25 @@ package final class LMDBBackend: DurableStore {
 
   // MARK: Writes
 
-  package func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
+  func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
     invariant(revision > lastRevision, "row \(revision) appended after \(lastRevision)")
     lastRevision = revision
     running.appendRow(revision, isTombstone: isTombstone, record: record)
   }
 
-  package func deleteRow(_ revision: Revision, isTombstone: Bool) {
+  func deleteRow(_ revision: Revision, isTombstone: Bool) {
     running.deleteRow(revision, isTombstone: isTombstone)
   }
 
-  package func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) {
+  func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) {
     invariant(bucket != .key && !key.isEmpty, "a pair of \(bucket.name) without a key, or a row put as a pair")
     running.change(bucket, key, .put(value))
   }
 
-  package func delete(_ bucket: Bucket, _ key: Bytes) { running.change(bucket, key, .delete) }
+  func delete(_ bucket: Bucket, _ key: Bytes) { running.change(bucket, key, .delete) }
 
   private var index: UInt64
-  package var consistentIndex: UInt64 {
+  var consistentIndex: UInt64 {
     get { index }
     set {
       invariant(newValue >= index, "consistent index \(newValue) below \(index)")
@@ -103,14 +103,14 @@ package final class LMDBBackend: DurableStore {
     }
   }
 
-  package func renumber(consistentIndex newIndex: UInt64) {
+  func renumber(consistentIndex newIndex: UInt64) {
     index = newIndex
     commitAndWait()
   }
 
   // MARK: Reads
 
-  package func row(
+  func row(
     at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void
   ) -> Bool {
     if running.hides(revision) { return false }
@@ -130,7 +130,7 @@ package final class LMDBBackend: DurableStore {
     return true
   }
 
-  package func scanRows(
+  func scanRows(
     from: Revision, through: Revision,
     _ visit: (_ revision: Revision, _ isTombstone: Bool, _ record: UnsafeRawBufferPointer) -> Bool
   ) {
@@ -160,7 +160,7 @@ package final class LMDBBackend: DurableStore {
     }
   }
 
-  package func get(_ bucket: Bucket, _ key: Bytes) -> Bytes? {
+  func get(_ bucket: Bucket, _ key: Bytes) -> Bytes? {
     if bucket == .meta, key == MetaKey.consistentIndex.bytes {
       return index == 0 ? nil : MetaKey.encode(index)
     }
@@ -174,7 +174,7 @@ package final class LMDBBackend: DurableStore {
     return reader.get(bucket, key)
   }
 
-  package func pairs(_ bucket: Bucket) -> [(key: Bytes, value: Bytes)] {
+  func pairs(_ bucket: Bucket) -> [(key: Bytes, value: Bytes)] {
     var stored: [(key: Bytes, value: Bytes)] = []
     reader.scan(bucket, after: nil) { key, value in
       stored.append((Bytes(key), Bytes(value)))
@@ -189,11 +189,11 @@ package final class LMDBBackend: DurableStore {
     return stored.sorted { compareBytes($0.key, $1.key) < 0 }
   }
 
-  package func endTurn() { reader.rest() }
+  func endTurn() { reader.rest() }
 
-  package var openReaders: Int { LMDBReader.count.load(ordering: .relaxed) }
+  var openReaders: Int { LMDBReader.count.load(ordering: .relaxed) }
 
-  package func frozenView() -> any FrozenView {
+  func frozenView() -> any FrozenView {
     do throws(BackendError) { return try LMDBView(reader.environment) } catch {
       broken("no frozen view of the store: \(error)")
     }
@@ -201,13 +201,13 @@ package final class LMDBBackend: DurableStore {
 
   // MARK: Commits
 
-  package var pendingOperations: Int { running.operations }
-  package var pendingBytes: Int { running.estimatedBytes }
-  package var isCommitting: Bool { committing != nil }
+  var pendingOperations: Int { running.operations }
+  var pendingBytes: Int { running.estimatedBytes }
+  var isCommitting: Bool { committing != nil }
   /// True if a commit would write anything. Entries that change nothing still raise the consistent index.
-  package var hasUnsealed: Bool { !running.isEmpty || index != sealedIndex }
+  var hasUnsealed: Bool { !running.isEmpty || index != sealedIndex }
 
-  @discardableResult package func seal() -> Bool {
+  @discardableResult func seal() -> Bool {
     if isCommitting { return false }
     if !hasUnsealed { return true }
     if index != sealedIndex {
@@ -223,7 +223,7 @@ package final class LMDBBackend: DurableStore {
     return true
   }
 
-  package func commitAndWait() {
+  func commitAndWait() {
     waitForCommit()
     seal()
     waitForCommit()
@@ -236,7 +236,7 @@ package final class LMDBBackend: DurableStore {
     }
   }
 
-  package func reapCommit() {
+  func reapCommit() {
     for report in committer.reports.takeAll() { handle(report) }
   }
 
@@ -284,12 +284,12 @@ package final class LMDBBackend: DurableStore {
 
   // MARK: Size and defragmentation
 
-  package var sizeBytes: Int64 { max(sizes.allocatedBytes, sizeInUseBytes) }
-  package var sizeInUseBytes: Int64 {
+  var sizeBytes: Int64 { max(sizes.allocatedBytes, sizeInUseBytes) }
+  var sizeInUseBytes: Int64 {
     sizes.inUseBytes + Int64(running.estimatedBytes + (committing?.estimatedBytes ?? 0))
   }
 
-  package func beginDefragment() -> Bool {
+  func beginDefragment() -> Bool {
     if isDefragmenting { return false }
     isDefragmenting = true
     defragmentResult = nil
@@ -297,5 +297,5 @@ package final class LMDBBackend: DurableStore {
     return true
   }
 
-  package func takeDefragmentResult() -> Result<Void, BackendError>? { defragmentResult.take() }
+  func takeDefragmentResult() -> Result<Void, BackendError>? { defragmentResult.take() }
 }

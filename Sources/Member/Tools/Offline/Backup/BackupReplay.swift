@@ -11,7 +11,7 @@ final class BackupReplay {
   /// Entries up to this one belong to the moment, although this member applied them later.
   private let through: UInt64
   private var isPastMoment = false
-  private let backend: LMDBBackend
+  private let backend: any DurableStore
   private let state: StateMachine
   private var last: UInt64
   /// Wall time of the last applied entries; 0 if there are none.
@@ -33,9 +33,10 @@ final class BackupReplay {
       throw BackupError(
         "\(lastPart(of: snapshot)) is no snapshot of --backup-dir: restore it by its file name, without --from")
     }
-    let store = try ImportedStore(image: snapshot, path: directory + "/db", unsafeNoSync: true)
+    let store: any StagedStore = try defaultStoreEngine.stage(
+      image: snapshot, path: directory + "/db", unsafeNoSync: true)
     try store.install()
-    backend = try LMDBBackend(of: store) {}
+    backend = try store.open {}
     let tree = V2Store()
     try tree.recover(v2.tree)
     let membership = ClusterMembership(clusterID: ClusterID(0), tree: tree, backend: backend)
