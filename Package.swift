@@ -243,19 +243,22 @@ let package = Package(
         "Base", "Wire", "Event", "HTTP", "Console", "Telemetry", "StateMachine", "Monitoring", "Interfaces",
         "MemberPages", "MemoryNetwork", "MemoryMember",
       ]),
-    tests("BootstrapTests", uses: ["Base", "Wire", "V2Tree", "StateMachine", "Bootstrap"]),
+    tests(
+      "BootstrapTests",
+      uses: ["Base", "Wire", "Config", "Raft", "Storage", "V2Tree", "StateMachine", "Bootstrap", "MemoryStore"]),
     tests(
       "ServerTests",
       uses: [
-        "Base", "Wire", "Config", "Diagnosis", "Event", "Storage", "V2Tree", "StateMachine", "Backup",
-        "Monitoring", "Interfaces", "API", "Server", "MemoryNetwork", "MemoryMember",
+        "Base", "Wire", "Config", "Diagnosis", "Event", "Storage", "V2Tree", "StateMachine", "Replica",
+        "Backup", "Monitoring", "Interfaces", "API", "Bootstrap", "Server", "MemoryNetwork", "MemoryStore",
+        "MemoryMember",
       ]),
     tests(
       "ProxyTests",
       uses: [
         "Base", "Wire", "Config", "Event", "HTTP", "Client", "Transport", "Discovery", "Proxy", "MemoryNetwork",
       ]),
-    tests("MirrorTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Mirror"]),
+    tests("MirrorTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Mirror", "MemoryStore"]),
     tests("ProjectTests", uses: []),
     .target(
       name: "FuzzTargets",
