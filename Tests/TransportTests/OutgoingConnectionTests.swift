@@ -1,4 +1,5 @@
 import Base
+import Config
 import Event
 import Foundation
 import HTTP
@@ -34,7 +35,7 @@ import Testing
     while !done(), loop.now < deadline { loop.turn(waits: true) }
   }
 
-  @Test("With a queue, a connection reports and sends when its owner flushes")
+  @Test("with a queue, a connection reports and sends when its owner flushes")
   func flushQueue() throws {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
@@ -61,28 +62,27 @@ import Testing
     #expect(accepted.count == 1)
   }
 
-  @Test("A server that does not choose HTTP/2 in its TLS handshake gets none")
+  @Test("a server that does not choose HTTP/2 in its TLS handshake gets none")
   func protocolChoice() throws {
     let directory = FileManager.default.temporaryDirectory.appendingPathComponent("tls-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: directory) }
     var files = try SelfSigned.settings(in: directory.path, hosts: ["127.0.0.1"], forClientsToo: false)
     files.protocols = []
-    let server = try TLSContext(.server, files)
     let loop = EventLoop()
-    let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
-    let context = ServerContext(handler: Echo())
-    var transports: [SecureTransport] = []
-    listener.onAccept = { socket in
-      transports.append(
-        SecureTransport(socket, server.session(), context) { each in loop.post { each.flush() } })
-    }
-    listener.start()
+    let free = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
+    free.close()
+    let server = HTTPServer(loop, log: .silent)
+    try server.listen(
+      EndpointURL(parsing: "https://\(free.address)"), context: ServerContext(handler: Echo()),
+      tls: TLSContext(.server, files))
+    server.start()
+    defer { server.close() }
     var client = TLSSettings()
     client.insecureSkipVerify = true
     client.protocols = ["h2"]
     let owner = Owner()
     let connection = OutgoingConnection(
-      to: .tcp(host: "127.0.0.1", port: listener.address.port), .init(.http2, dialTimeout: .seconds(5)),
+      to: .tcp(host: "127.0.0.1", port: free.address.port), .init(.http2, dialTimeout: .seconds(5)),
       tls: try TLSContext(.client, client), loop: loop, resolver: Resolver(loop), owner: owner)
     defer { connection.close() }
     turn(loop) { owner.failure != nil }
