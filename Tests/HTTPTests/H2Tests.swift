@@ -334,7 +334,8 @@ extension Bench {
   @Test func `A silent client is pinged, and left when it stays silent`() {
     let pair = Pair { $0.keepalive = Keepalive(interval: .seconds(100), timeout: .seconds(20)) }
     pair.run()
-    #expect(pair.server.nextDeadline == start + .seconds(100))
+    pair.server.tick(at: start + .seconds(99))
+    #expect(!pair.server.flush())
     pair.server.tick(at: start + .seconds(100))
     #expect(pair.server.flush())
     pair.server.tick(at: start + .seconds(119))

@@ -262,7 +262,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.connection.wantsClose)
     let idle = Bench()
     _ = idle.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
-    #expect(idle.connection.nextDeadline == nil)
+    #expect(idle.connection.deadlines.head == nil)
     idle.connection.tick(at: start + .seconds(599))
     #expect(!idle.connection.wantsClose)
   }
@@ -328,9 +328,9 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     let bench = Bench()
     bench.recorder.answer = { _ in }
     _ = bench.answer(to: "GET /1 HTTP/1.1\r\nHost: h\r\n\r\nGET /2 HTTP/1.1\r\nHost: h\r\n\r\n")
-    #expect(!bench.connection.didBeginRequests)
+    #expect(bench.connection.turn.begunCount == 0)
     bench.recorder.exchanges[0].respond(200)
     bench.connection.flush()
-    #expect(bench.connection.didBeginRequests)
+    #expect(bench.connection.turn.begunCount > 0)
   }
 }

@@ -236,14 +236,14 @@ private func goAway(_ output: Bytes) -> String? {
 @Suite struct TurnTests {
   @Test func `A read that begins very many requests is dealt with over several turns`() {
     let bench = Bench(.http2)
-    bench.connection.sharesTurns = true
+    bench.connection.turn.isLimited = true
     _ = bench.feed(greeting)
     let fields = getFields + [0, 1, 0x78, 60] + Bytes(repeating: 0x76, count: 60)
     let many = Bytes((0..<800).flatMap { frame(1, 5, UInt32(2 * $0 + 1), fields) })
     var said = bench.feed(many)
-    #expect(bench.connection.hasLaterInput && !bench.connection.wantsRead)
+    #expect(bench.connection.turn.hasLaterInput && !bench.connection.wantsRead)
     var turns = 1
-    while bench.connection.hasLaterInput {
+    while bench.connection.turn.hasLaterInput {
       #expect(bench.recorder.exchanges.count < 250 * turns)
       bench.connection.receiveLater(at: start)
       said += bench.taken()
@@ -256,7 +256,7 @@ private func goAway(_ output: Bytes) -> String? {
   @Test func `Messages on one stream share turns too, however the bytes were cut`() {
     for cut in [100_000, 1_000] {
       let bench = Bench(.http2)
-      bench.connection.sharesTurns = true
+      bench.connection.turn.isLimited = true
       _ = bench.feed(greeting + frame(1, 4, 1, postFields))
       var messages = 0
       bench.recorder.tookBody = { exchange, _ in
@@ -271,7 +271,7 @@ private func goAway(_ output: Bytes) -> String? {
         }
       }
       var turns = 1
-      while bench.connection.hasLaterInput {
+      while bench.connection.turn.hasLaterInput {
         #expect(
           messages <= turns * (Limits.Connection.requestsPerTurn + Limits.Connection.bytesPerTurnCheck / 16))
         #expect(!bench.connection.wantsRead)
@@ -285,28 +285,28 @@ private func goAway(_ output: Bytes) -> String? {
 
   @Test func `Pipelined requests share turns too, and a large body needs none`() {
     let bench = Bench()
-    bench.connection.sharesTurns = true
+    bench.connection.turn.isLimited = true
     let many = String(repeating: "GET / HTTP/1.1\r\nHost: h\r\n\r\n", count: 1_500)
     _ = bench.feed(many.bytes)
-    #expect(bench.connection.hasLaterInput)
-    while bench.connection.hasLaterInput {
+    #expect(bench.connection.turn.hasLaterInput)
+    while bench.connection.turn.hasLaterInput {
       bench.connection.receiveLater(at: start)
       _ = bench.taken()
     }
     #expect(bench.recorder.exchanges.count == 1_500)
     // Nor is any forgotten when the client has ended before all turns are over.
     let ended = Bench()
-    ended.connection.sharesTurns = true
+    ended.connection.turn.isLimited = true
     _ = ended.feed(many.bytes)
     #expect(ended.connection.inputEnded(at: start) && !ended.connection.wantsClose)
-    while ended.connection.hasLaterInput {
+    while ended.connection.turn.hasLaterInput {
       ended.connection.receiveLater(at: start)
       _ = ended.taken()
     }
     #expect(ended.recorder.exchanges.count == 1_500 && ended.connection.wantsClose)
     let body =
       "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 60000\r\n\r\n".bytes + Bytes(repeating: 0x61, count: 60_000)
-    #expect(!bench.feed(body).isEmpty && !bench.connection.hasLaterInput)
+    #expect(!bench.feed(body).isEmpty && !bench.connection.turn.hasLaterInput)
   }
 }
 

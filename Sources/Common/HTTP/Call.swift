@@ -72,7 +72,6 @@ package protocol CallHandler: AnyObject {
 
 /// One request and its reply, seen from the client.
 package final class Call: MessageStream {
-  package internal(set) var status = 0
   /// Free for the owner's use.
   package var userData: AnyObject?
   package var tag = 0
@@ -81,17 +80,14 @@ package final class Call: MessageStream {
   var handler: (any CallHandler)?
   unowned(unsafe) var client: ClientConnection?
   /// HTTP/1.1 only.
-  var isHead = false
   var isChunked = false
 
   override func reset() {
     super.reset()
-    status = 0
     userData = nil
     tag = 0
     handler = nil
     client = nil
-    isHead = false
     isChunked = false
   }
 

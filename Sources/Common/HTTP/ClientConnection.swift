@@ -69,6 +69,7 @@ package final class ClientConnection {
     call.handler = handler
     call.client = self
     call.didSendHead = true
+    call.isHead = request.method == "HEAD"
     guard start(request, call) else { return nil }
     wantFlush()
     return call
@@ -162,8 +163,6 @@ package final class ClientConnection {
       wantFlush()
     }
   }
-
-  package var nextDeadline: Instant? { h2 == nil ? nil : keepalive.nextDeadline }
 
   func wantFlush() {
     guard !isFlushWanted, !isLost else { return }
@@ -265,7 +264,7 @@ extension ClientConnection: H2Owner {
 
   func h2Closed(_ stream: MessageStream, _ code: H2Error) {
     let call = unsafeDowncast(stream, to: Call.self)
-    if code == .refusedStream || call.id > min(lastStream, h2?.lastSentRequest ?? 0) {
+    if code == .refusedStream || call.id > min(lastStream, h2?.requests.lastSent ?? 0) {
       fail(call, .notProcessed)
     } else if isLost {
       fail(call, .connectionLost)

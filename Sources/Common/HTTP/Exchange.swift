@@ -28,7 +28,7 @@ package final class Exchange: MessageStream {
   package internal(set) var target = Bytes()
   /// `:authority`, or `Host` under HTTP/1.1; empty when absent (HTTP/1.0).
   package internal(set) var authority = Bytes()
-  package internal(set) var isHTTP2 = false
+  package var isHTTP2: Bool { id != 0 }
   /// The content type is `application/grpc`, with or without a subtype. Only under HTTP/2.
   package internal(set) var isGRPC = false
   /// The value of `grpc-timeout`. Under HTTP/2 it is here and not in `headers`, because it changes with each call.
@@ -44,16 +44,10 @@ package final class Exchange: MessageStream {
   /// Free for the handler's use. 0 at the beginning.
   package var tag = 0
 
-  /// The reply's HTTP status; 0 before its head is sent.
-  package internal(set) var status = 0
-  /// The connection's owner admitted the request. Only where `reportsExchanges` is set.
-  package internal(set) var isAdmitted = false
-  /// The name of the authenticated user, for the access log.
-  package private(set) var user: String?
-  /// The endpoint that answered a proxy, for the access log.
-  package private(set) var upstream: String?
-  /// The first bytes of the request's body. Kept only where `ServerConnection.reportsExchanges` is set.
-  package internal(set) var bodyStart = Bytes()
+  /// When the request's head was complete.
+  package internal(set) var beganAt: Instant = Instant(nanoseconds: 0)
+  package internal(set) var report: ExchangeReport = ExchangeReport()
+  var memory: RequestMemory = RequestMemory()
 
   /// Fields added to the head of every reply, except gRPC's.
   package var replyFields = HeaderList()
@@ -63,16 +57,6 @@ package final class Exchange: MessageStream {
 
   /// The connection that carries the exchange; nil once closed.
   package var connection: ServerConnection? { server }
-
-  // HTTP/1.1 only: the framing of the reply's body, and the bytes still missing to its declared length.
-  var framing = BodyFraming.none
-  var bodyRemaining = 0
-
-  /// Request bytes that the handler keeps and whose flow-control window is still closed.
-  var withheld = 0
-  var reservation = RequestReservation()
-
-  enum BodyFraming { case none, length, chunked, untilClose }
 
   /// Length of the path: the part of `target` before `?`.
   package var pathCount: Int { target.firstIndex(of: 0x3F) ?? target.count }
@@ -115,23 +99,15 @@ package final class Exchange: MessageStream {
     }
     super.reset()
     method = .other
-    isHTTP2 = false
     isGRPC = false
     timeoutText = nil
     block = nil
     userData = nil
     tag = 0
-    status = 0
-    isAdmitted = false
-    user = nil
-    upstream = nil
-    if !bodyStart.isEmpty { bodyStart.removeAll(keepingCapacity: true) }
+    report.reset()
     if !replyFields.isEmpty { replyFields.removeAll() }
     server = nil
-    framing = .none
-    bodyRemaining = 0
-    withheld = 0
-    reservation = RequestReservation()
+    memory = RequestMemory()
   }
 
   /// Frees the request's header fields. For exchanges that live long.
@@ -215,10 +191,10 @@ extension Exchange {
 
   // These cost nothing without an access log.
   package func noteUser(_ name: @autoclosure () -> String) {
-    if server?.reportsExchanges == true { user = name() }
+    if server?.reportsExchanges == true { report.user = name() }
   }
   package func noteUpstream(_ name: @autoclosure () -> String) {
-    if server?.reportsExchanges == true { upstream = name() }
+    if server?.reportsExchanges == true { report.upstream = name() }
   }
 
   /// Replaces the request's header fields.
@@ -269,7 +245,7 @@ extension Exchange {
 
   /// Reports how many bytes of the request its handler holds.
   package func noteGathered(_ count: Int) {
-    guard let server, !isClosed, count != gatheredBytes else { return }
+    guard let server, !isClosed, count != memory.gatheredBytes else { return }
     server.noteGathered(self, count)
   }
 
@@ -281,7 +257,7 @@ extension Exchange {
 
   /// Counts a further message of this exchange as a request of its own. The number of requests that a connection may begin in one
   /// turn is limited. `weight`: more than 1 for expensive work.
-  package func noteMessage(weight: Int = 1) { server?.begunCount &+= weight }
+  package func noteMessage(weight: Int = 1) { server?.turn.begunCount &+= weight }
 
   /// Reopens the flow-control window of `count` body bytes that were processed.
   package func consumed(_ count: Int) {
@@ -290,12 +266,31 @@ extension Exchange {
   }
 }
 
-/// A large request's share of the memory that its connection reserves for such requests.
-struct RequestReservation {
-  var taken = 0
-  /// The time of the last check of its transfer rate, and the bytes received until then.
-  var since = Instant(nanoseconds: 0)
-  var bytesBefore = 0
-  /// The size of the reservation that the request waits for; 0 if it does not wait.
-  var wanted = 0
+/// What the connection's owner learns of an exchange, for limits of clients and the access log. Kept only where
+/// `ServerConnection.reportsExchanges` is set.
+package struct ExchangeReport {
+  /// The owner admitted the request.
+  package internal(set) var isAdmitted: Bool = false
+  /// The name of the authenticated user.
+  package fileprivate(set) var user: String?
+  /// The endpoint that answered a proxy.
+  package fileprivate(set) var upstream: String?
+  /// The first bytes of the request's body.
+  package internal(set) var bodyStart: Bytes = []
+
+  fileprivate mutating func reset() {
+    (isAdmitted, user, upstream) = (false, nil, nil)
+    if !bodyStart.isEmpty { bodyStart.removeAll(keepingCapacity: true) }
+  }
+}
+
+/// The memory that a handler holds for a request.
+struct RequestMemory {
+  /// Bytes of the request while it is incomplete.
+  var gatheredBytes: Int = 0
+  /// The part of them whose flow-control window is still closed.
+  var withheldBytes: Int = 0
+  /// Bytes that the handler keeps until the exchange ends.
+  var keptBytes: Int = 0
+  var reservation: RequestReservation = RequestReservation()
 }

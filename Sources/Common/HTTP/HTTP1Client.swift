@@ -22,7 +22,6 @@ final class HTTP1Client {
 
   func start(_ request: Request, _ call: Call) -> Bool {
     current = call
-    call.isHead = request.method == "HEAD"
     var own: [(StaticString, String)] = []
     switch request.body {
     case .none:

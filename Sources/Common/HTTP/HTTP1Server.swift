@@ -12,6 +12,7 @@ final class HTTP1Server {
   private(set) var current: Exchange?
   private var body = HTTP1Body.empty
   private var isHTTP10 = false
+  private var replyBody: ReplyBody = .none
   /// The connection closes after the current reply.
   private var closesAfterReply = false
   /// Body bytes discarded because the reply was complete before the request.
@@ -26,6 +27,13 @@ final class HTTP1Server {
   private(set) var hadRequest = false
   /// After an upgrade: bodies carry another protocol's bytes.
   private(set) var isUpgraded = false
+
+  /// The framing of the current reply's body.
+  private enum ReplyBody: Equatable {
+    case none, chunked, untilClose
+    /// So many bytes are still missing to the declared length.
+    case length(Int)
+  }
 
   init(_ connection: ServerConnection) { self.connection = connection }
 
@@ -174,7 +182,7 @@ final class HTTP1Server {
     }
     hadRequest = true
     exchange.beganAt = connection.now
-    connection.begunCount &+= 1
+    connection.turn.begunCount &+= 1
     body = HTTP1Body(framing.body)
     skipped = 0
     if framing.closes { closesAfterReply = true }
@@ -256,7 +264,7 @@ final class HTTP1Server {
   func respond(_ status: Int, _ headers: HeaderList, body: UnsafeRawBufferPointer) {
     guard let exchange = current, !exchange.didSendHead else { return }
     begin(status, headers, exchange, length: body.count)
-    if exchange.framing == .length {
+    if case .length = replyBody {
       output.append(body)
       exchange.sentBytes = body.count
     }
@@ -274,7 +282,7 @@ final class HTTP1Server {
     guard let exchange = current, !exchange.didSendHead, !isHTTP10 else { return false }
     exchange.didSendHead = true
     exchange.didReceiveAll = false
-    exchange.framing = .untilClose
+    replyBody = .untilClose
     exchange.status = 101
     body = .untilClose()
     isUpgraded = true
@@ -291,16 +299,15 @@ final class HTTP1Server {
     var own: [(StaticString, String)] = []
     let declared = headers.withValue("content-length") { HTTP1Syntax.decimal($0) } ?? nil
     if !mayHaveBody {
-      exchange.framing = .none
+      replyBody = .none
     } else if let count = declared ?? length {
-      exchange.framing = exchange.method == .head ? .none : .length
-      exchange.bodyRemaining = count
+      replyBody = exchange.method == .head ? .none : .length(count)
       if declared == nil { own.append(("Content-Length", String(count))) }
     } else if isHTTP10 {
-      exchange.framing = exchange.method == .head ? .none : .untilClose
+      replyBody = exchange.method == .head ? .none : .untilClose
       closesAfterReply = true
     } else {
-      exchange.framing = exchange.method == .head ? .none : .chunked
+      replyBody = exchange.method == .head ? .none : .chunked
     }
     if closesAfterReply || headers.has("connection", "close") {
       closesAfterReply = true
@@ -315,13 +322,13 @@ final class HTTP1Server {
   func send(_ bytes: UnsafeRawBufferPointer) {
     guard let exchange = current, exchange.didSendHead, !exchange.didFinish else { return }
     var bytes = bytes
-    switch exchange.framing {
+    switch replyBody {
     case .none: return
     case .untilClose: output.append(bytes)
     case .chunked: HTTP1Writer.chunk(output, bytes)
-    case .length:
-      bytes = UnsafeRawBufferPointer(rebasing: bytes.prefix(exchange.bodyRemaining))
-      exchange.bodyRemaining -= bytes.count
+    case .length(let missing):
+      bytes = UnsafeRawBufferPointer(rebasing: bytes.prefix(missing))
+      replyBody = .length(missing - bytes.count)
       output.append(bytes)
     }
     exchange.sentBytes += bytes.count
@@ -330,7 +337,7 @@ final class HTTP1Server {
 
   func finish(_ trailers: MessageStream.TrailersOut) {
     guard let exchange = current, exchange.didSendHead, !exchange.didFinish else { return }
-    if exchange.framing == .chunked {
+    if replyBody == .chunked {
       if case .fields(let fields) = trailers {
         HTTP1Writer.lastChunk(output, fields)
       } else {
@@ -338,7 +345,7 @@ final class HTTP1Server {
       }
     }
     // The body is shorter than its declared length: only closing the connection tells the client.
-    if exchange.framing == .length, exchange.bodyRemaining > 0 { closesAfterReply = true }
+    if case .length(1...) = replyBody { closesAfterReply = true }
     complete(exchange)
   }
 

@@ -11,6 +11,10 @@ package class MessageStream: Listed {
   var sharesFields = false
   /// The HTTP/2 stream; 0 under HTTP/1.1.
   package internal(set) var id: Int32 = 0
+  /// The reply's HTTP status; 0 before its head.
+  package internal(set) final var status: Int = 0
+  /// The request's method is HEAD (clients only).
+  var isHead: Bool = false
 
   /// Body bytes that are not framed yet. HTTP/2 only: HTTP/1.1 writes straight to the connection.
   let pending = OutputBuffer()
@@ -35,14 +39,6 @@ package class MessageStream: Listed {
   /// Body bytes received and sent so far.
   package internal(set) var receivedBytes = 0
   package internal(set) var sentBytes = 0
-  /// When the request's head was complete (servers).
-  package internal(set) var beganAt = Instant(nanoseconds: 0)
-  /// The bytes that the connection has counted for this stream: in `pending`, and elsewhere.
-  var accountedPending = 0
-  var accountedOther = 0
-  /// Part of `accountedOther`: bytes of an incomplete request, and bytes that the handler keeps for the stream.
-  var gatheredBytes = 0
-  var keptBytes = 0
   /// Among the live streams of its connection; -1 if it is not one of them.
   package var place = -1
 
@@ -51,9 +47,6 @@ package class MessageStream: Listed {
     case grpcOK
     case fields(HeaderList)
   }
-
-  /// All bytes that the connection has counted for this stream.
-  final var heldBytes: Int { accountedPending + accountedOther }
 
   /// True if body bytes may be written now. If false, wait for the drained event: bytes written before it are kept, beyond the
   /// stream's limit.
@@ -74,6 +67,8 @@ package class MessageStream: Listed {
     pending.removeAll()
     trailersOut = .none
     id = 0
+    status = 0
+    isHead = false
     didSendHead = false
     didFinish = false
     didReceiveHead = false
@@ -84,10 +79,6 @@ package class MessageStream: Listed {
     unconsumed = 0
     receivedBytes = 0
     sentBytes = 0
-    accountedPending = 0
-    accountedOther = 0
-    gatheredBytes = 0
-    keptBytes = 0
     place = -1
   }
 }
@@ -101,12 +92,15 @@ struct H2StreamState {
   var bodyRemaining = -1
   /// The peer knows of the stream.
   var isOpen = false
-  /// The request's method is HEAD (clients only).
-  var isHead = false
   /// The stream is in the queue of those that may send.
   var isQueued = false
   /// Our last frame is written.
   var didSendEnd = false
   /// A reset is to be sent. Frames that still arrive are ignored.
   var isResetting = false
+  /// The bytes that the connection has counted for this stream: in `pending`, and elsewhere.
+  var accountedPending: Int = 0
+  var accountedOther: Int = 0
+
+  var heldBytes: Int { accountedPending + accountedOther }
 }

@@ -44,9 +44,8 @@ package struct Keepalive: Sendable {
   /// Ping only while streams are open (clients, as grpc-go's `PermitWithoutStream: false`).
   package var onlyWithStreams: Bool
 
-  private var lastActivity = Instant(nanoseconds: 0)
   /// When the peer last sent anything.
-  package var lastHeard: Instant { lastActivity }
+  private(set) var lastHeard: Instant = Instant(nanoseconds: 0)
   private var pingSent: Instant?
 
   package init(interval: TimeSpan, timeout: TimeSpan, onlyWithStreams: Bool = false) {
@@ -58,23 +57,16 @@ package struct Keepalive: Sendable {
   package enum Step: Equatable { case nothing, ping, giveUp }
 
   package mutating func heard(at now: Instant) {
-    lastActivity = now
+    lastHeard = now
     pingSent = nil
   }
 
   package mutating func step(at now: Instant, hasStreams: Bool) -> Step {
     guard interval > .zero else { return .nothing }
     if let pingSent { return now >= pingSent + timeout ? .giveUp : .nothing }
-    guard now >= lastActivity + interval, hasStreams || !onlyWithStreams else { return .nothing }
+    guard now >= lastHeard + interval, hasStreams || !onlyWithStreams else { return .nothing }
     pingSent = now
     return .ping
-  }
-
-  /// The time to call `step` again; nil for never.
-  package var nextDeadline: Instant? {
-    guard interval > .zero else { return nil }
-    if let pingSent { return pingSent + timeout }
-    return lastActivity + interval
   }
 }
 

@@ -2,6 +2,26 @@ import Base
 
 // Limits on the memory and the time that a connection may use.
 extension ServerConnection {
+  /// The time that the client has for its next steps.
+  struct Deadlines {
+    /// For the head that is arriving; nil while none is expected.
+    var head: Instant?
+    var keepalive: Keepalive
+    var pings: PingPolicy
+    /// Of DATA frames, while replies wait.
+    var replies: ProgressWatch = ProgressWatch()
+  }
+
+  /// Output that the peer has not read.
+  struct UnsentOutput {
+    /// The bytes that the budget has counted for it and for an HTTP/1.1 exchange.
+    var accountedBytes: Int = 0
+    /// Ciphertext that waits for the socket.
+    var encryptedBytes: Int = 0
+    /// Some replies wait until the peer reads from the connection.
+    var hasWaiters: Bool = false
+  }
+
   /// Bytes that this connection holds in memory. When all connections hold too many, the one that holds most is relieved.
   package var heldBytes: Int {
     output.count + (h2.map { $0.pendingBytes + $0.otherBytes } ?? heldByHTTP1)
@@ -29,7 +49,7 @@ extension ServerConnection {
   private func enforceHeldBytes(_ h2: H2Session) {
     let held = h2.pendingBytes + h2.otherBytes - Limits.Connection.streamOverheadBytes * h2.streamCount
     guard held > Limits.Connection.droppedCallBytes, let greediest = h2.greediest else { return }
-    if held - greediest.accountedPending > Limits.Connection.droppedCallBytes { endGreediest() }
+    if held - greediest.h2.accountedPending > Limits.Connection.droppedCallBytes { endGreediest() }
   }
 
   /// Ends the call that holds most memory. Other calls go on, because a proxy may share the connection between many clients. If
@@ -37,7 +57,7 @@ extension ServerConnection {
   @discardableResult
   package func endGreediest() -> Bool {
     guard let h2, !wantsClose, let greediest = h2.greediest,
-      greediest.heldBytes >= Limits.Connection.smallestDroppedCallBytes
+      greediest.h2.heldBytes >= Limits.Connection.smallestDroppedCallBytes
     else {
       drop("too_much_held")
       return false
@@ -74,7 +94,7 @@ extension ServerConnection {
       if output.count < Limits.Connection.crowdedReplyBytes { return true }
     } else if isOutputFull {
       // The peer does not read from the connection.
-      hasOutputWaiters = true
+      unsent.hasWaiters = true
     } else if exchange.pending.count < Limits.Connection.crowdedReplyBytes, h2?.hasWindow(exchange) == true {
       return true
     }
@@ -82,12 +102,14 @@ extension ServerConnection {
     return false
   }
 
-  private var isOutputFull: Bool { output.count + encryptedBytes >= Limits.HTTP2.streamOutputHighWaterBytes }
+  private var isOutputFull: Bool {
+    output.count + unsent.encryptedBytes >= Limits.HTTP2.streamOutputHighWaterBytes
+  }
 
   /// Resumes the producers that waited for space in the connection's output.
   func wakeOutputWaiters(_ h2: H2Session) {
     if isOutputFull { return }
-    hasOutputWaiters = false
+    unsent.hasWaiters = false
     h2.windowsOpened()
     h2.tellDrained()
   }
@@ -98,25 +120,25 @@ extension ServerConnection {
   /// small requests. For a request larger than a window it reopens only when the connection can reserve memory for the `whole`
   /// request, so that many at once cannot fill the memory. Other requests on the connection do not wait.
   func keep(_ exchange: Exchange, _ count: Int, of whole: Int) {
-    exchange.withheld += count
+    exchange.memory.withheldBytes += count
     h2?.settle(exchange, count)
     let window = Int(Limits.HTTP2.streamWindowBytes)
-    if whole <= window || exchange.reservation.taken > 0 { return openWindow(exchange) }
+    if whole <= window || exchange.memory.reservation.taken > 0 { return openWindow(exchange) }
     // Reserve only when half the window is used: the client may stop before it needs more.
-    guard exchange.withheld > window / 2, exchange.reservation.wanted == 0 else { return }
+    guard exchange.memory.withheldBytes > window / 2, exchange.memory.reservation.wanted == 0 else { return }
     largeRequests.wait(exchange, for: whole)
     admitWaiters()
   }
 
   /// Reopens the window of the bytes that the handler kept.
   func openWindow(_ exchange: Exchange) {
-    guard exchange.withheld > 0 else { return }
+    guard exchange.memory.withheldBytes > 0 else { return }
     if let h2 {
-      h2.openWindow(exchange, exchange.withheld)
+      h2.openWindow(exchange, exchange.memory.withheldBytes)
     } else {
-      exchange.unconsumed = max(0, exchange.unconsumed - exchange.withheld)
+      exchange.unconsumed = max(0, exchange.unconsumed - exchange.memory.withheldBytes)
     }
-    exchange.withheld = 0
+    exchange.memory.withheldBytes = 0
     wantFlush()
   }
 
@@ -131,7 +153,7 @@ extension ServerConnection {
 
   func noteGathered(_ exchange: Exchange, _ count: Int) {
     guard h2 != nil else {
-      exchange.gatheredBytes = count
+      exchange.memory.gatheredBytes = count
       return noteHeld(exchange, 0)
     }
     setGathered(exchange, count)
@@ -139,8 +161,8 @@ extension ServerConnection {
   }
 
   private func setGathered(_ exchange: Exchange, _ count: Int) {
-    let change = count - exchange.gatheredBytes
-    exchange.gatheredBytes = count
+    let change = count - exchange.memory.gatheredBytes
+    exchange.memory.gatheredBytes = count
     gatheredBytes += change
     hold(exchange, change)
   }
@@ -149,7 +171,7 @@ extension ServerConnection {
   private func endSlowRequests() {
     guard let h2, !h2.isDead else { return }
     let slowest = h2.streams.all.map { unsafeDowncast($0, to: Exchange.self) }
-      .filter { $0.gatheredBytes > 0 && context.handler.awaitsBody($0) }
+      .filter { $0.memory.gatheredBytes > 0 && context.handler.awaitsBody($0) }
       .map { (exchange: $0, rate: Double($0.receivedBytes) / max(0.001, (now - $0.beganAt).seconds)) }
       .sorted { $0.rate < $1.rate }
     for (exchange, _) in slowest where gatheredBytes > Limits.Connection.incompleteRequestBytes / 4 * 3 {
@@ -160,8 +182,8 @@ extension ServerConnection {
   }
 
   func noteKept(_ exchange: Exchange, _ count: Int) {
-    let change = count - exchange.keptBytes
-    exchange.keptBytes = count
+    let change = count - exchange.memory.keptBytes
+    exchange.memory.keptBytes = count
     noteHeld(exchange, change)
   }
 
@@ -172,7 +194,7 @@ extension ServerConnection {
   }
 
   /// Bytes that the current HTTP/1.1 exchange holds, without its output.
-  var heldByHTTP1: Int { h1?.current.map { $0.gatheredBytes + $0.keptBytes } ?? 0 }
+  var heldByHTTP1: Int { h1?.current.map { $0.memory.gatheredBytes + $0.memory.keptBytes } ?? 0 }
 
   // MARK: Time
 
@@ -182,7 +204,7 @@ extension ServerConnection {
       // Let the other open calls finish first.
       if h2.leavingSince == nil, h2.streamCount > 0 {
         h2.goAway(.enhanceYourCalm, debug: "header_timeout")
-        headDeadline = nil
+        deadlines.head = nil
         return wantFlush()
       }
       h2.leaveAtOnce(.enhanceYourCalm, debug: "header_timeout")
@@ -201,7 +223,7 @@ extension ServerConnection {
         h1.refuseLate()
         end()
       }
-    } else if now - keepalive.lastHeard >= Limits.Connection.idleHTTP1Time {
+    } else if now - heardAt >= Limits.Connection.idleHTTP1Time {
       end()
     }
   }
@@ -209,24 +231,21 @@ extension ServerConnection {
   func tickHTTP2(_ h2: H2Session) {
     if let since = h2.leavingSince, now - since >= Limits.Connection.goAwayTime { return end() }
     if h2.streamCount == 0 {
-      movedAt = now
-      guard now - keepalive.lastHeard >= Limits.Connection.idleHTTP2Time else { return }
+      deadlines.replies = ProgressWatch()
+      guard now - heardAt >= Limits.Connection.idleHTTP2Time else { return }
       h2.goAway(.noError, debug: "idle")
       return wantFlush()
     }
     endStalledBodies(h2)
-    if h2.pendingBytes == 0 || h2.sentDataFrames != seenDataFrames {
-      seenDataFrames = h2.sentDataFrames
-      movedAt = now
-    } else if now - movedAt >= Limits.Connection.stalledOutputTime {
-      endStalledReaders(h2)
-    }
+    let isStalled: Bool = deadlines.replies.isStalled(
+      h2.sentDataFrames, isExpected: h2.pendingBytes > 0, for: Limits.Connection.stalledOutputTime, at: now)
+    if isStalled { endStalledReaders(h2) }
   }
 
   /// Ends the replies that the client has not read for too long. Other calls, such as idle watches, go on.
   private func endStalledReaders(_ h2: H2Session) {
     for stream in h2.streams.all where !stream.pending.isEmpty { end(stream, h2) }
-    movedAt = now
+    deadlines.replies = ProgressWatch()
   }
 
   /// Ends requests whose bodies stopped arriving. Each call checks only some of the streams.

@@ -1,6 +1,8 @@
 import Base
 
 /// Receives the events of an accepted connection. `connectionHasOutput` is sent once until the next `flush`.
+///
+/// A protocol, because the owner has the socket: it is `Connection` of Transport, which this pure module cannot import.
 package protocol ServerConnectionOwner: AnyObject {
   func connectionHasOutput(_ connection: ServerConnection)
   /// We sent a GOAWAY that ends the connection.
@@ -27,6 +29,19 @@ package final class ServerConnection {
   /// The protocol, if it is known before the first byte.
   package enum Start { case sniff, http1, http2 }
 
+  /// The way to the connection's end. A state is never followed by an earlier one.
+  private enum State: Comparable {
+    case open
+    /// No further request is accepted.
+    case draining
+    /// The client closed its direction. Under HTTP/1.1 it may still wait for replies.
+    case inputEnded
+    /// Input is ignored. The connection closes as soon as `output` is sent.
+    case ending
+    /// Every exchange has ended.
+    case lost
+  }
+
   package let context: ServerContext
   /// Not a weak reference (see `Socket.delegate`). An owner that ends first clears it.
   package unowned(unsafe) var owner: (any ServerConnectionOwner)?
@@ -45,48 +60,21 @@ package final class ServerConnection {
   private(set) var h1: HTTP1Server?
   /// The first bytes, while they may still become the HTTP/2 preface.
   private var sniffed = Bytes()
-  private var isFlushWanted = false
-  var isLost = false
-  var now: Instant
-  /// The deadline for the head that is arriving; nil while none is expected.
-  var headDeadline: Instant?
-  private var pings: PingPolicy
-  var keepalive: Keepalive
-  private var isDraining = false
-  /// The connection closes as soon as `output` is sent.
-  private var isTimedOut = false
-  /// Input kept for the next turn, because this turn has begun enough requests (see `sharesTurns`).
-  private var laterInput = Bytes()
-  /// Requests begun since the last flush, and further messages of open streams.
-  package internal(set) var begunCount = 0
-  /// Spreads a read with very many requests over several turns, so that one connection cannot hold up others. The owner must then
-  /// call `receiveLater` in the turn after each flush that leaves `hasLaterInput` true.
-  package var sharesTurns = false
-  /// The client closed its direction.
-  private var hasInputEnded = false
-  /// The bytes that the budget has counted for `output` and for an HTTP/1.1 exchange.
-  private var accountedOutput = 0
-  private(set) var encryptedBytes = 0
-  /// Some replies wait until the peer reads from the connection.
-  var hasOutputWaiters = false
-  /// The number of DATA frames at the last `tick` that saw progress, and the time of that tick.
-  var seenDataFrames: UInt64 = 0
-  var movedAt: Instant
+  private var state: State = .open
+  private var isFlushWanted: Bool = false
+  private(set) var now: Instant
+  var deadlines: Deadlines
+  package var turn: TurnShare = TurnShare()
+  var unsent: UnsentOutput = UnsentOutput()
   var largeRequests = LargeRequests()
   /// Bytes of all incomplete requests (HTTP/2 only).
   var gatheredBytes = 0
 
-  package init(
-    _ context: ServerContext, start: Start = .sniff, owner: (any ServerConnectionOwner)? = nil, now: Instant
-  ) {
+  package init(_ context: ServerContext, start: Start = .sniff, now: Instant) {
     self.context = context
-    self.owner = owner
     self.now = now
-    movedAt = now
-    headDeadline = now + context.headTime
-    pings = context.pingPolicy
-    keepalive = context.keepalive
-    keepalive.heard(at: now)
+    deadlines = Deadlines(head: now + context.headTime, keepalive: context.keepalive, pings: context.pingPolicy)
+    deadlines.keepalive.heard(at: now)
     switch start {
     case .sniff: break
     case .http1: h1 = HTTP1Server(self)
@@ -100,51 +88,41 @@ package final class ServerConnection {
     h2 = H2Session(
       role: .server, output: output, owner: self, maxStreams: context.maxConcurrentStreams,
       budget: context.budget, now: now)
-    if isDraining { h2?.drain() }
+    if state == .draining { h2?.drain() }
     wantFlush()
   }
 
   // MARK: Called by the owner
 
-  package var isHTTP2: Bool { h2 != nil }
-
   /// Processes received bytes. Calls the handler for each event.
   package func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
-    guard !isLost, !isTimedOut, bytes.count > 0 else { return }
+    guard state < .ending, bytes.count > 0 else { return }
     self.now = now
-    keepalive.heard(at: now)
-    if !laterInput.isEmpty || (sharesTurns && begunCount >= Limits.Connection.requestsPerTurn) {
-      laterInput.append(contentsOf: bytes)
-    } else if sharesTurns {
+    deadlines.keepalive.heard(at: now)
+    if turn.hasLaterInput || turn.isUsedUp {
+      turn.laterInput.append(contentsOf: bytes)
+    } else if turn.isLimited {
       receiveInPieces(bytes)
     } else {
       process(bytes)
     }
   }
 
-  package var hasLaterInput: Bool { !laterInput.isEmpty }
-
-  /// True if requests began since the last flush started. Pipelined requests can begin during the flush itself: the owner then
-  /// needs another turn to process them.
-  package var didBeginRequests: Bool { begunCount > 0 }
-
   /// Processes the input that an earlier turn left.
   package func receiveLater(at now: Instant) {
-    guard !isLost, !isTimedOut else { return laterInput = [] }
+    guard state < .ending else { return turn.laterInput = [] }
     self.now = now
-    var input = Bytes()
-    swap(&input, &laterInput)
-    input.withUnsafeBytes { receiveInPieces($0) }
-    if hasInputEnded { _ = inputEnded(at: now) }
+    exchange(&turn.laterInput, with: []).withUnsafeBytes { receiveInPieces($0) }
+    if state == .inputEnded { _ = inputEnded(at: now) }
   }
 
   /// The client closed its direction. Returns true if the connection goes on: under HTTP/1.1 the client may still wait for
   /// replies. HTTP/2 needs both directions, as in grpc-go.
   package func inputEnded(at now: Instant) -> Bool {
-    guard let h1, !isLost else { return false }
+    guard let h1, state != .lost else { return false }
     self.now = now
-    hasInputEnded = true
-    if laterInput.isEmpty { h1.inputEnded() }
+    state = max(state, .inputEnded)
+    if !turn.hasLaterInput { h1.inputEnded() }
     wantFlush()
     return true
   }
@@ -155,10 +133,7 @@ package final class ServerConnection {
       let count = min(rest.count, Limits.Connection.bytesPerTurnCheck)
       process(UnsafeRawBufferPointer(rebasing: rest[..<count]))
       rest = UnsafeRawBufferPointer(rebasing: rest[count...])
-      if begunCount >= Limits.Connection.requestsPerTurn, rest.count > 0 {
-        laterInput = Bytes(rest)
-        return
-      }
+      if turn.isUsedUp, rest.count > 0 { return turn.laterInput = Bytes(rest) }
     }
   }
 
@@ -166,14 +141,10 @@ package final class ServerConnection {
     withExtendedLifetime(self) {
       if let h2 {
         h2.receive(bytes, at: now)
-        if h2.didGreet, !h2.isInFields {
-          headDeadline = nil
-        } else if headDeadline == nil {
-          headDeadline = now + context.headTime
-        }
+        watchHead(isAwaited: !h2.didGreet || h2.isInFields)
       } else if let h1 {
         h1.receive(bytes)
-        watchHead(h1)
+        watchHead(isAwaited: h1.awaitsHead)
       } else {
         sniff(bytes)
       }
@@ -193,7 +164,7 @@ package final class ServerConnection {
       startHTTP2()
     } else {
       h1 = HTTP1Server(self)
-      if isDraining { h1?.drain() }
+      if state == .draining { h1?.drain() }
     }
     first.withUnsafeBytes { process($0) }
   }
@@ -202,15 +173,15 @@ package final class ServerConnection {
   @discardableResult
   package func flush() -> Bool {
     isFlushWanted = false
-    begunCount = 0
+    turn.begunCount = 0
     withExtendedLifetime(self) {
       if let h2 {
         h2.flush()
-        if hasOutputWaiters { wakeOutputWaiters(h2) }
+        if unsent.hasWaiters { wakeOutputWaiters(h2) }
         if hasReservationWaiters { admitWaiters() }
       } else if let h1 {
         h1.flush()
-        watchHead(h1)
+        watchHead(isAwaited: h1.awaitsHead)
       }
     }
     noteOutput()
@@ -219,37 +190,35 @@ package final class ServerConnection {
 
   /// Updates the budget. Call after sending output. `encrypted`: ciphertext that waits for the socket.
   package func noteOutput(encrypted: Int) {
-    encryptedBytes = encrypted
+    unsent.encryptedBytes = encrypted
     noteOutput()
   }
 
   func noteOutput() {
-    let count = output.count + encryptedBytes + heldByHTTP1
-    if count == accountedOutput { return }
-    let change = count - accountedOutput
-    accountedOutput = count
-    context.budget.change(by: change)
+    account(output.count + unsent.encryptedBytes + heldByHTTP1)
+  }
+
+  private func account(_ count: Int) {
+    let change: Int = count - exchange(&unsent.accountedBytes, with: count)
+    if change != 0 { context.budget.change(by: change) }
   }
 
   /// True if anything waits until `output` is sent: a producer, frames, a pipelined request or the end of the input. The owner must then
   /// call `flush` again as soon as it has sent the output.
   package var waitsForOutput: Bool {
-    hasOutputWaiters || h2?.isCutShort ?? h1?.waitsForOutput ?? false
+    unsent.hasWaiters || h2?.queues.isCutShort ?? h1?.waitsForOutput ?? false
   }
 
   /// False while the peer does not read our output, or a handler does not process the body.
   package var wantsRead: Bool {
-    if wantsClose || hasInputEnded || output.count >= Limits.Connection.outputHighWaterBytes
-      || !laterInput.isEmpty
-    {
-      return false
-    }
+    if wantsClose || state == .inputEnded || turn.hasLaterInput { return false }
+    if output.count >= Limits.Connection.outputHighWaterBytes { return false }
     return h1?.wantsRead ?? true
   }
 
   /// The owner should close the connection once `output` is sent.
   package var wantsClose: Bool {
-    if isLost || isTimedOut { return true }
+    if state >= .ending { return true }
     return h2?.isOver ?? h1?.isOver ?? false
   }
 
@@ -263,18 +232,17 @@ package final class ServerConnection {
   package var didBegin: Bool { h2?.didGreet ?? h1?.hadRequest ?? false }
 
   /// When the client last sent anything.
-  package var heardAt: Instant { keepalive.lastHeard }
+  package var heardAt: Instant { deadlines.keepalive.lastHeard }
 
   /// Ends every exchange, because the socket is closed or will be. Does nothing when called again.
   package func connectionLost() {
-    guard !isLost else { return }
-    isLost = true
+    guard state != .lost else { return }
+    state = .lost
     h2?.close()
     h1?.close()
     largeRequests.removeAll()
-    laterInput = []
-    context.budget.change(by: -accountedOutput)
-    accountedOutput = 0
+    turn.laterInput = []
+    account(0)
   }
 
   /// Ends the connection gracefully: accepts no further requests and finishes open ones. Then `wantsClose` is true.
@@ -282,28 +250,30 @@ package final class ServerConnection {
   /// The first request is served even now, if it comes within `Limits.Server.silentTime` of the connection: its client cannot know of
   /// the end.
   package func drain() {
-    isDraining = true
+    state = max(state, .draining)
     h2?.drain()
     h1?.drain()
-    if let deadline = headDeadline, !didBegin { headDeadline = min(deadline, now + Limits.Server.silentTime) }
+    if let deadline = deadlines.head, !didBegin {
+      deadlines.head = min(deadline, now + Limits.Server.silentTime)
+    }
     wantFlush()
   }
 
   /// Sends a GOAWAY with the last processed stream. Call before closing the connection.
   package func leave() {
-    guard let h2, !isLost else { return }
+    guard let h2, state != .lost else { return }
     h2.goAway(.noError, debug: "")
     h2.flush()
   }
 
-  /// Enforces deadlines and sends pings. Call at `nextDeadline`, or at regular intervals.
+  /// Enforces deadlines and sends pings. Call at regular intervals.
   package func tick(at now: Instant) {
     self.now = now
     if wantsClose { return }
-    if let headDeadline, now >= headDeadline { return headIsLate() }
+    if let deadline = deadlines.head, now >= deadline { return headIsLate() }
     guard let h2 else { return tickHTTP1() }
     tickHTTP2(h2)
-    switch keepalive.step(at: now, hasStreams: h2.streamCount > 0) {
+    switch deadlines.keepalive.step(at: now, hasStreams: h2.streamCount > 0) {
     case .nothing: break
     case .ping:
       h2.ping()
@@ -314,173 +284,23 @@ package final class ServerConnection {
 
   /// Closes the connection once `output` is sent.
   func end() {
-    isTimedOut = true
-    headDeadline = nil
+    state = max(state, .ending)
+    deadlines.head = nil
     wantFlush()
   }
 
-  package var nextDeadline: Instant? {
-    let pinging = h2 == nil ? nil : keepalive.nextDeadline
-    guard let headDeadline else { return pinging }
-    return min(headDeadline, pinging ?? headDeadline)
-  }
-
-  private func watchHead(_ h1: HTTP1Server) {
-    if !h1.awaitsHead {
-      headDeadline = nil
-    } else if headDeadline == nil {
-      headDeadline = now + context.headTime
+  private func watchHead(isAwaited: Bool) {
+    if !isAwaited {
+      deadlines.head = nil
+    } else if deadlines.head == nil {
+      deadlines.head = now + context.headTime
     }
   }
 
   func wantFlush() {
-    guard !isFlushWanted, !isLost else { return }
+    guard !isFlushWanted, state != .lost else { return }
     isFlushWanted = true
     owner?.connectionHasOutput(self)
-  }
-
-  // MARK: Called by `Exchange`
-
-  func hasSpace(for exchange: Exchange) -> Bool {
-    if isCrowded { return hasSpaceWhenCrowded(exchange) }
-    if h2 != nil { return exchange.hasSpace }
-    if output.count < Limits.HTTP2.streamOutputHighWaterBytes { return true }
-    exchange.isBlocked = true
-    return false
-  }
-
-  func respond(_ exchange: Exchange, _ status: Int, _ headers: HeaderList, body: UnsafeRawBufferPointer) {
-    if let h1 { return h1.respond(status, headers, body: body) }
-    var headers = headers
-    let hasBody = status >= 200 && status != 204 && status != 304
-    if hasBody, !headers.contains("content-length") { headers.add("content-length", String(body.count)) }
-    guard hasBody, body.count > 0, exchange.method != .head else {
-      return respondHeadOnly(exchange, status, headers)
-    }
-    sendHead(exchange, status, headers)
-    exchange.pending.append(body)
-    finish(exchange, .none)
-  }
-
-  /// A complete reply whose body is in `pending`.
-  func respondWithPending(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
-    if let h1 {
-      h1.respond(status, headers, body: exchange.pending.unsent)
-      return exchange.pending.removeAll()
-    }
-    var headers = headers
-    headers.add("content-length", String(exchange.pending.count))
-    sendHead(exchange, status, headers)
-    finish(exchange, .none)
-  }
-
-  /// A reply without a body, in one frame under HTTP/2.
-  func respondHeadOnly(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
-    guard let h2 else {
-      h1?.respond(status, headers, body: UnsafeRawBufferPointer(start: nil, count: 0))
-      return
-    }
-    exchange.didSendHead = true
-    exchange.didFinish = true
-    exchange.status = status
-    // The head holds what would be in the trailers: gRPC's status.
-    exchange.trailersOut = .fields(headers)
-    h2.submitResponse(exchange, status, headers, date: dateFor(headers), body: false)
-    wantFlush()
-  }
-
-  func sendHead(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
-    guard let h2 else {
-      h1?.sendHead(status, headers)
-      return
-    }
-    exchange.didSendHead = true
-    exchange.status = status
-    h2.submitResponse(exchange, status, headers, date: dateFor(headers), body: true)
-    wantFlush()
-  }
-
-  /// As in grpc-go, gRPC replies have no `date` field.
-  private func dateFor(_ headers: HeaderList) -> Bytes? {
-    if context.date.isEmpty || headers.contains("date") { return nil }
-    let isGRPC = headers.withValue("content-type") { GRPC.isContentType($0) } ?? false
-    return isGRPC ? nil : context.date
-  }
-
-  func startGRPC(_ exchange: Exchange) {
-    guard let h2 else {
-      h1?.sendHead(200, ["content-type": "application/grpc"])
-      return
-    }
-    exchange.didSendHead = true
-    exchange.status = 200
-    h2.submitGRPCResponse(exchange)
-    wantFlush()
-  }
-
-  func replyUnary(_ exchange: Exchange, count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
-    if let h2, h2.sendReply(exchange, count: count, fill) {
-      exchange.didSendHead = true
-      exchange.status = 200
-      return wantFlush()
-    }
-    startGRPC(exchange)
-    exchange.appendMessage { $0.append(count: count, fill) }
-    finish(exchange, .grpcOK)
-  }
-
-  func send(_ exchange: Exchange, _ body: UnsafeRawBufferPointer) {
-    guard h2 != nil else {
-      h1?.send(body)
-      return
-    }
-    if exchange.method != .head { exchange.pending.append(body) }
-    bodyGrew(exchange)
-  }
-
-  /// Bytes were appended to `exchange.pending`.
-  func bodyGrew(_ exchange: Exchange) {
-    if let h2 {
-      bodyChanged(exchange, h2)
-      h2.resume(exchange)
-      wantFlush()
-    } else if let h1 {
-      h1.send(exchange.pending.unsent)
-      exchange.pending.removeAll()
-    }
-  }
-
-  func finish(_ exchange: Exchange, _ trailers: MessageStream.TrailersOut) {
-    guard let h2 else {
-      if !exchange.pending.isEmpty { bodyGrew(exchange) }
-      h1?.finish(trailers)
-      return
-    }
-    exchange.didFinish = true
-    exchange.trailersOut = trailers
-    bodyChanged(exchange, h2)
-    h2.resume(exchange)
-    wantFlush()
-  }
-
-  func reset(_ exchange: Exchange, _ code: H2Error) {
-    exchange.didFinish = true
-    if let h2 {
-      h2.reset(exchange, code)
-      wantFlush()
-    } else {
-      h1?.abort()
-    }
-  }
-
-  func consumed(_ exchange: Exchange, _ count: Int) {
-    if let h2 {
-      h2.consumed(exchange, count)
-      wantFlush()
-    } else {
-      exchange.unconsumed = max(0, exchange.unconsumed - count)
-      wantFlush()
-    }
   }
 }
 
@@ -489,15 +309,15 @@ extension ServerConnection {
   @inline(__always)
   func admits(_ exchange: Exchange) -> Bool {
     guard reportsExchanges, let owner else { return true }
-    exchange.isAdmitted = owner.admits(exchange)
-    return exchange.isAdmitted
+    exchange.report.isAdmitted = owner.admits(exchange)
+    return exchange.report.isAdmitted
   }
 
   @inline(__always)
   func keepStart(of exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
     guard reportsExchanges else { return }
-    exchange.bodyStart.append(
-      contentsOf: bytes.prefix(Limits.AccessLog.bodyStartBytes - exchange.bodyStart.count))
+    exchange.report.bodyStart.append(
+      contentsOf: bytes.prefix(Limits.AccessLog.bodyStartBytes - exchange.report.bodyStart.count))
   }
 
   @inline(__always)
@@ -508,17 +328,15 @@ extension ServerConnection {
 
 extension ServerConnection: H2Owner {
   func h2NewStream() -> MessageStream {
-    begunCount &+= 1
-    let exchange = context.openExchange(self)
-    exchange.isHTTP2 = true
-    return exchange
+    turn.begunCount &+= 1
+    return context.openExchange(self)
   }
 
   func h2HeadArrived(_ stream: MessageStream, _ block: FieldBlock, timeout: Bytes?) {
     let exchange = unsafeDowncast(stream, to: Exchange.self)
     exchange.adopt(block, timeout: timeout)
     exchange.beganAt = now
-    headDeadline = nil
+    deadlines.head = nil
     if block.isTooLarge {
       respondHeadOnly(exchange, 431, HeaderList())
       h2?.noteIdleFrame()
@@ -552,7 +370,7 @@ extension ServerConnection: H2Owner {
   func h2Closed(_ stream: MessageStream, _ code: H2Error) {
     let exchange = unsafeDowncast(stream, to: Exchange.self)
     let isKnown = exchange.didReceiveHead
-    gatheredBytes -= exchange.gatheredBytes
+    gatheredBytes -= exchange.memory.gatheredBytes
     releaseReservation(exchange)
     if isKnown, !exchange.didFinish { context.handler.requestCancelled(exchange) }
     context.close(exchange)
@@ -562,10 +380,24 @@ extension ServerConnection: H2Owner {
     context.handler.exchangeDrained(unsafeDowncast(stream, to: Exchange.self))
   }
 
-  func h2AcceptsPing() -> Bool { pings.accepts(at: now, hasStreams: activeCount > 0) }
+  func h2AcceptsPing() -> Bool { deadlines.pings.accepts(at: now, hasStreams: activeCount > 0) }
   func h2GoAway(lastStream: Int32, _ code: H2Error, debug: UnsafeRawBufferPointer) {}
   func h2SentGoAway(_ code: H2Error, debug: UnsafeRawBufferPointer) {
     owner?.connectionSentGoAway(self, code, reason: String(utf8: debug))
   }
-  func h2DidSend() { pings.forgive() }
+  func h2DidSend() { deadlines.pings.forgive() }
+}
+
+/// Spreads a read with very many requests over several turns, so that one connection cannot hold up others.
+package struct TurnShare {
+  /// If set, the owner must call `receiveLater` in the turn after each flush that leaves `hasLaterInput` true.
+  package var isLimited: Bool = false
+  /// Requests begun since the last flush started, and further messages of open streams. Pipelined requests can begin during
+  /// the flush itself: the owner then needs another turn to process them.
+  package internal(set) var begunCount: Int = 0
+  /// Input kept for the next turn, because this turn has begun enough requests.
+  fileprivate var laterInput: Bytes = []
+
+  package var hasLaterInput: Bool { !laterInput.isEmpty }
+  fileprivate var isUsedUp: Bool { isLimited && begunCount >= Limits.Connection.requestsPerTurn }
 }

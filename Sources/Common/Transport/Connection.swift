@@ -3,16 +3,6 @@ import Event
 import HTTP
 import TLS
 
-/// Receives the events of accepted connections.
-package protocol ConnectionOwner: AnyObject {
-  /// The connection has output to flush. Sent once per turn.
-  func connectionWantsFlush(_ connection: Connection)
-  func connectionSentGoAway(_ connection: Connection, _ code: H2Error, reason: String)
-  func connectionClosed(_ connection: Connection)
-  func admits(_ exchange: Exchange, on connection: Connection) -> Bool
-  func requestEnded(_ exchange: Exchange, on connection: Connection)
-}
-
 /// One accepted connection: joins the socket, the TLS session (if the port uses TLS, and after its handshake) and the HTTP
 /// connection.
 ///
@@ -26,7 +16,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private var link: ThreadLink?
   /// Requests, and messages of open streams, that the last flush has counted.
   private(set) var turnRequests = 0
-  private unowned let owner: any ConnectionOwner
+  private unowned let owner: HTTPServer
   private var isFlushWanted = false
   private(set) var isClosed = false
   private var reservationTimer: Timer?
@@ -39,31 +29,27 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   package private(set) lazy var clientAddress =
     if case .unix = socket.peer.kind { "" } else { socket.peer.host }
   let port: Port
-  /// Nil where clients have no limits.
-  var client: ClientLimits.Client?
-  /// Its requests name their clients.
-  var isTrustedProxy = false
+  private let client: ConnectionClient
   /// The common name of the client's certificate; empty without one.
   var certificateName: String { (server.userData as? ClientIdentity)?.certificate.commonName ?? "" }
-  /// The number of bytes sent at the last `tick` that saw progress, and the time of that tick; nil while no output waits.
-  private var seenSent: UInt64 = 0
-  private var stuckSince: Instant?
+  /// Of sent bytes, while output waits.
+  private var sending: ProgressWatch = ProgressWatch()
   /// Requests and messages since the last `takeActivity`, and the socket's bytes until then.
   private var activity = (requests: 0, reportedBytes: UInt64(0))
   private let acceptedAt: Instant
-  private let log: Log
 
   /// - Parameter tls: established.
-  init(_ socket: Socket, _ port: Port, tls: TLSSession?, owner: any ConnectionOwner, log: Log) {
+  init(_ socket: Socket, _ port: Port, tls: TLSSession?, owner: HTTPServer) {
     self.port = port
     self.socket = socket
     self.tls = tls
     self.owner = owner
-    self.log = log
     acceptedAt = socket.loop.now
     server = ServerConnection(port.context, now: socket.loop.now)
+    client = owner.ports.client(at: socket.peer, certificateName: tls?.peer?.commonName ?? "", on: port)
     server.owner = self
-    server.sharesTurns = true
+    server.turn.isLimited = true
+    server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits
     server.isSecure = tls != nil
     if let peer = tls?.peer { server.userData = ClientIdentity(peer) }
     socket.delegate = self
@@ -79,18 +65,14 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   package func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
     if let lingering { return socket.receivedBytes > lingering.receivedBytes ? close() : () }
-    guard tls != nil else { return server.receive(bytes, at: socket.loop.now) }
-    decrypt(bytes)
-  }
-
-  private func decrypt(_ bytes: UnsafeRawBufferPointer) {
-    guard let tls else { return }
+    guard let tls else { return server.receive(bytes, at: socket.loop.now) }
     do throws(TLSError) {
       try tls.receive(bytes) { server.receive($0, at: socket.loop.now) }
     } catch {
       // Send the alert.
       _ = socket.send(tls.output)
-      return reject(error)
+      owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
+      return close()
     }
     if tls.isPeerClosed { inputEnded() } else { wantFlush() }
   }
@@ -98,11 +80,6 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   /// Processes the bytes that arrived before this object was made: plaintext, or with TLS the ciphertext after the handshake. The
   /// TLS session may hold some of it already.
   func begin(with first: Bytes) { first.withUnsafeBytes { socketReceived(socket, $0) } }
-
-  private func reject(_ error: TLSError) {
-    log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
-    close()
-  }
 
   package func socketEnded(_ socket: Socket, errno: Int32) { errno == 0 ? inputEnded() : close() }
 
@@ -117,11 +94,15 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   package func connectionHasOutput(_ connection: ServerConnection) { wantFlush() }
 
   package func connectionSentGoAway(_ connection: ServerConnection, _ code: H2Error, reason: String) {
-    owner.connectionSentGoAway(self, code, reason: reason)
+    owner.goAways.sent(to: socket.peer, code, reason: reason, at: socket.loop.now)
   }
 
-  package func admits(_ exchange: Exchange) -> Bool { owner.admits(exchange, on: self) }
-  package func exchangeEnded(_ exchange: Exchange) { owner.requestEnded(exchange, on: self) }
+  package func admits(_ exchange: Exchange) -> Bool { client.admits(exchange, at: socket.loop.now) }
+
+  package func exchangeEnded(_ exchange: Exchange) {
+    client.ended(exchange, at: socket.loop.now)
+    owner.onRequestEnd?(exchange, client.forwardedAddress(of: exchange) ?? socket.peer, certificateName)
+  }
 
   private func wantFlush() {
     guard !isFlushWanted, !isClosed else { return }
@@ -134,13 +115,13 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   /// Sends the output. Called at the end of a turn, and when the socket accepts more.
   package func flush() {
     isFlushWanted = false
-    turnRequests = server.begunCount
+    turnRequests = server.turn.begunCount
     guard !isClosed, lingering == nil else { return }
     var didBegin = false
     while true {
-      activity.requests &+= server.begunCount
+      activity.requests &+= server.turn.begunCount
       server.flush()
-      didBegin = didBegin || server.didBeginRequests
+      didBegin = didBegin || server.turn.begunCount > 0
       let sent = send()
       server.noteOutput(encrypted: (tls?.output.count ?? 0) + socket.carriedBytes)
       if case .failed = sent { return close() }
@@ -151,7 +132,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
       guard isFlushWanted || server.waitsForOutput else { break }
       isFlushWanted = false
     }
-    if server.hasLaterInput { goOnNextTurn() }
+    if server.turn.hasLaterInput { goOnNextTurn() }
     // A pipelined request begins only after the previous reply is sent, when this turn's work is done. Start another turn without
     // waiting for an event.
     if didBegin { socket.loop.post {} }
@@ -214,13 +195,8 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   /// True if the client has not accepted any output for too long. The limit is shorter when the connection is closing.
   private func isStuck(at now: Instant) -> Bool {
     let waits = !server.output.isEmpty || tls?.output.isEmpty == false
-    guard waits, socket.sentBytes == seenSent, let since = stuckSince else {
-      seenSent = socket.sentBytes
-      stuckSince = waits ? now : nil
-      return false
-    }
-    return now - since
-      >= (server.wantsClose ? Limits.Connection.closingOutputTime : port.stalledOutputTime)
+    let time: TimeSpan = server.wantsClose ? Limits.Connection.closingOutputTime : port.stalledOutputTime
+    return sending.isStalled(socket.sentBytes, isExpected: waits, for: time, at: now)
   }
 
   /// Bytes held for this client, ciphertext included.
@@ -261,6 +237,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     reservationTimer = nil
     server.connectionLost()
     socket.close()
+    client.leave(at: socket.loop.now)
     owner.connectionClosed(self)
   }
 }

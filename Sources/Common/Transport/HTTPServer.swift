@@ -1,30 +1,22 @@
 import Base
 import Config
 import Event
-import Glibc
 import HTTP
 import TLS
 
-/// The listeners of a program's ports, their connections, and the flush at the end of each turn.
-package final class HTTPServer: ConnectionOwner {
+/// Serves a program's ports: accepts connections, keeps them, and flushes them at the end of each turn.
+package final class HTTPServer {
   private unowned let loop: EventLoop
-  private let log: Log
-  private let budget: ConnectionBudget
-  /// The budget for ports that clients must not be able to fill up.
-  private let reserve: ConnectionBudget
+  let log: Log
+  let ports: Ports
   private var evictions: [ConnectionEviction] = []
   /// Bytes held by all connections. The contexts of all ports share it.
   package let bytes: ByteBudget
-  private var didWarn = false
-  /// Limits log lines about GOAWAYs; counts those that were not written.
-  private var goAwayLines: TokenBucket
-  private var skippedGoAwayLines = 0
-  private var listeners: [Listener] = []
-  private var ports: [Port] = []
+  var goAways: GoAwayLog
   private(set) var connections: [Connection] = []
   private var handshakes: [Handshake] = []
   private var isDraining = false
-  private let threads: HandshakeThreads
+  let handshakeThreads: HandshakeThreads
   private var dirty: [Connection] = []
   private let ioThreads: IOThreads?
   /// Gives a new client to another thread that serves the same ports, by the port's index there. Returns false to keep it here. Set it before
@@ -34,18 +26,10 @@ package final class HTTPServer: ConnectionOwner {
   package var isFed = false
   /// Called after the end of each connection.
   package var onConnectionEnd: (() -> Void)?
-  /// Starts a thread at the first certificate whose names must be looked up.
-  private lazy var names = ClientNameCache(loop)
-  /// Clients with a certificate must connect from an address that it names.
-  private let checksClientAddress: Bool
-  private let isPeerPort: Bool
-  private let proxyProtocol: ProxyProtocolUse
-  package let clientLimits: ClientLimits?
   /// Other processes may listen on the same ports. Set it before `listen`.
   package var reusesPort = false
   /// A connection that accepts no output for this long is closed. Set it before `listen`.
   package var stalledOutputTime = Limits.Connection.stalledOutputTime
-  private let forwardedClient: ForwardedClient
   /// Called with each request when it is over, whatever its outcome, the client's address, and the common name of its certificate.
   /// Set it before `start`.
   package var onRequestEnd: ((Exchange, SocketAddress, _ certificateName: String) -> Void)?
@@ -55,6 +39,7 @@ package final class HTTPServer: ConnectionOwner {
 
   /// - Parameters:
   ///   - clients: what holds for all ports but the reserved ones.
+  ///   - checksClientAddress: clients with a certificate must connect from an address that it names.
   ///   - isPeerPort: clients may connect too, and are evicted when members need the connections.
   ///   - descriptorsPerConnection: 2 where each client needs a connection of its own to somewhere else.
   ///   - share: this is one of so many servers in the process, which share its descriptors and memory.
@@ -64,25 +49,17 @@ package final class HTTPServer: ConnectionOwner {
     checksClientAddress: Bool = false, isPeerPort: Bool = false, descriptorsPerConnection: Int = 1,
     share: Int = 1, limits: ClientLimits? = nil, ioThreads: IOThreads? = nil
   ) {
-    proxyProtocol = ProxyProtocolUse(rawValue: clients.proxyProtocol) ?? .off
-    clientLimits = limits ?? ClientLimits(clients)
-    bytes = ByteBudget(tight: Limits.Server.tightHeldBytes / share, limit: Limits.Server.heldBytes / share)
-    forwardedClient = ForwardedClient(clients)
-    self.checksClientAddress = checksClientAddress
-    self.isPeerPort = isPeerPort
-    reserve = ConnectionBudget(
-      limit: isPeerPort
-        ? Limits.Server.peerPortConnections + Self.descriptors.forwarding : Limits.Server.metricsPortConnections
-    )
-    threads = HandshakeThreads(loop, count: isPeerPort ? 1 : Limits.Server.handshakeThreads, log: log)
-    self.ioThreads = ioThreads
     self.loop = loop
     self.log = log
-    goAwayLines = TokenBucket(
-      burst: Limits.Server.goAwayLineBurst, perSecond: Limits.Server.goAwayLinesPerSecond, at: loop.now)
-    budget = ConnectionBudget(limit: max(1, Self.descriptors.clients / descriptorsPerConnection / share))
+    self.ioThreads = ioThreads
+    ports = Ports(
+      loop, clients, limits: limits, checksClientAddress: checksClientAddress, isPeerPort: isPeerPort,
+      share: descriptorsPerConnection * share, log: log)
+    bytes = ByteBudget(tight: Limits.Server.tightHeldBytes / share, limit: Limits.Server.heldBytes / share)
+    handshakeThreads = HandshakeThreads(loop, count: isPeerPort ? 1 : Limits.Server.handshakeThreads, log: log)
+    goAways = GoAwayLog(log, at: loop.now)
     bytes.relieve = { [unowned self] in endGreediest() }
-    evictions = [budget, reserve].map { budget in
+    evictions = [ports.budget, ports.reserve].map { budget in
       ConnectionEviction(loop, budget) { [unowned self, unowned budget] in
         var all: [any EvictableConnection] = connections.filter { $0.port.budget === budget }
         for handshake in handshakes where handshake.port.budget === budget { all.append(handshake) }
@@ -91,24 +68,11 @@ package final class HTTPServer: ConnectionOwner {
     }
   }
 
-  /// The descriptors left after files and links: for clients, and for requests that peers forward.
-  /// As etcd 3.4: embed/etcd.go, startClientListeners.
-  private static var descriptors: (clients: Int, forwarding: Int) {
-    var limit = rlimit()
-    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return (1024, 0) }
-    let all: Int = Int(clamping: limit.rlim_cur)
-    let forwarding: Int = all >= Limits.Server.manyDescriptors ? Limits.Server.forwardingConnections : 0
-    return (max(all - Limits.Server.reservedDescriptors - forwarding, 1), forwarding)
-  }
-
   /// The error if the system's limit on descriptors is too low to serve clients; nil if it is not. As etcd 3.4: embed/etcd.go,
   /// configureClientListeners.
   package static func tooFewDescriptors() -> String? {
-    var limit = rlimit()
-    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0,
-      limit.rlim_cur <= UInt64(Limits.Server.reservedDescriptors)
-    else { return nil }
-    return "file descriptor limit[\(limit.rlim_cur)] of etcd process is too low, and should be set higher than "
+    guard let limit = Ports.descriptorLimit, limit <= Limits.Server.reservedDescriptors else { return nil }
+    return "file descriptor limit[\(limit)] of etcd process is too low, and should be set higher than "
       + "\(Limits.Server.reservedDescriptors) to ensure internal usage"
   }
 
@@ -118,44 +82,22 @@ package final class HTTPServer: ConnectionOwner {
   package func listen(
     _ url: EndpointURL, context: ServerContext, tls: TLSContext?, isReserved: Bool = false
   ) throws(ListenError) {
-    let address = try Self.address(of: url)
-    // `0.0.0.0` has the port on the IPv6 addresses too, which may be listed beside it.
-    let wildcard: Port? = ports.first {
-      $0.address.isWildcard && $0.address.port == address.port && $0.context === context
-    }
-    if let wildcard, url.host.contains(":"), url.scheme.isSecure ? wildcard.tls != nil : wildcard.takesPlain {
-      return
-    }
-    let tls = url.scheme.isSecure ? tls : nil
-    // As etcd's cmux: one address may serve http and https. The first byte tells them apart.
-    if !isReserved, let port = ports.first(where: { $0.address == address && $0.context === context }) {
-      port.tls = port.tls ?? tls
-      port.takesPlain = port.takesPlain || !url.scheme.isSecure
-      return
-    }
-    let port = Port(address, context, tls, isReserved ? reserve : budget, isPeerPort: isPeerPort)
+    let index: Int = ports.all.count
+    guard let port = try ports.add(url, context, tls, isReserved: isReserved) else { return }
     port.stalledOutputTime = stalledOutputTime
-    if !isReserved { port.proxyProtocol = proxyProtocol }
-    let index = ports.count
-    ports.append(port)
     if isFed { return }
-    do throws(EventError) {
-      let listener = try Listener(loop, address, budget: port.budget, reusesPort: reusesPort)
-      listener.onAccept = { [unowned self] socket in
-        if !isReserved, let passOn, passOn(socket, index) { return port.budget.release() }
-        accept(socket, port)
-      }
-      listener.onError = { [log] error in log(.warning, "\(error)") }
-      listeners.append(listener)
-    } catch { throw .cannotListen(error) }
+    try ports.bind(port, reusesPort: reusesPort) { [unowned self] socket in
+      if !isReserved, let passOn, passOn(socket, index) { return port.budget.release() }
+      accept(socket, port)
+    }
   }
 
-  package func start() { for listener in listeners { listener.start() } }
+  package func start() { ports.start() }
 
   /// Serves a client that another thread has accepted on one of the same ports.
   package func adopt(_ descriptor: Int32, peer: SocketAddress, port index: Int) {
     let socket = Socket(loop, descriptor, peer: peer, isNew: false)
-    let port = ports[index]
+    let port = ports.all[index]
     guard !isDraining, port.budget.take() else {
       socket.close()
       onConnectionEnd?()
@@ -169,21 +111,14 @@ package final class HTTPServer: ConnectionOwner {
       open(socket, port, nil)
       return
     }
-    let handshake = Handshake(
-      socket, port, threads, names: checksClientAddress ? names : nil, owner: self, log: log)
+    let handshake = Handshake(socket, port, owner: self)
     handshakes.add(handshake)
     handshake.begin()
   }
 
   @discardableResult
   private func open(_ socket: Socket, _ port: Port, _ tls: TLSSession?) -> Connection {
-    let connection = Connection(socket, port, tls: tls, owner: self, log: log)
-    if port.budget !== reserve {
-      connection.client = clientLimits?.joined(
-        socket.peer, certificateName: connection.certificateName, at: loop.now)
-    }
-    connection.isTrustedProxy = forwardedClient.isProxy(socket.peer)
-    connection.server.reportsExchanges = onRequestEnd != nil || connection.client != nil
+    let connection: Connection = Connection(socket, port, tls: tls, owner: self)
     connections.add(connection)
     return connection
   }
@@ -192,66 +127,42 @@ package final class HTTPServer: ConnectionOwner {
 
   package var connectionCount: Int { connections.count + handshakes.count }
   /// The maximum number of connections. Further ones wait in the kernel's backlog.
-  package var connectionLimit: Int { budget.limit }
+  package var connectionLimit: Int { ports.budget.limit }
+  package var clientLimits: ClientLimits? { ports.clientLimits }
   /// Output that waits in the buffers of connections.
   package var bufferedBytes: Int { connections.reduce(0) { $0 + $1.server.output.count } }
 
-  // MARK: Connections
+  // MARK: Handshakes and connections
 
-  package func connectionWantsFlush(_ connection: Connection) { dirty.append(connection) }
+  /// `session` is established, or nil if the client does not use TLS and the port allows that. `first` holds bytes that followed.
+  func handshakeFinished(_ handshake: Handshake, _ session: TLSSession?, first: Bytes) {
+    handshakes.remove(handshake)
+    let connection: Connection = open(handshake.socket, handshake.port, session)
+    if isDraining { connection.drain() }
+    connection.begin(with: first)
+  }
 
-  package func connectionClosed(_ connection: Connection) {
-    connections.remove(connection)
-    reportActivity(of: connection)
-    if let client = connection.client { clientLimits?.left(client, at: loop.now) }
-    connection.port.budget.release()
+  /// The handshake failed; the socket is closed.
+  func handshakeEnded(_ handshake: Handshake) {
+    handshakes.remove(handshake)
+    handshake.port.budget.release()
     onConnectionEnd?()
   }
 
-  package func admits(_ exchange: Exchange, on connection: Connection) -> Bool {
-    guard let client = client(of: exchange, on: connection),
-      let reason = clientLimits?.refusal(of: client, at: loop.now)
-    else { return true }
-    exchange.refuseForNow(reason)
-    return false
-  }
+  /// Call it once per turn at most.
+  func connectionWantsFlush(_ connection: Connection) { dirty.append(connection) }
 
-  package func requestEnded(_ exchange: Exchange, on connection: Connection) {
-    if exchange.isAdmitted, let client = client(of: exchange, on: connection) { clientLimits?.ended(client) }
-    onRequestEnd?(
-      exchange, forwardedAddress(of: exchange, on: connection) ?? connection.socket.peer,
-      connection.certificateName)
-  }
-
-  /// The one whose limits count; nil without limits.
-  private func client(of exchange: Exchange, on connection: Connection) -> ClientLimits.Client? {
-    guard connection.client != nil, let address = forwardedAddress(of: exchange, on: connection) else {
-      return connection.client
-    }
-    return clientLimits?.client(at: address, now: loop.now)
-  }
-
-  /// The client's address as a trusted proxy names it.
-  private func forwardedAddress(of exchange: Exchange, on connection: Connection) -> SocketAddress? {
-    connection.isTrustedProxy ? forwardedClient.client(in: exchange.headers) : nil
+  func connectionClosed(_ connection: Connection) {
+    connections.remove(connection)
+    reportActivity(of: connection)
+    connection.port.budget.release()
+    onConnectionEnd?()
   }
 
   private func reportActivity(of connection: Connection) {
     guard let onActivity, let (requests, bytes) = connection.takeActivity() else { return }
     let name = connection.certificateName
     onActivity(name.isEmpty ? connection.clientAddress : name, requests, bytes)
-  }
-
-  /// Logs the client of a GOAWAY and the reason. Rate-limited: a client may come back for the same reason again and again.
-  package func connectionSentGoAway(_ connection: Connection, _ code: H2Error, reason: String) {
-    // Do not log drained connections: the program logs its own end.
-    if code == .noError, reason.isEmpty { return }
-    guard goAwayLines.take(at: loop.now) else { return skippedGoAwayLines += 1 }
-    let others = skippedGoAwayLines > 0 ? "; \(skippedGoAwayLines) others since the last such line" : ""
-    skippedGoAwayLines = 0
-    log(
-      code == .noError ? .info : .warning,
-      "sent GOAWAY to \(connection.socket.peer): \(code) \"\(reason)\"\(others)")
   }
 
   /// Called when all connections together hold too many bytes. Ends the call or connection that holds most.
@@ -261,20 +172,6 @@ package final class HTTPServer: ConnectionOwner {
     let (used, held) = (bytes.used, greediest.heldBytes)
     let ended = greediest.server.endGreediest() ? "ended the largest call" : "dropped the connection"
     log(.warning, "\(ended) of \(greediest.socket.peer), which held most of \(used) bytes: \(held)")
-  }
-
-  /// Warns once when most connections are in use. Warns again only after their number has fallen.
-  private func watchConnections() {
-    let isHigh = budget.used >= budget.limit / 100 * Limits.Server.connectionsWarningPercent
-    if isHigh, !didWarn {
-      log(
-        .warning,
-        "\(Limits.Server.connectionsWarningPercent)% of the file descriptor limit is used [used = \(budget.used), limit = \(budget.limit)]"
-      )
-      didWarn = true
-    } else if budget.used < budget.limit / 100 * (Limits.Server.connectionsWarningPercent - 10) {
-      didWarn = false
-    }
   }
 
   /// Sends the output of this turn.
@@ -291,7 +188,7 @@ package final class HTTPServer: ConnectionOwner {
 
   /// Ends slow handshakes and requests, and sends pings. Call about once a second.
   package func tick(at now: Instant) {
-    watchConnections()
+    ports.watchConnections()
     clientLimits?.tick(at: now, log)
     for eviction in evictions { eviction.forget() }
     // Copy the lists: connections that end remove themselves.
@@ -308,85 +205,38 @@ package final class HTTPServer: ConnectionOwner {
   /// Stops accepting. Closes each connection after the replies to its open requests, and a new one after its first.
   package func drain() {
     isDraining = true
-    for listener in listeners { listener.close() }
-    listeners = []
+    ports.close()
     for handshake in Array(handshakes) { handshake.closeIfSilent(at: loop.now) }
     for connection in connections { connection.drain() }
   }
 
   /// Ends everything at once.
   package func close() {
-    for listener in listeners { listener.close() }
-    listeners = []
+    ports.close()
     for handshake in Array(handshakes) { handshake.close() }
     for connection in Array(connections) { connection.leave() }
     ioThreads?.stop()
   }
 }
 
-extension HTTPServer {
-  /// The address to listen on for `url`. As etcd 3.4, `localhost` is the IPv4 loopback.
-  static func address(of url: EndpointURL) throws(ListenError) -> SocketAddress {
-    if url.scheme.isUnix { return .unix(url.authority) }
-    let host = url.host == "localhost" ? "127.0.0.1" : url.host
-    guard let port = url.portNumber, let address = SocketAddress(literal: host, port: port) else {
-      throw .notAnAddress(url.text)
-    }
-    return address
-  }
-}
+/// Logs the client of a GOAWAY and the reason. Rate-limited: a client may come back for the same reason again and again.
+struct GoAwayLog {
+  private let log: Log
+  private var lines: TokenBucket
+  private var skippedCount: Int = 0
 
-extension HTTPServer: HandshakeOwner {
-  func handshakeFinished(_ handshake: Handshake, _ session: TLSSession?, first: Bytes) {
-    handshakes.remove(handshake)
-    let connection = open(handshake.socket, handshake.port, session)
-    if isDraining { connection.drain() }
-    connection.begin(with: first)
+  init(_ log: Log, at now: Instant) {
+    self.log = log
+    lines = TokenBucket(
+      burst: Limits.Server.goAwayLineBurst, perSecond: Limits.Server.goAwayLinesPerSecond, at: now)
   }
 
-  func handshakeEnded(_ handshake: Handshake) {
-    handshakes.remove(handshake)
-    handshake.port.budget.release()
-    onConnectionEnd?()
-  }
-}
-
-/// The settings of one listening address.
-package final class Port {
-  let address: SocketAddress
-  let context: ServerContext
-  let budget: ConnectionBudget
-  /// Nil if the port does not use TLS.
-  var tls: TLSContext?
-  var takesPlain: Bool
-  var proxyProtocol = ProxyProtocolUse.off
-  var stalledOutputTime = Limits.Connection.stalledOutputTime
-
-  /// On this port, client connections with open calls may be closed to make place for members.
-  let isPeerPort: Bool
-
-  init(
-    _ address: SocketAddress, _ context: ServerContext, _ tls: TLSContext?, _ budget: ConnectionBudget,
-    isPeerPort: Bool
-  ) {
-    self.isPeerPort = isPeerPort
-    self.address = address
-    self.context = context
-    self.tls = tls
-    self.budget = budget
-    takesPlain = tls == nil
-  }
-}
-
-/// The reason why listening on a URL failed.
-package enum ListenError: Error, CustomStringConvertible {
-  case notAnAddress(String)
-  case cannotListen(EventError)
-
-  package var description: String {
-    switch self {
-    case .notAnAddress(let url): "expected IP in URL for binding (\(url))"
-    case .cannotListen(let error): error.description
-    }
+  mutating func sent(to client: SocketAddress, _ code: H2Error, reason: String, at now: Instant) {
+    // Do not log drained connections: the program logs its own end.
+    if code == .noError, reason.isEmpty { return }
+    guard lines.take(at: now) else { return skippedCount += 1 }
+    let others: String = skippedCount > 0 ? "; \(skippedCount) others since the last such line" : ""
+    skippedCount = 0
+    log(code == .noError ? .info : .warning, "sent GOAWAY to \(client): \(code) \"\(reason)\"\(others)")
   }
 }

@@ -4,24 +4,13 @@ import Event
 import HTTP
 import TLS
 
-/// Receives the result of a handshake.
-protocol HandshakeOwner: AnyObject {
-  /// `session` is established, or nil if the client does not use TLS and the port allows that. `first` holds bytes that followed.
-  func handshakeFinished(_ handshake: Handshake, _ session: TLSSession?, first: Bytes)
-  /// The handshake failed; the socket is closed.
-  func handshakeEnded(_ handshake: Handshake)
-}
-
 /// An accepted connection until its first requests may come: until its header of the PROXY protocol has arrived, and its TLS
 /// handshake is done, as far as the port uses them. A silent client costs a socket and nothing else.
 final class Handshake: SocketDelegate, Listed {
   let port: Port
   var place = -1
   private let acceptedAt: Instant
-  private unowned let owner: any HandshakeOwner
-  private let threads: HandshakeThreads
-  private let log: Log
-  private let names: ClientNameCache?
+  private unowned let owner: HTTPServer
   /// Has no descriptor while a thread has that.
   private(set) var socket: Socket
   /// The beginning of a header of the PROXY protocol.
@@ -39,18 +28,10 @@ final class Handshake: SocketDelegate, Listed {
     case over
   }
 
-  /// - Parameter names: set if the client's address must match its certificate.
-  init(
-    _ socket: Socket, _ port: Port, _ threads: HandshakeThreads, names: ClientNameCache?,
-    owner: any HandshakeOwner,
-    log: Log
-  ) {
+  init(_ socket: Socket, _ port: Port, owner: HTTPServer) {
     self.socket = socket
     self.port = port
-    self.threads = threads
-    self.names = names
     self.owner = owner
-    self.log = log
     acceptedAt = socket.loop.now
   }
 
@@ -76,8 +57,7 @@ final class Handshake: SocketDelegate, Listed {
       return reject(TLSError("proxy protocol: the connection does not begin with its header"))
     case .malformed(let reason): return reject(TLSError("proxy protocol: malformed header: \(reason)"))
     }
-    var first = Bytes()
-    swap(&first, &input)
+    let first: Bytes = exchange(&input, with: [])
     if let tls = port.tls { shakeHands(tls, first: first) } else { finish(nil, first: first) }
   }
 
@@ -90,7 +70,7 @@ final class Handshake: SocketDelegate, Listed {
     let client = AcceptedClient(
       descriptor: socket.giveDescriptor(carriedBy: nil), peer: socket.peer, tls: tls,
       takesPlain: port.takesPlain, isPeerPort: port.isPeerPort, first: first)
-    stage = .onThread(threads.shakeHands(client) { [weak self] in self?.returned($0) })
+    stage = .onThread(owner.handshakeThreads.shakeHands(client) { [weak self] in self?.returned($0) })
   }
 
   /// Takes the result of the thread. Nil if the client is gone.
@@ -110,7 +90,8 @@ final class Handshake: SocketDelegate, Listed {
   /// On ports that check it, the client's address must be one of its certificate's or belong to one of its names. This holds for
   /// members; a client may connect from anywhere. As etcd 3.4: pkg/transport/listener_tls.go; embed/serve.go has no such check.
   private func checkClientAddress(_ session: TLSSession) {
-    guard let names, let peer = session.peer, case .ip(let address, _, _) = socket.peer.kind else {
+    guard let names = owner.ports.names, let peer = session.peer, case .ip(let address, _, _) = socket.peer.kind
+    else {
       return finish(session)
     }
     switch peer.check(address: address, text: socket.peer.host) {
@@ -153,7 +134,7 @@ final class Handshake: SocketDelegate, Listed {
   }
 
   private func reject(_ error: TLSError, _ session: TLSSession? = nil) {
-    log.rejected(socket.peer, isPeerPort: port.isPeerPort, session, error)
+    owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, session, error)
     close()
   }
 

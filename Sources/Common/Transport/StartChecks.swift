@@ -42,7 +42,7 @@ package enum StartChecks {
   /// The reason why listening at `url` would fail, or nil.
   package static func obstacle(toListeningAt url: EndpointURL, reusesPort: Bool) -> String? {
     do throws(ListenError) {
-      let address = try HTTPServer.address(of: url)
+      let address = try Ports.address(of: url)
       guard case .unix(let path) = address.kind else {
         return Listener.obstacle(to: address, reusesPort: reusesPort)?.description
       }

@@ -9,6 +9,9 @@ struct FloodGuard {
   private var expectedWindowUpdates = 0
   /// We sent HEADERS or DATA since the peer's last ping.
   private var didSendSincePing = false
+  /// Acknowledgements in our output that the peer has not taken yet.
+  private var unsentAcknowledgements: Int = 0
+  private var framesAfterGoAway: Int = 0
 
   init(at now: Instant) {
     idleFrames = TokenBucket(
@@ -29,6 +32,20 @@ struct FloodGuard {
 
   /// We sent HEADERS or DATA.
   mutating func noteSent() { didSendSincePing = true }
+
+  /// A frame that we must acknowledge.
+  mutating func acknowledgement() -> Bool {
+    unsentAcknowledgements += 1
+    return unsentAcknowledgements <= Limits.HTTP2.unsentAcknowledgements
+  }
+
+  mutating func acknowledgementsLeft() { unsentAcknowledgements = 0 }
+
+  /// A frame above the other limits, after our GOAWAY.
+  mutating func frameAfterGoAway() -> Bool {
+    framesAfterGoAway += 1
+    return framesAfterGoAway <= Limits.HTTP2.idleFrameBurst
+  }
 
   /// A stream reset, by the peer or because of the peer.
   mutating func reset(at now: Instant) -> Bool { resets.take(at: now) }

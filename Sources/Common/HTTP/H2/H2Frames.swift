@@ -48,6 +48,8 @@ struct H2FrameHead {
 struct H2PeerSettings {
   /// Its first SETTINGS frame arrived.
   var isKnown = false
+  /// It has confirmed our settings, and with them the larger windows of streams.
+  var didConfirm: Bool = false
   var streamWindow = 65_535
   var frameBytes = 16_384
   /// Before the settings arrive, a client opens at most this many streams. As nghttp2.

@@ -96,14 +96,6 @@ extension H2Session {
     Int32(payload.bigEndian(at: start) & UInt32(Int32.max)) == head.stream
   }
 
-  /// True if the peer or we have opened the stream, whether it is still open or not.
-  private func isUsed(_ id: Int32) -> Bool { id > 0 && id & 1 == 1 && id <= lastStream }
-
-  /// For a stream that is not open: the client has ended it itself, or never opened it.
-  private func clientKnowsEnd(of id: Int32) -> Bool {
-    role == .server && id <= end.lastAcceptedStream && !closed.mayBeReset(id)
-  }
-
   // MARK: Fields
 
   private func headersReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
@@ -150,18 +142,17 @@ extension H2Session {
       if kind == .trailers { return trailersReceived(stream, result.block, isEnd: isEnd) }
       headReceived(stream, result, isEnd: isEnd)
     } else if role == .client || id & 1 == 0 {
-      if !isUsed(id) { fail(.protocolError) }
-    } else if id > lastStream {
-      if id - lastStream > 2 { closed.skipped = (lastStream + 1)..<id }
-      lastStream = id
+      if !numbers.isUsed(id) { fail(.protocolError) }
+    } else if id > numbers.last {
+      numbers.noteOpened(id)
       streamOpened(id, result, isEnd: isEnd)
-    } else if clientKnowsEnd(of: id) {
-      fail(closed.skipped.contains(id) ? .protocolError : .streamClosed)
+    } else if numbers.clientKnowsEnd(of: id) {
+      fail(numbers.skipped.contains(id) ? .protocolError : .streamClosed)
     }
   }
 
   private func streamOpened(_ id: Int32, _ result: HPACKDecoder.Result, isEnd: Bool) {
-    guard id <= end.lastAcceptedStream else { return }
+    guard id <= numbers.lastAccepted else { return }
     if streams.count >= maxStreams { return writeReset(id, .refusedStream) }
     let isMalformed = result.block.isMalformed && !result.block.isTooLarge
     if isMalformed || isEnd && result.block.bodyLength > 0 {
@@ -170,7 +161,7 @@ extension H2Session {
       return noteIdleFrame()
     }
     floods.allowWindowUpdates()
-    end.lastProcessedStream = id
+    numbers.lastProcessed = id
     let stream = owner.h2NewStream()
     register(stream, id: id)
     stream.h2.isOpen = true
@@ -183,7 +174,7 @@ extension H2Session {
     if role == .client {
       let isInterim = block.pseudo.status < 200
       if block.isMalformed && !block.isTooLarge || isInterim && isEnd { return refuse(stream) }
-      let hasBody = !stream.h2.isHead && block.pseudo.status != 204 && block.pseudo.status != 304
+      let hasBody = !stream.isHead && block.pseudo.status != 204 && block.pseudo.status != 304
       stream.h2.bodyRemaining = isInterim ? -1 : hasBody ? block.bodyLength : 0
       if isEnd, hasBody, block.bodyLength > 0 { return refuse(stream) }
     } else {
@@ -220,12 +211,14 @@ extension H2Session {
 
   /// Counts a DATA frame in the windows, and passes on what has arrived of it.
   private func beginData(_ head: H2FrameHead, _ rest: inout UnsafeRawBufferPointer) {
-    guard isUsed(head.stream) else { return fail(.protocolError) }
+    guard numbers.isUsed(head.stream) else { return fail(.protocolError) }
     guard receiveWindow.take(head.length, of: Int(Limits.HTTP2.connectionWindowBytes)) else {
       return fail(.flowControlError)
     }
     let stream: MessageStream? = streams.find(head.stream)
-    if stream == nil, clientKnowsEnd(of: head.stream) { writeReset(head.stream, .streamClosed) }
+    if stream == nil, role == .server, numbers.clientKnowsEnd(of: head.stream) {
+      writeReset(head.stream, .streamClosed)
+    }
     if let stream, !stream.h2.isResetting {
       if stream.didReceiveAll {
         reset(stream, .streamClosed)
@@ -322,7 +315,7 @@ extension H2Session {
 
   private func openConnectionWindow(_ count: Int) {
     let increment = receiveWindow.open(count, of: Int(Limits.HTTP2.connectionWindowBytes))
-    if increment > 0 { writeWindowUpdate(0, increment) }
+    if increment > 0, !isDead { writer.windowUpdate(0, increment) }
   }
 
   func consumed(_ stream: MessageStream, _ count: Int) {
@@ -341,9 +334,9 @@ extension H2Session {
 
   func openWindow(_ stream: MessageStream, _ count: Int) {
     guard !isDead, !stream.didReceiveAll, !stream.h2.isResetting, stream.place >= 0 else { return }
-    let size = isConfirmed || role == .client ? streamWindowBytes : H2PeerSettings().streamWindow
+    let size = peer.didConfirm || role == .client ? streamWindowBytes : H2PeerSettings().streamWindow
     let increment = stream.h2.receiveWindow.open(count, of: size)
-    if increment > 0 { writeWindowUpdate(stream.id, increment) }
+    if increment > 0 { writer.windowUpdate(stream.id, increment) }
   }
 
   func releaseUnconsumed(of stream: MessageStream) {
@@ -363,7 +356,7 @@ extension H2Session {
 
   private func resetReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
     guard payload.count == 4 else { return fail(.frameSizeError) }
-    guard isUsed(head.stream) else { return fail(.protocolError) }
+    guard numbers.isUsed(head.stream) else { return fail(.protocolError) }
     if role == .server { noteReset() }
     guard !isDead, let stream = streams.find(head.stream) else { return }
     closeStream(stream, H2Error(rawValue: payload.bigEndian(at: 0)))
@@ -373,7 +366,7 @@ extension H2Session {
     guard head.stream == 0 else { return fail(.protocolError) }
     if head.has(Flag.ack) {
       guard payload.isEmpty else { return fail(.frameSizeError) }
-      isConfirmed = true
+      peer.didConfirm = true
       return noteIdleFrame()
     }
     guard payload.count % 6 == 0 else { return fail(.frameSizeError) }
@@ -386,10 +379,10 @@ extension H2Session {
       let id = UInt16(payload[start]) << 8 | UInt16(payload[start + 1])
       let value: UInt32 = payload.bigEndian(at: start + 2)
       if let error = peer.apply(id, value) { return fail(error) }
-      if id == 1 { encoder.resize(to: Int(value)) }
+      if id == 1 { writer.encoder.resize(to: Int(value)) }
     }
     guard acknowledge() else { return }
-    writeSettingsAcknowledgement()
+    writer.settingsAcknowledgement()
     changeWindows(by: peer.streamWindow - formerWindow)
     noteIdleFrame()
     if !payload.isEmpty { windowsOpened() }
@@ -401,7 +394,7 @@ extension H2Session {
     guard payload.count == 8 else { return fail(.frameSizeError) }
     if head.has(Flag.ack) { return pingAcknowledged() }
     guard acknowledge() else { return }
-    writePing(payload.loadUnaligned(as: UInt64.self), isAcknowledgement: true)
+    writer.ping(payload.loadUnaligned(as: UInt64.self), isAcknowledgement: true)
     // As a client we do not limit the server's pings.
     if role == .server { notePing() }
     if !owner.h2AcceptsPing() { goAway(.enhanceYourCalm, debug: "too_many_pings") }
@@ -409,8 +402,7 @@ extension H2Session {
 
   /// False if the peer lets too many acknowledgements wait.
   private func acknowledge() -> Bool {
-    unsentAcknowledgements += 1
-    if unsentAcknowledgements <= Limits.HTTP2.unsentAcknowledgements { return true }
+    if floods.acknowledgement() { return true }
     leaveAtOnce(.enhanceYourCalm, debug: "too_many_frames")
     return false
   }
@@ -437,7 +429,7 @@ extension H2Session {
       if increment == 0 { return fail(.protocolError) }
       return sendWindow > Int(Int32.max) ? fail(.flowControlError) : resumeStalled()
     }
-    guard isUsed(head.stream) else { return fail(.protocolError) }
+    guard numbers.isUsed(head.stream) else { return fail(.protocolError) }
     guard !isDead, let stream = streams.find(head.stream), !stream.h2.isResetting else { return }
     if increment == 0 { return refuse(stream) }
     stream.h2.sendWindow += increment

@@ -21,7 +21,7 @@ protocol H2Owner: AnyObject {
 
 /// One HTTP/2 connection, as server or client (RFC 9113).
 ///
-/// Heads and answers to control frames are written to `output` at once, bodies by `flush`. A stream closes in `flush` too, so that nothing is
+/// Heads and answers to control frames are written to the output at once, bodies by `flush`. A stream closes in `flush` too, so that nothing is
 /// closed while its handler is at work.
 ///
 /// Our own code instead of a library: heads that a peer repeats, and replies that fit into one frame, cost a tenth.
@@ -29,7 +29,6 @@ final class H2Session {
   enum Role { case server, client }
 
   let role: Role
-  let output: OutputBuffer
   unowned(unsafe) let owner: any H2Owner
   let budget: ByteBudget
   private(set) var now: Instant
@@ -38,32 +37,22 @@ final class H2Session {
   var reader: H2FrameReader
   var decoder = HPACKDecoder()
   var receiveWindow = H2ReceiveWindow()
-  /// The peer has confirmed our settings, and with them the larger windows of streams.
-  var isConfirmed = false
   var floods: FloodGuard
-  /// Acknowledgements in `output` that the peer has not taken yet.
-  var unsentAcknowledgements = 0
-  /// Servers: the last stream that the client has opened. Clients: that we have opened.
-  var lastStream: Int32 = 0
-  /// Streams that may be open at a time (servers only).
-  let maxStreams: Int
 
   // Sending.
-  var encoder = HPACKEncoder()
+  var writer: H2FrameWriter
   var peer = H2PeerSettings()
   var sendWindow = 65_535
   var queues = H2SendQueues()
   /// DATA frames sent so far.
   var sentDataFrames: UInt64 = 0
-  /// The last flush stopped because `output` was full. More can be sent once the socket has taken it.
-  var isCutShort = false
 
   /// Open streams, and with a client those that wait until the server accepts them.
   var streams = LiveStreams()
-  var closed: ClosedStreams = ClosedStreams()
-  /// Clients only: the streams that the server knows, and the last of them. The server cannot have processed later ones.
-  var openCount = 0
-  var lastSentRequest: Int32 = 0
+  var numbers: StreamNumbers = StreamNumbers()
+  /// Streams that may be open at a time (servers only).
+  let maxStreams: Int
+  var requests: H2Requests = H2Requests()
   var held = H2HeldBytes()
   var end = H2End()
 
@@ -72,7 +61,7 @@ final class H2Session {
     role: Role, output: OutputBuffer, owner: any H2Owner, maxStreams: UInt32, budget: ByteBudget, now: Instant
   ) {
     self.role = role
-    self.output = output
+    writer = H2FrameWriter(output: output)
     self.owner = owner
     self.now = now
     self.budget = budget
@@ -80,7 +69,7 @@ final class H2Session {
     reader = H2FrameReader(awaitsPreface: role == .server)
     floods = FloodGuard(at: now)
     if role == .client { output.append(H2FrameReader.preface) }
-    writeSettings(maxStreams)
+    writer.settings(streamWindowBytes: streamWindowBytes, maxStreams: role == .server ? maxStreams : nil)
   }
 
   deinit { close() }
@@ -91,7 +80,7 @@ final class H2Session {
   func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
     guard !isDead else { return }
     self.now = now
-    if output.isEmpty { unsentAcknowledgements = 0 }
+    if writer.output.isEmpty { floods.acknowledgementsLeft() }
     process(bytes)
     noteIncompleteFrame()
     tellDrained()
@@ -102,11 +91,11 @@ final class H2Session {
     guard !isDead else { return }
     // With a client, the end of a stream can open others.
     repeat {
-      isCutShort = false
+      queues.isCutShort = false
       sendResets()
       sendBodies()
       closeEndedStreams()
-    } while !isCutShort && !isDead && !(queues.ready.isEmpty && queues.resets.isEmpty)
+    } while !queues.isCutShort && !isDead && !(queues.ready.isEmpty && queues.resets.isEmpty)
     tellDrained()
   }
 
@@ -134,6 +123,7 @@ final class H2Session {
       owner.h2Closed(stream, code)
     }
     queues = H2SendQueues()
+    requests.waiting = []
     hold(-held.otherBytes)
   }
 
@@ -153,17 +143,17 @@ final class H2Session {
   func unregister(_ stream: MessageStream) {
     guard streams.remove(stream) else { return }
     releaseUnconsumed(of: stream)
-    held.pendingBytes -= stream.accountedPending
-    held.otherBytes -= stream.accountedOther
-    budget.change(by: -stream.accountedPending - stream.accountedOther)
-    stream.accountedPending = 0
-    stream.accountedOther = 0
+    held.pendingBytes -= stream.h2.accountedPending
+    held.otherBytes -= stream.h2.accountedOther
+    budget.change(by: -stream.h2.accountedPending - stream.h2.accountedOther)
+    stream.h2.accountedPending = 0
+    stream.h2.accountedOther = 0
   }
 
   /// Removes a stream that is over and tells its handler.
   func closeStream(_ stream: MessageStream, _ code: H2Error) {
     guard stream.place >= 0 else { return }
-    if stream.h2.isOpen { openCount -= 1 }
+    if stream.h2.isOpen { requests.openCount -= 1 }
     unregister(stream)
     owner.h2Closed(stream, code)
     if role == .client { openWaitingStreams() }
@@ -198,7 +188,7 @@ final class H2Session {
   var pendingBytes: Int { held.pendingBytes }
   var otherBytes: Int { held.otherBytes }
   /// The stream that holds most.
-  var greediest: MessageStream? { streams.all.max { $0.heldBytes < $1.heldBytes } }
+  var greediest: MessageStream? { streams.all.max { $0.h2.heldBytes < $1.h2.heldBytes } }
 
   /// Ends a stream to free its memory. Its unsent body is discarded now. The handler gets its last event when the reset is sent, at the end
   /// of the turn.
@@ -208,22 +198,22 @@ final class H2Session {
   func endHeld(_ stream: MessageStream) {
     stream.pending.removeAll()
     account(stream)
-    hold(stream, -stream.accountedOther)
+    hold(stream, -stream.h2.accountedOther)
     reset(stream, stream.didFinish ? .enhanceYourCalm : .internalError)
   }
 
   /// Updates the counters after `stream.pending` changed.
   @inline(__always)
   func account(_ stream: MessageStream) {
-    let change = stream.pending.count - stream.accountedPending
-    stream.accountedPending += change
+    let change = stream.pending.count - stream.h2.accountedPending
+    stream.h2.accountedPending += change
     held.pendingBytes += change
     budget.change(by: change)
   }
 
   /// Notes `count` more (or fewer) bytes that the stream holds elsewhere.
   func hold(_ stream: MessageStream, _ count: Int) {
-    stream.accountedOther += count
+    stream.h2.accountedOther += count
     hold(count)
   }
 
@@ -250,13 +240,12 @@ final class H2Session {
   /// after the GOAWAY.
   private func endFlood(_ reason: StaticString) {
     guard leavingSince != nil else { return goAway(.enhanceYourCalm, debug: reason) }
-    end.excessFrames += 1
-    if end.excessFrames > Limits.HTTP2.idleFrameBurst { leaveAtOnce(.enhanceYourCalm, debug: reason) }
+    if !floods.frameAfterGoAway() { leaveAtOnce(.enhanceYourCalm, debug: reason) }
   }
 
   // MARK: Pings and GOAWAY
 
-  func ping() { writePing(0, isAcknowledgement: false) }
+  func ping() { writer.ping(0, isAcknowledgement: false) }
 
   /// Refuses new streams and lets open ones end. The first GOAWAY names no last stream; the final one follows after a round trip,
   /// so that streams which the peer has just opened are not lost. As grpc-go 1.33: http2_server.go, outgoingGoAwayHandler.
@@ -264,7 +253,7 @@ final class H2Session {
     guard !isDead, !end.isDraining else { return }
     end.isDraining = true
     end.awaitsDrainPing = true
-    writeGoAway(.max, .noError, "")
+    writer.goAway(.max, .noError, "")
     ping()
   }
 
@@ -283,8 +272,7 @@ final class H2Session {
   }
 
   private func announceEnd(_ code: H2Error, _ debug: StaticString) {
-    end.lastAcceptedStream = min(end.lastAcceptedStream, end.lastProcessedStream)
-    writeGoAway(end.lastAcceptedStream, code, debug)
+    writer.goAway(numbers.stopAccepting(), code, debug)
     end.didSendGoAway = true
     owner.h2SentGoAway(code, debug: debug.raw)
   }
@@ -297,8 +285,8 @@ final class H2Session {
     held = H2HeldBytes()
     for stream in streams.all {
       stream.pending.removeAll()
-      stream.accountedPending = 0
-      stream.accountedOther = 0
+      stream.h2.accountedPending = 0
+      stream.h2.accountedOther = 0
     }
     announceEnd(code, debug)
   }
@@ -316,7 +304,15 @@ struct H2SendQueues {
   var ended: [MessageStream] = []
   /// Streams whose producers had to wait and may go on.
   var drained: [MessageStream] = []
-  /// Calls that the server does not accept yet (clients only).
+  /// The last flush stopped because the output was full. More can be sent once the socket has taken it.
+  var isCutShort: Bool = false
+}
+
+/// The streams of a client that the server knows, and those that wait for its permission.
+struct H2Requests {
+  var openCount: Int = 0
+  /// The server cannot have processed later streams.
+  var lastSent: Int32 = 0
   var waiting: [(call: MessageStream, request: Request, hasBody: Bool)] = []
 }
 
@@ -342,10 +338,4 @@ struct H2End {
   var didSendGoAway = false
   var didReceiveGoAway = false
   var leavingSince: Instant?
-  /// Frames above the flood limits since then.
-  var excessFrames = 0
-  /// The last stream that was given to the owner.
-  var lastProcessedStream: Int32 = 0
-  /// The last stream that our GOAWAY named. Later streams are ignored: clients repeat those requests elsewhere.
-  var lastAcceptedStream = Int32.max
 }

@@ -43,14 +43,14 @@ struct AccessLogEntry {
     receivedBytes = exchange.receivedBytes
     sentBytes = exchange.sentBytes
     duration = now - exchange.beganAt
-    upstream = exchange.upstream
-    let subject = RequestSubject(path: path, isGRPC: exchange.isGRPC, bodyStart: exchange.bodyStart)
+    upstream = exchange.report.upstream
+    let subject = RequestSubject(path: path, isGRPC: exchange.isGRPC, bodyStart: exchange.report.bodyStart)
     switch subject {
     case .key(let key): keyPrefix = Self.shown(key[..<key.withUnsafeBytes { Key.prefixLength($0) }])
     case .user(let name): user = name
     case nil: break
     }
-    if let name = exchange.user {
+    if let name = exchange.report.user {
       user = name
     } else if user.isEmpty, let field = exchange.headers["authorization"] {
       user = BasicCredentials(field)?.name ?? ""

@@ -1,0 +1,146 @@
+import Base
+
+// Writes the replies of exchanges, in the protocol of the connection.
+extension ServerConnection {
+  func hasSpace(for exchange: Exchange) -> Bool {
+    if isCrowded { return hasSpaceWhenCrowded(exchange) }
+    if h2 != nil { return exchange.hasSpace }
+    if output.count < Limits.HTTP2.streamOutputHighWaterBytes { return true }
+    exchange.isBlocked = true
+    return false
+  }
+
+  func respond(_ exchange: Exchange, _ status: Int, _ headers: HeaderList, body: UnsafeRawBufferPointer) {
+    if let h1 { return h1.respond(status, headers, body: body) }
+    var headers = headers
+    let hasBody = status >= 200 && status != 204 && status != 304
+    if hasBody, !headers.contains("content-length") { headers.add("content-length", String(body.count)) }
+    guard hasBody, body.count > 0, exchange.method != .head else {
+      return respondHeadOnly(exchange, status, headers)
+    }
+    sendHead(exchange, status, headers)
+    exchange.pending.append(body)
+    finish(exchange, .none)
+  }
+
+  /// A complete reply whose body is in `pending`.
+  func respondWithPending(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
+    if let h1 {
+      h1.respond(status, headers, body: exchange.pending.unsent)
+      return exchange.pending.removeAll()
+    }
+    var headers = headers
+    headers.add("content-length", String(exchange.pending.count))
+    sendHead(exchange, status, headers)
+    finish(exchange, .none)
+  }
+
+  /// A reply without a body, in one frame under HTTP/2.
+  func respondHeadOnly(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
+    guard let h2 else {
+      h1?.respond(status, headers, body: UnsafeRawBufferPointer(start: nil, count: 0))
+      return
+    }
+    exchange.didSendHead = true
+    exchange.didFinish = true
+    exchange.status = status
+    // The head holds what would be in the trailers: gRPC's status.
+    exchange.trailersOut = .fields(headers)
+    h2.submitResponse(exchange, status, headers, date: dateFor(headers), body: false)
+    wantFlush()
+  }
+
+  func sendHead(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
+    guard let h2 else {
+      h1?.sendHead(status, headers)
+      return
+    }
+    exchange.didSendHead = true
+    exchange.status = status
+    h2.submitResponse(exchange, status, headers, date: dateFor(headers), body: true)
+    wantFlush()
+  }
+
+  /// As in grpc-go, gRPC replies have no `date` field.
+  private func dateFor(_ headers: HeaderList) -> Bytes? {
+    if context.date.isEmpty || headers.contains("date") { return nil }
+    let isGRPC = headers.withValue("content-type") { GRPC.isContentType($0) } ?? false
+    return isGRPC ? nil : context.date
+  }
+
+  func startGRPC(_ exchange: Exchange) {
+    guard let h2 else {
+      h1?.sendHead(200, ["content-type": "application/grpc"])
+      return
+    }
+    exchange.didSendHead = true
+    exchange.status = 200
+    h2.submitGRPCResponse(exchange)
+    wantFlush()
+  }
+
+  func replyUnary(_ exchange: Exchange, count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+    if let h2, h2.sendReply(exchange, count: count, fill) {
+      exchange.didSendHead = true
+      exchange.status = 200
+      return wantFlush()
+    }
+    startGRPC(exchange)
+    exchange.appendMessage { $0.append(count: count, fill) }
+    finish(exchange, .grpcOK)
+  }
+
+  func send(_ exchange: Exchange, _ body: UnsafeRawBufferPointer) {
+    guard h2 != nil else {
+      h1?.send(body)
+      return
+    }
+    if exchange.method != .head { exchange.pending.append(body) }
+    bodyGrew(exchange)
+  }
+
+  /// Bytes were appended to `exchange.pending`.
+  func bodyGrew(_ exchange: Exchange) {
+    if let h2 {
+      bodyChanged(exchange, h2)
+      h2.resume(exchange)
+      wantFlush()
+    } else if let h1 {
+      h1.send(exchange.pending.unsent)
+      exchange.pending.removeAll()
+    }
+  }
+
+  func finish(_ exchange: Exchange, _ trailers: MessageStream.TrailersOut) {
+    guard let h2 else {
+      if !exchange.pending.isEmpty { bodyGrew(exchange) }
+      h1?.finish(trailers)
+      return
+    }
+    exchange.didFinish = true
+    exchange.trailersOut = trailers
+    bodyChanged(exchange, h2)
+    h2.resume(exchange)
+    wantFlush()
+  }
+
+  func reset(_ exchange: Exchange, _ code: H2Error) {
+    exchange.didFinish = true
+    if let h2 {
+      h2.reset(exchange, code)
+      wantFlush()
+    } else {
+      h1?.abort()
+    }
+  }
+
+  func consumed(_ exchange: Exchange, _ count: Int) {
+    if let h2 {
+      h2.consumed(exchange, count)
+      wantFlush()
+    } else {
+      exchange.unconsumed = max(0, exchange.unconsumed - count)
+      wantFlush()
+    }
+  }
+}
