@@ -111,6 +111,24 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(!watching.connection.wantsClose)
   }
 
+  @Test("a connection without new requests forgets the heads that it kept, a busy one does not")
+  func idleConnectionForgetsHeads() {
+    let bench = Bench(.http2)
+    var wasKnown: [Bool] = []
+    bench.recorder.began = {
+      wasKnown.append($0.headNote != nil)
+      $0.headNote = ByteBudget()
+    }
+    _ = bench.feed(greeting + frame(1, 5, 1, getFields))
+    // The same head, with its authority from the table.
+    let repeated: Bytes = [0x82, 0x86, 0x84, 0xBE]
+    for (stream, seconds) in [(3, [1, 29]), (5, [30, 58]), (7, [59, 89]), (9, [90])] as [(UInt32, [Int64])] {
+      for second in seconds { _ = bench.tick(second) }
+      _ = bench.feed(frame(1, 5, stream, repeated))
+    }
+    #expect(wasKnown == [false, true, true, false, true])
+  }
+
   @Test func `A reply that nobody takes for minutes is ended, not what shares its connection`() {
     let bench = Bench(.http2)
     bench.recorder.answer = { $0.respond(200, body: Bytes(repeating: 7, count: 200_000)) }

@@ -153,6 +153,7 @@ package final class ClientConnection {
 
   package func tick(at now: Instant) {
     guard let h2 else { return }
+    h2.trimIfIdle(at: now)
     switch keepalive.step(at: now, hasStreams: h2.streamCount > 0) {
     case .nothing: break
     case .ping:

@@ -273,6 +273,7 @@ package final class ServerConnection {
     if let deadline = deadlines.head, now >= deadline { return headIsLate() }
     guard let h2 else { return tickHTTP1() }
     tickHTTP2(h2)
+    h2.trimIfIdle(at: now)
     switch deadlines.keepalive.step(at: now, hasStreams: h2.streamCount > 0) {
     case .nothing: break
     case .ping:

@@ -11,6 +11,8 @@ extension Limits {
     /// Heads that a peer may repeat without their being decoded again, and the longest of them. A client calls a few methods.
     package static let keptBlocks = 8
     package static let keptBlockBytes = 1024
+    /// A connection without a new stream for this long forgets these heads. Decoding one again takes a few microseconds.
+    package static let keptBlockTime: TimeSpan = .seconds(30)
     /// Received body bytes of one stream that its handler has not consumed: the stream's flow-control window.
     package static let streamWindowBytes: Int32 = 256 * 1024
     /// The window with which a reply to us begins. It widens once the reply turns out to be long.

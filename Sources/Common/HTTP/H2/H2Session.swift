@@ -190,6 +190,11 @@ final class H2Session {
   /// The stream that holds most.
   var greediest: MessageStream? { streams.all.max { $0.h2.heldBytes < $1.h2.heldBytes } }
 
+  /// Frees the memory for repeated heads if no new stream comes. Call at regular intervals.
+  func trimIfIdle(at now: Instant) {
+    if numbers.isIdle(for: Limits.HTTP2.keptBlockTime, at: now) { decoder.trim() }
+  }
+
   /// Ends a stream to free its memory. Its unsent body is discarded now. The handler gets its last event when the reset is sent, at the end
   /// of the turn.
   ///

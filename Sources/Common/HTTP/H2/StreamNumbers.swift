@@ -14,9 +14,15 @@ struct StreamNumbers {
   private var resets: [Int32] = []
   /// Any stream up to this one may have been reset.
   private var forgottenThrough: Int32 = 0
+  private var growth: ProgressWatch = ProgressWatch()
 
   /// True if the client has opened the stream, whether it is still open or not.
   func isUsed(_ id: Int32) -> Bool { id > 0 && id & 1 == 1 && id <= last }
+
+  /// True if the client has opened no stream for `time`. Call at regular intervals.
+  mutating func isIdle(for time: TimeSpan, at now: Instant) -> Bool {
+    growth.isStalled(UInt64(last), for: time, at: now)
+  }
 
   /// The number for our next request; nil when none is left (clients only).
   mutating func next() -> Int32? {
