@@ -190,7 +190,7 @@ let package = Package(
     tests("DiagnosisTests", uses: ["Base", "Diagnosis"]),
     tests("ConfigTests", uses: ["Base", "Config"]),
     tests("EventTests", uses: ["Base", "Platform", "Event"]),
-    tests("TLSTests", uses: ["Base", "TLS"]),
+    tests("TLSTests", uses: ["Base", "TLS", "COpenSSL"]),
     tests("HTTPTests", uses: ["Base", "HTTP"]),
     tests("TransportTests", uses: ["Base", "Config", "Event", "TLS", "HTTP", "Transport", "MemoryNetwork"]),
     tests(

@@ -302,7 +302,7 @@ final class TemporaryDirectory {
       let host = AddressCache<String>.Host(name: "b", port: port)
       _ = cache.finishLookup(of: host, "there", isGood: true, isTemporary: false, at: at(2_000))
     }
-    #expect(cache.count <= Limits.Resolver.cachedHosts)
+    #expect(cache.entries.count <= Limits.Resolver.cachedHosts)
   }
 
   @Test func `While no name server answers the last good addresses hold for a day`() {

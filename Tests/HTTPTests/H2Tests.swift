@@ -273,8 +273,10 @@ extension Bench {
     let call = try pair.open(Request("GET", "/", authority: "h"))
     pair.run()
     pair.server.drain()
+    // GOAWAY with NO_ERROR.
+    #expect(
+      frames(Bytes(pair.server.output.unsent)).contains { $0.type == 7 && $0.payload[4...] == [0, 0, 0, 0] })
     pair.run()
-    #expect(pair.client.goAway?.code == .noError)
     #expect(!pair.client.isAvailable && !pair.server.wantsClose)
     pair.recorder.exchanges[0].respond(200)
     pair.run()

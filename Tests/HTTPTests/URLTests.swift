@@ -3,6 +3,10 @@ import Testing
 
 @testable import HTTP
 
+extension RequestTarget {
+  fileprivate var query: Query { Query(rawQuery) }
+}
+
 @Suite struct URLTests {
   @Test func `Targets are split and decoded`() throws {
     let target = try #require(RequestTarget("/v2/keys/a%20b%2Fc?wait=true&q=1+2%26&empty&wait=no".bytes))
@@ -10,7 +14,7 @@ import Testing
     #expect(target.query["wait"] == "true" && target.query.values("wait") == ["true", "no"])
     #expect(target.query["q"] == "1 2&" && target.query["empty"] == "" && target.query["none"] == nil)
     #expect(RequestTarget("/a%2".bytes) == nil)
-    #expect(RequestTarget("/a?".bytes)?.query.isEmpty == true)
+    #expect(RequestTarget("/a?".bytes)?.query.fields.isEmpty == true)
   }
 
   @Test func `Malformed fields of a query are left out and told`() {

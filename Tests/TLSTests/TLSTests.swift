@@ -7,7 +7,7 @@ import Testing
 /// A fresh directory in the system's temporary one with an authority and what it signed; removed afterwards.
 final class Workshop {
   let path: String
-  let authority: CertificateMaker.Made
+  let authority: GeneratedPair
   private var files: [String] = []
 
   init() throws {
@@ -16,7 +16,7 @@ final class Workshop {
     var maker = CertificateMaker()
     maker.commonName = "authority of \(path)"
     maker.isAuthority = true
-    authority = try maker.make(curve: "P-256")
+    authority = try maker.make()
     write("ca.pem", authority.certificatePEM)
   }
 
@@ -41,7 +41,7 @@ final class Workshop {
   func pair(
     _ name: String, hosts: [String] = ["localhost", "127.0.0.1", "::1"], commonName: String = "",
     serial: UInt64? = nil,
-    issuer: CertificateMaker.Made? = nil, validSeconds: Int = 3600
+    issuer: GeneratedPair? = nil, validSeconds: Int = 3600
   ) throws -> TLSSettings {
     var maker = CertificateMaker()
     maker.commonName = commonName
@@ -49,7 +49,7 @@ final class Workshop {
     maker.isClient = true
     maker.serial = serial
     maker.validSeconds = validSeconds
-    let made = try maker.make(curve: "P-256", issuer: issuer ?? authority)
+    let made = try maker.make(issuer: issuer ?? authority)
     return TLSSettings(
       certFile: write("\(name).pem", made.certificatePEM), keyFile: write("\(name)-key.pem", made.keyPEM),
       trustedCAFile: ca)
@@ -245,7 +245,7 @@ private let revocationOf1234 = """
     var maker = CertificateMaker()
     maker.commonName = "between"
     maker.isAuthority = true
-    let between = try maker.make(curve: "P-256", issuer: shop.authority)
+    let between = try maker.make(issuer: shop.authority)
     var server = try shop.pair("server", issuer: between)
     server.trustedCAFile = ""
     var client = shop.plainClient
@@ -315,7 +315,7 @@ private let revocationOf1234 = """
     // The certificate of one pair and the key of another: the last good pair stays.
     var maker = CertificateMaker()
     maker.serial = 0x78
-    shop.write("server.pem", try maker.make(curve: "P-256", issuer: shop.authority).certificatePEM)
+    shop.write("server.pem", try maker.make(issuer: shop.authority).certificatePEM)
     #expect(serial() == [0x77])
     #expect(
       failures.first?.reason.contains("mismatch") == true || failures.first?.reason.contains("match") == true)
@@ -464,7 +464,7 @@ private let revocationOf1234 = """
       rmdir(directory)
     }
     let settings = try SelfSigned.settings(in: directory, hosts: ["a"], forClientsToo: false, years: 50)
-    let end = try #require(try TLSContext(.server, settings).certificateEnd)
+    let end = try #require(try TLSContext(.server, settings).ownValidity()).end
     #expect(abs(end - Int64(time(nil)) - 50 * 365 * 86_400) < 60)
   }
 

@@ -11,7 +11,7 @@ struct AddressCache<Value> {
     var port: UInt16
   }
 
-  private struct Entry {
+  struct Entry {
     var value: Value
     var until: Instant
     var isGood: Bool
@@ -19,10 +19,8 @@ struct AddressCache<Value> {
     var since: Instant
   }
 
-  private var entries: [Host: Entry] = [:]
+  private(set) var entries: [Host: Entry] = [:]
   private var pending: Set<Host> = []
-
-  var count: Int { entries.count }
 
   /// The cached result, if it is fresh.
   func value(for host: Host, at now: Instant) -> Value? {

@@ -34,9 +34,8 @@ package final class Resolver {
   private var watch: WakeWatch?
   private var thread: Thread?
   private var waiting: [UInt64: (Reply) -> Void] = [:]
-  private var lastID: UInt64 = 0
-  /// The number of look-ups sent to the system's resolver.
-  var lookupCount: Int { Int(lastID) }
+  /// The look-ups sent to the system's resolver so far. Each has its count as its number.
+  private(set) var lookupCount: UInt64 = 0
   private typealias Addresses = AddressCache<Result<[SocketAddress], Failure>>
   private var cache = Addresses()
   /// Callbacks that wait for the addresses of a host.
@@ -113,9 +112,9 @@ package final class Resolver {
 
   private func send(_ query: Query, _ done: @escaping (Reply) -> Void) {
     if thread == nil { thread = Self.start(queries, replies) }
-    lastID += 1
-    waiting[lastID] = done
-    queries.post(Message(id: lastID, content: query))
+    lookupCount += 1
+    waiting[lookupCount] = done
+    queries.post(Message(id: lookupCount, content: query))
   }
 
   private func deliver() {

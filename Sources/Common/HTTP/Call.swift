@@ -72,10 +72,6 @@ package protocol CallHandler: AnyObject {
 
 /// One request and its reply, seen from the client.
 package final class Call: MessageStream {
-  /// Free for the owner's use.
-  package var userData: AnyObject?
-  package var tag = 0
-
   /// Cleared when the call is closed.
   var handler: (any CallHandler)?
   unowned(unsafe) var client: ClientConnection?
@@ -84,14 +80,10 @@ package final class Call: MessageStream {
 
   override func reset() {
     super.reset()
-    userData = nil
-    tag = 0
     handler = nil
     client = nil
     isChunked = false
   }
-
-  package var connection: ClientConnection? { client }
 
   /// True if body bytes may be written now. If false, `callDrained` follows.
   package var canSend: Bool {

@@ -14,20 +14,19 @@ package final class ClientConnection {
 
   /// Not a weak reference (see `Socket.delegate`). An owner that ends first clears it.
   package unowned(unsafe) var owner: (any ClientConnectionOwner)?
-  package var userData: AnyObject?
   package let output = OutputBuffer()
-  /// The GOAWAY of the server.
-  package private(set) var goAway: (code: H2Error, debug: String)?
 
   /// Ended calls, kept to reuse their memory. Others may still refer to one, so `spareCall` checks each.
   private var spares: [Call] = []
   private var h2: H2Session?
-  private(set) var h1: HTTP1Client?
+  private var h1: HTTP1Client?
   private var keepalive: Keepalive
-  private var lastStream = Int32.max
+  /// The last stream that the server's GOAWAY named.
+  private var lastStream: Int32 = .max
   private var isFlushWanted = false
   private var isLost = false
   private var isTimedOut = false
+  /// We accept no further calls, or the server does not.
   private var isDraining = false
 
   package init(
@@ -49,14 +48,13 @@ package final class ClientConnection {
 
   deinit { connectionLost() }
 
-  package var isHTTP2: Bool { h2 != nil }
   package var activeCount: Int { h2?.streamCount ?? (h1?.isBusy == true ? 1 : 0) }
   /// The number of calls that the server accepts at a time. Further ones wait.
   package var callLimit: Int { h2?.peerStreamLimit ?? 1 }
 
   /// True if another call can be opened now. HTTP/1.1 carries one at a time.
   package var isAvailable: Bool {
-    if isLost || isTimedOut || isDraining || goAway != nil { return false }
+    if isLost || isTimedOut || isDraining { return false }
     if let h2 { return !h2.isOver }
     return h1?.isFree ?? false
   }
@@ -90,7 +88,10 @@ package final class ClientConnection {
   }
 
   private func start(_ request: Request, _ call: Call) -> Bool {
-    guard let h2 else { return h1?.start(request, call) ?? false }
+    guard let h2 else {
+      h1?.start(request, call)
+      return true
+    }
     var hasBody = true
     switch request.body {
     case .none:
@@ -132,7 +133,7 @@ package final class ClientConnection {
 
   package var wantsClose: Bool {
     if isLost || isTimedOut { return true }
-    if let h2 { return h2.isOver || (isDraining || goAway != nil) && h2.streamCount == 0 }
+    if let h2 { return h2.isOver || isDraining && h2.streamCount == 0 }
     guard let h1 else { return true }
     return h1.isOver || isDraining && !h1.isBusy
   }
@@ -221,7 +222,6 @@ package final class ClientConnection {
     let handler = call.handler
     call.handler = nil
     if let handler { tell(handler) }
-    call.userData = nil
     keepSpare(call)
   }
 }
@@ -282,12 +282,12 @@ extension ClientConnection: H2Owner {
 
   func h2AcceptsPing() -> Bool { true }
 
-  func h2GoAway(lastStream: Int32, _ code: H2Error, debug: UnsafeRawBufferPointer) {
+  func h2GoAway(lastStream: Int32) {
     self.lastStream = lastStream
-    goAway = (code, String(utf8: debug))
+    isDraining = true
     changed()
   }
 
-  func h2SentGoAway(_ code: H2Error, debug: UnsafeRawBufferPointer) {}
+  func h2SentGoAway(_ code: H2Error, debug: StaticString) {}
   func h2DidSend() {}
 }

@@ -20,7 +20,7 @@ final class HTTP1Client {
 
   // MARK: The request
 
-  func start(_ request: Request, _ call: Call) -> Bool {
+  func start(_ request: Request, _ call: Call) {
     current = call
     var own: [(StaticString, String)] = []
     switch request.body {
@@ -41,7 +41,6 @@ final class HTTP1Client {
     closesAfterReply = request.headers.has("connection", "close")
     HTTP1Writer.requestHead(output, request, own: own)
     if case .bytes(let bytes) = request.body { output.append(bytes) }
-    return true
   }
 
   func bodyGrew(_ call: Call) {

@@ -382,9 +382,9 @@ extension ServerConnection: H2Owner {
   }
 
   func h2AcceptsPing() -> Bool { deadlines.pings.accepts(at: now, hasStreams: activeCount > 0) }
-  func h2GoAway(lastStream: Int32, _ code: H2Error, debug: UnsafeRawBufferPointer) {}
-  func h2SentGoAway(_ code: H2Error, debug: UnsafeRawBufferPointer) {
-    owner?.connectionSentGoAway(self, code, reason: String(utf8: debug))
+  func h2GoAway(lastStream: Int32) {}
+  func h2SentGoAway(_ code: H2Error, debug: StaticString) {
+    owner?.connectionSentGoAway(self, code, reason: debug.description)
   }
   func h2DidSend() { deadlines.pings.forgive() }
 }

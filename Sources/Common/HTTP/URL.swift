@@ -1,7 +1,7 @@
 import Base
 
 /// A parsed request target: a decoded path and its query.
-package struct RequestTarget: Equatable, Sendable {
+package struct RequestTarget: Sendable {
   /// The path with its escapes decoded.
   package var path: Bytes
   /// The path as it was sent.
@@ -18,14 +18,11 @@ package struct RequestTarget: Equatable, Sendable {
     rawQuery = mark.map { Bytes(target[($0 + 1)...]) } ?? []
   }
 
-  /// The fields of the query, parsed at each use; empty without one.
-  package var query: Query { Query(rawQuery) }
-
   package var text: String { String(utf8: path) }
 }
 
 /// The fields of a query or a form body. As Go: net/url, ParseQuery.
-package struct Query: Equatable, Sendable {
+package struct Query: Sendable {
   /// Fields in order; names may repeat.
   package private(set) var fields: [(name: String, value: String)] = []
   /// False when a field had a malformed escape or a semicolon; such fields are left out.
@@ -45,13 +42,8 @@ package struct Query: Equatable, Sendable {
     }
   }
 
-  package var isEmpty: Bool { fields.isEmpty }
   /// The first value of this name; nil when there is none.
   package subscript(name: String) -> String? { fields.first { $0.name == name }?.value }
   package func values(_ name: String) -> [String] { fields.filter { $0.name == name }.map(\.value) }
   package func contains(_ name: String) -> Bool { self[name] != nil }
-
-  package static func == (a: Query, b: Query) -> Bool {
-    a.isWellFormed == b.isWellFormed && a.fields.elementsEqual(b.fields) { $0 == $1 }
-  }
 }

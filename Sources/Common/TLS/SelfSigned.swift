@@ -16,11 +16,8 @@ package enum SelfSigned {
     settings.isSelfSigned = true
     if access(settings.certFile, F_OK) == 0, access(settings.keyFile, F_OK) == 0 { return settings }
     try makeDirectories(directory)
-    var maker = CertificateMaker()
-    maker.hosts = hosts
-    maker.isClient = forClientsToo
-    maker.validSeconds *= years
-    let made = try maker.make()
+    let made: GeneratedPair = try GeneratedPair(
+      curve: "P-521", hosts: hosts, forClientsToo: forClientsToo, validSeconds: years * 365 * 24 * 3600)
     try write(made.certificatePEM, to: settings.certFile, mode: 0o644)
     try write(made.keyPEM, to: settings.keyFile, mode: 0o600)
     return settings

@@ -68,18 +68,16 @@ package final class TLSContext {
     locked { SSL_CTX_get0_certificate(context).flatMap { try? ParsedCertificate(sharing: $0) } }
   }
 
-  /// The end of our own certificate's validity, in seconds since 1970; nil without one.
-  package var certificateEnd: Int64? { own?.notAfter }
-
   /// The reason why peers may refuse our certificate, though we use it; nil if there is none.
   package var weakness: String? {
-    guard let own = own?.pointer, let key = X509_get0_pubkey(own) else { return nil }
-    if let certificateEnd, certificateEnd < Int64(time(nil)) { return "it has expired: renew it" }
+    guard let own, let key = X509_get0_pubkey(own.pointer) else { return nil }
+    defer { extendLifetime(own) }
+    if own.notAfter < Int64(time(nil)) { return "it has expired: renew it" }
     let bits = EVP_PKEY_get_bits(key)
     if EVP_PKEY_get_base_id(key) == EVP_PKEY_RSA, bits < 2048 {
       return "its RSA key has \(bits) bits, which is too few to be safe: make one of 2048"
     }
-    let isSHA1 = [NID_sha1WithRSAEncryption, NID_ecdsa_with_SHA1].contains(X509_get_signature_nid(own))
+    let isSHA1 = [NID_sha1WithRSAEncryption, NID_ecdsa_with_SHA1].contains(X509_get_signature_nid(own.pointer))
     return isSHA1 ? "it is signed with SHA-1, which others refuse: have it signed with SHA-256" : nil
   }
 

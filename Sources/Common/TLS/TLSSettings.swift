@@ -39,10 +39,4 @@ package struct TLSSettings: Equatable, Sendable {
 
   /// True without a certificate and key.
   package var isEmpty: Bool { certFile.isEmpty && keyFile.isEmpty }
-
-  /// As etcd prints it at start.
-  package var description: String {
-    "cert = \(certFile), key = \(keyFile), trusted-ca = \(trustedCAFile), client-cert-auth = \(clientCertAuth), "
-      + "crl-file = \(crlFile)"
-  }
 }

@@ -48,33 +48,35 @@ private func drop(_ connection: ClientConnection) {
 /// Checks the order of a call's events.
 private final class Listener: CallHandler {
   private enum Phase { case waiting, began, over }
-  private var phases: [Phase] = []
+  private var phases: [ObjectIdentifier: Phase] = [:]
 
   func opened(_ call: Call) {
-    call.tag = phases.count
-    phases.append(.waiting)
+    invariant(phases[ObjectIdentifier(call)] ?? .over == .over, "a call is reused before its end")
+    phases[ObjectIdentifier(call)] = .waiting
   }
-  var isComplete: Bool { phases.allSatisfy { $0 == .over } }
+  var isComplete: Bool { phases.values.allSatisfy { $0 == .over } }
 
   func callBegan(_ call: Call) {
-    invariant(phases[call.tag] == .waiting, "a reply begins twice")
-    phases[call.tag] = .began
+    invariant(phases[ObjectIdentifier(call)] == .waiting, "a reply begins twice")
+    phases[ObjectIdentifier(call)] = .began
     _ = call.grpcStatus
   }
   func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
-    invariant(phases[call.tag] == .began, "a body outside of its reply")
+    invariant(phases[ObjectIdentifier(call)] == .began, "a body outside of its reply")
     call.consumed(bytes.count)
   }
   func callEnded(_ call: Call) {
-    invariant(phases[call.tag] == .began, "a reply ends that did not begin")
-    phases[call.tag] = .over
+    invariant(phases[ObjectIdentifier(call)] == .began, "a reply ends that did not begin")
+    phases[ObjectIdentifier(call)] = .over
     _ = call.grpcStatus
   }
   func callFailed(_ call: Call, _ failure: CallFailure) {
-    invariant(phases[call.tag] != .over, "a call fails behind its end")
-    phases[call.tag] = .over
+    invariant(phases[ObjectIdentifier(call)] != .over, "a call fails behind its end")
+    phases[ObjectIdentifier(call)] = .over
   }
-  func callDrained(_ call: Call) { invariant(phases[call.tag] != .over, "an ended call is told to go on") }
+  func callDrained(_ call: Call) {
+    invariant(phases[ObjectIdentifier(call)] != .over, "an ended call is told to go on")
+  }
 }
 
 func clientSeeds() -> [(name: String, bytes: Bytes)] {

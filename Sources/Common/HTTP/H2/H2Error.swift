@@ -12,7 +12,6 @@ package struct H2Error: RawRepresentable, Hashable, Sendable, CustomStringConver
   package static let cancel = H2Error(rawValue: 8)
   package static let compressionError = H2Error(rawValue: 9)
   package static let enhanceYourCalm = H2Error(rawValue: 11)
-  package static let inadequateSecurity = H2Error(rawValue: 12)
 
   private static let names = [
     "NO_ERROR", "PROTOCOL_ERROR", "INTERNAL_ERROR", "FLOW_CONTROL_ERROR", "SETTINGS_TIMEOUT", "STREAM_CLOSED",

@@ -412,9 +412,7 @@ extension H2Session {
     guard payload.count >= 8 else { return fail(.frameSizeError) }
     let last = Int32(bitPattern: payload.bigEndian(at: 0)) & Int32.max
     end.didReceiveGoAway = true
-    owner.h2GoAway(
-      lastStream: last, H2Error(rawValue: payload.bigEndian(at: 4)),
-      debug: UnsafeRawBufferPointer(rebasing: payload[8...]))
+    owner.h2GoAway(lastStream: last)
     // The server has not processed these.
     guard role == .client else { return }
     for stream in streams.all where stream.id > last { closeStream(stream, .refusedStream) }

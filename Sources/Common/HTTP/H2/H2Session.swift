@@ -12,9 +12,9 @@ protocol H2Owner: AnyObject {
   func h2Drained(_ stream: MessageStream)
   /// A ping arrived. Returning false ends the connection with `too_many_pings`.
   func h2AcceptsPing() -> Bool
-  func h2GoAway(lastStream: Int32, _ code: H2Error, debug: UnsafeRawBufferPointer)
+  func h2GoAway(lastStream: Int32)
   /// We sent a GOAWAY that ends the connection.
-  func h2SentGoAway(_ code: H2Error, debug: UnsafeRawBufferPointer)
+  func h2SentGoAway(_ code: H2Error, debug: StaticString)
   /// We sent HEADERS or DATA.
   func h2DidSend()
 }
@@ -279,7 +279,7 @@ final class H2Session {
   private func announceEnd(_ code: H2Error, _ debug: StaticString) {
     writer.goAway(numbers.stopAccepting(), code, debug)
     end.didSendGoAway = true
-    owner.h2SentGoAway(code, debug: debug.raw)
+    owner.h2SentGoAway(code, debug: debug)
   }
 
   /// Sends a GOAWAY and processes nothing more. Discards unsent bodies.

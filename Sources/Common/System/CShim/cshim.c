@@ -80,10 +80,6 @@ int cshim_fallocate(int fd, off_t offset, off_t length) {
 int cshim_flock_exclusive(int fd) { return flock(fd, LOCK_EX | LOCK_NB); }
 int cshim_flock_shared(int fd) { return flock(fd, LOCK_SH | LOCK_NB); }
 int cshim_open(const char *path, int flags, mode_t mode) { return open(path, flags | O_CLOEXEC, mode); }
-int cshim_set_nonblocking(int fd) {
-  int flags = fcntl(fd, F_GETFL);
-  return flags == -1 ? -1 : fcntl(fd, F_SETFL, flags | O_NONBLOCK);
-}
 int cshim_processor_count(void) {
   cpu_set_t set;
   return sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
@@ -98,10 +94,6 @@ int64_t cshim_realtime_now(void) {
   struct timespec t;
   clock_gettime(CLOCK_REALTIME, &t);
   return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
-}
-size_t cshim_allocated_bytes(void) {
-  struct mallinfo2 info = mallinfo2();
-  return info.uordblks + info.hblkhd;
 }
 void cshim_trim_heap(void) { malloc_trim(0); }
 struct cshim_heap cshim_heap(void) {

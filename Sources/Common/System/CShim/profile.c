@@ -23,7 +23,6 @@ enum { MAX_FRAMES = 48, MAX_THREADS = 64, MAX_STACK = 1 << 20 };
 static _Atomic(uint64_t *) samples;
 static size_t capacity;
 static atomic_size_t used;
-static atomic_ulong lost;
 static atomic_int inside;
 static int hertz;
 static struct { int tid; timer_t timer; } timers[MAX_THREADS];
@@ -70,13 +69,11 @@ static void take_sample(const ucontext_t *context) {
     uint64_t frames[MAX_FRAMES];
     size_t depth = (size_t)walk(context, frames, MAX_FRAMES);
     size_t at = atomic_fetch_add(&used, depth + 2);
+    // What does not fit leaves a gap that the end of the profile cuts off.
     if (depth > 0 && at + depth + 2 <= capacity) {
       memory[at] = 1;
       memory[at + 1] = depth;
       memcpy(memory + at + 2, frames, depth * sizeof *frames);
-    } else {
-      // What does not fit leaves a gap that the end of the profile cuts off.
-      atomic_fetch_add(&lost, 1);
     }
   }
   atomic_fetch_sub(&inside, 1);
@@ -116,7 +113,6 @@ int cshim_profile_begin(size_t words, int samples_per_second) {
   hertz = samples_per_second;
   timer_count = 0;
   atomic_store(&used, 0);
-  atomic_store(&lost, 0);
   atomic_store(&samples, memory);
   return 0;
 }
@@ -144,7 +140,7 @@ void cshim_profile_attach(int tid) {
   timers[timer_count++].timer = timer;
 }
 
-uint64_t *cshim_profile_end(size_t *words, unsigned long *dropped) {
+uint64_t *cshim_profile_end(size_t *words) {
   for (int i = 0; i < timer_count; i++) timer_delete(timers[i].timer);
   timer_count = 0;
   uint64_t *memory = atomic_exchange(&samples, NULL);
@@ -156,7 +152,6 @@ uint64_t *cshim_profile_end(size_t *words, unsigned long *dropped) {
   while (memory && end + 2 <= capacity && end < filled && memory[end] == 1 && end + 2 + memory[end + 1] <= capacity)
     end += 2 + memory[end + 1];
   *words = end;
-  *dropped = atomic_load(&lost);
   return memory;
 }
 
@@ -188,6 +183,5 @@ int cshim_find_place(uint64_t address, struct cshim_place *place) {
   place->module = info.dli_fname;
   place->offset = address - (uint64_t)info.dli_fbase;
   place->symbol = info.dli_sname;
-  place->symbol_offset = info.dli_sname ? address - (uint64_t)info.dli_saddr : 0;
   return 1;
 }

@@ -28,9 +28,9 @@ struct AccessLogEntry {
   var keyPrefix: String?
   /// The endpoint that answered a proxy.
   var upstream: String?
+}
 
-  init() {}
-
+extension AccessLogEntry {
   init(_ exchange: Exchange, from client: SocketAddress, now: Instant, wallNanoseconds: Int64) {
     time = wallNanoseconds
     (address, port) = client.network == "unix" ? ("unix:", 0) : (client.host, client.port)

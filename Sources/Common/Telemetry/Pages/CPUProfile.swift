@@ -38,8 +38,7 @@ final class CPUProfile {
 
   private func finish() -> Bytes {
     var count = 0
-    var dropped: UInt = 0
-    let words = cshim_profile_end(&count, &dropped)
+    let words = cshim_profile_end(&count)
     defer { free(words) }
     var out = Bytes()
     out.reserveCapacity(count * 8 + 64 * 1024)
@@ -54,8 +53,7 @@ final class CPUProfile {
   deinit {
     if ticks > 0 {
       var count = 0
-      var dropped: UInt = 0
-      free(cshim_profile_end(&count, &dropped))
+      free(cshim_profile_end(&count))
     }
   }
 }

@@ -18,7 +18,6 @@ int cshim_fallocate(int fd, off_t offset, off_t length);                  // blo
 int cshim_flock_exclusive(int fd);                                        // 0, or -1 with errno (EWOULDBLOCK when held)
 int cshim_flock_shared(int fd);                                           // the same, beside other shared locks
 int cshim_open(const char *path, int flags, mode_t mode);
-int cshim_set_nonblocking(int fd);
 /// Name of the calling thread as `ps -L` shows it; at most 15 characters are kept.
 void cshim_name_thread(const char *name);
 // The processors that this process may use.
@@ -26,8 +25,6 @@ int cshim_processor_count(void);
 /// Monotonic and wall clock, nanoseconds.
 int64_t cshim_monotonic_now(void);
 int64_t cshim_realtime_now(void);
-/// Bytes in use by the C allocator's arenas and mappings.
-size_t cshim_allocated_bytes(void);
 /// The C allocator: bytes in use, given back to it and kept, taken from the system by arenas and by mappings.
 struct cshim_heap { ptrdiff_t used, free, arenas, mapped; };
 struct cshim_heap cshim_heap(void);
@@ -46,8 +43,8 @@ int cshim_dns_search(const char *name, int kind, unsigned char *answer, int room
 int cshim_profile_begin(size_t words, int samples_per_second);
 /// Samples this thread from now on; again and again for the same one does nothing.
 void cshim_profile_attach(int tid);
-/// The samples, each a count (1), a depth and addresses from the innermost out; `free` them. `dropped` found no room.
-uint64_t *cshim_profile_end(size_t *words, unsigned long *dropped);
+/// The samples, each a count (1), a depth and addresses from the innermost out; `free` them.
+uint64_t *cshim_profile_end(size_t *words);
 
 /// What another thread is doing: ask, give it a few milliseconds, then take. `slot` below 64 keeps several apart.
 enum { CSHIM_STACK_FRAMES = 48 };
@@ -57,7 +54,7 @@ int cshim_stack_ask(int slot, int tid);
 int cshim_stack_take(int slot, struct cshim_stack *stack);
 
 /// Where an address lies, as far as the loader knows: 0 where it does not. `symbol` may be null.
-struct cshim_place { const char *module; uint64_t offset; const char *symbol; uint64_t symbol_offset; };
+struct cshim_place { const char *module; uint64_t offset; const char *symbol; };
 int cshim_find_place(uint64_t address, struct cshim_place *place);
 
 /// The files of the console, which are part of the program: their names, media types and bytes.

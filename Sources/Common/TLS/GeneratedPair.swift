@@ -1,0 +1,85 @@
+import Base
+import COpenSSL
+
+/// A new key and a self-signed certificate for it, in OpenSSL's memory.
+final class GeneratedPair {
+  let certificate: OpaquePointer
+  let key: OpaquePointer
+
+  /// - Parameter hosts: the names and addresses for the certificate's alternative names.
+  init(curve: String, hosts: [String], forClientsToo: Bool, validSeconds: Int) throws(TLSError) {
+    guard let key = Self.makeKey(curve), let certificate = X509_new() else {
+      throw .queued("cannot generate ECDSA key")
+    }
+    self.certificate = certificate
+    self.key = key
+    X509_set_version(certificate, 2)
+    let serial: OpaquePointer? = BN_new()
+    defer { BN_free(serial) }
+    BN_rand(serial, 127, -1, 0)
+    BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate))
+    X509_gmtime_adj(X509_getm_notBefore(certificate), 0)
+    X509_gmtime_adj(X509_getm_notAfter(certificate), validSeconds)
+    X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "O", MBSTRING_UTF8, "etcd", -1, -1, 0)
+    X509_set_pubkey(certificate, key)
+    addExtension(NID_basic_constraints, "critical,CA:FALSE")
+    addExtension(NID_key_usage, "critical,digitalSignature,keyEncipherment")
+    addExtension(NID_ext_key_usage, forClientsToo ? "serverAuth,clientAuth" : "serverAuth")
+    // OpenSSL would read a comma as the start of another entry. No valid host has one.
+    let names: [String] = hosts.filter { !$0.isEmpty && !$0.contains(",") }.map { host in
+      (isAddressLiteral(host) ? "IP:" : "DNS:") + host
+    }
+    if !names.isEmpty { addExtension(NID_subject_alt_name, names.joined(separator: ",")) }
+    try sign(by: self)
+  }
+
+  deinit {
+    X509_free(certificate)
+    EVP_PKEY_free(key)
+  }
+
+  var certificatePEM: Bytes { pem { PEM_write_bio_X509($0, certificate) } }
+  /// `EC PRIVATE KEY`, as Go writes it.
+  var keyPEM: Bytes { pem { PEM_write_bio_PrivateKey_traditional($0, key, nil, nil, 0, nil, nil) } }
+
+  private func pem(_ write: (OpaquePointer) -> Int32) -> Bytes {
+    guard let bio = BIO_new(BIO_s_mem()) else { broken("OpenSSL gave no memory BIO") }
+    defer { BIO_free(bio) }
+    invariant(write(bio) == 1, "OpenSSL could not write PEM")
+    var bytes = Bytes(repeating: 0, count: BIO_ctrl_pending(bio))
+    BIO_read(bio, &bytes, Int32(bytes.count))
+    return bytes
+  }
+
+  private static func makeKey(_ curve: String) -> OpaquePointer? {
+    guard let context = EVP_PKEY_CTX_new_id(EVP_PKEY_EC, nil) else { return nil }
+    defer { EVP_PKEY_CTX_free(context) }
+    var key: OpaquePointer?
+    guard EVP_PKEY_keygen_init(context) == 1, EVP_PKEY_CTX_set_group_name(context, curve) == 1,
+      EVP_PKEY_generate(context, &key) == 1
+    else { return nil }
+    return key
+  }
+
+  func addExtension(_ id: Int32, _ value: String) {
+    var context: X509V3_CTX = X509V3_CTX()
+    X509V3_set_ctx(&context, certificate, certificate, nil, nil, 0)
+    guard let made = X509V3_EXT_conf_nid(nil, &context, id, value) else { return ERR_clear_error() }
+    X509_add_ext(certificate, made, -1)
+    X509_EXTENSION_free(made)
+  }
+
+  func sign(by issuer: GeneratedPair) throws(TLSError) {
+    X509_set_issuer_name(certificate, X509_get_subject_name(issuer.certificate))
+    guard X509_sign(certificate, issuer.key, EVP_sha512()) > 0 else { throw .queued("cannot sign") }
+  }
+}
+
+func isAddressLiteral(_ text: String) -> Bool {
+  guard let address = a2i_IPADDRESS(text) else {
+    ERR_clear_error()
+    return false
+  }
+  ASN1_OCTET_STRING_free(address)
+  return true
+}
