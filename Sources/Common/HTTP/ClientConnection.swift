@@ -16,8 +16,7 @@ package final class ClientConnection {
   package unowned(unsafe) var owner: (any ClientConnectionOwner)?
   package let output = OutputBuffer()
 
-  /// Ended calls, kept to reuse their memory. Others may still refer to one, so `spareCall` checks each.
-  private var spares: [Call] = []
+  private var spares: SpareStreams<Call> = SpareStreams(limit: Limits.Client.pooledCalls)
   private var h2: H2Session?
   private var h1: HTTP1Client?
   private var keepalive: Keepalive
@@ -50,7 +49,7 @@ package final class ClientConnection {
 
   package var activeCount: Int { h2?.streamCount ?? (h1?.isBusy == true ? 1 : 0) }
   /// The number of calls that the server accepts at a time. Further ones wait.
-  package var callLimit: Int { h2?.peerStreamLimit ?? 1 }
+  package var callLimit: Int { h2?.peer.streamCount ?? 1 }
 
   /// True if another call can be opened now. HTTP/1.1 carries one at a time.
   package var isAvailable: Bool {
@@ -62,7 +61,7 @@ package final class ClientConnection {
   /// Opens a call; nil when the connection is not available. Above the server's stream limit the call waits.
   package func open(_ request: Request, _ handler: any CallHandler) -> Call? {
     guard isAvailable else { return nil }
-    let call = spareCall() ?? Call()
+    let call = spares.take() ?? Call()
     call.reset()
     call.handler = handler
     call.client = self
@@ -71,20 +70,6 @@ package final class ClientConnection {
     guard start(request, call) else { return nil }
     wantFlush()
     return call
-  }
-
-  /// An ended call that nobody else refers to.
-  private func spareCall() -> Call? {
-    while var call = spares.popLast() {
-      if isKnownUniquelyReferenced(&call) { return call }
-    }
-    return nil
-  }
-
-  private func keepSpare(_ call: Call) {
-    if call.headers.listBytes > Limits.Server.pooledHeaderBytes { return }
-    call.pending.removeAll()
-    if spares.count < Limits.Client.pooledCalls { spares.append(call) }
   }
 
   private func start(_ request: Request, _ call: Call) -> Bool {
@@ -222,7 +207,7 @@ package final class ClientConnection {
     let handler = call.handler
     call.handler = nil
     if let handler { tell(handler) }
-    keepSpare(call)
+    if call.headers.listBytes <= Limits.Server.pooledHeaderBytes { spares.keep(call) }
   }
 }
 

@@ -5,10 +5,7 @@ package enum Method: UInt8, Sendable {
   case get, head, post, put, delete, options, patch, other
 
   init(_ text: UnsafeRawBufferPointer) {
-    self = .other
-    for (name, method) in Self.known where name.utf8CodeUnitCount == text.count {
-      if compareBytes(name.raw, text) == 0 { self = method }
-    }
+    self = Self.known.first { equal(text, $0.0) }?.1 ?? .other
   }
   private static let known: [(StaticString, Method)] = [
     ("POST", .post), ("GET", .get), ("PUT", .put), ("DELETE", .delete), ("HEAD", .head),

@@ -17,25 +17,16 @@ package enum GRPC {
   package static func isContentType(_ value: UnsafeRawBufferPointer) -> Bool {
     let base: StaticString = "application/grpc"
     let count = base.utf8CodeUnitCount
-    guard value.count >= count else { return false }
-    let head = UnsafeRawBufferPointer(rebasing: value[..<count])
-    guard compareBytes(head, UnsafeRawBufferPointer(start: base.utf8Start, count: count)) == 0 else {
-      return false
-    }
+    guard equal(UnsafeRawBufferPointer(rebasing: value.prefix(count)), base) else { return false }
     return value.count == count || value[count] == 0x2B || value[count] == 0x3B
   }
 
   /// Parses a `grpc-timeout` field; nil if it is malformed. As grpc-go 1.33: decodeTimeout.
   package static func timeout(_ value: UnsafeRawBufferPointer) -> TimeSpan? {
-    guard value.count >= 2, value.count <= 9, let unit = value.last.flatMap(nanosecondsPerUnit) else {
-      return nil
-    }
-    var number: Int64 = 0
-    for digit in value.dropLast() {
-      guard digit >= 0x30, digit <= 0x39 else { return nil }
-      number = number * 10 + Int64(digit - 0x30)
-    }
-    let (product, overflow) = number.multipliedReportingOverflow(by: unit)
+    guard value.count <= 9, let unit = value.last.flatMap(nanosecondsPerUnit),
+      let number = HTTP1Syntax.decimal(UnsafeRawBufferPointer(rebasing: value.dropLast()))
+    else { return nil }
+    let (product, overflow) = Int64(number).multipliedReportingOverflow(by: unit)
     return TimeSpan(nanoseconds: overflow ? .max : product)
   }
 
@@ -106,29 +97,24 @@ package struct GRPCDeframer {
     var rest = bytes
     if !partial.isEmpty { try completePartial(&rest, each) }
     while rest.count >= 5 {
+      // Refuses a message that is too long before it arrives.
       let length = try messageLength(rest)
       guard rest.count >= 5 + length else { break }
-      try deliver(UnsafeRawBufferPointer(rebasing: rest[..<(5 + length)]), each)
-      rest = UnsafeRawBufferPointer(rebasing: rest[(5 + length)...])
+      try deliver(rest.take(5 + length), each)
     }
-    if rest.count > 0 {
-      if rest.count >= 5 { _ = try messageLength(rest) }  // refuse a message that is too long before it arrives
-      partial.append(contentsOf: rest)
-    }
+    if rest.count > 0 { partial.append(contentsOf: rest) }
   }
 
   private mutating func completePartial(
     _ rest: inout UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) -> Void
   ) throws(GRPC.Fault) {
-    if partial.count < 5 { fill(to: 5, from: &rest) }
-    guard partial.count >= 5 else { return }
-    let length = try partialLength()
-    fill(to: 5 + length, from: &rest)
-    guard partial.count == 5 + length else { return }
+    guard partial.fill(to: 5, from: &rest) else { return }
+    let length: Int = try partial.withUnsafeBufferPointer { head throws(GRPC.Fault) in
+      try messageLength(UnsafeRawBufferPointer(head))
+    }
+    guard partial.fill(to: 5 + length, from: &rest) else { return }
     // Reset the state before the callback runs. Do not keep a large message's memory.
-    var whole = Bytes()
-    swap(&whole, &partial)
-    try whole.withUnsafeBufferPointer { frame throws(GRPC.Fault) in
+    try exchange(&partial, with: []).withUnsafeBufferPointer { frame throws(GRPC.Fault) in
       try deliver(UnsafeRawBufferPointer(frame), each)
     }
   }
@@ -155,17 +141,6 @@ package struct GRPCDeframer {
         ? GRPC.Fault(code: 8, message: "grpc: received message after decompression larger than max \(limit)")
         : GRPC.Fault(code: 13, message: "grpc: failed to decompress the message")
     }
-  }
-
-  private func partialLength() throws(GRPC.Fault) -> Int {
-    let head = (partial[0], partial[1], partial[2], partial[3], partial[4])
-    return try withUnsafeBytes(of: head) { (bytes) throws(GRPC.Fault) in try messageLength(bytes) }
-  }
-
-  private mutating func fill(to count: Int, from rest: inout UnsafeRawBufferPointer) {
-    let taken = min(count - partial.count, rest.count)
-    partial.append(contentsOf: rest[..<taken])
-    rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
   }
 
   /// Checks a message's five-byte prefix. As grpc-go 1.33: rpc_util.go, recvMsg and checkRecvPayload.

@@ -38,24 +38,20 @@ struct HTTP1Body {
     return body
   }
 
-  var endsWithConnection: Bool {
-    if case .untilClose = state { return true }
-    return false
-  }
-  mutating func connectionEnded() { if endsWithConnection { isComplete = true } }
+  mutating func connectionEnded() { if case .untilClose = state { isComplete = true } }
 
   /// Removes the next piece from the start of `input`. Returns body bytes, or nil when it was framing.
   mutating func next(_ input: inout UnsafeRawBufferPointer) throws(HTTP1Fault) -> UnsafeRawBufferPointer? {
     switch state {
     case .none: return nil
-    case .untilClose: return removePrefix(input.count, from: &input)
+    case .untilClose: return input.take(input.count)
     case .length(let count):
-      let piece = removePrefix(count, from: &input)
+      let piece = input.take(min(count, input.count))
       state = .length(count - piece.count)
       isComplete = piece.count == count
       return piece
     case .chunkData(let count):
-      let piece = removePrefix(count, from: &input)
+      let piece = input.take(min(count, input.count))
       state = piece.count == count ? .chunkEnd : .chunkData(count - piece.count)
       return piece
     case .chunkSize, .chunkEnd, .trailers:
@@ -64,25 +60,16 @@ struct HTTP1Body {
     }
   }
 
-  private func removePrefix(_ count: Int, from input: inout UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
-    let taken = min(count, input.count)
-    defer { input = UnsafeRawBufferPointer(rebasing: input[taken...]) }
-    return UnsafeRawBufferPointer(rebasing: input[..<taken])
-  }
-
   private mutating func readLine(_ input: inout UnsafeRawBufferPointer) throws(HTTP1Fault) {
     guard let base = input.baseAddress else { return }
     let limit = if case .trailers = state { Limits.Request.headerBytes } else { Limits.Request.chunkLineBytes }
     let found = memchr(base, 0x0A, input.count).map { UnsafeRawPointer($0) - base }
     let count = found.map { $0 + 1 } ?? input.count
     guard line.count + count <= limit else { throw .badRequest }
-    line.append(contentsOf: input[..<count])
-    input = UnsafeRawBufferPointer(rebasing: input[count...])
+    line.append(contentsOf: input.take(count))
     guard found != nil else { return }
     guard line.count >= 2, line[line.count - 2] == 0x0D else { throw .badRequest }
-    var whole = Bytes()
-    swap(&whole, &line)
-    try whole.withUnsafeBufferPointer { (bytes) throws(HTTP1Fault) in
+    try exchange(&line, with: []).withUnsafeBufferPointer { (bytes) throws(HTTP1Fault) in
       try handle(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(bytes)[..<(bytes.count - 2)]))
     }
   }
@@ -117,7 +104,7 @@ struct HTTP1Body {
     if digits == line.count { return size }
     guard [0x3B, 0x20, 0x09].contains(line[digits]) else { throw .badRequest }
     let rest = HTTP1Syntax.trimmed(UnsafeRawBufferPointer(rebasing: line[digits...]))
-    guard rest.first ?? 0x3B == 0x3B, rest.allSatisfy({ $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 }) else {
+    guard rest.first ?? 0x3B == 0x3B, HTTP1Syntax.isValue(rest) else {
       throw .badRequest
     }
     return size

@@ -70,8 +70,7 @@ final class HTTP1Client {
     guard !isOver else { return }
     guard current != nil else { return close(.malformed("unsolicited response"), atEnd: false) }
     if held.isEmpty { return process(bytes) }
-    var input = Bytes()
-    swap(&input, &held)
+    var input: Bytes = exchange(&held, with: [])
     input.append(contentsOf: bytes)
     input.withUnsafeBytes { process($0) }
   }
@@ -80,13 +79,10 @@ final class HTTP1Client {
     var rest = input
     do throws(HTTP1Fault) {
       while let call = current, rest.count > 0 {
-        if !call.didReceiveHead {
-          guard try readHead(&rest, call) else {
-            held = Bytes(rest)
-            return
-          }
-        } else {
+        if call.didReceiveHead {
           try readBody(&rest, call)
+        } else if try !readHead(&rest, call) {
+          return held = Bytes(rest)
         }
       }
       if rest.count > 0, !isOver { isOver = true }  // bytes after the reply: do not reuse the connection
@@ -96,11 +92,10 @@ final class HTTP1Client {
   }
 
   private func readHead(_ rest: inout UnsafeRawBufferPointer, _ call: Call) throws(HTTP1Fault) -> Bool {
-    guard let count = try HTTP1Syntax.headCount(rest, &scan) else { return false }
-    scan = HTTP1Syntax.Scan()
-    let head = UnsafeRawBufferPointer(rebasing: rest[..<count])
-    rest = UnsafeRawBufferPointer(rebasing: rest[count...])
-    let isHTTP10 = try parse(head, call)
+    guard let head = try HTTP1Syntax.takeHead(&rest, &scan) else { return false }
+    var isHTTP10: Bool = false
+    try HTTP1Syntax.parse(head, into: call) { (line) throws(HTTP1Fault) in isHTTP10 = try statusLine(line, call)
+    }
     if call.status < 200, call.status != 101 {
       call.headers.removeAll()
       return true
@@ -121,22 +116,7 @@ final class HTTP1Client {
     return true
   }
 
-  private func parse(_ head: UnsafeRawBufferPointer, _ call: Call) throws(HTTP1Fault) -> Bool {
-    var isFirst = true
-    var isHTTP10 = false
-    try HTTP1Syntax.eachLine(head) { (line) throws(HTTP1Fault) in
-      if isFirst {
-        isFirst = false
-        isHTTP10 = try statusLine(line, call)
-      } else {
-        try HTTP1Syntax.field(line, into: &call.headers)
-      }
-    }
-    if isFirst { throw .badRequest }
-    return isHTTP10
-  }
-
-  /// Parses `HTTP/1.x NNN reason`. The reason may be missing.
+  /// Parses `HTTP/1.x NNN reason`. The reason may be missing. Returns true for HTTP/1.0.
   private func statusLine(_ line: UnsafeRawBufferPointer, _ call: Call) throws(HTTP1Fault) -> Bool {
     guard line.count >= 12, line.prefix(7).elementsEqual("HTTP/1.".utf8), line[7] == 0x31 || line[7] == 0x30,
       line[8] == 0x20, line.count == 12 || line[12] == 0x20,

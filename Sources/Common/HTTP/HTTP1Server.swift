@@ -103,9 +103,7 @@ final class HTTP1Server {
     guard !held.isEmpty || hasInputEnded, !isProcessing, !isOver, current == nil || !body.isComplete else {
       return endWaiting()
     }
-    var input = Bytes()
-    swap(&input, &held)
-    input.withUnsafeBytes { process($0) }
+    exchange(&held, with: []).withUnsafeBytes { process($0) }
   }
 
   /// Processes as much of `input` as it can and keeps the rest.
@@ -121,7 +119,7 @@ final class HTTP1Server {
         if mustWait { break }
         let before = rest.count
         if current == nil {
-          _ = try readHead(&rest)
+          try readHead(&rest)
         } else if !body.isComplete {
           try readBody(&rest)
         } else {
@@ -159,16 +157,12 @@ final class HTTP1Server {
     if !wasAnswered { HTTP1Writer.refusal(output, fault) }
   }
 
-  /// Reads a head and begins its exchange. False if the head is incomplete.
-  private func readHead(_ rest: inout UnsafeRawBufferPointer) throws(HTTP1Fault) -> Bool {
-    guard let count = try HTTP1Syntax.headCount(rest, &scan) else { return false }
-    scan = HTTP1Syntax.Scan()
-    if count > Limits.Request.headerBytes { throw .headTooLarge }
-    let head = UnsafeRawBufferPointer(rebasing: rest[..<count])
-    rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+  /// Reads a head, if it is complete, and begins its exchange.
+  private func readHead(_ rest: inout UnsafeRawBufferPointer) throws(HTTP1Fault) {
+    guard let head = try HTTP1Syntax.takeHead(&rest, &scan) else { return }
+    if head.count > Limits.Request.headerBytes { throw .headTooLarge }
     // Some clients send an empty line before a request: ignore it (RFC 9112, 2.2).
-    if count > 2 { try begin(head) }
-    return true
+    if head.count > 2 { try begin(head) }
   }
 
   private func begin(_ head: UnsafeRawBufferPointer) throws(HTTP1Fault) {
@@ -207,14 +201,8 @@ final class HTTP1Server {
   private func parse(_ head: UnsafeRawBufferPointer, _ exchange: Exchange) throws(HTTP1Fault)
     -> HTTP1Syntax.Framing
   {
-    var isFirst = true
-    try HTTP1Syntax.eachLine(head) { (line) throws(HTTP1Fault) in
-      if isFirst {
-        isHTTP10 = try HTTP1Request.line(line, exchange)
-        isFirst = false
-      } else {
-        try HTTP1Syntax.field(line, into: &exchange.headers)
-      }
+    try HTTP1Syntax.parse(head, into: exchange) { (line) throws(HTTP1Fault) in
+      isHTTP10 = try HTTP1Request.line(line, exchange)
     }
     try HTTP1Request.checkHost(exchange, isHTTP10: isHTTP10)
     let framing = try HTTP1Syntax.framing(of: exchange.headers, isHTTP10: isHTTP10)

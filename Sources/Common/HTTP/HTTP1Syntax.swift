@@ -18,13 +18,18 @@ enum HTTP1Syntax {
     var position = 0
   }
 
-  /// Length of the head including its empty line; nil if it is incomplete. Lines end in CR LF or in LF (RFC 9112, 2.2).
-  static func headCount(_ bytes: UnsafeRawBufferPointer, _ scan: inout Scan) throws(HTTP1Fault) -> Int? {
+  /// Removes a head from `bytes`, with its empty line; nil if it is incomplete. Lines end in CR LF or in LF (RFC 9112, 2.2).
+  static func takeHead(_ bytes: inout UnsafeRawBufferPointer, _ scan: inout Scan) throws(HTTP1Fault)
+    -> UnsafeRawBufferPointer?
+  {
     while scan.position < bytes.count, let base = bytes.baseAddress,
       let found = memchr(base + scan.position, 0x0A, bytes.count - scan.position)
     {
       let end = UnsafeRawPointer(found) - base
-      if end == scan.lineStart || end == scan.lineStart + 1 && bytes[end - 1] == 0x0D { return end + 1 }
+      if end == scan.lineStart || end == scan.lineStart + 1 && bytes[end - 1] == 0x0D {
+        scan = Scan()
+        return bytes.take(end + 1)
+      }
       scan.lineStart = end + 1
       scan.position = end + 1
     }
@@ -35,15 +40,19 @@ enum HTTP1Syntax {
     return nil
   }
 
-  /// Calls `line` with each line of a head, without its end. Leaves out the empty last line.
-  static func eachLine(
-    _ head: UnsafeRawBufferPointer, _ line: (UnsafeRawBufferPointer) throws(HTTP1Fault) -> Void
+  /// Passes a head's first line to `firstLine`, without its end, and adds the fields to `stream`.
+  static func parse(
+    _ head: UnsafeRawBufferPointer, into stream: MessageStream,
+    firstLine: (UnsafeRawBufferPointer) throws(HTTP1Fault) -> Void
   ) throws(HTTP1Fault) {
-    var start = 0
+    // An empty line alone.
+    if head.count <= 2 { throw .badRequest }
+    var start: Int = 0
     while start < head.count - 2, let base = head.baseAddress {
       guard let found = memchr(base + start, 0x0A, head.count - start) else { throw .badRequest }
-      let end = UnsafeRawPointer(found) - base
-      try line(UnsafeRawBufferPointer(rebasing: head[start..<(head[end - 1] == 0x0D ? end - 1 : end)]))
+      let end: Int = UnsafeRawPointer(found) - base
+      let line: UnsafeRawBufferPointer = .init(rebasing: head[start..<(head[end - 1] == 0x0D ? end - 1 : end)])
+      if start == 0 { try firstLine(line) } else { try field(line, into: &stream.headers) }
       start = end + 1
     }
   }
@@ -58,9 +67,7 @@ enum HTTP1Syntax {
       throw HTTP1Fault(status: 400, detail: "invalid header name")
     }
     let value = trimmed(UnsafeRawBufferPointer(rebasing: line[(colon + 1)...]))
-    guard value.allSatisfy({ $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 }) else {
-      throw HTTP1Fault(status: 400, detail: "invalid header value")
-    }
+    guard isValue(value) else { throw HTTP1Fault(status: 400, detail: "invalid header value") }
     list.add(lowercasing: name, value: value)
     if list.listBytes > Limits.Request.headerBytes { throw .headTooLarge }
   }
@@ -71,6 +78,11 @@ enum HTTP1Syntax {
     while start < end, text[start] == 0x20 || text[start] == 0x09 { start += 1 }
     while end > start, text[end - 1] == 0x20 || text[end - 1] == 0x09 { end -= 1 }
     return UnsafeRawBufferPointer(rebasing: text[start..<end])
+  }
+
+  /// True without control characters, except tabs.
+  static func isValue(_ text: UnsafeRawBufferPointer) -> Bool {
+    text.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 }
   }
 
   static func isTokenCharacter(_ byte: UInt8) -> Bool {
@@ -87,7 +99,6 @@ enum HTTP1Syntax {
     var body = Body.none
     var hasLength = false
     var closes = false
-    var keepsAlive = false
   }
 
   /// Derives the framing from the header fields. Refuses a length together with a transfer encoding, two lengths, and a length
@@ -110,11 +121,12 @@ enum HTTP1Syntax {
       result.hasLength = true
       if count > 0 { result.body = .length(count) }
     }
+    var keepsAlive: Bool = false
     eachToken(of: "connection", in: headers) { token in
       if equalsIgnoringCase(token, "close") { result.closes = true }
-      if equalsIgnoringCase(token, "keep-alive") { result.keepsAlive = true }
+      if equalsIgnoringCase(token, "keep-alive") { keepsAlive = true }
     }
-    if isHTTP10, !result.keepsAlive { result.closes = true }
+    if isHTTP10, !keepsAlive { result.closes = true }
     return result
   }
 

@@ -136,12 +136,9 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
 
   /// True if a field name begins with `prefix`, which must be in lower case.
   package func containsPrefix(_ prefix: StaticString) -> Bool {
-    let wanted = prefix.raw
-    return withRawFields { list in
+    withRawFields { list in
       (0..<count).contains {
-        let name = list.name($0)
-        return name.count >= wanted.count
-          && compareBytes(UnsafeRawBufferPointer(rebasing: name[..<wanted.count]), wanted) == 0
+        equal(UnsafeRawBufferPointer(rebasing: list.name($0).prefix(prefix.utf8CodeUnitCount)), prefix)
       }
     }
   }

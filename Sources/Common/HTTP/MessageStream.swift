@@ -104,3 +104,23 @@ struct H2StreamState {
 
   var heldBytes: Int { accountedPending + accountedOther }
 }
+
+/// Closed streams, kept to reuse their memory.
+struct SpareStreams<Stream: MessageStream> {
+  let limit: Int
+  var all: [Stream] = []
+
+  /// A stream that nobody else refers to any more.
+  mutating func take() -> Stream? {
+    while var stream = all.popLast() {
+      if isKnownUniquelyReferenced(&stream) { return stream }
+    }
+    return nil
+  }
+
+  mutating func keep(_ stream: Stream) {
+    // Discard unsent bytes, so that the next request does not send them.
+    stream.pending.removeAll()
+    if all.count < limit { all.append(stream) }
+  }
+}

@@ -24,7 +24,7 @@ extension ServerConnection {
 
   /// Bytes that this connection holds in memory. When all connections hold too many, the one that holds most is relieved.
   package var heldBytes: Int {
-    output.count + (h2.map { $0.pendingBytes + $0.otherBytes } ?? heldByHTTP1)
+    output.count + (h2?.held.total ?? heldByHTTP1)
   }
 
   // MARK: Bytes
@@ -34,20 +34,20 @@ extension ServerConnection {
   func bodyChanged(_ exchange: Exchange, _ h2: H2Session) {
     if h2.isDead { return exchange.pending.removeAll() }
     h2.account(exchange)
-    if h2.pendingBytes + h2.otherBytes > Limits.Connection.droppedCallBytes { enforceHeldBytes(h2) }
+    if h2.held.total > Limits.Connection.droppedCallBytes { enforceHeldBytes(h2) }
   }
 
   /// Counts `count` more bytes that a stream holds elsewhere: its head, part of a request, watchers.
   func hold(_ exchange: Exchange, _ count: Int) {
     guard let h2, !h2.isDead else { return }
     h2.hold(exchange, count)
-    if h2.pendingBytes + h2.otherBytes > Limits.Connection.droppedCallBytes { enforceHeldBytes(h2) }
+    if h2.held.total > Limits.Connection.droppedCallBytes { enforceHeldBytes(h2) }
   }
 
   /// Ends the largest call if the connection holds too many bytes. One large reply alone is allowed: only the bytes beside it
   /// count.
   private func enforceHeldBytes(_ h2: H2Session) {
-    let held = h2.pendingBytes + h2.otherBytes - Limits.Connection.streamOverheadBytes * h2.streamCount
+    let held = h2.held.total - Limits.Connection.streamOverheadBytes * h2.streamCount
     guard held > Limits.Connection.droppedCallBytes, let greediest = h2.greediest else { return }
     if held - greediest.h2.accountedPending > Limits.Connection.droppedCallBytes { endGreediest() }
   }
@@ -83,8 +83,8 @@ extension ServerConnection {
   /// True if this connection, or all together, hold so many unsent bytes that each reply may add only a little.
   var isCrowded: Bool {
     guard let h2 else { return context.budget.isTight }
-    return h2.pendingBytes >= Limits.Server.tightConnectionBytes
-      && (h2.pendingBytes >= Limits.Connection.crowdedBytes || context.budget.isTight)
+    return h2.held.pendingBytes >= Limits.Server.tightConnectionBytes
+      && (h2.held.pendingBytes >= Limits.Connection.crowdedBytes || context.budget.isTight)
   }
 
   /// The version of `hasSpace` for a crowded connection. A call may have only a few unsent bytes, and none while its client's
@@ -95,7 +95,7 @@ extension ServerConnection {
     } else if isOutputFull {
       // The peer does not read from the connection.
       unsent.hasWaiters = true
-    } else if exchange.pending.count < Limits.Connection.crowdedReplyBytes, h2?.hasWindow(exchange) == true {
+    } else if exchange.pending.count < Limits.Connection.crowdedReplyBytes, exchange.h2.sendWindow > 0 {
       return true
     }
     exchange.isBlocked = true
@@ -133,10 +133,11 @@ extension ServerConnection {
   /// Reopens the window of the bytes that the handler kept.
   func openWindow(_ exchange: Exchange) {
     guard exchange.memory.withheldBytes > 0 else { return }
+    let count: Int = exchange.memory.withheldBytes
     if let h2 {
-      h2.openWindow(exchange, exchange.memory.withheldBytes)
+      h2.openWindow(exchange, count)
     } else {
-      exchange.unconsumed = max(0, exchange.unconsumed - exchange.memory.withheldBytes)
+      exchange.unconsumed = max(0, exchange.unconsumed - count)
     }
     exchange.memory.withheldBytes = 0
     wantFlush()
@@ -238,7 +239,8 @@ extension ServerConnection {
     }
     endStalledBodies(h2)
     let isStalled: Bool = deadlines.replies.isStalled(
-      h2.sentDataFrames, isExpected: h2.pendingBytes > 0, for: Limits.Connection.stalledOutputTime, at: now)
+      h2.sentDataFrames, isExpected: h2.held.pendingBytes > 0, for: Limits.Connection.stalledOutputTime, at: now
+    )
     if isStalled { endStalledReaders(h2) }
   }
 
@@ -250,7 +252,7 @@ extension ServerConnection {
 
   /// Ends requests whose bodies stopped arriving. Each call checks only some of the streams.
   private func endStalledBodies(_ h2: H2Session) {
-    for stream in h2.nextStreams(Limits.Connection.streamsPerSweep) {
+    for stream in h2.streams.next(Limits.Connection.streamsPerSweep) {
       let exchange = unsafeDowncast(stream, to: Exchange.self)
       guard exchange.didReceiveHead, !exchange.didReceiveAll, !exchange.didSendHead, isLate(exchange),
         context.handler.awaitsBody(exchange)

@@ -37,27 +37,21 @@ extension ServerConnection {
 
   /// A reply without a body, in one frame under HTTP/2.
   func respondHeadOnly(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
-    guard let h2 else {
-      h1?.respond(status, headers, body: UnsafeRawBufferPointer(start: nil, count: 0))
-      return
-    }
+    if let h1 { return h1.respond(status, headers, body: UnsafeRawBufferPointer(start: nil, count: 0)) }
     exchange.didSendHead = true
     exchange.didFinish = true
     exchange.status = status
     // The head holds what would be in the trailers: gRPC's status.
     exchange.trailersOut = .fields(headers)
-    h2.submitResponse(exchange, status, headers, date: dateFor(headers), body: false)
+    h2?.submitResponse(exchange, status, headers, date: dateFor(headers), body: false)
     wantFlush()
   }
 
   func sendHead(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
-    guard let h2 else {
-      h1?.sendHead(status, headers)
-      return
-    }
+    if let h1 { return h1.sendHead(status, headers) }
     exchange.didSendHead = true
     exchange.status = status
-    h2.submitResponse(exchange, status, headers, date: dateFor(headers), body: true)
+    h2?.submitResponse(exchange, status, headers, date: dateFor(headers), body: true)
     wantFlush()
   }
 
@@ -69,13 +63,10 @@ extension ServerConnection {
   }
 
   func startGRPC(_ exchange: Exchange) {
-    guard let h2 else {
-      h1?.sendHead(200, ["content-type": "application/grpc"])
-      return
-    }
+    if let h1 { return h1.sendHead(200, ["content-type": "application/grpc"]) }
     exchange.didSendHead = true
     exchange.status = 200
-    h2.submitGRPCResponse(exchange)
+    h2?.submitGRPCResponse(exchange)
     wantFlush()
   }
 
@@ -91,10 +82,7 @@ extension ServerConnection {
   }
 
   func send(_ exchange: Exchange, _ body: UnsafeRawBufferPointer) {
-    guard h2 != nil else {
-      h1?.send(body)
-      return
-    }
+    if let h1 { return h1.send(body) }
     if exchange.method != .head { exchange.pending.append(body) }
     bodyGrew(exchange)
   }
@@ -112,35 +100,28 @@ extension ServerConnection {
   }
 
   func finish(_ exchange: Exchange, _ trailers: MessageStream.TrailersOut) {
-    guard let h2 else {
+    if let h1 {
       if !exchange.pending.isEmpty { bodyGrew(exchange) }
-      h1?.finish(trailers)
-      return
+      return h1.finish(trailers)
     }
     exchange.didFinish = true
     exchange.trailersOut = trailers
-    bodyChanged(exchange, h2)
-    h2.resume(exchange)
-    wantFlush()
+    bodyGrew(exchange)
   }
 
   func reset(_ exchange: Exchange, _ code: H2Error) {
     exchange.didFinish = true
-    if let h2 {
-      h2.reset(exchange, code)
-      wantFlush()
-    } else {
-      h1?.abort()
-    }
+    if let h1 { return h1.abort() }
+    h2?.reset(exchange, code)
+    wantFlush()
   }
 
   func consumed(_ exchange: Exchange, _ count: Int) {
     if let h2 {
       h2.consumed(exchange, count)
-      wantFlush()
     } else {
       exchange.unconsumed = max(0, exchange.unconsumed - count)
-      wantFlush()
     }
+    wantFlush()
   }
 }

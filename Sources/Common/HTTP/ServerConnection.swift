@@ -130,9 +130,7 @@ package final class ServerConnection {
   private func receiveInPieces(_ bytes: UnsafeRawBufferPointer) {
     var rest = bytes
     while rest.count > 0 {
-      let count = min(rest.count, Limits.Connection.bytesPerTurnCheck)
-      process(UnsafeRawBufferPointer(rebasing: rest[..<count]))
-      rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+      process(rest.take(min(rest.count, Limits.Connection.bytesPerTurnCheck)))
       if turn.isUsedUp, rest.count > 0 { return turn.laterInput = Bytes(rest) }
     }
   }
@@ -158,15 +156,13 @@ package final class ServerConnection {
     let shared = min(sniffed.count, H2FrameReader.preface.count)
     let isPreface = sniffed[..<shared].elementsEqual(H2FrameReader.preface[..<shared])
     if isPreface, shared < H2FrameReader.preface.count { return }
-    let first = sniffed
-    sniffed = []
     if isPreface {
       startHTTP2()
     } else {
       h1 = HTTP1Server(self)
       if state == .draining { h1?.drain() }
     }
-    first.withUnsafeBytes { process($0) }
+    exchange(&sniffed, with: []).withUnsafeBytes { process($0) }
   }
 
   /// Fills `output` with what may be sent now. True when `output` holds bytes.

@@ -44,25 +44,17 @@ package final class ServerContext {
   /// The `Date` field of replies; empty for none. Set with `setDate` once a second.
   package private(set) var date = Bytes()
 
-  /// Closed exchanges, kept to reuse their memory. Others may still refer to one, so `recycled` checks each.
-  private var closed: [Exchange] = []
+  private var spares: SpareStreams<Exchange> = SpareStreams(limit: Limits.Server.pooledExchanges)
 
   package init(handler: any ExchangeHandler) { self.handler = handler }
 
   package func setDate(unixSeconds: Int64) { date = HTTPDate.text(unixSeconds: unixSeconds).bytes }
 
   func openExchange(_ connection: ServerConnection) -> Exchange {
-    let exchange = recycled() ?? Exchange()
+    let exchange = spares.take() ?? Exchange()
     exchange.reset()
     exchange.server = connection
     return exchange
-  }
-
-  private func recycled() -> Exchange? {
-    while var exchange = closed.popLast() {
-      if isKnownUniquelyReferenced(&exchange) { return exchange }
-    }
-    return nil
   }
 
   /// Closes an exchange and keeps it for reuse.
@@ -72,9 +64,7 @@ package final class ServerContext {
     exchange.server = nil
     exchange.userData = nil
     if exchange.headers.listBytes > Limits.Server.pooledHeaderBytes { exchange.dropHeaders() }
-    // Discard unsent bytes, so that the next request does not send them.
-    exchange.pending.removeAll()
-    if closed.count < Limits.Server.pooledExchanges { closed.append(exchange) }
+    spares.keep(exchange)
   }
 }
 

@@ -124,10 +124,8 @@ package struct WebSocketReader {
       }
       guard left == 0 || rest.count > 0 else { return }
       let count = Int(min(left, UInt64(rest.count)))
-      let piece = UnsafeRawBufferPointer(rebasing: rest[..<count])
-      rest = UnsafeRawBufferPointer(rebasing: rest[count...])
       left -= UInt64(count)
-      receivePayload(piece, each)
+      receivePayload(rest.take(count), each)
       if left == 0 {
         state = .head
         try frameEnds(each)
@@ -137,14 +135,13 @@ package struct WebSocketReader {
 
   /// True if a frame's head is complete.
   private mutating func readHead(_ rest: inout UnsafeRawBufferPointer) throws(Violation) -> Bool {
-    while held.count < headCount {
-      guard let byte = rest.first else { return false }
-      held.append(byte)
-      rest = UnsafeRawBufferPointer(rebasing: rest[1...])
-      if held.count == 2 { try checkStart() }
+    if held.count < 2 {
+      guard held.fill(to: 2, from: &rest) else { return false }
+      try checkStart()
     }
     let short = held[1] & 0x7f
     let lengthBytes = short == 126 ? 2 : short == 127 ? 8 : 0
+    guard held.fill(to: 2 + lengthBytes + 4, from: &rest) else { return false }
     left = held[2..<2 + lengthBytes].reduce(0) { $0 << 8 | UInt64($1) }
     if lengthBytes == 0 { left = UInt64(short) }
     // Only the shortest encoding is valid, and at most 63 bits.
@@ -156,15 +153,6 @@ package struct WebSocketReader {
     held.removeAll(keepingCapacity: true)
     state = .payload
     return true
-  }
-
-  private var headCount: Int {
-    guard held.count >= 2 else { return 2 }
-    switch held[1] & 0x7f {
-    case 126: return 8
-    case 127: return 14
-    default: return 6
-    }
   }
 
   /// Checks the first two bytes: flags, opcode, mask, length.
@@ -207,8 +195,7 @@ package struct WebSocketReader {
   }
 
   private mutating func frameEnds(_ each: (Event) -> Void) throws(Violation) {
-    var content = Bytes()
-    swap(&content, &held)
+    let content: Bytes = exchange(&held, with: [])
     switch opcode {
     case .text, .binary, .continuation:
       isInMessage = !isFinal

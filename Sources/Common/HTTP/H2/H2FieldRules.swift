@@ -35,7 +35,7 @@ struct H2FieldRules {
       isGood = !seen.contains(.regular) && pseudo(name, value)
     } else {
       seen.insert(.regular)
-      isGood = isName(name) && isValue(value) && regular(name, value)
+      isGood = isName(name) && HTTP1Syntax.isValue(value) && regular(name, value)
     }
     isMalformed = !isGood
     return isGood
@@ -106,10 +106,6 @@ struct H2FieldRules {
 /// A token without capitals.
 private func isName(_ text: UnsafeRawBufferPointer) -> Bool {
   !text.isEmpty && text.allSatisfy { HTTP1Syntax.isTokenCharacter($0) && $0 &- 0x41 >= 26 }
-}
-
-private func isValue(_ text: UnsafeRawBufferPointer) -> Bool {
-  text.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 }
 }
 
 /// True if all characters are visible ASCII. Does not check for a valid host: clients may send any name here.

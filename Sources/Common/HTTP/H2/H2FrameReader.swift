@@ -46,9 +46,8 @@ struct H2FrameReader {
   mutating func takePreface(_ input: inout UnsafeRawBufferPointer) -> Bool {
     let count = min(prefaceLeft, input.count)
     let start = Self.preface.count - prefaceLeft
-    guard Self.preface[start..<(start + count)].elementsEqual(input[..<count]) else { return false }
+    guard Self.preface[start..<(start + count)].elementsEqual(input.take(count)) else { return false }
     prefaceLeft -= count
-    input = UnsafeRawBufferPointer(rebasing: input[count...])
     return true
   }
 
@@ -59,16 +58,9 @@ struct H2FrameReader {
 
   /// Adds input until the incomplete frame has `count` bytes. True if it has them.
   mutating func fill(to count: Int, from input: inout UnsafeRawBufferPointer) -> Bool {
-    let taken = min(count - partial.count, input.count)
-    partial.append(contentsOf: input[..<taken])
-    input = UnsafeRawBufferPointer(rebasing: input[taken...])
-    return partial.count == count
+    partial.fill(to: count, from: &input)
   }
 
   /// Removes the collected frame.
-  mutating func takePartial() -> Bytes {
-    var whole = Bytes()
-    swap(&whole, &partial)
-    return whole
-  }
+  mutating func takePartial() -> Bytes { exchange(&partial, with: []) }
 }

@@ -23,15 +23,13 @@ extension H2Session {
   private func takeFrame(_ rest: inout UnsafeRawBufferPointer) {
     let head = H2FrameHead(rest)
     guard accepts(head) else { return }
-    let end = H2FrameHead.byteCount + head.length
     if head.kind == Kind.data {
-      rest = UnsafeRawBufferPointer(rebasing: rest[H2FrameHead.byteCount...])
+      rest.take(H2FrameHead.byteCount)
       return beginData(head, &rest)
     }
-    guard rest.count >= end else { return gather(&rest) }
-    let payload = UnsafeRawBufferPointer(rebasing: rest[H2FrameHead.byteCount..<end])
-    rest = UnsafeRawBufferPointer(rebasing: rest[end...])
-    handle(head, payload)
+    guard rest.count >= H2FrameHead.byteCount + head.length else { return gather(&rest) }
+    rest.take(H2FrameHead.byteCount)
+    handle(head, rest.take(head.length))
   }
 
   /// Collects a frame that arrives in pieces.
@@ -244,13 +242,12 @@ extension H2Session {
       data.padding = Int(rest[0])
       data.left -= 1
       guard data.padding <= data.left else { return fail(.protocolError) }
-      rest = UnsafeRawBufferPointer(rebasing: rest[1...])
+      rest.take(1)
       skip(data.stream, 1 + data.padding)
     }
     let bodyLeft = data.left - data.padding
     let count = min(bodyLeft > 0 ? bodyLeft : data.left, rest.count)
-    let piece = UnsafeRawBufferPointer(rebasing: rest[..<count])
-    rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+    let piece: UnsafeRawBufferPointer = rest.take(count)
     data.left -= count
     if bodyLeft > 0, count > 0 { data.hadBody = true }
     reader.data = data.left > 0 ? data : nil

@@ -198,9 +198,7 @@ extension H2Session {
 
   func sendResets() {
     while !queues.resets.isEmpty {
-      var resets: [(stream: MessageStream, code: H2Error)] = []
-      swap(&resets, &queues.resets)
-      for (stream, code) in resets where stream.place >= 0 && !isDead {
+      for (stream, code) in exchange(&queues.resets, with: []) where stream.place >= 0 && !isDead {
         if stream.h2.isOpen { writeReset(stream.id, code) }
         closeStream(stream, code)
       }

@@ -130,9 +130,6 @@ final class H2Session {
   // MARK: Streams
 
   var streamCount: Int { streams.count }
-  /// The peer's limit on concurrent streams.
-  var peerStreamLimit: Int { peer.streamCount }
-  func nextStreams(_ count: Int) -> [MessageStream] { streams.next(count) }
 
   func register(_ stream: MessageStream, id: Int32) {
     stream.h2.sendWindow = peer.streamWindow
@@ -145,7 +142,7 @@ final class H2Session {
     releaseUnconsumed(of: stream)
     held.pendingBytes -= stream.h2.accountedPending
     held.otherBytes -= stream.h2.accountedOther
-    budget.change(by: -stream.h2.accountedPending - stream.h2.accountedOther)
+    budget.change(by: -stream.h2.heldBytes)
     stream.h2.accountedPending = 0
     stream.h2.accountedOther = 0
   }
@@ -168,14 +165,11 @@ final class H2Session {
 
   func tellDrained() {
     while !queues.drained.isEmpty {
-      var list: [MessageStream] = []
-      swap(&list, &queues.drained)
-      for stream in list where !stream.isClosed && !stream.didFinish { owner.h2Drained(stream) }
+      for stream in exchange(&queues.drained, with: []) where !stream.isClosed && !stream.didFinish {
+        owner.h2Drained(stream)
+      }
     }
   }
-
-  /// True if the peer's flow-control window for this stream is open.
-  func hasWindow(_ stream: MessageStream) -> Bool { stream.h2.sendWindow > 0 }
 
   /// The windows of all streams may have opened.
   func windowsOpened() {
@@ -184,9 +178,6 @@ final class H2Session {
 
   // MARK: Memory
 
-  /// Body bytes that wait to be framed, and all other bytes that streams hold: the objects, long heads, incomplete requests.
-  var pendingBytes: Int { held.pendingBytes }
-  var otherBytes: Int { held.otherBytes }
   /// The stream that holds most.
   var greediest: MessageStream? { streams.all.max { $0.h2.heldBytes < $1.h2.heldBytes } }
 
@@ -286,7 +277,7 @@ final class H2Session {
   func leaveAtOnce(_ code: H2Error, debug: StaticString) {
     guard !isDead else { return }
     end.isDead = true
-    budget.change(by: -held.pendingBytes - held.otherBytes)
+    budget.change(by: -held.total)
     held = H2HeldBytes()
     for stream in streams.all {
       stream.pending.removeAll()
@@ -332,6 +323,8 @@ struct H2HeldBytes {
   /// The sum of `unconsumed` over all live streams, and the part of the connection's window that stays closed because of it.
   var unconsumed = 0
   var closedWindow = 0
+
+  var total: Int { pendingBytes + otherBytes }
 }
 
 /// How far a connection is on its way to its end.
