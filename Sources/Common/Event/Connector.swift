@@ -52,8 +52,7 @@ package final class Connector {
     guard descriptor >= 0 else { return fail("socket", errno, isLast: true) }
     if let source, source.family == next.family {
       // The port is chosen at the connection, so that one local port serves several destinations.
-      var late: Int32 = 1
-      setsockopt(descriptor, Int32(IPPROTO_IP), IP_BIND_ADDRESS_NO_PORT, &late, 4)
+      setOption(descriptor, Int32(IPPROTO_IP), IP_BIND_ADDRESS_NO_PORT, 1)
       guard source.withC({ bind(descriptor, $0, $1) }) == 0 else { return fail("bind", errno, isLast: true) }
     }
     let result = next.withC { Glibc.connect(descriptor, $0, $1) } ?? -1
@@ -86,9 +85,7 @@ package final class Connector {
     handle = nil
     timer = nil
     descriptor = -1  // the socket owns it
-    let done = done
-    self.done = nil
-    done?(.connected(socket))
+    done.take()?(.connected(socket))
   }
 
   private func fail(_ call: String, _ code: Int32, isLast: Bool) {
@@ -96,9 +93,7 @@ package final class Connector {
     if !isLast, !addresses.isEmpty { return tryNext() }
     timer = nil
     let action = current.map { "dial \($0.network) \($0)" } ?? "dial"
-    let done = done
-    self.done = nil
-    done?(.failed(EventError(action, call: code == ETIMEDOUT ? "" : call, errno: code)))
+    done.take()?(.failed(EventError(action, call: code == ETIMEDOUT ? "" : call, errno: code)))
   }
 
   private func closeDescriptor() {

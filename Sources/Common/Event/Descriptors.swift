@@ -16,3 +16,32 @@ package func prepareDescriptors() {
   let copy = fcntl(0, F_DUPFD_CLOEXEC, Int32(last))
   if copy >= 0 { close(copy) }
 }
+
+/// The names in a directory, `.` and `..` among them. Empty if it cannot be read.
+package func fileNames(inDirectory path: String) -> [String] {
+  guard let directory = opendir(path) else { return [] }
+  defer { closedir(directory) }
+  var names: [String] = []
+  while let entry = readdir(directory) {
+    names.append(withUnsafeBytes(of: &entry.pointee.d_name) { String(utf8: $0.prefix { $0 != 0 }) })
+  }
+  return names
+}
+
+/// A datagram socket that is connected to a unix socket; nil if that fails. The caller closes it.
+///
+/// - Parameter path: begins with a zero byte in the abstract name space.
+package func connectedDatagramSocket(to path: Bytes) -> Int32? {
+  var address: sockaddr_un = sockaddr_un()
+  guard path.count < MemoryLayout.size(ofValue: address.sun_path) else { return nil }
+  address.sun_family = sa_family_t(AF_UNIX)
+  withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path) }
+  let descriptor: Int32 = socket(AF_UNIX, SOCK_DGRAM_ | SOCK_CLOEXEC_, 0)
+  guard descriptor >= 0 else { return nil }
+  let length: socklen_t = socklen_t(MemoryLayout<sa_family_t>.size + path.count)
+  let result: Int32 = withUnsafePointer(to: &address) { pointer in
+    pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, length) }
+  }
+  if result != 0 { close(descriptor) }
+  return result == 0 ? descriptor : nil
+}

@@ -73,9 +73,7 @@ package final class EventLoop {
 
   private func runPosted() {
     guard !posted.isEmpty else { return }
-    var work: [() -> Void] = []
-    swap(&work, &posted)
-    for each in work { each() }
+    for work in exchange(&posted, with: []) { work() }
   }
 }
 

@@ -25,9 +25,7 @@ package final class ConnectionBudget {
   package func release() {
     used -= 1
     invariant(used >= 0, "more connections released than accepted")
-    let resumed = waiting
-    waiting = []
-    for resume in resumed { resume() }
+    for resume in exchange(&waiting, with: []) { resume() }
   }
 
   /// Counts a connection that another thread has accepted. False if there is no place for it.
@@ -136,13 +134,11 @@ package final class Listener {
     {
       unlink(path)
     }
-    var one: Int32 = 1
-    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &one, 4)
-    if reusesPort { setsockopt(descriptor, SOL_SOCKET, SO_REUSEPORT, &one, 4) }
+    setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
+    if reusesPort { setOption(descriptor, SOL_SOCKET, SO_REUSEPORT, 1) }
     if wanted.family == AF_INET6 {
       // The wildcard serves IPv4 too, as Go's does; a literal IPv6 address does not.
-      var only: Int32 = wanted.host == "::" ? 0 : 1
-      setsockopt(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, &only, 4)
+      setOption(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, wanted.host == "::" ? 0 : 1)
     }
     do throws(EventError) {
       try check(wanted.withC { Glibc.bind(descriptor, $0, $1) } ?? -1, action, "bind")
@@ -235,5 +231,6 @@ package final class Listener {
 }
 
 let SOCK_STREAM_ = Int32(SOCK_STREAM.rawValue)
+let SOCK_DGRAM_: Int32 = Int32(SOCK_DGRAM.rawValue)
 let SOCK_NONBLOCK_ = Int32(SOCK_NONBLOCK.rawValue)
 let SOCK_CLOEXEC_ = Int32(SOCK_CLOEXEC.rawValue)

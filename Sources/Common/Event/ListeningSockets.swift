@@ -83,15 +83,6 @@ package enum ListeningSockets {
   }
 
   private static var openDescriptors: [Int32] {
-    guard let directory = opendir("/proc/self/fd") else { return [] }
-    defer { closedir(directory) }
-    var found: [Int32] = []
-    while let entry = readdir(directory) {
-      let name = withUnsafePointer(to: &entry.pointee.d_name) {
-        $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-      }
-      if let number = Int32(name), number >= first { found.append(number) }
-    }
-    return found.sorted()
+    fileNames(inDirectory: "/proc/self/fd").compactMap { Int32($0) }.filter { $0 >= first }.sorted()
   }
 }

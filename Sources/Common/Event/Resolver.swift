@@ -23,13 +23,10 @@ package final class Resolver {
     case addresses(Result<[SocketAddress], Failure>)
     case names([String])
   }
-  private struct Message<Content: Sendable>: Sendable {
-    var id: UInt64
-    var content: Content
-  }
 
-  private let queries = Mailbox<Message<Query>>()
-  private let replies: Mailbox<Message<Reply>>
+  /// Each message has the number of its look-up.
+  private let queries: Mailbox<(UInt64, Query)> = Mailbox()
+  private let replies: Mailbox<(UInt64, Reply)>
   private let wake = Wake()
   private var watch: WakeWatch?
   private var thread: Thread?
@@ -111,22 +108,20 @@ package final class Resolver {
   }
 
   private func send(_ query: Query, _ done: @escaping (Reply) -> Void) {
-    if thread == nil { thread = Self.start(queries, replies) }
+    if thread == nil { thread = startThread() }
     lookupCount += 1
     waiting[lookupCount] = done
-    queries.post(Message(id: lookupCount, content: query))
+    queries.post((lookupCount, query))
   }
 
   private func deliver() {
-    for message in replies.takeAll() { waiting.removeValue(forKey: message.id)?(message.content) }
+    for (number, reply) in replies.takeAll() { waiting.removeValue(forKey: number)?(reply) }
   }
 
-  private static func start(_ queries: Mailbox<Message<Query>>, _ replies: Mailbox<Message<Reply>>)
-    -> Thread
-  {
-    Thread(name: "resolver") {
+  private func startThread() -> Thread {
+    Thread(name: "resolver") { [queries, replies] in
       while let messages = queries.waitForAll() {
-        for message in messages { replies.post(Message(id: message.id, content: reply(to: message.content))) }
+        for (number, query) in messages { replies.post((number, Self.reply(to: query))) }
       }
     }
   }
@@ -144,8 +139,10 @@ package final class Resolver {
     var list: UnsafeMutablePointer<addrinfo>?
     let code = getaddrinfo(host, String(port), &hints, &list)
     guard code == 0 else {
-      let isNone = code == EAI_NONAME || code == -5
-      return .failure(Failure(name: host, reason: reason(code), isTemporary: !isNone))
+      // glibc has several errors for what Go calls "no such host".
+      if code == EAI_NONAME || code == -5 { return .failure(Failure(name: host, reason: "no such host")) }
+      let reason: String = gai_strerror(code).map { String(cString: $0) } ?? "error \(code)"
+      return .failure(Failure(name: host, reason: reason, isTemporary: true))
     }
     defer { freeaddrinfo(list) }
     var found: [SocketAddress] = []
@@ -158,12 +155,6 @@ package final class Resolver {
       next = entry.pointee.ai_next
     }
     return .success(found)
-  }
-
-  /// Go's text for errors that mean "no such host"; glibc has several.
-  private static func reason(_ code: Int32) -> String {
-    if code == EAI_NONAME || code == -5 { return "no such host" }
-    return gai_strerror(code).map { String(cString: $0) } ?? "error \(code)"
   }
 
   private static func lookUpNames(_ address: SocketAddress) -> [String] {

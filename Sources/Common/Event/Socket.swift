@@ -148,22 +148,9 @@ package final class Socket {
 
   /// Sends from the start of `output`. After `.partly` the delegate gets `socketWritable`.
   package func send(_ output: OutputBuffer) -> Sent {
-    guard isOpen else { return .failed(errno: EBADF) }
-    while !output.isEmpty {
-      let bytes = output.unsent
-      let count = write(bytes)
-      if count >= 0 {
-        sentBytes &+= UInt64(count)
-        output.consume(count)
-        if count < bytes.count { continue }
-      } else if errno == EAGAIN {
-        awaitSpace()
-        return .partly
-      } else if errno != EINTR {
-        return .failed(errno: errno)
-      }
-    }
-    return .all
+    var bytes: UnsafeRawBufferPointer = output.unsent
+    defer { if bytes.count < output.count { output.consume(output.count - bytes.count) } }
+    return send(from: &bytes)
   }
 
   /// Sends `bytes` after those in `rest`. Copies to `rest` only what the system does not take now.
@@ -172,15 +159,24 @@ package final class Socket {
       rest.append(bytes)
       return send(rest)
     }
+    var bytes: UnsafeRawBufferPointer = bytes
+    let sent: Sent = send(from: &bytes)
+    if sent == .partly { rest.append(bytes) }
+    return sent
+  }
+
+  /// Leaves in `bytes` what the system does not take.
+  @inline(__always)
+  private func send(from bytes: inout UnsafeRawBufferPointer) -> Sent {
     guard isOpen else { return .failed(errno: EBADF) }
-    var bytes = bytes
     while bytes.count > 0 {
-      let count = write(bytes)
+      // A link behaves as send(2).
+      let count: Int =
+        link?.send(bytes) ?? Glibc.send(descriptor, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
       if count >= 0 {
         sentBytes &+= UInt64(count)
         bytes = UnsafeRawBufferPointer(rebasing: bytes[count...])
       } else if errno == EAGAIN {
-        rest.append(bytes)
         awaitSpace()
         return .partly
       } else if errno != EINTR {
@@ -188,13 +184,6 @@ package final class Socket {
       }
     }
     return .all
-  }
-
-  /// As send(2).
-  @inline(__always)
-  private func write(_ bytes: UnsafeRawBufferPointer) -> Int {
-    if let link { return link.send(bytes) }
-    return Glibc.send(descriptor, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
   }
 
   /// Requests `socketWritable`. A link reports free space by itself.
@@ -214,10 +203,7 @@ package final class Socket {
   }
 
   /// Confirms the next bytes at once. Otherwise a client that waits for that before it sends more (Nagle's algorithm) waits for 40 ms.
-  package func confirmAtOnce() {
-    var one: Int32 = 1
-    setsockopt(descriptor, IPPROTO_TCP_, TCP_QUICKACK, &one, socklen_t(MemoryLayout<Int32>.size))
-  }
+  package func confirmAtOnce() { setOption(descriptor, IPPROTO_TCP_, TCP_QUICKACK, 1) }
 
   /// Ends this direction; reading goes on.
   package func finishSending() {
@@ -242,17 +228,18 @@ extension Socket {
   package func linkEnded(errno: Int32) { if isOpen { ended(errno) } }
 }
 
+func setOption(_ descriptor: Int32, _ level: Int32, _ name: Int32, _ value: Int32) {
+  var value: Int32 = value
+  setsockopt(descriptor, level, name, &value, socklen_t(MemoryLayout<Int32>.size))
+}
+
 /// Sets the options of a connection. Those that a listener accepts have the listener's.
 func setTCPOptions(_ descriptor: Int32) {
-  func set(_ level: Int32, _ name: Int32, _ value: Int32) {
-    var value = value
-    setsockopt(descriptor, level, name, &value, socklen_t(MemoryLayout<Int32>.size))
-  }
-  set(IPPROTO_TCP_, TCP_NODELAY, 1)
+  setOption(descriptor, IPPROTO_TCP_, TCP_NODELAY, 1)
   // As etcd 3.4: pkg/transport/keepalive_listener.go, 30 s.
-  set(SOL_SOCKET, SO_KEEPALIVE, 1)
-  set(IPPROTO_TCP_, TCP_KEEPIDLE, 30)
-  set(IPPROTO_TCP_, TCP_KEEPINTVL, 30)
+  setOption(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
+  setOption(descriptor, IPPROTO_TCP_, TCP_KEEPIDLE, 30)
+  setOption(descriptor, IPPROTO_TCP_, TCP_KEEPINTVL, 30)
 }
 
 let IPPROTO_TCP_ = Int32(IPPROTO_TCP)

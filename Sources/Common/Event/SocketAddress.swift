@@ -26,18 +26,12 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
       self = .ip(Self.anyIPv6, port: port)
       return
     }
-    var v4 = in_addr()
-    var v6 = in6_addr()
-    if inet_pton(AF_INET, host, &v4) == 1 {
-      self = .ip(withUnsafeBytes(of: v4) { Bytes($0) }, port: port)
-    } else if inet_pton(AF_INET6, withoutZone(host), &v6) == 1 {
-      let zone: String = String(host.drop { $0 != "%" }.dropFirst())
-      kind = .ip(
-        withUnsafeBytes(of: v6) { Bytes($0) }, port: port,
-        scope: zone.isEmpty ? 0 : UInt32(zone) ?? if_nametoindex(zone))
-    } else {
+    // Only IPv6 addresses have zones.
+    guard let bytes = addressBytes(withoutZone(host)), bytes.count == 16 || !host.contains("%") else {
       return nil
     }
+    let zone: String = host.cut(at: "%")?.after ?? ""
+    kind = .ip(bytes, port: port, scope: zone.isEmpty ? 0 : UInt32(zone) ?? if_nametoindex(zone))
   }
 
   package var port: UInt16 {

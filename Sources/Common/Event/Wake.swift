@@ -5,7 +5,7 @@ import Glibc
 
 /// Wakes a loop from any thread: `Mailbox(onFirst: { wake.signal() })`.
 package final class Wake: Sendable {
-  private let descriptor: Int32
+  fileprivate let descriptor: Int32
 
   package init() {
     descriptor = cshim_eventfd()
@@ -22,7 +22,7 @@ package final class Wake: Sendable {
 
   /// Runs `woken` on the loop after each signal, as long as the returned watch is kept.
   package func watch(on loop: EventLoop, _ woken: @escaping () -> Void) -> WakeWatch {
-    WakeWatch(loop, self, descriptor, woken)
+    WakeWatch(loop, self, woken)
   }
 }
 
@@ -30,22 +30,20 @@ package final class Wake: Sendable {
 package final class WakeWatch {
   private var handle: EventHandle?
   private let wake: Wake
-  private let descriptor: Int32
   private let woken: () -> Void
 
-  fileprivate init(_ loop: EventLoop, _ wake: Wake, _ descriptor: Int32, _ woken: @escaping () -> Void) {
+  fileprivate init(_ loop: EventLoop, _ wake: Wake, _ woken: @escaping () -> Void) {
     self.wake = wake
-    self.descriptor = descriptor
     self.woken = woken
     handle = EventHandle(
-      loop, descriptor, EV_READ | EV_PERSIST,
+      loop, wake.descriptor, EV_READ | EV_PERSIST,
       { _, _, context in withTarget(context, WakeWatch.self) { $0.fire() } }, self)
     handle?.add()
   }
 
   private func fire() {
     var count: UInt64 = 0
-    _ = read(descriptor, &count, 8)
+    _ = read(wake.descriptor, &count, 8)
     woken()
   }
 }

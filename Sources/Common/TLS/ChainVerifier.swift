@@ -177,12 +177,6 @@ struct ChainVerifier {
 
   /// As Go's RFC 3339: `2026-11-23T09:25:40Z`.
   private static func text(_ seconds: Int64) -> String {
-    let time = CivilTime(unixSeconds: Int(seconds))
-    var bytes = Bytes()
-    time.appendDate(to: &bytes)
-    bytes.append(UInt8(ascii: "T"))
-    time.appendClock(to: &bytes)
-    bytes.append(UInt8(ascii: "Z"))
-    return String(utf8: bytes)
+    CivilTime(unixSeconds: Int(seconds)).text(decimals: 0)
   }
 }

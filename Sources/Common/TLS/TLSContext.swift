@@ -22,8 +22,8 @@ package final class TLSContext {
   /// reload.
   package var hasShownName: Bool { locked { didShowName } }
 
-  /// The protocol list for ALPN: each name after a byte with its length.
-  private let protocolList: Bytes
+  /// The protocol list for ALPN: each name after a byte with its length. Not an array: OpenSSL keeps an address in it.
+  fileprivate let protocolList: UnsafeMutableBufferPointer<UInt8>
   /// Held by whoever uses the variables below.
   private let lock = Mutex(())
   private var didShowName = false
@@ -37,7 +37,6 @@ package final class TLSContext {
   package init(_ role: Role, _ settings: TLSSettings) throws(TLSError) {
     self.role = role
     self.settings = settings
-    protocolList = settings.protocols.flatMap { [UInt8($0.utf8.count)] + $0.bytes }
     if !settings.allowedCNs.isEmpty, !settings.allowedHostnames.isEmpty {
       throw TLSError(
         "AllowedCN and AllowedHostname are mutually exclusive (cn=\(goQuoted(settings.allowedCNs)), "
@@ -50,6 +49,9 @@ package final class TLSContext {
     stamps = Self.stamps(settings)
     trusted = settings.trustedCAFile.isEmpty ? .system : try TrustedCertificates(file: settings.trustedCAFile)
     context = try Self.make(role, settings, trusted)
+    let list: Bytes = settings.protocols.flatMap { [UInt8($0.utf8.count)] + $0.bytes }
+    protocolList = .allocate(capacity: list.count)
+    _ = protocolList.initialize(from: list)
     // All properties are set: if this throws, `deinit` frees them.
     try checkOwnName(in: context)
     offerProtocols()
@@ -57,6 +59,7 @@ package final class TLSContext {
 
   deinit {
     SSL_CTX_free(context)
+    protocolList.deallocate()
   }
 
   private func locked<Result>(_ body: () -> Result) -> Result {
@@ -156,37 +159,25 @@ package final class TLSContext {
   private func offerProtocols() {
     guard !protocolList.isEmpty else { return }
     if role == .client {
-      SSL_CTX_set_alpn_protos(context, protocolList, UInt32(protocolList.count))
+      SSL_CTX_set_alpn_protos(context, protocolList.baseAddress, UInt32(protocolList.count))
     } else {
       SSL_CTX_set_alpn_select_cb(context, selectProtocol, Unmanaged.passUnretained(self).toOpaque())
     }
   }
-
-  fileprivate func select(
-    _ offered: UnsafeBufferPointer<UInt8>, _ out: UnsafeMutablePointer<UnsafePointer<UInt8>?>,
-    _ outCount: UnsafeMutablePointer<UInt8>
-  ) -> Int32 {
-    for wanted in settings.protocols {
-      var index = 0
-      while index < offered.count {
-        let count = Int(offered[index])
-        guard index + 1 + count <= offered.count else { break }
-        if offered[(index + 1)..<(index + 1 + count)].elementsEqual(wanted.utf8) {
-          out.pointee = offered.baseAddress.map { $0 + index + 1 }
-          outCount.pointee = UInt8(count)
-          return SSL_TLSEXT_ERR_OK
-        }
-        index += 1 + count
-      }
-    }
-    return SSL_TLSEXT_ERR_NOACK
-  }
 }
 
+/// Chooses the first of our protocols that the client offers. Without one, the handshake goes on without ALPN.
 private let selectProtocol: SSL_CTX_alpn_select_cb_func = { _, out, outCount, offered, count, context in
-  guard let context, let out, let outCount, let offered else { return SSL_TLSEXT_ERR_NOACK }
-  let list = UnsafeBufferPointer(start: offered, count: Int(count))
-  return Unmanaged<TLSContext>.fromOpaque(context)._withUnsafeGuaranteedRef { $0.select(list, out, outCount) }
+  guard let context else { return SSL_TLSEXT_ERR_NOACK }
+  let own: UnsafeMutableBufferPointer<UInt8> = Unmanaged<TLSContext>.fromOpaque(context)
+    ._withUnsafeGuaranteedRef { $0.protocolList }
+  var chosen: UnsafeMutablePointer<UInt8>?
+  guard
+    SSL_select_next_proto(&chosen, outCount, own.baseAddress, UInt32(own.count), offered, count)
+      == OPENSSL_NPN_NEGOTIATED
+  else { return SSL_TLSEXT_ERR_NOACK }
+  out?.pointee = UnsafePointer(chosen)
+  return SSL_TLSEXT_ERR_OK
 }
 
 // Creates the OpenSSL context.

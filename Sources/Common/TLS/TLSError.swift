@@ -56,11 +56,8 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
 
   /// The oldest error of a connection, with its cause for this side. Empties the queue.
   static func queued(_ fallback: String, _ role: TLSContext.Role, showsCertificate: Bool) -> TLSError {
-    let code = ERR_get_error()
-    ERR_clear_error()
-    var error = TLSError(text(code) ?? fallback)
-    guard code != 0 else { return error }
-    let reason = Int32(truncatingIfNeeded: code & 0x7FFFFF)
+    let reason = Int32(truncatingIfNeeded: ERR_peek_error() & 0x7FFFFF)
+    var error: TLSError = queued(fallback)
     if notTLS.contains(reason) {
       error.cause = .notTLS
       error.explanation =

@@ -1,5 +1,6 @@
 import Base
 import Config
+import Event
 import Glibc
 import Platform
 import Synchronization
@@ -133,36 +134,17 @@ package final class DescriptorLogSink: LogSink {
 
 /// systemd's journal through its native protocol: one datagram per record.
 private final class JournalSocket: Sendable {
-  private static let path = "/run/systemd/journal/socket"
   private let descriptor: Int32
   private let program: String
 
   /// Nil if the system has no journal.
   init?() {
-    var info = stat()
-    guard stat(Self.path, &info) == 0, info.st_mode & S_IFMT == S_IFSOCK else { return nil }
-    let opened = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-    guard opened >= 0 else { return nil }
-    guard Self.connect(opened) else {
-      close(opened)
-      return nil
-    }
+    guard let opened = connectedDatagramSocket(to: "/run/systemd/journal/socket".bytes) else { return nil }
     descriptor = opened
     program = ProcessArguments.texts.first?.split(separator: "/").last.map(String.init) ?? "etcd"
   }
 
   deinit { close(descriptor) }
-
-  private static func connect(_ descriptor: Int32) -> Bool {
-    var address = sockaddr_un()
-    address.sun_family = sa_family_t(AF_UNIX)
-    withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path.utf8) }
-    return withUnsafePointer(to: &address) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-        Glibc.connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size)) == 0
-      }
-    }
-  }
 
   /// Sends a record. False if the journal did not accept it.
   func send(_ message: Bytes, priority: Int, package: String) -> Bool {

@@ -39,13 +39,17 @@ package enum ProcessFacts {
   }
 
   /// From `/proc/self/stat`: threads, address space and resident pages are the fields 20, 23 and 24 of proc(5).
-  package static var memory: Memory {
-    let descriptor = cshim_open("/proc/self/stat", O_RDONLY, 0)
-    guard descriptor >= 0 else { return Memory() }
-    defer { close(descriptor) }
-    return withUnsafeTemporaryAllocation(byteCount: 1024, alignment: 1) { buffer in
-      let count = read(descriptor, buffer.baseAddress, buffer.count)
-      return memory(in: UnsafeRawBufferPointer(rebasing: buffer[..<max(0, count)]))
+  package static var memory: Memory { withStart(of: "/proc/self/stat", byteCount: 1024, memory(in:)) }
+
+  /// Calls `body` with what one read of a file returns; empty after an error.
+  private static func withStart<Value>(
+    of path: String, byteCount: Int, _ body: (UnsafeRawBufferPointer) -> Value
+  ) -> Value {
+    let descriptor: Int32 = cshim_open(path, O_RDONLY, 0)
+    defer { if descriptor >= 0 { close(descriptor) } }
+    return withUnsafeTemporaryAllocation(byteCount: byteCount, alignment: 1) { buffer in
+      body(
+        UnsafeRawBufferPointer(rebasing: buffer[..<max(0, read(descriptor, buffer.baseAddress, buffer.count))]))
     }
   }
 
@@ -79,13 +83,7 @@ package enum ProcessFacts {
   /// Bytes that the kernel has received and sent over IP, in the network namespace of this process.
   /// As client_golang 1.20: prometheus/process_collector_linux.go.
   package static var networkBytes: (received: UInt64, sent: UInt64) {
-    let descriptor = cshim_open("/proc/self/net/netstat", O_RDONLY, 0)
-    guard descriptor >= 0 else { return (0, 0) }
-    defer { close(descriptor) }
-    return withUnsafeTemporaryAllocation(byteCount: 16 << 10, alignment: 1) { buffer in
-      let count = read(descriptor, buffer.baseAddress, buffer.count)
-      return networkBytes(in: String(utf8: Bytes(buffer[..<max(0, count)])))
-    }
+    withStart(of: "/proc/self/net/netstat", byteCount: 16 << 10) { networkBytes(in: String(utf8: $0)) }
   }
 
   /// A line `IpExt:` has the names, the next one the values.

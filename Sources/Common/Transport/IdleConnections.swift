@@ -41,9 +41,7 @@ package final class IdleConnections {
   /// Closes all of them.
   package func close() {
     sweep = nil
-    let closed = entries
-    entries = []
-    for entry in closed { entry.connection.close() }
+    for entry in exchange(&entries, with: []) { entry.connection.close() }
   }
 
   private func sweepLater() {

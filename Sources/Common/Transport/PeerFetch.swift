@@ -40,13 +40,11 @@ package final class PeerFetch: PeerCallOwner {
   }
 
   package func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {
-    guard var reply, reply.body.count + bytes.count <= limit else {
+    guard let count = reply?.body.count, count + bytes.count <= limit else {
       call.cancel()
       return finish(.failure(PeerFetchFailure(text: "the reply is longer than \(limit) bytes")))
     }
-    self.reply = nil
-    reply.body.append(contentsOf: bytes)
-    self.reply = reply
+    reply?.body.append(contentsOf: bytes)
   }
 
   package func peerCallEnded(_ call: PeerCall, failure: String?) {
@@ -55,11 +53,7 @@ package final class PeerFetch: PeerCallOwner {
     finish(.success(reply))
   }
 
-  private func finish(_ result: Result<Reply, PeerFetchFailure>) {
-    let done = done
-    self.done = nil
-    done?(result)
-  }
+  private func finish(_ result: Result<Reply, PeerFetchFailure>) { done.take()?(result) }
 }
 
 /// The reason why a fetch from another member failed.

@@ -79,18 +79,14 @@ enum RequestSubject: Equatable {
     }
     // A key that is cut off still shows its beginning: four characters make three bytes.
     guard let text = text("\"key\"", in: body) else { return nil }
-    let whole = text.count % 4 == 0 ? text : text.dropLast(text.count % 4)
+    let whole = text.dropLast(text.count % 4)
     do throws(Base64.Malformed) { return .key(try Base64.decode(String(utf8: whole))) } catch { return nil }
   }
 
   /// The text after the first occurrence of a member's name.
   private static func text(_ name: StaticString, in body: Bytes) -> ArraySlice<UInt8>? {
-    let name = Bytes(name.raw)
-    guard body.count > name.count else { return nil }
-    guard let start = (0...(body.count - name.count)).first(where: { body[$0...].starts(with: name) }) else {
-      return nil
-    }
-    let rest = body[(start + name.count)...].drop { $0 == 0x3A || $0 == 0x20 }
+    guard let found = body.firstRange(of: name.raw) else { return nil }
+    let rest = body[found.upperBound...].drop { $0 == 0x3A || $0 == 0x20 }
     guard rest.first == 0x22 else { return nil }
     return rest.dropFirst().prefix { $0 != 0x22 }
   }

@@ -18,7 +18,9 @@ package final class ProfilePages {
 
   package func install(in table: inout PageTable) {
     table["/debug/pprof/"] = .any { [self] in index($0) }
-    table["/debug/pprof/cmdline"] = .any { Self.text($0, ProcessArguments.texts.joined(separator: "\0")) }
+    table["/debug/pprof/cmdline"] = .any {
+      PlainText.reply($0.exchange, 200, ProcessArguments.texts.joined(separator: "\0"))
+    }
     table["/debug/pprof/profile"] = .any { [self] in processor($0) }
     table["/debug/pprof/heap"] = .any { [self] in heap($0) }
     table["/debug/pprof/goroutine"] = .any { [self] in threads($0) }
@@ -40,19 +42,14 @@ package final class ProfilePages {
     ("trace", "there is no execution trace as in Go; use `perf trace -p` with the process id"),
   ]
 
-  static func text(_ request: PageRequest, _ text: String) {
-    request.exchange.respond(
-      200, ["content-type": "text/plain; charset=utf-8", "x-content-type-options": "nosniff"], body: text.bytes)
-  }
-
   // MARK: Pages
 
   private func index(_ request: PageRequest) {
     guard request.path == "/debug/pprof/" else {
       return PlainText.reply(request.exchange, 404, "Unknown profile\n")
     }
-    Self.text(
-      request,
+    PlainText.reply(
+      request.exchange, 200,
       """
       /debug/pprof/
 
@@ -91,8 +88,8 @@ package final class ProfilePages {
   /// The first line has the format that pprof reads. Single allocations are not sampled, so none are listed.
   private func heap(_ request: PageRequest) {
     let heap = cshim_heap()
-    Self.text(
-      request,
+    PlainText.reply(
+      request.exchange, 200,
       """
       heap profile: 0: \(heap.used) [0: \(heap.used)] @ heapprofile
 
@@ -112,7 +109,7 @@ package final class ProfilePages {
     }
     dump = ThreadDump(loop) { [self] text in
       dump = nil
-      Self.text(request, text)
+      PlainText.reply(request.exchange, 200, text)
     }
   }
 
@@ -125,7 +122,7 @@ package final class ProfilePages {
       let place = CodePlace(address)
       if let name = place?.symbol { text += "0x\(String(address, radix: 16)) \(name)\n" }
     }
-    Self.text(request, text)
+    PlainText.reply(request.exchange, 200, text)
   }
 }
 

@@ -9,14 +9,7 @@ struct ProcessThread {
   let id: Int32
 
   static var all: [ProcessThread] {
-    guard let directory = opendir("/proc/self/task") else { return [] }
-    defer { closedir(directory) }
-    var threads: [ProcessThread] = []
-    while let entry = readdir(directory) {
-      let name = withUnsafeBytes(of: &entry.pointee.d_name) { String(utf8: $0.prefix { $0 != 0 }) }
-      if let id = Int32(name) { threads.append(ProcessThread(id: id)) }
-    }
-    return threads
+    fileNames(inDirectory: "/proc/self/task").compactMap { Int32($0).map(ProcessThread.init) }
   }
 
   var name: String {

@@ -1,6 +1,7 @@
 import Base
 import Compression
 import Config
+import Event
 import Glibc
 
 /// The full files of a rotated log: `etcd-2026-12-22T16-05-59.123.log` beside `etcd.log`, compressed with `.gz` behind it.
@@ -32,15 +33,7 @@ struct OldLogFiles: Sendable {
   private func stamp(_ time: WallTime) -> String {
     let civil = CivilTime(
       nanoseconds: time.nanoseconds, offsetSeconds: rotation.usesLocalTime ? time.offsetSeconds : 0)
-    var text = Bytes()
-    civil.appendDate(to: &text)
-    text.append(UInt8(ascii: "T"))
-    for (part, separator) in [(civil.hour, "-"), (civil.minute, "-"), (civil.second, ".")] {
-      text.append(digits: part, width: 2)
-      text += separator.utf8
-    }
-    text.append(digits: civil.nanosecond / 1_000_000, width: 3)
-    return String(utf8: text)
+    return String(civil.text(decimals: 3).dropLast().map { $0 == ":" ? "-" : $0 })
   }
 
   var needsTidying: Bool { rotation.maxBackups > 0 || rotation.maxAge > .zero || rotation.compresses }
@@ -66,16 +59,9 @@ struct OldLogFiles: Sendable {
   }
 
   private var files: [(name: String, time: String, isCompressed: Bool)] {
-    guard let stream = opendir(directory.isEmpty ? "." : directory) else { return [] }
-    defer { closedir(stream) }
-    var found: [(String, String, Bool)] = []
-    while let entry = readdir(stream) {
-      let name = withUnsafePointer(to: &entry.pointee.d_name) {
-        $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-      }
-      if let time = time(in: name) { found.append((name, time, name.hasSuffix(Gzip.suffix))) }
+    fileNames(inDirectory: directory.isEmpty ? "." : directory).compactMap { name in
+      time(in: name).map { (name, $0, name.hasSuffix(Gzip.suffix)) }
     }
-    return found
   }
 
   /// The time in the name of an old file; nil for other files.

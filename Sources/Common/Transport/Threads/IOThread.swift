@@ -114,9 +114,7 @@ final class ThreadLink: VirtualLink {
 
   private func deliverKept() {
     guard isReading, !isClosed else { return }
-    var bytes = Bytes()
-    swap(&bytes, &kept)
-    if !bytes.isEmpty { bytes.withUnsafeBytes { socket?.linkReceived($0) } }
+    if !kept.isEmpty { exchange(&kept, with: []).withUnsafeBytes { socket?.linkReceived($0) } }
     if kept.isEmpty, isReading, let code = endCode { socket?.linkEnded(errno: code) }
   }
 
@@ -165,13 +163,9 @@ final class ThreadLink: VirtualLink {
   }
 
   func comeBack(_ moved: CarriedEvents.Moved) {
+    // These bytes are decrypted already. They may close the connection.
+    if !isClosed, !kept.isEmpty { kept.withUnsafeBytes { socket?.linkReceived($0) } }
     guard !isClosed, let socket else {
-      Glibc.close(moved.descriptor)
-      return
-    }
-    // These bytes are decrypted already.
-    if !kept.isEmpty { kept.withUnsafeBytes { socket.linkReceived($0) } }
-    guard !isClosed else {
       Glibc.close(moved.descriptor)
       return
     }
