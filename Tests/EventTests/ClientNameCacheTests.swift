@@ -23,7 +23,8 @@ import Testing
     }
   }
 
-  @Test func `Simultaneous checks of one name share a look-up`() {
+  @Test("simultaneous checks of one name share a look-up")
+  func sharedLookup() {
     let lookups = Lookups()
     let verdicts = (0..<50).map { lookups.check("node", $0 == 7 ? "10.0.0.9" : "10.0.0.1") }
     #expect(lookups.started.count == 1)
@@ -32,7 +33,8 @@ import Testing
     #expect(verdicts.enumerated().allSatisfy { $0.element() == ($0.offset != 7) })
   }
 
-  @Test func `Results are cached, good or bad`() {
+  @Test("results are cached, good or bad")
+  func resultsCached() {
     let lookups = Lookups()
     let first = lookups.check("node", "10.0.0.1")
     lookups.started[0].finish(["10.0.0.1"])
@@ -48,7 +50,8 @@ import Testing
     #expect(lookups.started.count == 2)
   }
 
-  @Test func `Names of an address serve for all its ports`() {
+  @Test("names of an address serve for all its ports")
+  func namesOfAnyPort() {
     let lookups = Lookups()
     var verdicts: [Bool] = []
     for port in 1...3 as ClosedRange<UInt16> {
@@ -61,7 +64,8 @@ import Testing
     #expect(verdicts == [true, true, true])
   }
 
-  @Test func `The cache does not grow beyond its bound`() {
+  @Test("the cache does not grow beyond its bound")
+  func boundedCache() {
     let lookups = Lookups()
     for number in 0...Limits.Resolver.cachedNames {
       _ = lookups.check("node\(number)", "10.0.0.1")

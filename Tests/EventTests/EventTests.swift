@@ -51,7 +51,8 @@ final class TemporaryDirectory {
 }
 
 @Suite struct EventTests {
-  @Test func `Timers fire in order, again and again, and not after cancel`() {
+  @Test("timers fire in order, again and again, and not after cancel")
+  func timers() {
     let loop = EventLoop()
     var fired: [String] = []
     let late = Timer(loop) { fired.append("late") }
@@ -70,7 +71,8 @@ final class TemporaryDirectory {
     #expect(!early.isRunning && again.isRunning)
   }
 
-  @Test func `The end of a turn comes once after its callbacks and posted work`() {
+  @Test("the end of a turn comes once after its callbacks and posted work")
+  func endOfTurn() {
     let loop = EventLoop()
     var log: [String] = []
     loop.onTurnEnd = { log.append("end") }
@@ -82,7 +84,8 @@ final class TemporaryDirectory {
     #expect(log == ["posted", "end", "next", "end"])
   }
 
-  @Test func `Time stands still within a turn`() {
+  @Test("time stands still within a turn")
+  func timeOfTurn() {
     let loop = EventLoop()
     loop.turn(waits: false)
     let first = loop.now
@@ -92,7 +95,8 @@ final class TemporaryDirectory {
     #expect(loop.now > first)
   }
 
-  @Test func `A letter from another thread wakes the loop`() {
+  @Test("a letter from another thread wakes the loop")
+  func wakeFromThread() {
     let loop = EventLoop()
     let wake = Wake()
     let box = Mailbox<Int>(onFirst: { wake.signal() })
@@ -108,7 +112,8 @@ final class TemporaryDirectory {
     _ = watch
   }
 
-  @Test func `A signal is heard on the loop`() {
+  @Test("a signal is heard on the loop")
+  func signalOnLoop() {
     let loop = EventLoop()
     var heard = 0
     let watch = SignalWatch(loop, SIGUSR2) { heard += 1 }
@@ -118,7 +123,8 @@ final class TemporaryDirectory {
     _ = watch
   }
 
-  @Test(arguments: ["127.0.0.1", "::1", "unix"]) func `Bytes go both ways over every kind of socket`(
+  @Test("bytes go both ways over every kind of socket", arguments: ["127.0.0.1", "::1", "unix"])
+  func bytesGoBothWays(
     kind: String
   ) throws {
     let directory = TemporaryDirectory()
@@ -157,7 +163,8 @@ final class TemporaryDirectory {
     if kind == "unix" { #expect(access(wanted.host, F_OK) == -1) }
   }
 
-  @Test func `A peer that does not read holds its sender up, and releases it`() throws {
+  @Test("a peer that does not read holds its sender up, and releases it")
+  func backPressure() throws {
     let loop = EventLoop()
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     var reader: Peer?
@@ -184,7 +191,8 @@ final class TemporaryDirectory {
     _ = connector
   }
 
-  @Test func `Nobody listening and nobody answering are told apart`() throws {
+  @Test("nobody listening and nobody answering are told apart")
+  func refusalAndTimeout() throws {
     let loop = EventLoop()
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let address = listener.address
@@ -203,7 +211,8 @@ final class TemporaryDirectory {
     _ = (refused, none)
   }
 
-  @Test func `The second address is tried when the first refuses`() throws {
+  @Test("the second address is tried when the first refuses")
+  func secondAddress() throws {
     let loop = EventLoop()
     let closed = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let open = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
@@ -217,14 +226,16 @@ final class TemporaryDirectory {
     _ = connector
   }
 
-  @Test func `A port in use is refused in Go's words`() throws {
+  @Test("a port in use is refused in Go's words")
+  func portInUse() throws {
     let loop = EventLoop()
     let first = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let error = #expect(throws: EventError.self) { try Listener(loop, first.address) }
     #expect(error?.description == "listen tcp \(first.address): bind: address already in use")
   }
 
-  @Test func `A port in use is shared if both listeners want that`() throws {
+  @Test("a port in use is shared if both listeners want that")
+  func sharedPort() throws {
     let loop = EventLoop()
     let first = try Listener(loop, .ip([127, 0, 0, 1], port: 0), reusesPort: true)
     #expect(throws: EventError.self) { try Listener(loop, first.address) }
@@ -232,7 +243,8 @@ final class TemporaryDirectory {
     #expect(try Listener(loop, first.address, reusesPort: true).address == first.address)
   }
 
-  @Test func `A connection comes from the given address`() throws {
+  @Test("a connection comes from the given address")
+  func sourceAddress() throws {
     let loop = EventLoop()
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     var client: SocketAddress?
@@ -245,7 +257,8 @@ final class TemporaryDirectory {
     _ = connector
   }
 
-  @Test func `At the limit connections wait until one ends`() throws {
+  @Test("at the limit connections wait until one ends")
+  func connectionLimit() throws {
     let loop = EventLoop()
     let budget = ConnectionBudget(limit: 1)
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0), budget: budget)
@@ -268,7 +281,8 @@ final class TemporaryDirectory {
     _ = connectors
   }
 
-  @Test func `Names are looked up off the loop, literals at once`() {
+  @Test("names are looked up off the loop, literals at once")
+  func lookupOffLoop() {
     let loop = EventLoop()
     let resolver = Resolver(loop)
     var answers: [String: Result<[SocketAddress], Resolver.Failure>] = [:]
@@ -284,7 +298,8 @@ final class TemporaryDirectory {
     }
   }
 
-  @Test func `A host that was asked for a moment ago is not asked for again, nor while that is open`() {
+  @Test("a host that was asked for a moment ago is not asked for again, nor while that is open")
+  func cachedHost() {
     func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
     var cache = AddressCache<String>()
     let (a, b) = (
@@ -305,7 +320,8 @@ final class TemporaryDirectory {
     #expect(cache.entries.count <= Limits.Resolver.cachedHosts)
   }
 
-  @Test func `While no name server answers the last good addresses hold for a day`() {
+  @Test("while no name server answers the last good addresses hold for a day")
+  func staleAddresses() {
     func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
     var cache = AddressCache<String>()
     let a = AddressCache<String>.Host(name: "a", port: 1)
@@ -323,7 +339,8 @@ final class TemporaryDirectory {
     #expect(silence(100_020) == "silence")
   }
 
-  @Test func `All who ask for a host at once get its addresses, from one answer`() {
+  @Test("all who ask for a host at once get its addresses, from one answer")
+  func oneLookupForAll() {
     let loop = EventLoop()
     let resolver = Resolver(loop)
     var answers: [[SocketAddress]] = []
@@ -338,7 +355,8 @@ final class TemporaryDirectory {
     #expect(resolver.lookupCount == 1)
   }
 
-  @Test func `Addresses are written as Go writes them`() {
+  @Test("addresses are written as Go writes them")
+  func addressTexts() {
     #expect(SocketAddress(literal: "[::1]", port: 2379)?.description == "[::1]:2379")
     #expect(SocketAddress(literal: "10.0.0.1", port: 1)?.description == "10.0.0.1:1")
     #expect(SocketAddress(literal: "", port: 1)?.description == "[::]:1")

@@ -47,8 +47,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     return all
   }
 
-  @Test(arguments: Cause.allCases)
-  func `A stream that a GOAWAY does not name is not begun, also in the same read`(cause: Cause) throws {
+  @Test("a stream that a GOAWAY does not name is not begun, also in the same read", arguments: Cause.allCases)
+  func streamAfterGoAway(cause: Cause) throws {
     let bench = Bench(.http2)
     bench.recorder.answer = { _ in }
     _ = bench.feed(greeting + request(1))
@@ -72,8 +72,10 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(bench.recorder.exchanges.count == count)
   }
 
-  @Test(arguments: [Cause.frames, .resets, .windowUpdates, .pings, .end])
-  func `A stream that a GOAWAY names is answered, then the connection ends`(cause: Cause) throws {
+  @Test(
+    "a stream that a GOAWAY names is answered, then the connection ends",
+    arguments: [Cause.frames, .resets, .windowUpdates, .pings, .end])
+  func streamBeforeGoAway(cause: Cause) throws {
     let bench = Bench(.http2)
     bench.recorder.answer = { _ in }
     _ = bench.feed(greeting + frame(1, 4, 1, postFields))
@@ -91,7 +93,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(bench.connection.wantsClose && bench.connection.leavesInput)
   }
 
-  @Test func `A watch does not keep a connection that was sent away`() {
+  @Test("a watch does not keep a connection that was sent away")
+  func watchAfterGoAway() {
     let bench = Bench(.http2)
     bench.recorder.answer = { $0.sendHeaders(200) }
     _ = bench.feed(greeting + request(1) + provocation(.frames))
@@ -101,7 +104,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(bench.connection.wantsClose)
   }
 
-  @Test func `Clients of gRPC may measure the bandwidth in every round trip`() {
+  @Test("clients of gRPC may measure the bandwidth in every round trip")
+  func bandwidthPings() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     for number in 0..<(5 * Limits.HTTP2.idleFrameBurst) {
@@ -112,7 +116,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(!bench.connection.wantsClose && bench.recorder.exchanges.count == 5 * Limits.HTTP2.idleFrameBurst)
   }
 
-  @Test func `Pings that answer nothing are a flood, also where they may come at any time`() {
+  @Test("pings that answer nothing are a flood, also where they may come at any time")
+  func pingFlood() {
     let bench = Bench()
     bench.connection.context.pingPolicy = PingPolicy(minTime: .zero, permitWithoutStream: true)
     let free = ServerConnection(bench.connection.context, now: start)
@@ -127,7 +132,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(count <= Limits.HTTP2.idleFrameBurst + 2)
   }
 
-  @Test func `Streams over the limit are refused and not begun`() {
+  @Test("streams over the limit are refused and not begun")
+  func streamLimit() {
     let bench = Bench()
     bench.connection.context.maxConcurrentStreams = 2
     let few = ServerConnection(bench.connection.context, start: .http2, now: start)
@@ -139,7 +145,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(refusal?.stream == 5 && refusal?.payload == [0, 0, 0, 7])
   }
 
-  @Test func `A client knows which of its calls a lost connection cannot have carried`() throws {
+  @Test("a client knows which of its calls a lost connection cannot have carried")
+  func unprocessedCalls() throws {
     let pair = Pair { $0.maxConcurrentStreams = 1 }
     pair.recorder.answer = { _ in }
     pair.run()

@@ -40,7 +40,8 @@ private func goAway(_ output: Bytes) -> String? {
 }
 
 @Suite struct TimeLimitTests {
-  @Test func `A client that never begins is left`() {
+  @Test("a client that never begins is left")
+  func silentClient() {
     for start in [ServerConnection.Start.sniff, .http1, .http2] {
       let bench = Bench(start)
       _ = bench.tick(9)
@@ -50,7 +51,8 @@ private func goAway(_ output: Bytes) -> String? {
     }
   }
 
-  @Test func `A block of fields that begins must end, also a later one`() {
+  @Test("a block of fields that begins must end, also a later one")
+  func lateBlock() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting + frame(1, 5, 1, getFields))
     #expect(bench.feed(frame(1, 1, 3, getFields), at: at(100)).isEmpty)
@@ -60,7 +62,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.connection.wantsClose)
   }
 
-  @Test func `A later head under HTTP 1 must end too, and is told`() {
+  @Test("a later head under HTTP/1 must end too, and is told")
+  func lateHead() {
     let bench = Bench()
     _ = bench.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
     _ = bench.feed("GET / HT".bytes, at: at(100))
@@ -69,7 +72,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.connection.wantsClose)
   }
 
-  @Test func `A body under HTTP 1 must come, a slow one may take its time`() {
+  @Test("a body under HTTP/1 must come, a slow one may take its time")
+  func lateHTTP1Body() {
     let bench = Bench()
     let head = "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 1000000\r\n\r\n"
     _ = bench.feed(head.bytes + Bytes(repeating: 1, count: 10 * 1024), at: at(0))
@@ -79,7 +83,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.recorder.events.last == "cancelled")
   }
 
-  @Test func `A body under HTTP 2 must come`() {
+  @Test("a body under HTTP/2 must come")
+  func lateHTTP2Body() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting + frame(1, 4, 1, postFields) + frame(0, 0, 1, [1, 2, 3]))
     _ = bench.tick(29)
@@ -89,7 +94,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(frames(said).contains { $0.type == 1 && $0.stream == 1 })
   }
 
-  @Test func `Connections without a request are closed after a while, one with a request never`() {
+  @Test("connections without a request are closed after a while, one with a request never")
+  func connectionsWithoutRequestClosed() {
     let one = Bench()
     _ = one.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
     _ = one.tick(599)
@@ -129,7 +135,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(wasKnown == [false, true, true, false, true])
   }
 
-  @Test func `A reply that nobody takes for minutes is ended, not what shares its connection`() {
+  @Test("a reply that nobody takes for minutes is ended, not what shares its connection")
+  func stalledReader() {
     let bench = Bench(.http2)
     bench.recorder.answer = { $0.respond(200, body: Bytes(repeating: 7, count: 200_000)) }
     _ = bench.feed(greeting + frame(1, 5, 1, getFields))
@@ -145,7 +152,8 @@ private func goAway(_ output: Bytes) -> String? {
 }
 
 @Suite struct FloodTests {
-  @Test func `Resets by the peer, and resets that it provokes`() {
+  @Test("resets by the peer, and resets that it provokes")
+  func resetsPeer() {
     let reset = Bench(.http2)
     reset.recorder.answer = { _ in }
     _ = reset.feed(greeting)
@@ -166,16 +174,20 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(second.rounds <= Limits.HTTP2.resetBurst + 2 && goAway(second.said)?.hasPrefix("11 ") == true)
   }
 
-  @Test func `CONTINUATION frames`() {
+  @Test("CONTINUATION frames")
+  func continuationFrames() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting + frame(1, 1, 1, getFields))
     let (rounds, said) = bench.flood(100) { _ in frame(9, 0, 1, [0x00, 1, 0x61, 1, 0x62]) }
     #expect(rounds <= Limits.HTTP2.continuationFrames + 1 && goAway(said) == "11 too_many_frames")
   }
 
-  @Test(arguments: [
-    frame(0, 0, 1), frame(0, 8, 1, [3, 0, 0, 0]), frame(4, 0, 0), frame(2, 0, 1, [0, 0, 0, 0, 9]),
-  ]) func `Frames that do nothing`(one: Bytes) {
+  @Test(
+    "frames that do nothing",
+    arguments: [
+      frame(0, 0, 1), frame(0, 8, 1, [3, 0, 0, 0]), frame(4, 0, 0), frame(2, 0, 1, [0, 0, 0, 0, 9]),
+    ])
+  func idleFrames(one: Bytes) {
     let bench = Bench(.http2)
     bench.recorder.answer = { _ in }
     _ = bench.feed(greeting + frame(1, 4, 1, postFields))
@@ -184,7 +196,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(rounds <= 2 * (Limits.HTTP2.idleFrameBurst + 1) && goAway(said) == "11 too_many_frames")
   }
 
-  @Test func `Acknowledgements nobody reads`() {
+  @Test("acknowledgements nobody reads")
+  func acknowledgementsNobodyReads() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     let many = Bytes((0..<1_500).flatMap { _ in frame(4, 0, 0) })
@@ -192,7 +205,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.connection.wantsClose && goAway(bench.taken()) == "11 too_many_frames")
   }
 
-  @Test func `a client may widen the window of each stream that it opens`() {
+  @Test("a client may widen the window of each stream that it opens")
+  func widenedWindows() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     for number in 0..<7_000 {
@@ -203,7 +217,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(!bench.connection.wantsClose)
   }
 
-  @Test func `WINDOW_UPDATE frames, but not those that answer data`() {
+  @Test("WINDOW_UPDATE frames, but not those that answer data")
+  func windowUpdates() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     let (rounds, said) = bench.flood(20_000) { _ in frame(8, 0, 0, [0, 0, 0, 1]) }
@@ -220,7 +235,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(!reader.connection.wantsClose)
   }
 
-  @Test func `Heads that are too large`() {
+  @Test("heads that are too large")
+  func largeHeads() {
     let bench = Bench(.http2)
     // An entry of 4,000 bytes in the table, then named over and over: a small frame, a huge list.
     let value = Bytes(repeating: 0x76, count: 4_000)
@@ -238,7 +254,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(other.connection.wantsClose && goAway(last) == "11 head_too_large")
   }
 
-  @Test func `Pipelined requests whose replies are not taken`() {
+  @Test("pipelined requests whose replies are not taken")
+  func unreadPipeline() {
     let bench = Bench()
     let page = Bytes(repeating: 0x61, count: 100_000)
     bench.recorder.answer = { $0.respond(200, body: page) }
@@ -252,7 +269,8 @@ private func goAway(_ output: Bytes) -> String? {
 }
 
 @Suite struct TurnTests {
-  @Test func `A read that begins very many requests is dealt with over several turns`() {
+  @Test("a read that begins very many requests is dealt with over several turns")
+  func readBeginsManyRequests() {
     let bench = Bench(.http2)
     bench.connection.turn.isLimited = true
     _ = bench.feed(greeting)
@@ -271,7 +289,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(frames(said).filter { $0.type == 0 && $0.flags == 1 }.count == 800)
   }
 
-  @Test func `Messages on one stream share turns too, however the bytes were cut`() {
+  @Test("messages on one stream share turns too, however the bytes were cut")
+  func messagesShareTurns() {
     for cut in [100_000, 1_000] {
       let bench = Bench(.http2)
       bench.connection.turn.isLimited = true
@@ -301,7 +320,8 @@ private func goAway(_ output: Bytes) -> String? {
     }
   }
 
-  @Test func `Pipelined requests share turns too, and a large body needs none`() {
+  @Test("pipelined requests share turns too, and a large body needs none")
+  func pipelinedRequestsShareTurns() {
     let bench = Bench()
     bench.connection.turn.isLimited = true
     let many = String(repeating: "GET / HTTP/1.1\r\nHost: h\r\n\r\n", count: 1_500)
@@ -339,7 +359,8 @@ private func goAway(_ output: Bytes) -> String? {
     return bench
   }
 
-  @Test func `One reply may be large, many may not`() {
+  @Test("one reply may be large, many may not")
+  func largeReplies() {
     let large = bench(streams: 1)
     large.recorder.exchanges[0].respond(
       200, body: Bytes(repeating: 1, count: Limits.Connection.droppedCallBytes + 10))
@@ -357,7 +378,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(many.connection.heldBytes <= Limits.Connection.droppedCallBytes + 1024 * 1024 + 81 * 1024)
   }
 
-  @Test func `A hundred readers that take nothing do not hold up one that reads on the same connection`() {
+  @Test("a hundred readers that take nothing do not hold up one that reads on the same connection")
+  func hundredReadersTakeNothing() {
     let crowd = bench(streams: 102)
     let exchanges = crowd.recorder.exchanges
     for exchange in exchanges { exchange.sendHeaders(200) }
@@ -391,7 +413,8 @@ private func goAway(_ output: Bytes) -> String? {
     for _ in 0..<times { exchange.send(piece) }
   }
 
-  @Test func `The books are even when everything is over`() {
+  @Test("the books are even when everything is over")
+  func budgetReturnsToZero() {
     let budget = ByteBudget()
     do {
       let crowd = bench(budget, streams: 20)
@@ -406,7 +429,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(budget.used == 0)
   }
 
-  @Test func `When all hold too much the one that holds most is dropped`() {
+  @Test("when all hold too much the one that holds most is dropped")
+  func greediestIsDropped() {
     let budget = ByteBudget(tight: 2_000_000, limit: 3_000_000)
     let small = bench(budget, streams: 2)
     let greedy = bench(budget, streams: 20)
@@ -424,7 +448,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(budget.used < 1_000_000 && budget.dropped == 1)
   }
 
-  @Test func `While bytes are tight replies may add little, under both versions`() {
+  @Test("while bytes are tight replies may add little, under both versions")
+  func tightBudget() {
     let budget = ByteBudget(tight: 1_000_000, limit: 100_000_000)
     let other = bench(budget, streams: 1)
     other.recorder.exchanges[0].respond(200, body: Bytes(repeating: 1, count: 1_000_000))
@@ -466,7 +491,8 @@ private func goAway(_ output: Bytes) -> String? {
     return frames(crowd.feed(all, at: now)).contains { $0.type == 8 && $0.stream == stream }
   }
 
-  @Test func `Large requests get reservations up to the limit, and lose them when they stall`() {
+  @Test("large requests get reservations up to the limit, and lose them when they stall")
+  func largeRequestsGetReservations() {
     let size = 2 * 1024 * 1024
     let capacity = Limits.Connection.largeRequestBytes / size
     let crowd = uploads(capacity + 3, size: size)
@@ -476,8 +502,8 @@ private func goAway(_ output: Bytes) -> String? {
     // A stream that ends gives its room back to whoever waited longest.
     _ = crowd.feed(frame(3, 0, 3, [0, 0, 0, 8]))
     #expect(
-      crowd.recorder.exchanges[capacity].reservation.taken > 0
-        && crowd.recorder.exchanges[capacity + 1].reservation.taken == 0)
+      crowd.recorder.exchanges[capacity].memory.reservation.taken > 0
+        && crowd.recorder.exchanges[capacity + 1].memory.reservation.taken == 0)
     // Nobody sends any more: a moment later there is room for all who come.
     #expect(!fillWindow(crowd, capacity + 2))
     for moment in [200, 400] {
@@ -485,11 +511,13 @@ private func goAway(_ output: Bytes) -> String? {
       crowd.connection.flush()
     }
     #expect(
-      !crowd.connection.hasReservationWaiters && crowd.recorder.exchanges[capacity + 2].reservation.taken > 0
+      !crowd.connection.hasReservationWaiters
+        && crowd.recorder.exchanges[capacity + 2].memory.reservation.taken > 0
     )
   }
 
-  @Test func `A small request passes any number of large ones that wait`() {
+  @Test("a small request passes any number of large ones that wait")
+  func smallRequestPasses() {
     let crowd = uploads(90, size: 2 * 1024 * 1024)
     for number in 0..<90 { _ = fillWindow(crowd, number) }
     crowd.recorder.tookBody = nil
@@ -505,7 +533,8 @@ private func goAway(_ output: Bytes) -> String? {
     }
   }
 
-  @Test func `Open requests with long heads are too much at some point`() {
+  @Test("open requests with long heads are too much at some point")
+  func manyLongHeads() {
     let crowd = bench(streams: 0)
     // An entry of 4,000 bytes in the table, then named again and again: a small frame, a head just below the bound.
     let entry: Bytes = [0x40, 1, 0x78, 0x7F, 0xA1, 0x1E] + Bytes(repeating: 0x76, count: 4_000)
@@ -518,7 +547,8 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(crowd.connection.heldBytes < Limits.Connection.droppedCallBytes + 2 * 1024 * 1024)
   }
 
-  @Test func `Of requests that never end the slowest go, and the others stay`() {
+  @Test("of requests that never end the slowest go, and the others stay")
+  func slowestRequestsEnd() {
     let crowd = bench(streams: 0)
     for number in 0..<300 {
       let id = UInt32(2 * number + 1)

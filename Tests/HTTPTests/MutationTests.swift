@@ -59,7 +59,8 @@ import Testing
     }
   }
 
-  @Test func `Damaged requests of either version end in good order`() throws {
+  @Test("damaged requests of either version end in good order")
+  func damagedRequests() throws {
     var random = SeededRandom(seed: 1)
     let inputs = Self.requests + [try Self.conversation()]
     for round in 0..<4000 {
@@ -74,7 +75,8 @@ import Testing
     }
   }
 
-  @Test func `Damaged replies end every call once`() throws {
+  @Test("damaged replies end every call once")
+  func damagedReplies() throws {
     var random = SeededRandom(seed: 2)
     for round in 0..<3000 {
       let caller = Caller()
@@ -89,7 +91,8 @@ import Testing
     }
   }
 
-  @Test func `A head already says whether a body follows`() throws {
+  @Test("a head already says whether a body follows")
+  func headTellsOfBody() throws {
     for version in [ClientConnection.Version.http1, .http2] {
       let pair = Pair(version)
       var seen: [Bool] = []

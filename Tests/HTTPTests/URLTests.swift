@@ -8,7 +8,8 @@ extension RequestTarget {
 }
 
 @Suite struct URLTests {
-  @Test func `Targets are split and decoded`() throws {
+  @Test("targets are split and decoded")
+  func targets() throws {
     let target = try #require(RequestTarget("/v2/keys/a%20b%2Fc?wait=true&q=1+2%26&empty&wait=no".bytes))
     #expect(target.text == "/v2/keys/a b/c" && String(utf8: target.rawPath) == "/v2/keys/a%20b%2Fc")
     #expect(target.query["wait"] == "true" && target.query.values("wait") == ["true", "no"])
@@ -17,7 +18,8 @@ extension RequestTarget {
     #expect(RequestTarget("/a?".bytes)?.query.fields.isEmpty == true)
   }
 
-  @Test func `Malformed fields of a query are left out and told`() {
+  @Test("malformed fields of a query are left out and told")
+  func malformedQuery() {
     let query = Query("a=1&b=%zz&c;d=2&e=3".bytes)
     #expect(query.fields.map(\.name) == ["a", "e"] && !query.isWellFormed)
     #expect(Query("a==b".bytes)["a"] == "=b" && Query([]).isWellFormed)

@@ -138,7 +138,8 @@ private let revocationOf1234 = """
   """
 
 @Suite struct TLSTests {
-  @Test(arguments: [1, 100, 100_000]) func `Text goes both ways, whatever the pieces`(piece: Int) throws {
+  @Test("text goes both ways, whatever the pieces", arguments: [1, 100, 100_000])
+  func textGoesBothWays(piece: Int) throws {
     let shop = try Workshop()
     let wire = try Wire(shop.openServer(), shop.plainClient)
     wire.piece = piece
@@ -156,7 +157,8 @@ private let revocationOf1234 = """
     #expect(wire.server.isPeerClosed && !wire.client.isPeerClosed)
   }
 
-  @Test func `Protocols are chosen by the server's preference, and may be missing`() throws {
+  @Test("protocols are chosen by the server's preference, and may be missing")
+  func protocolsChosenServerPreference() throws {
     let shop = try Workshop()
     let server = try shop.openServer()
     for (offer, chosen) in [(["http/1.1"], "http/1.1"), (["http/1.1", "h2"], "h2"), (["spdy"], ""), ([], "")] {
@@ -168,10 +170,12 @@ private let revocationOf1234 = """
     }
   }
 
-  @Test(arguments: [
-    ("localhost", true), ("127.0.0.1", true), ("[::1]", true), ("other", false), ("127.0.0.2", false),
-  ])
-  func `A server must be good for the host that was dialled`(host: String, isGood: Bool) throws {
+  @Test(
+    "a server must be good for the host that was dialled",
+    arguments: [
+      ("localhost", true), ("127.0.0.1", true), ("[::1]", true), ("other", false), ("127.0.0.2", false),
+    ])
+  func serverGoodHostDialled(host: String, isGood: Bool) throws {
     let shop = try Workshop()
     let wire = try Wire(shop.openServer(), shop.plainClient, host: host)
     let errors = wire.run()
@@ -182,7 +186,8 @@ private let revocationOf1234 = """
     #expect(try Wire(shop.openServer(), trusting, host: host).run() == (nil, nil))
   }
 
-  @Test func `A server nobody vouches for is refused, and hears it`() throws {
+  @Test("a server nobody vouches for is refused, and hears it")
+  func serverNobodyVouchesRefused() throws {
     let shop = try Workshop()
     let other = try Workshop()
     let errors = try Wire(other.openServer(), shop.plainClient).run()
@@ -198,7 +203,8 @@ private let revocationOf1234 = """
     #expect(refusal?.cause == .expired)
   }
 
-  @Test func `A client certificate is required, verified and read`() throws {
+  @Test("a client certificate is required, verified and read")
+  func clientCertificateRequired() throws {
     let shop = try Workshop()
     let server = try shop.pair("server")
     let client = try shop.pair(
@@ -218,7 +224,8 @@ private let revocationOf1234 = """
         == "tls: failed to verify client certificate: x509: certificate signed by unknown authority")
   }
 
-  @Test(arguments: [TLSSettings.Version.tls12, nil]) func `A client learns why a server hangs up on it`(
+  @Test("a client learns why a server hangs up on it", arguments: [TLSSettings.Version.tls12, nil])
+  func clientLearnsWhyServer(
     newest: TLSSettings.Version?
   ) throws {
     let shop = try Workshop()
@@ -240,7 +247,8 @@ private let revocationOf1234 = """
     #expect(answer?.cause == .notTLS)
   }
 
-  @Test func `A file of trusted certificates may hold any link of the chain`() throws {
+  @Test("a file of trusted certificates may hold any link of the chain")
+  func fileTrustedCertificatesHold() throws {
     let shop = try Workshop()
     var maker = CertificateMaker()
     maker.commonName = "between"
@@ -259,7 +267,8 @@ private let revocationOf1234 = """
     #expect(try Wire(server, shop.plainClient).run() == (nil, nil))
   }
 
-  @Test func `A common name or host may be demanded`() throws {
+  @Test("a common name or host may be demanded")
+  func commonNameHostDemanded() throws {
     let shop = try Workshop()
     let client = try shop.pair("client", hosts: ["node1"], commonName: "alice")
     func refusal(_ change: (inout TLSSettings) -> Void) throws -> String? {
@@ -281,7 +290,8 @@ private let revocationOf1234 = """
     }
   }
 
-  @Test func `A revoked serial is refused, from the moment the list says so`() throws {
+  @Test("a revoked serial is refused, from the moment the list says so")
+  func revokedSerialRefused() throws {
     let shop = try Workshop()
     var settings = try shop.pair("server")
     settings.crlFile = shop.write("crl.pem", [])
@@ -297,7 +307,8 @@ private let revocationOf1234 = """
     #expect(errors.client != nil)
   }
 
-  @Test func `A replaced pair serves the next connection; a broken one does not`() throws {
+  @Test("a replaced pair serves the next connection; a broken one does not")
+  func replacedPairServesNext() throws {
     let shop = try Workshop()
     let server = try TLSContext(.server, shop.openServer())
     var failures: [TLSError] = []
@@ -326,7 +337,8 @@ private let revocationOf1234 = """
     #expect(serial() == [0x79])
   }
 
-  @Test func `Settings that cannot work are refused at start, with file and reason`() throws {
+  @Test("settings that cannot work are refused at start, with file and reason")
+  func settingsCannotWorkRefused() throws {
     let shop = try Workshop()
     func failure(_ settings: TLSSettings) -> String? {
       do throws(TLSError) {
@@ -349,7 +361,8 @@ private let revocationOf1234 = """
     #expect(failure(settings) == "unexpected TLS cipher suite \"foo\"")
   }
 
-  @Test func `Cipher suites are chosen by Go's names`() throws {
+  @Test("cipher suites are chosen by Go's names")
+  func cipherSuitesChosenGo() throws {
     let shop = try Workshop()
     var server = try shop.openServer()
     for suite in ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305"] {
@@ -358,7 +371,8 @@ private let revocationOf1234 = """
     }
   }
 
-  @Test func `Plain HTTP on a TLS port is recognised`() throws {
+  @Test("plain HTTP on a TLS port is recognised")
+  func plainHTTPTLSPort() throws {
     let shop = try Workshop()
     let session = try TLSContext(.server, shop.openServer()).session()
     let error = #expect(throws: TLSError.self) {
@@ -368,22 +382,26 @@ private let revocationOf1234 = """
   }
 
   /// The verdicts are those of Go's VerifyHostname.
-  @Test(arguments: [
-    ("a.local", "*.local", true), ("a.b.local", "*.local", false), ("local", "*.local", false),
-    ("a", "*", true),
-    ("a.b", "*", false), ("a.example.com", "a*.example.com", false),
-    ("a.b.example.com", "a.*.example.com", false),
-    ("Node1", "node1", true), ("node1.", "node1", true), ("node1", "node1.", false), ("node1.", "node1.", true),
-    ("node_1", "node_1", true), ("_a", "*", true), ("-a", "*", false), ("", "*", false),
-    ("10.0.0.1", "10.0.0.1", false), ("a b", "a b", true),
-  ])
-  func `Names of certificates match as in Go`(host: String, name: String, isGood: Bool) {
+  @Test(
+    "names of certificates match as in Go",
+    arguments: [
+      ("a.local", "*.local", true), ("a.b.local", "*.local", false), ("local", "*.local", false),
+      ("a", "*", true),
+      ("a.b", "*", false), ("a.example.com", "a*.example.com", false),
+      ("a.b.example.com", "a.*.example.com", false),
+      ("Node1", "node1", true), ("node1.", "node1", true), ("node1", "node1.", false),
+      ("node1.", "node1.", true),
+      ("node_1", "node_1", true), ("_a", "*", true), ("-a", "*", false), ("", "*", false),
+      ("10.0.0.1", "10.0.0.1", false), ("a b", "a b", true),
+    ])
+  func namesCertificatesMatchGo(host: String, name: String, isGood: Bool) {
     var certificate = PeerCertificate()
     certificate.dnsNames = [name]
     #expect(certificate.isGood(for: host) == isGood)
   }
 
-  @Test func `Addresses are compared as addresses`() {
+  @Test("addresses are compared as addresses")
+  func addressesComparedAddresses() {
     var certificate = PeerCertificate()
     certificate.ipAddresses = [[127, 0, 0, 1], Bytes(repeating: 0, count: 15) + [1]]
     for host in ["127.0.0.1", "[::1]", "::1", "0:0::1", "::ffff:127.0.0.1"] {
@@ -395,7 +413,8 @@ private let revocationOf1234 = """
         == "x509: certificate is valid for 127.0.0.1, ::1, not 10.0.0.1")
   }
 
-  @Test func `PEM is read as Go reads it`() {
+  @Test("PEM is read as Go reads it")
+  func pemReadGoReads() {
     let file = """
       some text
       -----BEGIN EC PARAMETERS-----
@@ -416,7 +435,8 @@ private let revocationOf1234 = """
     #expect(blocks.map(\.isEncrypted) == [false, true] && blocks.last?.bytes == [0, 0, 0, 0])
   }
 
-  @Test func `A key that is encrypted, or another's, is named as that`() throws {
+  @Test("a key that is encrypted, or another's, is named as that")
+  func keyEncrypted() throws {
     let shop = try Workshop()
     func failure(_ settings: TLSSettings) -> TLSError? {
       do throws(TLSError) {
@@ -436,7 +456,8 @@ private let revocationOf1234 = """
     #expect(failure(settings)?.reason.hasSuffix("PEM inputs may have been switched") == true)
   }
 
-  @Test func `A self-signed pair is made once and used again`() throws {
+  @Test("a self-signed pair is made once and used again")
+  func selfSignedPairMade() throws {
     let shop = try Workshop()
     let directory = "\(shop.path)/fixtures/peer"
     defer {
@@ -456,7 +477,8 @@ private let revocationOf1234 = """
     #expect(wire.client.peer?.ipAddresses == [[127, 0, 0, 1]] && wire.client.peer?.dnsNames == ["node1"])
   }
 
-  @Test func `A self-signed pair is valid for the given years`() throws {
+  @Test("a self-signed pair is valid for the given years")
+  func selfSignedPairValid() throws {
     let shop = try Workshop()
     let directory = "\(shop.path)/long"
     defer {
@@ -468,7 +490,8 @@ private let revocationOf1234 = """
     #expect(abs(end - Int64(time(nil)) - 50 * 365 * 86_400) < 60)
   }
 
-  @Test func `The origin of a peer is compared with its certificate as etcd does`() {
+  @Test("the origin of a peer is compared with its certificate as etcd does")
+  func originPeerComparedCertificate() {
     var peer = PeerCertificate()
     #expect(peer.check(address: [1, 2, 3, 4], text: "1.2.3.4") == .accepted)
     peer.ipAddresses = [[10, 0, 0, 1]]
@@ -488,7 +511,8 @@ private let revocationOf1234 = """
         + "(certificate \"member\", serial number 01af)")
   }
 
-  @Test func `A certificate with a common name may be unwanted, also one that comes later`() throws {
+  @Test("a certificate with a common name may be unwanted, also one that comes later")
+  func certificateCommonNameUnwanted() throws {
     let shop = try Workshop()
     var settings = try shop.pair("client", commonName: "alice")
     settings.requiresEmptyCN = true

@@ -14,7 +14,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
 }
 
 @Suite struct LogSinkTests {
-  @Test("A line goes to every file, and files are appended to")
+  @Test("a line goes to every file, and files are appended to")
   func files() throws {
     let directory = try TemporaryDirectory()
     let paths = ["a.log", "b.log"].map { directory.path + "/" + $0 }
@@ -29,7 +29,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     for name in ["a.log", "b.log"] { #expect(try directory.read(name) == line(1) + line(2)) }
   }
 
-  @Test("With --log-format=console, a line has columns and ends with its fields")
+  @Test("with --log-format=console, a line has columns and ends with its fields")
   func console() throws {
     let directory = try TemporaryDirectory()
     var settings = zapSettings([directory.path + "/a.log"])
@@ -43,7 +43,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
       try directory.read("a.log") == "\(begin)\tinfo\tp\tm\n\(begin)\twarn\tp\tm\t{\"a\": \"b\", \"c\": 1}\n")
   }
 
-  @Test("The level can be changed while the log runs")
+  @Test("the level can be changed while the log runs")
   func level() throws {
     let directory = try TemporaryDirectory()
     let sink = try DescriptorLogSink(zapSettings([directory.path + "/a.log"]))
@@ -55,7 +55,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     #expect(try directory.read("a.log").isEmpty)
   }
 
-  @Test("Packages may have levels of their own")
+  @Test("packages may have levels of their own")
   func packageLevels() throws {
     var settings = Settings.defaults
     settings.logPackageLevels = "raft=ERROR"
@@ -64,7 +64,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     #expect(sink.accepts(.info, package: "etcdserver"))
   }
 
-  @Test("A file that cannot be opened is refused with its name")
+  @Test("a file that cannot be opened is refused with its name")
   func unopenable() throws {
     let name = "/nonexistent-directory/a.log"
     #expect(
@@ -73,7 +73,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     ) { try DescriptorLogSink(zapSettings([name])) }
   }
 
-  @Test("After a renaming, lines go to a new file of the old name")
+  @Test("after a renaming, lines go to a new file of the old name")
   func reopens() throws {
     let directory = try TemporaryDirectory()
     let sink = try DescriptorLogSink(zapSettings([directory.path + "/a.log"]))
@@ -88,7 +88,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     #expect(new.contains("after") && !new.contains("renamed"))
   }
 
-  @Test("Lines of several threads do not mix")
+  @Test("lines of several threads do not mix")
   func threads() throws {
     let directory = try TemporaryDirectory()
     let sink = try DescriptorLogSink(zapSettings([directory.path + "/a.log"]))

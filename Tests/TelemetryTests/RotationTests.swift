@@ -23,7 +23,7 @@ import Testing
     return rotation
   }
 
-  @Test("A line that would overfill the file begins a new one, and the old one keeps its lines")
+  @Test("a line that would overfill the file begins a new one, and the old one keeps its lines")
   func full() throws {
     let folder = try Folder()
     try "before\n".write(toFile: folder.path + "/a.log", atomically: false, encoding: .utf8)
@@ -39,7 +39,7 @@ import Testing
     #expect(try folder.text(old[0]).contains(old.count == 1 ? "5\n" : "before\n1234\n"))
   }
 
-  @Test("Old files beyond the count or the age are removed, the others compressed; other files stay")
+  @Test("old files beyond the count or the age are removed, the others compressed; other files stay")
   func tidy() throws {
     let folder = try Folder()
     let name = "\(folder.path)/etcd.log"
@@ -74,7 +74,7 @@ import Testing
     unpack.waitUntilExit()
   }
 
-  @Test("The names of old files may hold the local time")
+  @Test("the names of old files may hold the local time")
   func localTime() throws {
     let folder = try Folder()
     let name = "\(folder.path)/log"

@@ -55,7 +55,8 @@ import Testing
     func run(until isTrue: () -> Bool) { loop.turns(until: isTrue) }
   }
 
-  @Test func `open requests are counted over all connections of a client`() throws {
+  @Test("open requests are counted over all connections of a client")
+  func openRequestLimit() throws {
     var settings = ClientPortSettings()
     settings.maxOpenRequestsPerClient = 2
     let setup = try Setup(settings)
@@ -72,7 +73,8 @@ import Testing
     #expect(setup.statuses == [503, 200, 200])
   }
 
-  @Test func `a trusted proxy names the clients that have the limits`() throws {
+  @Test("a trusted proxy names the clients that have the limits")
+  func trustedProxyNamesClients() throws {
     for isTrusted in [true, false] {
       var settings = ClientPortSettings()
       settings.maxOpenRequestsPerClient = 1
@@ -96,7 +98,8 @@ import Testing
     }
   }
 
-  @Test func `the client is the last address that no trusted proxy has`() {
+  @Test("the client is the last address that no trusted proxy has")
+  func forwardedAddress() {
     var settings = ClientPortSettings()
     settings.trustedProxies = ["10.0.0.0/8", "fd00::1"]
     let forwarded = ForwardedClient(settings)
@@ -116,7 +119,8 @@ import Testing
     #expect(!ForwardedClient(ClientPortSettings()).isProxy(.ip([10, 0, 0, 1], port: 5)))
   }
 
-  @Test func `a client has as many requests at once as in a second, and a new connection does not change that`()
+  @Test("a client has as many requests at once as in a second, and a new connection does not change that")
+  func requestRate()
     throws
   {
     var settings = ClientPortSettings()

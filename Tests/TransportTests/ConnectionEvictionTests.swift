@@ -18,7 +18,8 @@ private final class Newcomer: EvictableConnection {
 }
 
 @Suite struct ConnectionEvictionTests {
-  @Test func `A connection is not evicted before its first bytes could be read`() {
+  @Test("a connection is not evicted before its first bytes could be read")
+  func newConnectionStays() {
     let loop = EventLoop()
     let budget = ConnectionBudget(limit: 1)
     loop.turn(waits: false)

@@ -61,8 +61,10 @@ import Testing
     func callDrained(_ call: HTTP.Call) {}
   }
 
-  @Test(arguments: [false, true], [ClientConnection.Version.http1, .http2])
-  func `no byte is lost while connections move there and back`(
+  @Test(
+    "no byte is lost while connections move there and back",
+    arguments: [false, true], [ClientConnection.Version.http1, .http2])
+  func movingConnections(
     isSecure: Bool, version: ClientConnection.Version
   )
     throws
@@ -135,7 +137,8 @@ import Testing
     func exchangeDrained(_ exchange: Exchange) {}
   }
 
-  @Test func `a client that resets its connection in the middle of a reply is noticed`() throws {
+  @Test("a client that resets its connection in the middle of a reply is noticed")
+  func resetDuringReply() throws {
     let loop = EventLoop()
     let free = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let address = free.address
@@ -186,7 +189,8 @@ import Testing
     withExtendedLifetime(watch) {}
   }
 
-  @Test func `threads are used for many clients, and left alone where processors are short`() {
+  @Test("threads are used for many clients, and left alone where processors are short")
+  func threadUse() {
     var now = Instant(nanoseconds: 1_000_000_000)
     var waited = TimeSpan.milliseconds(500)
     var use = ThreadUse(at: now)

@@ -4,7 +4,7 @@ import Testing
 import Transport
 
 @Suite struct TLSSetupTests {
-  @Test("A secure port for metrics alone needs the pair of the client ports")
+  @Test("a secure port for metrics alone needs the pair of the client ports")
   func metricsWithoutPair() throws {
     var settings = Settings.defaults
     settings.listenClientURLs = try EndpointURL.uniqueList(parsing: "http://127.0.0.1:1")
