@@ -158,7 +158,7 @@ private let revocationOf1234 = """
   }
 
   @Test("protocols are chosen by the server's preference, and may be missing")
-  func protocolsChosenServerPreference() throws {
+  func protocolChoice() throws {
     let shop = try Workshop()
     let server = try shop.openServer()
     for (offer, chosen) in [(["http/1.1"], "http/1.1"), (["http/1.1", "h2"], "h2"), (["spdy"], ""), ([], "")] {
@@ -175,7 +175,7 @@ private let revocationOf1234 = """
     arguments: [
       ("localhost", true), ("127.0.0.1", true), ("[::1]", true), ("other", false), ("127.0.0.2", false),
     ])
-  func serverGoodHostDialled(host: String, isGood: Bool) throws {
+  func dialledHost(host: String, isGood: Bool) throws {
     let shop = try Workshop()
     let wire = try Wire(shop.openServer(), shop.plainClient, host: host)
     let errors = wire.run()
@@ -187,7 +187,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a server nobody vouches for is refused, and hears it")
-  func serverNobodyVouchesRefused() throws {
+  func untrustedServer() throws {
     let shop = try Workshop()
     let other = try Workshop()
     let errors = try Wire(other.openServer(), shop.plainClient).run()
@@ -225,7 +225,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a client learns why a server hangs up on it", arguments: [TLSSettings.Version.tls12, nil])
-  func clientLearnsWhyServer(
+  func causesOfRefusal(
     newest: TLSSettings.Version?
   ) throws {
     let shop = try Workshop()
@@ -248,7 +248,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a file of trusted certificates may hold any link of the chain")
-  func fileTrustedCertificatesHold() throws {
+  func trustedLinks() throws {
     let shop = try Workshop()
     var maker = CertificateMaker()
     maker.commonName = "between"
@@ -267,8 +267,23 @@ private let revocationOf1234 = """
     #expect(try Wire(server, shop.plainClient).run() == (nil, nil))
   }
 
+  @Test("a chain is found behind an authority that leads nowhere")
+  func secondPath() throws {
+    let (shop, retired) = (try Workshop(), try Workshop())
+    let between = try CertificateMaker(commonName: "between", isAuthority: true).make(issuer: retired.authority)
+    let deadEnd = between.certificatePEM
+    try between.sign(by: shop.authority)
+    var server = try shop.pair("server", issuer: between)
+    server.trustedCAFile = ""
+    let leaf = try readFile(server.certFile)
+    shop.write("server.pem", leaf + deadEnd)
+    #expect(try Wire(server, shop.plainClient).run().client?.cause == .unknownAuthority)
+    shop.write("server.pem", leaf + deadEnd + between.certificatePEM)
+    #expect(try Wire(server, shop.plainClient).run() == (nil, nil))
+  }
+
   @Test("a common name or host may be demanded")
-  func commonNameHostDemanded() throws {
+  func allowedNames() throws {
     let shop = try Workshop()
     let client = try shop.pair("client", hosts: ["node1"], commonName: "alice")
     func refusal(_ change: (inout TLSSettings) -> Void) throws -> String? {
@@ -308,7 +323,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a replaced pair serves the next connection; a broken one does not")
-  func replacedPairServesNext() throws {
+  func replacedPair() throws {
     let shop = try Workshop()
     let server = try TLSContext(.server, shop.openServer())
     var failures: [TLSError] = []
@@ -338,7 +353,7 @@ private let revocationOf1234 = """
   }
 
   @Test("settings that cannot work are refused at start, with file and reason")
-  func settingsCannotWorkRefused() throws {
+  func badSettings() throws {
     let shop = try Workshop()
     func failure(_ settings: TLSSettings) -> String? {
       do throws(TLSError) {
@@ -362,7 +377,7 @@ private let revocationOf1234 = """
   }
 
   @Test("cipher suites are chosen by Go's names")
-  func cipherSuitesChosenGo() throws {
+  func cipherSuites() throws {
     let shop = try Workshop()
     var server = try shop.openServer()
     for suite in ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305"] {
@@ -372,7 +387,7 @@ private let revocationOf1234 = """
   }
 
   @Test("plain HTTP on a TLS port is recognised")
-  func plainHTTPTLSPort() throws {
+  func plainHTTP() throws {
     let shop = try Workshop()
     let session = try TLSContext(.server, shop.openServer()).session()
     let error = #expect(throws: TLSError.self) {
@@ -394,14 +409,14 @@ private let revocationOf1234 = """
       ("node_1", "node_1", true), ("_a", "*", true), ("-a", "*", false), ("", "*", false),
       ("10.0.0.1", "10.0.0.1", false), ("a b", "a b", true),
     ])
-  func namesCertificatesMatchGo(host: String, name: String, isGood: Bool) {
+  func hostNames(host: String, name: String, isGood: Bool) {
     var certificate = PeerCertificate()
     certificate.dnsNames = [name]
     #expect(certificate.isGood(for: host) == isGood)
   }
 
   @Test("addresses are compared as addresses")
-  func addressesComparedAddresses() {
+  func addresses() {
     var certificate = PeerCertificate()
     certificate.ipAddresses = [[127, 0, 0, 1], Bytes(repeating: 0, count: 15) + [1]]
     for host in ["127.0.0.1", "[::1]", "::1", "0:0::1", "::ffff:127.0.0.1"] {
@@ -414,7 +429,7 @@ private let revocationOf1234 = """
   }
 
   @Test("PEM is read as Go reads it")
-  func pemReadGoReads() {
+  func pemBlocks() {
     let file = """
       some text
       -----BEGIN EC PARAMETERS-----
@@ -436,7 +451,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a key that is encrypted, or another's, is named as that")
-  func keyEncrypted() throws {
+  func unusableKeys() throws {
     let shop = try Workshop()
     func failure(_ settings: TLSSettings) -> TLSError? {
       do throws(TLSError) {
@@ -457,7 +472,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a self-signed pair is made once and used again")
-  func selfSignedPairMade() throws {
+  func selfSignedPair() throws {
     let shop = try Workshop()
     let directory = "\(shop.path)/fixtures/peer"
     defer {
@@ -478,7 +493,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a self-signed pair is valid for the given years")
-  func selfSignedPairValid() throws {
+  func selfSignedYears() throws {
     let shop = try Workshop()
     let directory = "\(shop.path)/long"
     defer {
@@ -491,7 +506,7 @@ private let revocationOf1234 = """
   }
 
   @Test("the origin of a peer is compared with its certificate as etcd does")
-  func originPeerComparedCertificate() {
+  func originOfPeer() {
     var peer = PeerCertificate()
     #expect(peer.check(address: [1, 2, 3, 4], text: "1.2.3.4") == .accepted)
     peer.ipAddresses = [[10, 0, 0, 1]]
@@ -512,7 +527,7 @@ private let revocationOf1234 = """
   }
 
   @Test("a certificate with a common name may be unwanted, also one that comes later")
-  func certificateCommonNameUnwanted() throws {
+  func unwantedCommonName() throws {
     let shop = try Workshop()
     var settings = try shop.pair("client", commonName: "alice")
     settings.requiresEmptyCN = true

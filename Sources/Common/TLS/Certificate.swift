@@ -98,10 +98,7 @@ extension PeerCertificate {
       return
     }
     let stack = OpaquePointer(names)
-    for index in 0..<max(0, OPENSSL_sk_num(stack)) {
-      guard let entry = OPENSSL_sk_value(stack, index)?.assumingMemoryBound(to: GENERAL_NAME.self) else {
-        continue
-      }
+    for entry in elements(ofStack: stack).map({ $0.assumingMemoryBound(to: GENERAL_NAME.self) }) {
       switch entry.pointee.type {
       case GEN_DNS: dnsNames.append(String(utf8: Self.bytes(entry.pointee.d.dNSName)))
       case GEN_IPADD:

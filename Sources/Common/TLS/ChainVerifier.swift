@@ -4,9 +4,12 @@ import COpenSSL
 /// Verifies the certificate chain of a peer with the same result as Go's crypto/x509 (Verify of Go 1.19, with which etcd 3.4 is
 /// built).
 ///
-/// OpenSSL's own verification differs in both directions. It requires key usages that Go ignores, a self-signed root, and keys of
-/// 2048 bits. It tries only one of two authorities with the same name. And it lets an authority for servers sign certificates of
-/// clients.
+/// OpenSSL checks the signatures. Its `X509_verify_cert` cannot do the rest, whatever its flags and callbacks:
+/// - It follows one path and does not try another. So it refuses a good chain if the peer first sends an older certificate
+///   of the same authority, as happens while authorities are replaced.
+/// - It applies name constraints to the common name too, and does not let a URI constraint cover subdomains.
+/// - It accepts what Go refuses: SHA-224, and critical constraints on policies and directory names.
+/// - It requires key usages that Go ignores, and lets an authority for servers sign certificates of clients.
 struct ChainVerifier {
   /// The role of the peer.
   let purpose: ParsedCertificate.Purpose

@@ -43,12 +43,7 @@ final class GeneratedPair {
   var keyPEM: Bytes { pem { PEM_write_bio_PrivateKey_traditional($0, key, nil, nil, 0, nil, nil) } }
 
   private func pem(_ write: (OpaquePointer) -> Int32) -> Bytes {
-    guard let bio = BIO_new(BIO_s_mem()) else { broken("OpenSSL gave no memory BIO") }
-    defer { BIO_free(bio) }
-    invariant(write(bio) == 1, "OpenSSL could not write PEM")
-    var bytes = Bytes(repeating: 0, count: BIO_ctrl_pending(bio))
-    BIO_read(bio, &bytes, Int32(bytes.count))
-    return bytes
+    writtenBytes { invariant(write($0) == 1, "OpenSSL could not write PEM") }
   }
 
   private static func makeKey(_ curve: String) -> OpaquePointer? {

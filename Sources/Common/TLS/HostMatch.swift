@@ -2,7 +2,7 @@ import Base
 import Glibc
 
 // Checks if a certificate is valid for a host. As Go: crypto/x509, VerifyHostname. The common name does not count, and a star
-// stands for the whole first label.
+// stands for the whole first label. OpenSSL's `X509_check_host` differs: its star needs two further labels.
 extension PeerCertificate {
   /// `host` is a name, or an address with or without brackets.
   func isGood(for host: String) -> Bool {

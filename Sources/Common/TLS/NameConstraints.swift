@@ -25,10 +25,8 @@ struct NameConstraints {
 
   private mutating func read(_ stack: OpaquePointer?) throws(TLSError) -> Subtrees {
     var found = Subtrees()
-    for index in 0..<max(0, OPENSSL_sk_num(stack)) {
-      guard let entry = OPENSSL_sk_value(stack, index)?.assumingMemoryBound(to: GENERAL_SUBTREE.self),
-        let name = entry.pointee.base
-      else { continue }
+    for entry in elements(ofStack: stack) {
+      guard let name = entry.assumingMemoryBound(to: GENERAL_SUBTREE.self).pointee.base else { continue }
       switch name.pointee.type {
       case GEN_DNS: found.domains.append(String(utf8: PeerCertificate.bytes(name.pointee.d.dNSName)))
       case GEN_EMAIL: found.emails.append(String(utf8: PeerCertificate.bytes(name.pointee.d.rfc822Name)))

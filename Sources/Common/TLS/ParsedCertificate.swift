@@ -88,14 +88,9 @@ final class ParsedCertificate: @unchecked Sendable {
   var issuerTitle: String { goQuoted(Self.text(X509_get_issuer_name(pointer))) }
 
   private static func text(_ name: OpaquePointer?) -> String {
-    guard let bio = BIO_new(BIO_s_mem()) else { return "" }
-    defer { BIO_free(bio) }
     // As RFC 2253, but with plain UTF-8 and in the certificate's order.
     let flags = UInt(XN_FLAG_SEP_COMMA_PLUS) | UInt(ASN1_STRFLGS_ESC_CTRL) | UInt(ASN1_STRFLGS_UTF8_CONVERT)
-    X509_NAME_print_ex(bio, name, 0, flags)
-    var bytes = Bytes(repeating: 0, count: min(BIO_ctrl_pending(bio), 256))
-    BIO_read(bio, &bytes, Int32(bytes.count))
-    return String(utf8: bytes)
+    return String(utf8: writtenBytes { X509_NAME_print_ex($0, name, 0, flags) }.prefix(256))
   }
 
   func isSame(as other: ParsedCertificate) -> Bool { X509_cmp(pointer, other.pointer) == 0 }
@@ -158,8 +153,8 @@ final class ParsedCertificate: @unchecked Sendable {
     guard let value = try value(certificate, NID_ext_key_usage) else { return nil }
     let stack = OpaquePointer(value)
     defer { EXTENDED_KEY_USAGE_free(stack) }
-    let found = (0..<max(0, OPENSSL_sk_num(stack))).map { index -> Purpose in
-      switch OBJ_obj2nid(OPENSSL_sk_value(stack, index).map { OpaquePointer($0) }) {
+    let found = elements(ofStack: stack).map { usage -> Purpose in
+      switch OBJ_obj2nid(OpaquePointer(usage)) {
       case NID_server_auth: .server
       case NID_client_auth: .client
       case NID_anyExtendedKeyUsage: .any

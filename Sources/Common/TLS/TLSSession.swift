@@ -234,11 +234,8 @@ extension TLSSession {
   private func verify(_ store: OpaquePointer) throws(TLSError) {
     guard let shown = X509_STORE_CTX_get0_cert(store) else { throw .malformed }
     let leaf = try ParsedCertificate(sharing: shown)
-    var sent: [ParsedCertificate] = []
-    let stack = X509_STORE_CTX_get0_untrusted(store)
-    for index in 0..<max(0, OPENSSL_sk_num(stack)) {
-      guard let value = OPENSSL_sk_value(stack, index) else { continue }
-      sent.append(try ParsedCertificate(sharing: OpaquePointer(value)))
+    let sent: [ParsedCertificate] = try elements(ofStack: X509_STORE_CTX_get0_untrusted(store)).map {
+      certificate throws(TLSError) in try ParsedCertificate(sharing: OpaquePointer(certificate))
     }
     try checkChain(leaf, sent, store)
     try checkAllowed(leaf.names)

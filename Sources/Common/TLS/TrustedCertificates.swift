@@ -31,9 +31,7 @@ enum TrustedCertificates: Sendable {
       isIssuer ? X509_get_issuer_name(certificate.pointer) : X509_get_subject_name(certificate.pointer)
     guard let stack = X509_STORE_CTX_get1_certs(store, name) else { return [] }
     defer { OPENSSL_sk_free(stack) }
-    return (0..<max(0, OPENSSL_sk_num(stack))).compactMap { index in
-      OPENSSL_sk_value(stack, index).flatMap { try? ParsedCertificate(adopting: OpaquePointer($0)) }
-    }
+    return elements(ofStack: stack).compactMap { try? ParsedCertificate(adopting: OpaquePointer($0)) }
   }
 
   /// Installs the trusted certificates in `context`. Servers also send their names to clients, which choose a certificate by
