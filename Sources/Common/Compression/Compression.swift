@@ -4,7 +4,8 @@ import Glibc
 
 // Compression: gzip, for gRPC messages and for old log files.
 //
-// It may import Base and zlib. It never produces more bytes than its caller allows.
+// It may import Base and zlib, and touches only the file that it is told to compress.
+// It never produces more bytes than its caller allows.
 
 package enum Gzip {
   package static let suffix: String = ".gz"
