@@ -2,15 +2,68 @@ import Foundation
 import Testing
 
 @Suite struct ModuleTests {
+  private static let libraries = Project.modules.filter { !$0.isProgram }
+
+  @Test("imports point one way: Common, Discovery, Member, Proxy")
+  func arrows() throws {
+    let order: [Substring] = ["Common", "Discovery", "Member", "Proxy"]
+    var places: [String: Int] = [:]
+    for module in Self.libraries {
+      places[module.name] = try #require(
+        order.firstIndex(of: module.path.prefix { $0 != "/" }), "\(module.path)")
+    }
+    for module in Self.libraries {
+      for file in Project.files(of: module.name) {
+        for other in Project.imports(file) where places[other, default: 0] > places[module.name, default: 0] {
+          Issue.record("\(file.path) imports \(other)")
+        }
+      }
+    }
+  }
+
+  @Test(
+    "a module does not import what it must not know",
+    arguments: [
+      ("Base", ["Platform"]), ("Services", ["Raft", "Replica"]), ("API", ["Raft", "Peers", "Bootstrap"]),
+      ("Peers", ["API"]),
+    ])
+  func borders(module: String, others: [String]) {
+    #expect(Set(Project.files(of: module).flatMap(Project.imports)).intersection(others) == [])
+  }
+
+  @Test("no module has more than 8,000 lines, and Server no more than 5,000")
+  func sizes() {
+    for module in Project.modules {
+      let count = Project.files(of: module.name).filter { !$0.isGenerated }.map {
+        $0.text.utf8.count { $0 == 0x0A }
+      }.reduce(0, +)
+      #expect(count <= (module.name == "Server" ? 5_000 : 8_000), "\(module.name) has \(count) lines")
+    }
+  }
+
+  @Test("only its own folder names the library of the store")
+  func store() {
+    let naming = Project.files.filter { $0.path.hasPrefix("Sources/") && $0.holds("LMDB") }.map(\.path)
+    #expect(!naming.isEmpty && naming.filter { !$0.hasPrefix("Sources/Member/Storage/LMDB/") } == [])
+  }
+
+  @Test("ARCHITECTURE.md names the folder of every module")
+  func table() throws {
+    let page = try #require(Project.files.first { $0.path == "ARCHITECTURE.md" })
+    for module in Self.libraries {
+      #expect(page.holds("[\(module.name)](Sources/\(module.path))"), "\(module.name)")
+    }
+  }
+
   @Test(
     "a C library is imported by one module",
     arguments: [
       ("CLibevent", ["Sources/Common/Event/"]),
       ("COpenSSL", ["Sources/Common/TLS/", "Sources/Member/Storage/"]), ("CLibcurl", ["Sources/Common/Fetch/"]),
-      ("CLMDB", ["Sources/Member/Storage/Backend/"]), ("CLibyaml", ["Sources/Common/Config/"]),
-      ("CCrypt", ["Sources/Member/Server/"]), ("CZlib", ["Sources/Common/Compression/"]),
+      ("CLMDB", ["Sources/Member/Storage/LMDB/"]), ("CLibyaml", ["Sources/Common/Config/"]),
+      ("CCrypt", ["Sources/Member/API/Auth/"]), ("CZlib", ["Sources/Common/Compression/"]),
     ])
-  func libraries(library: String, folders: [String]) {
+  func systemLibraries(library: String, folders: [String]) {
     for file in Project.sources
     where file.lines.contains(where: { Project.code($0).hasSuffix("import \(library)") }) {
       #expect(folders.contains { file.path.hasPrefix($0) }, "\(file.path) imports \(library)")
@@ -26,17 +79,13 @@ import Testing
     ]
     let files = Project.files(of: module)
     for word in words { #expect(Project.places(files, [word]) { $0.contains(word) } == [], "\(word)") }
-    // Only Base's `Thread` may create a thread.
-    let others = files.filter { $0.name != "Thread.swift" }
-    #expect(
-      Project.places(others, [" Thread(", "pthread_create"]) {
-        $0.contains(" Thread(") || $0.contains("pthread_create")
-      } == [])
+    // It has the threads.
+    #expect(!files.flatMap(Project.imports).contains("Platform"))
   }
 
   @Test(
     "the first file of every module says what it is for, what it may import and never does",
-    arguments: Project.modules.map(\.name))
+    arguments: libraries.map(\.name))
   func page(module: String) throws {
     let files = Project.files(of: module)
     let page = try #require(files.first { $0.name == "\(module).swift" }, "no \(module).swift")

@@ -47,28 +47,27 @@ enum Project {
   static var swift: [File] { files.filter { $0.path.hasSuffix(".swift") } }
   static var sources: [File] { swift.filter { $0.path.hasPrefix("Sources/") } }
 
-  /// The modules and their folders.
-  static let modules: [(name: String, path: String)] = [
-    ("Base", "Common/Base"), ("Wire", "Common/Wire"),
-    ("Diagnosis", "Common/Diagnosis"), ("Config", "Common/Config"), ("Event", "Common/Event"),
-    ("TLS", "Common/TLS"), ("HTTP", "Common/HTTP"), ("Console", "Common/Console"),
-    ("Transport", "Common/Transport"),
-    ("Telemetry", "Common/Telemetry"),
-    ("Client", "Common/Client"), ("Tools", "Member/Tools"), ("Fetch", "Common/Fetch"),
-    ("Discovery", "Discovery"), ("Backup", "Member/Backup"),
-    ("Raft", "Member/Raft"), ("Storage", "Member/Storage"), ("StateMachine", "Member/StateMachine"),
-    ("Replica", "Member/Replica"), ("Services", "Member/Services"), ("Server", "Member/Server"),
-    ("Mirror", "Proxy/Mirror"),
-    ("Proxy", "Proxy"),
-  ]
+  /// The modules and programs of `Package.swift`, with their folders below `Sources`.
+  static let modules: [(name: String, path: String, isProgram: Bool)] =
+    (files.first { $0.path == "Package.swift" }?.text ?? "").matches(
+      of: /(module|program)\(\s*"(\w+)",\s*"([\w\/]+)"/
+    )
+    .map { (String($0.2), String($0.3), $0.1 == "program") }
   /// Bytes and values in, values out.
   static let pure: Set<String> = [
-    "Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "StateMachine", "Replica", "Mirror",
+    "Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "StateMachine", "Replica", "Mirror",
   ]
 
-  static func files(of module: String) -> [File] {
-    guard let path = modules.first(where: { $0.name == module })?.path else { return [] }
-    return sources.filter { $0.path.hasPrefix("Sources/\(path)/") }
+  /// A module's folder may be inside that of another.
+  private static let filesByModule: [String?: [File]] = Dictionary(grouping: sources) { file in
+    modules.filter { file.path.hasPrefix("Sources/\($0.path)/") }.max { $0.path.count < $1.path.count }?.name
+  }
+
+  static func files(of module: String) -> [File] { filesByModule[module] ?? [] }
+
+  /// The modules that a file imports.
+  static func imports(_ file: File) -> [String] {
+    file.lines.prefix(40).filter { $0.hasPrefix("import ") }.map { String($0.dropFirst(7)) }
   }
 
   /// The line without its comment.
@@ -88,7 +87,7 @@ enum Project {
 @Suite struct ProjectTests {
   @Test("the sources of every module are found")
   func found() {
-    #expect(Project.sources.count > 200)
+    #expect(Project.sources.count > 200 && Project.modules.count > 30)
     for module in Project.modules {
       #expect(!Project.files(of: module.name).isEmpty, "no files of \(module.name)")
     }

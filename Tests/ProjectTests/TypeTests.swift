@@ -22,19 +22,32 @@ import Testing
     }
   }
 
-  /// Most classes have fewer than fifteen. `Metrics` is exempt, since it only counts.
-  @Test("no class has more than thirty stored properties")
+  /// Most classes have fewer than fifteen.
+  @Test("a class with more than twenty stored properties gives its reason")
   func storedProperties() {
     for file in Project.sources where !file.isGenerated && file.holds("class ") {
       var name: Substring?
       var count = 0
+      var hasReason = false
       for line in file.lines {
-        if let type = TypeDeclaration(line) { (name, count) = (type.kind == "class" ? type.name : nil, 0) }
-        guard let name, name != "Metrics", line.hasPrefix("  "), !line.hasPrefix("   ") else { continue }
-        if Self.isStoredProperty(line) { count += 1 }
-        #expect(count <= 30, "\(file.path): \(name) is several things")
+        if let type = TypeDeclaration(line) {
+          (name, count) = (type.kind == "class" && !hasReason ? type.name : nil, 0)
+        }
+        hasReason = line.hasPrefix("///") && (hasReason || line.contains("Many properties:"))
+        guard let name, line.hasPrefix("  "), !line.hasPrefix("   "), Self.isStoredProperty(line) else {
+          continue
+        }
+        count += 1
+        #expect(count <= 20, "\(file.path): \(name) is several things")
       }
     }
+  }
+
+  @Test("no property of a member is filled in later and unwrapped by force")
+  func unwrapped() {
+    let files = Project.sources.filter { $0.path.hasPrefix("Sources/Member/") }
+    #expect(
+      Project.places(files, ["!\n"]) { $0.hasSuffix("!") && $0.contains("var ") && !$0.contains("=") } == [])
   }
 
   private static func isStoredProperty(_ line: Substring) -> Bool {
@@ -54,12 +67,10 @@ import Testing
     var visible: [Substring: Set<Substring>] = [:]
     var declared: [String: [(name: Substring, path: String)]] = [:]
     var imports: [String: Set<Substring>] = [:]
-    for file in Project.sources where !file.isGenerated {
-      // The last one: the folder of `Mirror` is inside that of `Proxy`.
-      let module = Project.modules.filter { file.path.hasPrefix("Sources/\($0.path)/") }.max {
-        $0.path.count < $1.path.count
-      }
-      guard let module = module?.name else { continue }
+    for (module, file) in Project.modules.flatMap({ module in
+      Project.files(of: module.name).map { (module.name, $0) }
+    })
+    where !file.isGenerated {
       for line in file.lines {
         if line.hasPrefix("import ") { imports[module, default: []].insert(line.dropFirst(7)) }
         guard let type = TypeDeclaration(line) else { continue }
