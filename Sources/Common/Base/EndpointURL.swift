@@ -104,6 +104,13 @@ package func addressBytes(_ text: String) -> Bytes? {
   return inet_pton(AF_INET6, text, &bytes) == 1 ? bytes : nil
 }
 
+/// The text of an address of 4 or 16 bytes.
+package func addressText(_ bytes: Bytes) -> String {
+  var buffer: [CChar] = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+  guard inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &buffer, socklen_t(buffer.count)) != nil else { return "?" }
+  return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+}
+
 /// The host of a URL as the system knows it: `fe80::1%25eth0` is `fe80::1%eth0`.
 package func decodingZone(_ host: String) -> String {
   host.hasSuffix("%25") ? host : host.replacing("%25", with: "%", maxReplacements: 1)

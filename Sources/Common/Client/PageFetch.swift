@@ -4,7 +4,7 @@ import HTTP
 import TLS
 import Wire
 
-/// Fetches one page of a member over HTTP/1.1. Pages have values that no RPC returns, such as the quota.
+/// Fetches one page of a member over HTTP/1.1. Pages have values that no RPC returns.
 package final class PageFetch {
   private let resolver: Resolver
   private let channel: Channel

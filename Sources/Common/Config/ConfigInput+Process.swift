@@ -14,24 +14,18 @@ extension ConfigInput {
 
   private static func readWholeFile(_ path: String) -> Result<Bytes, FileFailure> {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { return .failure(FileFailure("open \(path): \(reason(errno))")) }
+    guard descriptor >= 0 else { return .failure(FileFailure("open \(path): \(systemText(errno))")) }
     defer { close(descriptor) }
     // Stop beyond the bound: the YAML reader refuses a file that is larger than the bound.
     let (bytes, code) = BlockingIO.read(from: descriptor, limit: Limits.Input.configFileBytes + 1)
-    return code.map { .failure(FileFailure("read \(path): \(reason($0))")) } ?? .success(bytes)
-  }
-
-  /// The system's error text in Go's form: the first letter in lower case.
-  private static func reason(_ code: Int32) -> String {
-    let text = String(cString: strerror(code))
-    return text.prefix(1).lowercased() + text.dropFirst()
+    return code.map { .failure(FileFailure("read \(path): \(systemText($0))")) } ?? .success(bytes)
   }
 
   /// The local address of the default route. Connects a UDP socket and reads its own address; connecting sends nothing.
   /// As etcd 3.4: pkg/netutil/routes_linux.go, GetDefaultHost, which uses netlink instead.
   private static func defaultRouteAddress() -> DefaultHost {
     let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { return .none(reason: reason(errno)) }
+    guard descriptor >= 0 else { return .none(reason: systemText(errno)) }
     defer { close(descriptor) }
     var outside = sockaddr_in()
     outside.sin_family = sa_family_t(AF_INET)
@@ -49,7 +43,7 @@ extension ConfigInput {
     let named = withUnsafeMutablePointer(to: &own) { pointer in
       pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &length) }
     }
-    guard named == 0 else { return .none(reason: reason(errno)) }
+    guard named == 0 else { return .none(reason: systemText(errno)) }
     return .address(withUnsafeBytes(of: own.sin_addr) { $0.map { String($0) }.joined(separator: ".") })
   }
 }

@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// A system call that failed.
@@ -19,13 +20,4 @@ package struct EventError: Error, Equatable, Sendable, CustomStringConvertible {
     let reason = systemText(errno)
     return call.isEmpty ? "\(action): \(reason)" : "\(action): \(call): \(reason)"
   }
-}
-
-/// The system's text for an error number, its first letter small, as Go prints it.
-package func systemText(_ code: Int32) -> String {
-  if code == ETIMEDOUT { return "i/o timeout" }
-  guard let text = strerror(code) else { return "errno \(code)" }
-  let message = String(cString: text)
-  guard let first = message.first, message.dropFirst().first?.isUppercase != true else { return message }
-  return first.lowercased() + message.dropFirst()
 }

@@ -49,7 +49,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   package var host: String {
     switch kind {
     case .unix(let path): path
-    case .ip(let bytes, _, _): Self.text(bytes)
+    case .ip(let bytes, _, _): addressText(bytes)
     }
   }
 
@@ -69,13 +69,6 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     case .unix(let path): path
     case .ip(let bytes, let port, _): bytes.count == 4 ? "\(host):\(port)" : "[\(host)]:\(port)"
     }
-  }
-
-  private static func text(_ bytes: Bytes) -> String {
-    var buffer = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
-    let family = bytes.count == 4 ? AF_INET : AF_INET6
-    guard inet_ntop(family, bytes, &buffer, socklen_t(buffer.count)) != nil else { return "?" }
-    return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 }
 

@@ -13,6 +13,16 @@ package final class Timer {
     handle = EventHandle(loop, -1, 0, { _, _, context in withTarget(context, Timer.self) { $0.fire() } }, self)
   }
 
+  package convenience init(_ loop: EventLoop, after span: TimeSpan, _ fired: @escaping () -> Void) {
+    self.init(loop, fired)
+    once(after: span)
+  }
+
+  package convenience init(_ loop: EventLoop, every span: TimeSpan, _ fired: @escaping () -> Void) {
+    self.init(loop, fired)
+    every(span)
+  }
+
   /// Fires once after `span`; an earlier setting is replaced.
   package func once(after span: TimeSpan) {
     interval = nil

@@ -51,13 +51,7 @@ package struct PeerCertificate: Equatable, Sendable {
       + "(certificate \"\(commonName)\", serial number \(hex(serial)))"
   }
 
-  package var addressTexts: [String] { ipAddresses.map(Self.text) }
-
-  static func text(_ address: Bytes) -> String {
-    var buffer = [CChar](repeating: 0, count: 64)
-    guard inet_ntop(address.count == 4 ? AF_INET : AF_INET6, address, &buffer, 64) != nil else { return "?" }
-    return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-  }
+  package var addressTexts: [String] { ipAddresses.map(addressText) }
 }
 
 extension PeerCertificate {

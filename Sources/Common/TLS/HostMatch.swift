@@ -20,7 +20,7 @@ extension PeerCertificate {
   /// Go's error for a certificate that is not valid for `host`.
   func mismatch(with host: String) -> TLSError {
     let host = Self.withoutBrackets(host)
-    let names = Self.address(host) == nil ? dnsNames : ipAddresses.map(Self.text)
+    let names = Self.address(host) == nil ? dnsNames : ipAddresses.map(addressText)
     let reason =
       if !hasKnownNames, Self.matches(commonName.lowercased(), host.lowercased()[...].dropDot) {
         "x509: certificate relies on legacy Common Name field, use SANs instead"

@@ -49,7 +49,7 @@ struct NameConstraints {
     }
     for address in certificate.ipAddresses
     where !allows(address, \.ranges, { Self.isAddress(address, inside: $0) }) {
-      return "IP address " + goQuoted(PeerCertificate.text(address))
+      return "IP address " + goQuoted(addressText(address))
     }
     for email in certificate.emailAddresses where !allows(email, \.emails, { Self.isEmail(email, within: $0) })
     {

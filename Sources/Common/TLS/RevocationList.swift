@@ -41,7 +41,7 @@ struct RevocationList {
 /// Reads a file of at most `Limits.Input.certificateFileBytes`.
 func readFile(_ path: String) throws(TLSError) -> Bytes {
   let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-  guard descriptor >= 0 else { throw TLSError("open \(path): \(goText(errno))") }
+  guard descriptor >= 0 else { throw TLSError("open \(path): \(systemText(errno))") }
   defer { close(descriptor) }
   var bytes = Bytes()
   var chunk = Bytes(repeating: 0, count: 16 * 1024)
@@ -50,19 +50,11 @@ func readFile(_ path: String) throws(TLSError) -> Bytes {
     if count == 0 { return bytes }
     if count < 0 {
       if errno == EINTR { continue }
-      throw TLSError("read \(path): \(goText(errno))")
+      throw TLSError("read \(path): \(systemText(errno))")
     }
     bytes.append(contentsOf: chunk[..<count])
     if bytes.count > Limits.Input.certificateFileBytes { throw TLSError("file too large", file: path) }
   }
-}
-
-/// The system's error text with a lower-case first letter, as Go prints it.
-func goText(_ code: Int32) -> String {
-  guard let text = strerror(code).map({ String(cString: $0) }), let first = text.first else {
-    return "errno \(code)"
-  }
-  return first.lowercased() + text.dropFirst()
 }
 
 /// Identifies a version of a file. Changes when the file is replaced or written.

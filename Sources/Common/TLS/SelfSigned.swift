@@ -27,17 +27,17 @@ package enum SelfSigned {
     var made = path.hasPrefix("/") ? "/" : ""
     for part in path.split(separator: "/") {
       made += part
-      if mkdir(made, 0o700) != 0, errno != EEXIST { throw TLSError("mkdir \(made): \(goText(errno))") }
+      if mkdir(made, 0o700) != 0, errno != EEXIST { throw TLSError("mkdir \(made): \(systemText(errno))") }
       made += "/"
     }
   }
 
   private static func write(_ bytes: Bytes, to path: String, mode: mode_t) throws(TLSError) {
     let descriptor = cshim_open(path, O_WRONLY | O_CREAT | O_TRUNC, mode)
-    guard descriptor >= 0 else { throw TLSError("open \(path): \(goText(errno))") }
+    guard descriptor >= 0 else { throw TLSError("open \(path): \(systemText(errno))") }
     defer { close(descriptor) }
     guard Glibc.write(descriptor, bytes, bytes.count) == bytes.count, fsync(descriptor) == 0 else {
-      throw TLSError("write \(path): \(goText(errno))")
+      throw TLSError("write \(path): \(systemText(errno))")
     }
   }
 }

@@ -90,7 +90,7 @@ package final class TokenKey {
   private static func open(_ file: String) throws(TLSError) -> OpaquePointer {
     guard let bio = BIO_new_file(file, "r") else {
       ERR_clear_error()
-      throw TLSError("open \(file): \(goText(errno))")
+      throw TLSError("open \(file): \(systemText(errno))")
     }
     return bio
   }

@@ -52,7 +52,7 @@ final class LogOutput: Sendable {
     let path = path(of: name)
     let descriptor = Glibc.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
     if descriptor >= 0 { return descriptor }
-    let reason = String(cString: strerror(errno)).lowercased()
+    let reason = systemText(errno)
     throw LogSinkFailure(text: "couldn't open sink \(goQuoted(name)): open \(path): \(reason)")
   }
 

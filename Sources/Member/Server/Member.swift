@@ -36,7 +36,7 @@ final class Member {
   let services: ClientServices
   /// Nil without `--enable-v2`.
   let v2API: V2API?
-  let ports: Ports
+  let ports: MemberPorts
   let housekeeping: Housekeeping
   let certificates: CertificateWatch
   /// Nil without `--backup-dir`.
@@ -87,7 +87,7 @@ final class Member {
       settings.enableV2
       ? V2API(context, requests: requests, members: members, authorizer, peers.input.appendStats) : nil
 
-    ports = Ports(context)
+    ports = MemberPorts(context)
     ports.clients.onActivity = costs.record(client:requests:bytes:)
     housekeeping = Housekeeping(
       context, driver, requests, members, services, v2API, hashes, ports, peers, costs)

@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// A failed file operation: what was tried, the path, and the system's reason.
@@ -28,8 +29,7 @@ package struct DiskError: Error, Equatable, Sendable, CustomStringConvertible {
     if isLocked {
       return "\(path) is locked by another process: is another etcd running on this data directory?"
     }
-    let reason = String(cString: strerror(code))
-    let text = "\(reason.prefix(1).lowercased())\(reason.dropFirst()): \(operation.rawValue) \(path)"
+    let text = "\(systemText(code)): \(operation.rawValue) \(path)"
     return advice.map { "\(text) (\($0))" } ?? text
   }
 

@@ -31,7 +31,7 @@ final class Housekeeping {
   private let driver: ReplicaDriver
   private let services: ClientServices
   private let v2API: V2API?
-  private let ports: Ports
+  private let ports: MemberPorts
   private let leader: LeaderCalls
   private let costs: CostLog
   private let settings: Settings
@@ -40,7 +40,7 @@ final class Housekeeping {
 
   init(
     _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests, _ members: Reconfiguration,
-    _ services: ClientServices, _ v2API: V2API?, _ hashes: HashQueue, _ ports: Ports, _ peers: PeerNetwork,
+    _ services: ClientServices, _ v2API: V2API?, _ hashes: HashQueue, _ ports: MemberPorts, _ peers: PeerNetwork,
     _ costs: CostLog
   ) {
     self.driver = driver

@@ -19,7 +19,7 @@ import Transport
 import Wire
 
 /// The listeners of a member: for clients, for metrics and for other members.
-final class Ports {
+final class MemberPorts {
   /// Also serves the ports for metrics.
   let clients: HTTPServer
   /// Has a memory budget of its own: clients must not be able to end the links.
