@@ -1,7 +1,6 @@
 import Base
 import CShim
 import Event
-import Glibc
 import HTTP
 import Interfaces
 import Monitoring
@@ -159,58 +158,53 @@ final class SnapshotReceiver {
   ) -> String? {
     let index = snapshot.metadata.index
     let path = snapshots.databasePartPath(index: index)
-    let descriptor = cshim_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o600)
-    guard descriptor >= 0 else { return "open \(path): \(systemText(errno))" }
-    defer { close(descriptor) }
+    let disk: SystemDisk = SystemDisk()
+    do {
+      let file: any DiskFile = try disk.open(path, .create)
+      defer { file.close() }
+      try file.truncate(to: 0)
+      let size: Int = try copy(pieces, to: file, written: written)
+      let began: Instant = clock
+      try file.sync()
+      // Both checks come now: once the log has the snapshot, there is no way back.
+      let needed: Int64 = Int64(size) + Limits.Store.diskReserveBytes
+      if let free = try? disk.freeBytes(at: snapshots.directory), free < needed {
+        throw Problem(
+          description: "installing it takes \(needed) bytes, and \(free) are free in \(snapshots.directory)")
+      }
+      syncTime = clock - began
+      do { try SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: path))) } catch {
+        throw Problem(description: "it cannot be used: \(error)")
+      }
+      try snapshots.adoptDatabase(index: index)
+      return nil
+    } catch {
+      try? disk.remove(path)
+      return "\(error)"
+    }
+  }
+
+  /// Returns the size of the file.
+  private static func copy(_ pieces: Mailbox<Piece>, to file: any DiskFile, written: (Int) -> Void) throws
+    -> Int
+  {
+    var size: Int = 0
     while let waiting = pieces.waitForAll() {
       for piece in waiting {
         switch piece {
         case .bytes(let bytes):
-          if let problem = append(bytes, to: descriptor, path) { return remove(path, problem) }
+          try file.write(bytes, at: size)
+          size += bytes.count
           written(bytes.count)
-        case .giveUp: return remove(path, "the sender has gone")
-        case .end:
-          let began = clock
-          if fsync(descriptor) != 0 { return remove(path, "fsync \(path): \(systemText(errno))") }
-          if let problem = lackOfSpace(descriptor, snapshots.directory) { return remove(path, problem) }
-          syncTime = clock - began
-          // Check the file now: once the log has the snapshot, there is no way back.
-          do { try SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: path))) } catch {
-            return remove(path, "it cannot be used: \(error)")
-          }
-          do throws(SnapError) { try snapshots.adoptDatabase(index: index) } catch {
-            return remove(path, "\(error)")
-          }
-          return nil
+        case .giveUp: throw Problem(description: "the sender has gone")
+        case .end: return size
         }
       }
     }
-    return "stopped"
+    throw Problem(description: "stopped")
   }
 
-  /// Installing the file needs space for a store of that size. Checked now: once the log has the snapshot, there is no way
-  /// back.
-  private static func lackOfSpace(_ descriptor: Int32, _ directory: String) -> String? {
-    guard let free = try? SystemDisk().freeBytes(at: directory) else { return nil }
-    let needed = Int64(lseek(descriptor, 0, SEEK_END)) + Limits.Store.diskReserveBytes
-    return free < needed ? "installing it takes \(needed) bytes, and \(free) are free in \(directory)" : nil
-  }
-
-  private static func append(_ bytes: Bytes, to descriptor: Int32, _ path: String) -> String? {
-    var done = 0
-    while done < bytes.count {
-      let count = bytes[done...].withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-      if count < 0, errno == EINTR { continue }
-      guard count > 0 else { return "write \(path): \(systemText(errno))" }
-      done += count
-    }
-    return nil
-  }
-
-  private static func remove(_ path: String, _ problem: String) -> String {
-    unlink(path)
-    return problem
-  }
+  private struct Problem: Error, CustomStringConvertible { let description: String }
 
   // MARK: The end
 
