@@ -74,8 +74,7 @@ package final class Balancer {
     connectDue()
     if settings.preference.prefersNearest { measureOften() }
     if settings.checksHealth {
-      healthTimer = Timer(loop) { [weak self] in self?.checkHealth() }
-      healthTimer?.every(Limits.Client.healthInterval)
+      healthTimer = Timer(loop, every: Limits.Client.healthInterval) { [weak self] in self?.checkHealth() }
     }
   }
 
@@ -154,7 +153,7 @@ package final class Balancer {
   /// Fails the calls that have waited for longer than the settings allow.
   private func limitWaits() {
     guard waitTimer == nil, let limits = settings.connectWait else { return }
-    let timer = Timer(loop) { [weak self] in
+    waitTimer = Timer(loop, after: .milliseconds(100)) { [weak self] in
       guard let self else { return }
       waitTimer = nil
       let bound = loop.now - (ring.hasFailed ? limits.duringOutage : limits.longest)
@@ -163,8 +162,6 @@ package final class Balancer {
       for each in late { each.call.unreachable(outageStatus) }
       if !waiting.isEmpty { limitWaits() }
     }
-    timer.once(after: .milliseconds(100))
-    waitTimer = timer
   }
 
   private var outageStatus: RPCStatus {
@@ -200,9 +197,7 @@ package final class Balancer {
     guard !isClosed, settings.staysConnected || !waiting.isEmpty else { return }
     for index in ring.takeDue(at: loop.now) { channels[index].connect() }
     guard let next = ring.nextDeadline else { return }
-    let timer = Timer(loop) { [weak self] in self?.pump() }
-    timer.once(after: max(.zero, next - loop.now))
-    retryTimer = timer
+    retryTimer = Timer(loop, after: max(.zero, next - loop.now)) { [weak self] in self?.pump() }
   }
 
   /// Their weights depend on it.
@@ -230,12 +225,10 @@ package final class Balancer {
   }
 
   private func measureOften() {
-    let timer = Timer(loop) { [weak self] in
+    measuringTimer = Timer(loop, every: Limits.Client.measuringInterval) { [weak self] in
       guard let self else { return }
       for channel in channels where channel.isReady { measure(channel) }
     }
-    timer.every(Limits.Client.measuringInterval)
-    measuringTimer = timer
   }
 
   private func measure(_ channel: Channel) {

@@ -90,11 +90,9 @@ package final class Channel {
     settings.ioThreads = ioThreads
     connection = OutgoingConnection(
       to: endpoint.destination, settings, tls: tls, loop: loop, resolver: resolver, owner: self)
-    let timer = Timer(loop) { [unownedSelf] in
+    connectTimer = Timer(loop, after: Limits.Client.connectTimeout) { [unownedSelf] in
       unownedSelf.target?.end("connection error: desc = \"transport: timed out\"", .unreachable)
     }
-    timer.once(after: Limits.Client.connectTimeout)
-    connectTimer = timer
   }
 
   /// Ends without an event; open calls fail.
@@ -129,12 +127,10 @@ extension Channel: OutgoingConnectionOwner {
     didMeetTLS = isSecure
     failure = nil
     connectTimer = nil
-    let ticker = Timer(loop) { [unownedSelf] in
+    ticker = Timer(loop, every: .seconds(1)) { [unownedSelf] in
       guard let channel = unownedSelf.target else { return }
       channel.connection?.tick(at: channel.loop.now)
     }
-    ticker.every(.seconds(1))
-    self.ticker = ticker
     owner?.channelReady(self)
   }
 

@@ -33,9 +33,7 @@ package final class ConnectCheck: ChannelOwner {
           owner: self))
     }
     for channel in channels { channel.connect() }
-    let timer = Timer(loop) { [unowned self] in end() }
-    timer.once(after: Limits.Client.endpointCheckTime)
-    self.timer = timer
+    timer = Timer(loop, after: Limits.Client.endpointCheckTime) { [unowned self] in end() }
   }
 
   package func channelReady(_ channel: Channel) {

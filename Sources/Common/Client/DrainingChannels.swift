@@ -41,9 +41,7 @@ package final class DrainingChannels {
     guard channel.isReady, channel.callCount > 0 else { return channel.close() }
     places.append(Place(channel: channel, since: loop.now))
     guard timer == nil else { return }
-    let timer = Timer(loop) { [unowned self] in sweep() }
-    timer.every(.milliseconds(250))
-    self.timer = timer
+    timer = Timer(loop, every: .milliseconds(250)) { [unowned self] in sweep() }
   }
 
   /// Returns a draining channel to use, if the endpoint has a ready one.

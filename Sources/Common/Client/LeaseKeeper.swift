@@ -71,10 +71,9 @@ package final class LeaseKeeper {
   }
 
   private func later(_ span: TimeSpan, _ work: @escaping (LeaseKeeper) -> Void) -> Timer {
-    let timer = Timer(client.loop) { [weak self] in
+    let timer: Timer = Timer(client.loop, after: span) { [weak self] in
       if let self { work(self) }
     }
-    timer.once(after: span)
     return timer
   }
 

@@ -86,9 +86,7 @@ package final class RPC {
 
   func startTimer(_ loop: EventLoop) {
     guard let deadline = options.deadline else { return }
-    let timer = Timer(loop) { [weak self] in self?.deadlinePassed() }
-    timer.once(after: max(.zero, deadline - loop.now))
-    self.timer = timer
+    timer = Timer(loop, after: max(.zero, deadline - loop.now)) { [weak self] in self?.deadlinePassed() }
   }
 
   private func deadlinePassed() {

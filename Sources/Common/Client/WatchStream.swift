@@ -134,8 +134,6 @@ package final class WatchStream {
       for number in watches.keys.sorted() { end(number, failure.description) }
       return
     }
-    let timer = Timer(client.loop) { [weak self] in self?.reopen() }
-    timer.once(after: Limits.Client.retryInterval)
-    self.timer = timer
+    timer = Timer(client.loop, after: Limits.Client.retryInterval) { [weak self] in self?.reopen() }
   }
 }

@@ -29,9 +29,7 @@ package final class Connector {
     self.loop = loop
     self.addresses = addresses.reversed()
     self.done = done
-    let timer = Timer(loop) { [unowned self] in fail("connect", ETIMEDOUT, isLast: true) }
-    timer.once(after: timeout)
-    self.timer = timer
+    timer = Timer(loop, after: timeout) { [unowned self] in fail("connect", ETIMEDOUT, isLast: true) }
     loop.post { [weak self] in self?.tryNext() }
   }
 

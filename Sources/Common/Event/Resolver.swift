@@ -69,11 +69,10 @@ package final class Resolver {
     send(.addresses(host: name, port: port)) { [unowned self] reply in
       if case .addresses(let result) = reply { finish(result, host) }
     }
-    let timer = Timer(loop) { [unowned self] in
+    let timer: Timer = Timer(loop, after: Limits.Resolver.staleAfterTime) { [unowned self] in
       staleTimers[host] = nil
       if let stale = cache.staleValue(for: host, at: loop.now) { report(stale, host) }
     }
-    timer.once(after: Limits.Resolver.staleAfterTime)
     staleTimers[host] = timer
   }
 

@@ -11,11 +11,10 @@ package enum ProgramPages {
     release()
     // The first connections to members need much of the program, and an idle one does not need it again.
     var timer: Timer?
-    timer = Timer(loop) {
+    timer = Timer(loop, after: .milliseconds(500)) {
       release()
       loop.post { timer = nil }
     }
-    timer?.once(after: .milliseconds(500))
   }
 
   private static func release() {

@@ -46,7 +46,7 @@ package final class IdleConnections {
 
   private func sweepLater() {
     guard sweep == nil else { return }
-    let timer = Timer(loop) { [unowned self] in
+    sweep = Timer(loop, after: .seconds(1)) { [unowned self] in
       sweep = nil
       while let oldest = entries.first, loop.now - oldest.since >= Limits.Peer.idleTime {
         entries.removeFirst()
@@ -54,8 +54,6 @@ package final class IdleConnections {
       }
       if !entries.isEmpty { sweepLater() }
     }
-    timer.once(after: .seconds(1))
-    sweep = timer
   }
 }
 

@@ -81,14 +81,10 @@ package final class PeerCall {
     self.owner = owner
     self.reusesConnection = reusesConnection
     if let timeout {
-      let timer = Timer(dialer.loop) { [weak self] in self?.end("i/o timeout") }
-      timer.once(after: timeout)
-      deadline = timer
+      deadline = Timer(dialer.loop, after: timeout) { [weak self] in self?.end("i/o timeout") }
     }
     if let readTimeout {
-      let timer = Timer(dialer.loop) { [weak self] in self?.checkReads(readTimeout) }
-      timer.every(.seconds(1))
-      readTimer = timer
+      readTimer = Timer(dialer.loop, every: .seconds(1)) { [weak self] in self?.checkReads(readTimeout) }
     }
     if reusesConnection, let idle = dialer.idle.remove(for: url) { use(idle) } else { connect() }
   }

@@ -158,8 +158,7 @@ final class RegistryClient {
     note(
       .warning, "retry connecting to discovery service", LogField("reason", step), LogField("backoff", pause))
     var isOver = false
-    let timer = Timer(loop) { isOver = true }
-    timer.once(after: pause)
+    let timer: Timer = Timer(loop, after: pause) { isOver = true }
     while !isOver { loop.turn(waits: true) }
   }
 

@@ -52,8 +52,7 @@ final class HealthPages {
       running.cancel()
       done(status)
     }
-    timer = Timer(loop) { end(.timeout) }
-    timer?.once(after: Limits.Page.healthTimeout)
+    timer = Timer(loop, after: Limits.Page.healthTimeout) { end(.timeout) }
     proposer.awaitReadIndex(end)
   }
 

@@ -74,9 +74,9 @@ extension Member {
     guard let leaving = gracefulExit else { return }
     let isTransferred = !leaving.hasSuccessor || driver.leaderID != 0 && !driver.isLeader
     if isTransferred, leaving.graceTimer == nil {
-      let timer = Timer(loop) { [unowned self] in gracefulExit?.isGraceOver = true }
-      timer.once(after: Limits.Replica.transferGraceTime)
-      gracefulExit?.graceTimer = timer
+      gracefulExit?.graceTimer = Timer(loop, after: Limits.Replica.transferGraceTime) { [unowned self] in
+        gracefulExit?.isGraceOver = true
+      }
       // Tells clients to connect to another member. Their open requests still get replies.
       ports.clients.drain()
     }

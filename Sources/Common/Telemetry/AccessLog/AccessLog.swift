@@ -27,8 +27,7 @@ package final class AccessLog {
     self.log = log
     format = AccessLogEntry.Format(rawValue: settings.accessLogFormat) ?? .text
     writer = try LineWriter(settings.accessLog, loop)
-    ticker = Timer(loop) { [unowned self] in reportLosses() }
-    ticker?.every(.seconds(1))
+    ticker = Timer(loop, every: .seconds(1)) { [unowned self] in reportLosses() }
   }
 
   package func record(_ exchange: Exchange, from client: SocketAddress, certificateName: String) {

@@ -20,9 +20,7 @@ final class CPUProfile {
     guard cshim_profile_begin(words, Int32(Self.samplesPerSecond)) == 0 else { return nil }
     self.done = done
     ticks = seconds
-    let timer = Timer(loop) { [unowned self] in second() }
-    timer.every(.seconds(1))
-    self.timer = timer
+    timer = Timer(loop, every: .seconds(1)) { [unowned self] in second() }
     attach()
   }
 

@@ -35,9 +35,7 @@ final class ThreadDump {
 
   init(_ loop: EventLoop, _ done: @escaping (String) -> Void) {
     for (slot, thread) in threads.enumerated() { _ = cshim_stack_ask(Int32(slot), thread.id) }
-    let timer = Timer(loop) { [self] in done(text) }
-    timer.once(after: Limits.Page.dumpTime)
-    self.timer = timer
+    timer = Timer(loop, after: Limits.Page.dumpTime) { [self] in done(text) }
   }
 
   private var text: String {

@@ -21,11 +21,9 @@ final class Carrier {
   /// Returns when the thread is to end.
   func run() {
     watch = shared.mailboxes.wake.watch(on: loop) { [unowned self] in receive() }
-    let ticker = Timer(loop) { [unowned self] in
+    ticker = Timer(loop, every: .seconds(1)) { [unowned self] in
       for socket in Array(sockets.values) { socket.tick(at: loop.now) }
     }
-    ticker.every(.seconds(1))
-    self.ticker = ticker
     loop.onTurnEnd = { [unowned self] in deliver() }
     loop.run()
   }

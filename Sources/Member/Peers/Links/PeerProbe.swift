@@ -27,13 +27,11 @@ final class PeerProbe {
   private var transport: PeerTransport { peer.transport }
 
   func start() {
-    let probeTimer = Timer(transport.dialer.loop) { [unowned self] in probe() }
-    probeTimer.every(Limits.Peer.probeInterval)
-    self.probeTimer = probeTimer
-    let reportTimer = Timer(transport.dialer.loop) { [unowned self] in report() }
+    probeTimer = Timer(transport.dialer.loop, every: Limits.Peer.probeInterval) { [unowned self] in probe() }
     // The first report comes early, to show problems that exist from the start.
-    reportTimer.once(after: Limits.Peer.failedProbeReportInterval)
-    self.reportTimer = reportTimer
+    reportTimer = Timer(transport.dialer.loop, after: Limits.Peer.failedProbeReportInterval) { [unowned self] in
+      report()
+    }
   }
 
   func stop() {

@@ -91,11 +91,9 @@ final class PeerStreamReader: PeerCallOwner {
     if isOpen { peer.streamLost(kind) }
     stop()
     peer.streamFailed(kind, reason, isRefused: isRefused, isRejected: isRejected)
-    let timer = Timer(peer.transport.dialer.loop) { [weak self] in
+    again = Timer(peer.transport.dialer.loop, after: peer.dialPause) { [weak self] in
       self?.again = nil
       self?.start()
     }
-    timer.once(after: peer.dialPause)
-    again = timer
   }
 }

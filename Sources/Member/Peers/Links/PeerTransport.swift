@@ -40,9 +40,9 @@ package final class PeerTransport {
     self.input = input
     self.readTimeout = readTimeout
     self.log = log
-    let timer = Timer(dialer.loop) { [unowned self] in for peer in peers.values { peer.heartbeat() } }
-    timer.every(Limits.Peer.heartbeatInterval)
-    heartbeat = timer
+    heartbeat = Timer(dialer.loop, every: Limits.Peer.heartbeatInterval) { [unowned self] in
+      for peer in peers.values { peer.heartbeat() }
+    }
   }
 
   // MARK: Members

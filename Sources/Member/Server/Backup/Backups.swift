@@ -26,7 +26,7 @@ final class Backups {
   private let loop: EventLoop
   private let log: Log
   private var writer: Thread?
-  private var timers: [Timer] = []
+  private var timer: Timer?
 
   /// Entries that were applied since the last batch.
   private var batch = BackupBatch()
@@ -72,13 +72,11 @@ final class Backups {
     writer = threads.start()
     // Opens the files of earlier runs, and looks what the target has.
     threads.close(wall: nil)
-    let timer = Timer(loop) { [unowned self] in step() }
-    timer.every(Limits.Backup.batchTime)
-    timers.append(timer)
+    timer = Timer(loop, every: Limits.Backup.batchTime) { [unowned self] in step() }
   }
 
   func stop() {
-    timers = []
+    timer = nil
     pass()
     threads.close(wall: currentWall)
     if let writer { threads.stop(writer, isReachable: status.failure == nil) }

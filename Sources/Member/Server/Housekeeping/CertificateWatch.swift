@@ -50,12 +50,10 @@ final class CertificateWatch {
   func start() {
     guard client != nil || peers.client != nil else { return }
     warn()
-    let timer = Timer(loop) { [unowned self] in
+    timer = Timer(loop, every: Limits.Server.certificateCheckInterval) { [unowned self] in
       lookAtOthers()
       warn()
     }
-    timer.every(Limits.Server.certificateCheckInterval)
-    self.timer = timer
   }
 
   func stop() {

@@ -40,7 +40,8 @@ final class Housekeeping {
 
   init(
     _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests, _ members: Reconfiguration,
-    _ services: ClientServices, _ v2API: V2API?, _ hashes: HashQueue, _ ports: MemberPorts, _ peers: PeerNetwork,
+    _ services: ClientServices, _ v2API: V2API?, _ hashes: HashQueue, _ ports: MemberPorts,
+    _ peers: PeerNetwork,
     _ costs: CostLog
   ) {
     self.driver = driver
@@ -87,15 +88,10 @@ final class Housekeeping {
   func stop() { timers = [] }
 
   func once(after span: TimeSpan, _ work: @escaping () -> Void) {
-    let timer = Timer(loop, work)
-    timer.once(after: span)
-    timers.append(timer)
+    timers.append(Timer(loop, after: span, work))
   }
-
   private func every(_ span: TimeSpan, _ work: @escaping () -> Void) {
-    let timer = Timer(loop, work)
-    timer.every(span)
-    timers.append(timer)
+    timers.append(Timer(loop, every: span, work))
   }
 
   // MARK: Timers

@@ -27,8 +27,7 @@ extension EventLoop {
   /// Waits for this time, or until `isCutShort`.
   package func pause(_ span: TimeSpan, unless isCutShort: () -> Bool = { false }) {
     var isOver: Bool = false
-    let timer: Timer = Timer(self) { isOver = true }
-    timer.once(after: span)
+    let timer: Timer = Timer(self, after: span) { isOver = true }
     withExtendedLifetime(timer) { turn(until: { isOver || isCutShort() }) }
   }
 }

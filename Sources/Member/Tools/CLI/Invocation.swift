@@ -150,14 +150,12 @@ package final class Invocation {
 
   /// Some commands wait for a member without a deadline. Tells the user what they wait for.
   private func reportWaiting(_ client: Client) {
-    let timer = Timer(loop) { [unowned self, unowned client] in
+    waitTimer = Timer(loop, every: Limits.Etcdctl.waitNoticeTime) { [unowned self, unowned client] in
       let reasons = client.reasonsToWait
       guard !reasons.isEmpty else { return }
       Output.errorLine("waiting for a member" + reasons.map { "\n  \($0.advice)" }.joined())
       waitTimer = nil
     }
-    timer.every(Limits.Etcdctl.waitNoticeTime)
-    waitTimer = timer
   }
 
   // MARK: Settings of clients

@@ -121,8 +121,9 @@ private func checkPerf(_ invocation: Invocation) throws(Failure) {
   let checking = try Checking(invocation, clients: load.clients)
   try checking.requireNoKeys()
   let bar = ProgressBar(invocation.loop, total: CheckLoad.seconds)
-  let timer = Timer(invocation.loop) { if bar.current < CheckLoad.seconds { bar.add(1) } }
-  timer.every(.seconds(1))
+  let timer: Timer = Timer(invocation.loop, every: .seconds(1)) {
+    if bar.current < CheckLoad.seconds { bar.add(1) }
+  }
   let run = LoadRun(
     invocation.loop, checking.clients, .rate(load.rate, .seconds(Int64(CheckLoad.seconds))),
     prefix: checking.prefix.bytes, keyBytes: 256, valueBytes: 1_024)

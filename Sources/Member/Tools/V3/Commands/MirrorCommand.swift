@@ -85,8 +85,7 @@ private final class Mirror {
   }
 
   func run() throws(Failure) {
-    let timer = Timer(invocation.loop) { [unowned self] in Output.line("\(total)") }
-    timer.every(.seconds(30))
+    let timer: Timer = Timer(invocation.loop, every: .seconds(30)) { [unowned self] in Output.line("\(total)") }
     defer { withExtendedLifetime(timer) {} }
     var next = invocation.flags.integer("rev")
     if next <= 1 { next = try copyAll() + 1 }

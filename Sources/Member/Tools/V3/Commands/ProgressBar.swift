@@ -19,9 +19,7 @@ final class ProgressBar {
     began = loop.now
     changedAt = loop.now
     draw()
-    let timer = Timer(loop) { [unowned self] in draw() }
-    timer.every(.milliseconds(200))
-    self.timer = timer
+    timer = Timer(loop, every: .milliseconds(200)) { [unowned self] in draw() }
   }
 
   func add(_ count: Int) {
