@@ -5,7 +5,8 @@ import Testing
 @testable import Mirror
 
 @Suite struct CoverageTests {
-  @Test func overlappingAndTouchingRangesAreOne() {
+  @Test("overlapping and touching ranges are one")
+  func merges() {
     let coverage = Coverage([
       KeyRange("c".bytes, "e".bytes), KeyRange("a".bytes, "c".bytes), KeyRange("x".bytes, []),
     ])
@@ -17,7 +18,8 @@ import Testing
     #expect(!coverage.contains("e".bytes, []))
   }
 
-  @Test func noRangeMeansAllKeys() {
+  @Test("no range means all keys")
+  func allKeys() {
     #expect(Coverage([]).isEverything)
     #expect(Coverage([.everything]).isEverything)
     #expect(Coverage([.everything]).contains("a".bytes, [0]))

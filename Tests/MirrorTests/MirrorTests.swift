@@ -1,6 +1,6 @@
 import Base
-import MemoryStore
 import StateMachine
+import MemoryStore
 import Storage
 import Testing
 import Wire
@@ -8,7 +8,8 @@ import Wire
 @testable import Mirror
 
 @Suite struct MirrorTests {
-  @Test func theMirrorRepliesWithTheBytesOfAMember() {
+  @Test("the mirror replies with the bytes of a member")
+  func sameBytes() {
     let cluster = MirroredStore()
     var random = SeededRandom(seed: 7)
     func change() {
@@ -39,7 +40,8 @@ import Wire
     }
   }
 
-  @Test func aReadNeedsAConfirmationThatBeganAfterIt() {
+  @Test("a read needs a confirmation that began after it")
+  func confirms() {
     let cluster = MirroredStore()
     cluster.run()
     cluster.advance(.seconds(2))
@@ -53,7 +55,8 @@ import Wire
     #expect(first.outcome == .current)
   }
 
-  @Test func manyReadsShareOneConfirmation() {
+  @Test("many reads share one confirmation")
+  func sharesConfirmation() {
     let cluster = MirroredStore()
     cluster.run()
     cluster.advance(.milliseconds(500))
@@ -67,7 +70,8 @@ import Wire
     #expect(cluster.confirmations - before <= 2)
   }
 
-  @Test func fewReadsDoNotWaitAndManyCostLittle() {
+  @Test("few reads do not wait and many cost little")
+  func paces() {
     let cluster = MirroredStore()
     for _ in 0..<2 {
       cluster.run()
@@ -95,7 +99,8 @@ import Wire
     #expect(cluster.confirmations - before == 100)
   }
 
-  @Test func aRevisionIsAppliedWhenAllRangesHavePassedIt() {
+  @Test("a revision is applied when all ranges have passed it")
+  func wholeRevisions() {
     let cluster = MirroredStore([KeyRange("a".bytes, "b".bytes), KeyRange("x".bytes, "y".bytes)])
     cluster.run()
     cluster.hidesProgress = true
@@ -111,7 +116,8 @@ import Wire
     #expect(cluster.mirror.store.currentRevision == both && cluster.mirror.store.keyCount == 2)
   }
 
-  @Test func aRestartContinuesWithTheStoredCopy() {
+  @Test("a restart continues with the stored copy")
+  func restarts() {
     let cluster = MirroredStore()
     for number in 0..<200 { cluster.put("k\(number)") }
     cluster.run()
@@ -130,7 +136,8 @@ import Wire
   }
 
   /// Kills the proxy at any moment: within a copy, a compaction or a commit.
-  @Test(arguments: 1...100) func whatIsOnDiskIsAlwaysAStateOfTheCluster(seed: UInt64) {
+  @Test("what is on disk is always a state of the cluster", arguments: 1...100)
+  func crashes(seed: UInt64) {
     var random = SeededRandom(seed: seed)
     let cluster = MirroredStore { $0.historyTime = .zero }
     cluster.commits = .onDemand
@@ -155,7 +162,8 @@ import Wire
     #expect(replies.mirror == replies.member)
   }
 
-  @Test func anUnfinishedCopyIsNotUsed() {
+  @Test("an unfinished copy is not used")
+  func unfinishedCopy() {
     let backend = MemoryStore()
     let half = Store(backend: backend, leases: NoLeases())
     half.beginCopy(at: 9)
@@ -166,7 +174,8 @@ import Wire
     #expect(cluster.mirror.state == .loading && cluster.mirror.store.keyCount == 0)
   }
 
-  @Test func aCompactionDuringACutLoadsEverythingAnew() {
+  @Test("a compaction during a cut loads everything anew")
+  func compactedDuringCut() {
     let cluster = MirroredStore()
     cluster.put("a")
     cluster.run()
@@ -187,7 +196,8 @@ import Wire
     #expect(cluster.mirror.state == .following)
   }
 
-  @Test func theHistoryEndsAfterItsTime() {
+  @Test("the history ends after its time")
+  func historyEnds() {
     let cluster = MirroredStore { $0.historyTime = .seconds(60) }
     for _ in 0..<5 { cluster.put("a") }
     cluster.run()
@@ -209,7 +219,8 @@ import Wire
         == cluster.replies(RangeRequest(key: "a".bytes)).member)
   }
 
-  @Test func aMirrorThatIsTooLargeStopsOnce() {
+  @Test("a mirror that is too large stops once")
+  func tooLarge() {
     let cluster = MirroredStore { $0.maxBytes = 40_000 }
     cluster.put("a")
     cluster.run()
@@ -225,8 +236,8 @@ import Wire
       cluster.mirror.access(to: RangeRequest(key: "a".bytes, serializable: true), now: cluster.now) == .passOn)
   }
 
-  @Test(arguments: [TimeSpan.zero, .seconds(60), .always])
-  func anOutage(outageStaleness: TimeSpan) {
+  @Test("an outage is bridged as configured", arguments: [TimeSpan.zero, .seconds(60), .always])
+  func outage(outageStaleness: TimeSpan) {
     let cluster = MirroredStore {
       $0.maxStaleness = .seconds(10)
       $0.outageStaleness = outageStaleness
@@ -251,7 +262,8 @@ import Wire
     #expect(access(false, after: .zero) == .afterConfirmation(revision: 0))
   }
 
-  @Test func aClusterThatWasRestoredFromABackupIsLoadedAnew() {
+  @Test("a cluster that was restored from a backup is loaded anew")
+  func restored() {
     let cluster = MirroredStore()
     for _ in 0..<5 { cluster.put("a") }
     cluster.run()

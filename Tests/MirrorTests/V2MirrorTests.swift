@@ -127,7 +127,8 @@ private final class V2Cluster {
 @Suite struct V2MirrorTests {
   private static let expiry: Int64 = 2_000_000_000_123_456_789
 
-  @Test(arguments: 1...30) func theMirrorRepliesWithTheBytesOfAMember(seed: UInt64) {
+  @Test("the mirror replies with the bytes of a member", arguments: 1...30)
+  func sameBytes(seed: UInt64) {
     let cluster = V2Cluster()
     var random = SeededRandom(seed: seed)
     var answered = 0
@@ -159,7 +160,8 @@ private final class V2Cluster {
     #expect(answered > 50, "\(answered)")
   }
 
-  @Test func aChangeWithoutAnEventIsNoticed() throws {
+  @Test("a change without an event is noticed")
+  func noEvent() throws {
     let cluster = V2Cluster()
     _ = try cluster.store.set("/1/a", value: "1", lifetime: V2Lifetime(expiry: Self.expiry))
     cluster.run()
@@ -170,7 +172,8 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") == cluster.memberReads("/1/a") && cluster.loads == 2)
   }
 
-  @Test func hiddenKeysAndOtherTreesAreNotTheMirrors() {
+  @Test("hidden keys and other trees are not the mirror's")
+  func hiddenKeys() {
     let cluster = V2Cluster()
     cluster.run()
     for path in ["/1/_a", "/1/a/_b/c", "/2/users", "/0/members", "/"] {
@@ -179,7 +182,8 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") != nil)
   }
 
-  @Test func watchersGetTheEventsOfAMember() throws {
+  @Test("watchers get the events of a member")
+  func sameEvents() throws {
     let cluster = V2Cluster()
     _ = try cluster.store.set("/1/a/b", value: "0")
     cluster.run()
@@ -212,7 +216,8 @@ private final class V2Cluster {
     #expect(pairs[0].0.flatMap { heard[$0]?.count } == 3)
   }
 
-  @Test func aWatcherEndsIfACutMayHaveHiddenEvents() throws {
+  @Test("a watcher ends if a cut may have hidden events")
+  func cutWatcher() throws {
     let cluster = V2Cluster()
     _ = try cluster.store.set("/1/a", value: "0")
     cluster.run()
@@ -233,7 +238,8 @@ private final class V2Cluster {
     #expect(cluster.mirror.access(to: request, now: cluster.now) != .passOn)
   }
 
-  @Test func aSilentWatchIsReplaced() throws {
+  @Test("a silent watch is replaced")
+  func silentWatch() throws {
     let cluster = V2Cluster()
     cluster.run()
     cluster.isSilent = true
@@ -245,7 +251,8 @@ private final class V2Cluster {
     #expect(cluster.watches == 2)
   }
 
-  @Test func aLateEventMakesTheMirrorCurrentWithoutALoad() throws {
+  @Test("a late event makes the mirror current without a load")
+  func lateEvent() throws {
     let cluster = V2Cluster()
     cluster.run()
     cluster.isSilent = true
@@ -256,7 +263,8 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") == cluster.memberReads("/1/a") && cluster.loads == 1)
   }
 
-  @Test func manyReadsShareOneConfirmation() throws {
+  @Test("many reads share one confirmation")
+  func sharesConfirmation() throws {
     let cluster = V2Cluster()
     cluster.run()
     let before = cluster.confirmations
@@ -268,7 +276,8 @@ private final class V2Cluster {
     #expect(cluster.confirmations - before <= 2)
   }
 
-  @Test(arguments: [true, false]) func anOutageIsBridgedAsConfigured(isAllowed: Bool) throws {
+  @Test("an outage is bridged as configured", arguments: [true, false])
+  func outage(isAllowed: Bool) throws {
     let cluster = V2Cluster { $0.outageStaleness = isAllowed ? .seconds(60) : .zero }
     _ = try cluster.store.set("/1/a", value: "1")
     cluster.run()
@@ -291,7 +300,8 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") == cluster.memberReads("/1/a"))
   }
 
-  @Test func anotherClusterIsNotMixedWithTheFirst() throws {
+  @Test("another cluster is not mixed with the first")
+  func otherCluster() throws {
     let cluster = V2Cluster()
     for _ in 0..<5 { _ = try cluster.store.set("/1/old", value: "1") }
     cluster.run()
