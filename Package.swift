@@ -144,16 +144,29 @@ let package = Package(
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     module(
-      "Proxy", "Proxy",
+      "Upstream", "Proxy/Upstream",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Telemetry", "Transport",
+        "Discovery", "CShim",
+      ]),
+    module("Downstream", "Proxy/Downstream", uses: ["Base", "Event", "HTTP", "Telemetry", "Transport"]),
+    module(
+      "TCPGateway", "Proxy/TCPGateway",
+      uses: [
+        "Base", "Platform", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery", "Upstream",
+        "Downstream",
+      ]),
+    module(
+      "Proxy", "Proxy/Proxy",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Console", "Client", "Telemetry",
-        "Transport", "Discovery", "Storage", "V2Tree", "StateMachine", "Services", "Mirror", "CShim",
-      ], exclude: ["Mirror"]),
+        "Transport", "Storage", "V2Tree", "StateMachine", "Services", "Mirror", "Upstream", "Downstream",
+      ]),
     program(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "Proxy",
+        "Upstream", "TCPGateway", "Proxy",
       ]),
     module(
       "CLI", "Member/Tools/CLI",
@@ -256,7 +269,8 @@ let package = Package(
     tests(
       "ProxyTests",
       uses: [
-        "Base", "Wire", "Config", "Event", "HTTP", "Client", "Transport", "Discovery", "Proxy", "MemoryNetwork",
+        "Base", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery", "StateMachine",
+        "Upstream", "Downstream", "TCPGateway", "Proxy", "MemoryNetwork",
       ]),
     tests("MirrorTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Mirror", "MemoryStore"]),
     tests("ProjectTests", uses: []),

@@ -31,7 +31,7 @@ import Wire
     return result
   }
 
-  @Test("A call is answered, also when the first endpoint is dead")
+  @Test("a call is answered, also when the first endpoint is dead")
   func failover() throws {
     let server = try LocalServer(loop) { exchange, path, message in
       #expect(path == "/etcdserverpb.KV/Range")
@@ -49,7 +49,7 @@ import Wire
     #expect(server.connectionCount == 1)
   }
 
-  @Test("Messages beyond the client's limits are refused, requests before they are sent")
+  @Test("messages beyond the client's limits are refused, requests before they are sent")
   func messageLimits() throws {
     var count = 0
     let server = try LocalServer(loop) { exchange, _, _ in
@@ -71,7 +71,7 @@ import Wire
     #expect(count > 0)
   }
 
-  @Test("A read is repeated while a member is unavailable, a write is not")
+  @Test("a read is repeated while a member is unavailable, a write is not")
   func retries() throws {
     var count = 0
     let server = try LocalServer(loop) { exchange, path, _ in
@@ -89,7 +89,7 @@ import Wire
     #expect(count == 1 && failure.means(.noLeader))
   }
 
-  @Test("A write that a learner refuses goes on to the next endpoint")
+  @Test("a write that a learner refuses goes on to the next endpoint")
   func learner() throws {
     let learner = try LocalServer(loop) { exchange, _, _ in
       exchange.replyError(14, "etcdserver: rpc not supported for learner")
@@ -108,35 +108,7 @@ import Wire
     #expect(failure.means(.notSupportedForLearner))
   }
 
-  @Test("Other endpoints get new calls, those under way go on, and who comes back keeps its connection")
-  func replaced() throws {
-    var held: [Exchange] = []
-    let first = try LocalServer(loop) { exchange, _, _ in held.append(exchange) }
-    let second = try LocalServer(loop) { exchange, _, _ in
-      exchange.replyUnary(RangeResponse(count: 2).encoded())
-    }
-    let client = try client([first.endpoint])
-    var result: Result<RangeResponse, RPCFailure>?
-    client.call(EtcdRPC.range, RangeRequest(), deadline: loop.now + .seconds(5)) { result = $0 }
-    turn { held.count == 1 }
-    try client.replace([second.endpoint])
-    #expect(try call(client, EtcdRPC.range, RangeRequest())?.get().count == 2)
-    #expect(result == nil && held.count == 1)
-    try client.replace([first.endpoint])
-    client.call(EtcdRPC.put, PutRequest(), deadline: loop.now + .seconds(5)) { _ in }
-    turn { held.count == 2 }
-    #expect(first.connectionCount == 1)
-    held[0].replyUnary(RangeResponse(count: 1).encoded())
-    turn { result != nil }
-    #expect(try result?.get().count == 1)
-    // Nothing is under way there any more: its connection ends.
-    held[1].replyUnary(PutResponse().encoded())
-    turn { client.liveCount == 0 }
-    try client.replace([second.endpoint])
-    #expect(try call(client, EtcdRPC.range, RangeRequest())?.get().count == 2)
-  }
-
-  @Test("Clients of one balancer share its connections")
+  @Test("clients of one balancer share its connections")
   func shared() throws {
     let server = try LocalServer(loop) { exchange, _, _ in
       exchange.replyUnary(RangeResponse(count: 1).encoded())
@@ -148,7 +120,7 @@ import Wire
     #expect(server.connectionCount == 1)
   }
 
-  @Test("A deadline ends a call that nobody answers, and one that has no connection")
+  @Test("a deadline ends a call that nobody answers, and one that has no connection")
   func deadlines() throws {
     let server = try LocalServer(loop) { _, _, _ in }
     for endpoint in [server.endpoint, "127.0.0.1:1"] {
@@ -158,7 +130,7 @@ import Wire
     }
   }
 
-  @Test("A request beyond two megabytes is not sent")
+  @Test("a request beyond two megabytes is not sent")
   func tooLarge() throws {
     let client = try client(["127.0.0.1:1"])
     let result = call(client, EtcdRPC.put, PutRequest(value: Bytes(repeating: 0, count: 3 << 20)))
@@ -166,7 +138,7 @@ import Wire
     #expect(failure.description.contains("trying to send message larger than max (3145733 vs. 2097152)"))
   }
 
-  @Test("A token is fetched, sent, and fetched again when it is refused")
+  @Test("a token is fetched, sent, and fetched again when it is refused")
   func tokens() throws {
     var issued = 0
     let server = try LocalServer(loop) { exchange, path, _ in
@@ -190,7 +162,7 @@ import Wire
     #expect(issued == 2)
   }
 
-  @Test("A call that users' changes overtook is made again, also by who has nothing to sign in with")
+  @Test("a call that users' changes overtook is made again, also by who has nothing to sign in with")
   func overtaken() throws {
     var count = 0
     let server = try LocalServer(loop) { exchange, _, _ in
@@ -204,7 +176,7 @@ import Wire
     #expect(count == 3)
   }
 
-  @Test("A watch whose token has run out is made again with another")
+  @Test("a watch whose token has run out is made again with another")
   func watchWithOldToken() throws {
     var issued = 0
     let server = try LocalServer(loop) { exchange, path, _ in
@@ -238,7 +210,7 @@ import Wire
     #expect(news == ["1"] && issued == 2)
   }
 
-  @Test("A watch goes on behind the last event when its connection breaks")
+  @Test("a watch goes on behind the last event when its connection breaks")
   func watchResumes() throws {
     var starts: [Int64] = []
     let server = try LocalServer(loop) { exchange, _, message in

@@ -4,7 +4,7 @@ import Testing
 @testable import Client
 
 @Suite struct EndpointTests {
-  @Test("An endpoint is read with and without a scheme")
+  @Test("an endpoint is read with and without a scheme")
   func endpoints() {
     let plain = ClientEndpoint("127.0.0.1:2379")
     #expect(plain.scheme == nil && plain.host == "127.0.0.1" && plain.port == 2379)
@@ -19,7 +19,7 @@ import Testing
     #expect(ClientEndpoint("nowhere").port == nil)
   }
 
-  @Test("Calls go round the endpoints that are ready")
+  @Test("calls go round the endpoints that are ready")
   func roundRobin() {
     var ring = EndpointRing(count: 3)
     #expect(ring.next() == nil)
@@ -32,38 +32,7 @@ import Testing
     #expect(ring.takeDue(at: Instant(nanoseconds: 0)) == [0])
   }
 
-  @Test("Calls go to the nearest endpoint that is ready")
-  func nearest() {
-    var ring = EndpointRing(count: 2, preference: EndpointPreference(prefersNearest: true))
-    ring.connected(0)
-    ring.connected(1)
-    ring.measured(0, .milliseconds(30))
-    ring.measured(1, .milliseconds(1))
-    #expect([ring.next(), ring.next(), ring.next()] == [1, 1, 1])
-    ring.disconnected(1)
-    #expect(ring.next() == 0)
-    ring.connected(1)
-    #expect(ring.next() == 1)
-  }
-
-  @Test("Another list keeps what is known of those that stay")
-  func replacing() {
-    var ring = EndpointRing(count: 3)
-    var random = SeededRandom(seed: 7)
-    _ = ring.takeDue(at: Instant(nanoseconds: 0))
-    ring.connected(0)
-    ring.connected(1)
-    ring.failed(2, at: Instant(nanoseconds: 0), &random)
-    let deadline = ring.nextDeadline
-    ring.replace(by: [2, nil, 1])
-    #expect(ring.count == 3 && ring.nextDeadline == deadline)
-    #expect([ring.next(), ring.next()] == [2, 2])
-    #expect(ring.takeDue(at: Instant(nanoseconds: 0)) == [1])
-    ring.replace(by: [nil])
-    #expect(ring.next() == nil && ring.takeDue(at: Instant(nanoseconds: 0)) == [0])
-  }
-
-  @Test("An endpoint that failed is tried again after a wait that grows")
+  @Test("an endpoint that failed is tried again after a wait that grows")
   func waits() {
     var ring = EndpointRing(count: 1)
     var random = SeededRandom(seed: 7)

@@ -14,7 +14,7 @@ import Wire
     #expect(late.description == "context deadline exceeded")
   }
 
-  @Test("A write is repeated only where no member was reached")
+  @Test("a write is repeated only where no member was reached")
   func policies() {
     let closing = RPCFailure(RPCStatus(.unavailable, "transport is closing"))
     #expect(RetryPolicy.repeatable.allows(closing))

@@ -1,7 +1,7 @@
 import Base
-import Client
-import Proxy
 import Testing
+
+@testable import Upstream
 
 private func url(_ text: String) -> EndpointURL {
   do { return try EndpointURL(parsing: text) } catch { fatalError(error.text) }
@@ -26,11 +26,12 @@ private func director(_ clients: [EndpointURL] = [a, b, c], wait: Int64 = 5_000,
 }
 
 extension Director {
+  fileprivate func url(of id: ID) -> EndpointURL? { [a, b, c].first { endpoint(at: $0) == id } }
   fileprivate mutating func destination(without tried: [ID] = []) -> EndpointURL? {
     pick(without: tried).flatMap { url(of: $0) }
   }
   fileprivate mutating func id(of wanted: EndpointURL) -> ID? {
-    for _ in 0..<count * 2 {
+    for _ in 0..<6 {
       if let id = pick(), url(of: id) == wanted { return id }
     }
     return nil
@@ -362,5 +363,41 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     }
     _ = director.failed(near, "refused", at: at(1))
     #expect(director.pick() == far)
+  }
+
+  /// Two endpoints of a proxy that stays connected, before their first probes.
+  private func standing() -> Director {
+    var rules = Director.Rules(failureWait: .seconds(2), refreshInterval: .seconds(30))
+    rules.staysConnected = true
+    var director = Director(rules, peers: [])
+    _ = director.replace(by: [a, b], at: at(0))
+    _ = director.tick(at: at(0))
+    return director
+  }
+
+  @Test(
+    "an endpoint is connected from a probe's reply until its connection ends, and an outage is reported once")
+  func connected() throws {
+    var director = standing()
+    let id = try #require(director.endpoint(at: a))
+    #expect(director.pick(amongConnected: true) == nil)
+    #expect(director.probed(id, .healthy, "", at: at(1)) == [.connected(id)])
+    #expect(director.pick(amongConnected: true) == id)
+    #expect(director.lostConnection(id, "EOF", at: at(2)) == [.notConnected(id, reason: "EOF")])
+    #expect(director.pick(amongConnected: true) == nil && director.probes(in: director.tick(at: at(2))) == [a])
+    // No `disconnect`: a member that stops refuses connections, and still finishes its calls.
+    #expect(director.probed(id, .unreachable, "refused", at: at(3)).count == 1)
+  }
+
+  @Test("calls end at a member after two seconds without a leader, counted from when another one serves")
+  func endsCalls() throws {
+    var director = standing()
+    let (stuck, other) = (try #require(director.endpoint(at: a)), try #require(director.endpoint(at: b)))
+    func ends(_ milliseconds: Int64) -> Bool {
+      director.probed(stuck, .leaderless, "", at: at(milliseconds)).contains(.endCalls(stuck, reason: ""))
+    }
+    #expect(!ends(0) && !ends(5_000))
+    _ = director.probed(other, .healthy, "", at: at(5_100))
+    #expect(!ends(6_900) && ends(7_000))
   }
 }

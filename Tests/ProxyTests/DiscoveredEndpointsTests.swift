@@ -2,7 +2,7 @@ import Base
 import Discovery
 import Testing
 
-@testable import Proxy
+@testable import Upstream
 
 private typealias Endpoint = SRVEndpoints.Endpoint
 private typealias Effect = DiscoveredEndpoints.Effect

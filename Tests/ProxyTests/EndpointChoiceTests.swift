@@ -1,7 +1,7 @@
 import Base
 import Testing
 
-@testable import Proxy
+@testable import TCPGateway
 
 @Suite struct EndpointChoiceTests {
   private func endpoint(_ host: String, priority: UInt16 = 0, weight: UInt16 = 0) -> EndpointChoice.Endpoint {
@@ -14,14 +14,14 @@ import Testing
     return counts
   }
 
-  @Test("Without weights endpoints take turns")
+  @Test("without weights endpoints take turns")
   func turns() {
     var choice = EndpointChoice([endpoint("a"), endpoint("b"), endpoint("c")])
     #expect(picks(&choice, 30) == ["a": 10, "b": 10, "c": 10])
   }
 
   @Test(
-    "A later priority serves only when no earlier one does, with weights or without",
+    "a later priority serves only when no earlier one does, with weights or without",
     arguments: [0, 5] as [UInt16])
   func priorities(weight: UInt16) {
     var choice = EndpointChoice([
@@ -36,7 +36,7 @@ import Testing
     #expect(picks(&choice, 20) == ["early": 20])
   }
 
-  @Test("Connections are shared by weight, and endpoints without one are chosen rarely")
+  @Test("connections are shared by weight, and endpoints without one are chosen rarely")
   func weights() {
     var choice = EndpointChoice([endpoint("a", weight: 70), endpoint("b", weight: 30), endpoint("rare")])
     let counts = picks(&choice, 20_000)
@@ -44,7 +44,7 @@ import Testing
     #expect((13_200...14_400).contains(a) && (5_400...6_500).contains(b) && (100...320).contains(rare))
   }
 
-  @Test("The nearest endpoints serve, and another one only when they have failed")
+  @Test("the nearest endpoints serve, and another one only when they have failed")
   func nearest() {
     var choice = EndpointChoice([endpoint("far"), endpoint("near"), endpoint("next")], prefersNearest: true)
     #expect(picks(&choice, 30) == ["far": 10, "near": 10, "next": 10])
@@ -59,7 +59,7 @@ import Testing
     #expect(picks(&choice, 3) == ["far": 3])
   }
 
-  @Test("A failed endpoint is not chosen, and reported once")
+  @Test("a failed endpoint is not chosen, and reported once")
   func failures() {
     var choice = EndpointChoice([endpoint("a"), endpoint("b")])
     let first = choice.failed("a:2379")
@@ -71,7 +71,7 @@ import Testing
     #expect(choice.inactive.map(\.host) == ["a", "b"] && !choice.hasActive)
   }
 
-  @Test("When all have failed a connection tries each once, by priority")
+  @Test("when all have failed a connection tries each once, by priority")
   func lastResort() {
     let (early, late, other) = (endpoint("early", priority: 1), endpoint("late", priority: 2), endpoint("b"))
     var choice = EndpointChoice([late, early])
@@ -88,7 +88,7 @@ import Testing
     #expect(good == other && rest == early)
   }
 
-  @Test("Endpoints that stay in a new list keep their state")
+  @Test("endpoints that stay in a new list keep their state")
   func replacing() {
     var choice = EndpointChoice([endpoint("a"), endpoint("b")])
     _ = choice.failed("a:2379")

@@ -1,12 +1,11 @@
 import Base
+import Client
 import Event
 import Glibc
 import HTTP
 import Testing
 import Transport
 import Wire
-
-@testable import Proxy
 
 /// A data directory, removed with this object.
 final class TemporaryDirectory {
@@ -44,6 +43,13 @@ final class FakeMember: ExchangeHandler {
   var resetsRequests = false
   /// The URLs on the page `/members`, which peers serve.
   var members: [EndpointURL] = []
+  /// The name on that page.
+  var name = ""
+  /// Answers a call with this status instead of a message; nil for calls that it serves.
+  var refusal: (_ path: String) -> RPCStatus? = { _ in nil }
+  /// Keeps calls of etcd's services in `held` instead of answering them.
+  var holdsCalls = false
+  private(set) var held: [Exchange] = []
 
   init(_ loop: EventLoop, _ text: String) throws {
     url = try EndpointURL(parsing: text)
@@ -70,7 +76,8 @@ final class FakeMember: ExchangeHandler {
       let texts = members.map { "\"\($0.text)\"" }.joined(separator: ",")
       exchange.respond(
         200, ["x-etcd-cluster-id": "7"],
-        body: "[{\"id\":1,\"peerURLs\":[\"\(url.text)\"],\"clientURLs\":[\(texts)]}]".bytes)
+        body: "[{\"id\":1,\"name\":\"\(name)\",\"peerURLs\":[\"\(url.text)\"],\"clientURLs\":[\(texts)]}]".bytes
+      )
     default:
       requests.append(exchange.path)
       resetsRequests ? exchange.reset(.internalError) : exchange.respond(200, body: "from \(url.text)".bytes)
@@ -86,6 +93,10 @@ final class FakeMember: ExchangeHandler {
     guard exchange.isGRPC else { return }
     let message = Bytes(bodies.removeValue(forKey: ObjectIdentifier(exchange))?.dropFirst(5) ?? [])
     if exchange.path.hasPrefix("/etcdserverpb.") { requests.append(exchange.path) }
+    if let status = refusal(exchange.path) {
+      return exchange.replyError(Int(status.code.rawValue), status.message)
+    }
+    if holdsCalls, exchange.path.hasPrefix("/etcdserverpb.") { return held.append(exchange) }
     if exchange.path.hasSuffix("/Txn"), let txn = try? TxnRequest(decoding: message) {
       for case .requestRange(let range)? in txn.success.map(\.request) { keys.append(String(utf8: range.key)) }
       return exchange.replyUnary(TxnResponse(header: ResponseHeader(revision: 5)).encoded())
@@ -141,4 +152,44 @@ final class RawClient: SocketDelegate {
   }
   func socketWritable(_ socket: Socket) {}
   func socketEnded(_ socket: Socket, errno: Int32) { didEnd = true }
+}
+
+/// Makes a unary call, and turns the loop until its end.
+func call<Query, Reply>(_ client: Client, _ unary: Unary<Query, Reply>, _ query: Query) throws -> Reply {
+  var result: Result<Reply, RPCFailure>?
+  client.call(unary, query, deadline: client.now + .seconds(9)) { result = $0 }
+  _ = run(client.loop) { result != nil }
+  return try #require(result).get()
+}
+
+/// One gRPC call on a connection of its own, which keeps the head of the reply.
+final class RawCall: ChannelOwner, CallHandler {
+  private let resolver: Resolver
+  private let path: String
+  private let message: Bytes
+  private var channel: Channel?
+  private(set) var headers: HeaderList?
+
+  /// Turns the loop until the head has come.
+  init(_ loop: EventLoop, to endpoint: String, _ path: String, _ message: some WireMessage) {
+    resolver = Resolver(loop)
+    (self.path, self.message) = (path, message.encoded())
+    let keepalive = Keepalive(interval: .zero, timeout: .seconds(20), onlyWithStreams: true)
+    channel = Channel(0, ClientEndpoint(endpoint), loop, resolver, tls: nil, keepalive: keepalive, owner: self)
+    channel?.connect()
+    #expect(run(loop) { headers != nil })
+    channel?.close()
+  }
+
+  func channelReady(_ channel: Channel) {
+    let call = channel.open(path, timeout: nil, metadata: HeaderList(), self)
+    call?.sendMessage(message)
+    call?.finish()
+  }
+  func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) {}
+  func callBegan(_ call: Call) { headers = call.headers }
+  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {}
+  func callEnded(_ call: Call) {}
+  func callFailed(_ call: Call, _ failure: CallFailure) {}
+  func callDrained(_ call: Call) {}
 }

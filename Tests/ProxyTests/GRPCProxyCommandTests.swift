@@ -1,42 +1,22 @@
 import Base
 import Client
-import Config
 import Event
-import MemoryNetwork
+import HTTP
 import Testing
 import Wire
 
 @testable import Proxy
+@testable import Upstream
 
 /// The gRPC proxy as its command line makes it, and a member, on one event loop.
 @Suite struct GRPCProxyCommandTests {
-  private func proxy(_ loop: EventLoop, at address: String, _ flags: [String]) throws -> GRPCProxyCommand {
-    let words = ["grpc-proxy", "start", "--listen-addr", address] + flags
-    guard case .grpcProxy(let settings) = configure(ConfigInput(arguments: words)) else {
-      throw ProxyFailure("no proxy")
-    }
-    return try GRPCProxyCommand(loop, settings, seed: 1, log: .silent)
-  }
-
   @Test("two proxies that name each other as endpoints notice it, and say so")
   func circle() throws {
-    let loop = EventLoop()
-    _ = MemoryNetwork(loop)
-    let addresses = ["10.0.0.8:2379", "10.0.0.9:2379"]
-    var flushes: [() -> Void] = []
-    let proxies = try [(0, 1), (1, 0)].map { own, other in
-      let command = try proxy(loop, at: addresses[own], ["--endpoints", addresses[other]])
-      if let flush = loop.onTurnEnd { flushes.append(flush) }
-      return command
-    }
-    loop.onTurnEnd = { for flush in flushes { flush() } }
-    defer {
-      for proxy in proxies { proxy.engine.close() }
-      loop.onTurnEnd = nil
-    }
-    for proxy in proxies { proxy.start() }
-    let client = try Client(loop, ClientSettings(endpoints: [addresses[0]]))
-    defer { client.close() }
+    let setup = GRPCProxies()
+    defer { withExtendedLifetime(setup) {} }
+    let loop = setup.loop
+    let client = try setup.start(at: "10.0.0.8:2379", ["--endpoints", "10.0.0.9:2379"])
+    try setup.start(at: "10.0.0.9:2379", ["--endpoints", "10.0.0.8:2379"])
     var refusal = ""
     func read() {
       client.call(EtcdRPC.rangeOnce, RangeRequest(key: "k".bytes), deadline: loop.now + .seconds(2)) { result in
@@ -51,24 +31,12 @@ import Wire
 
   /// Replies of a proxy with these flags to `PUT` and `GET` of a v2 key, and to `GET /health`.
   private func replies(_ flags: [String]) throws -> [String] {
-    let loop = EventLoop()
-    _ = MemoryNetwork(loop)
-    let member = try FakeMember(loop, "http://10.0.0.1:2379")
-    let command = try proxy(loop, at: "10.0.0.9:2379", ["--endpoints", "10.0.0.1:2379"] + flags)
-    let flushProxy = loop.onTurnEnd
-    loop.onTurnEnd = {
-      flushProxy?()
-      member.flush()
-    }
-    defer {
-      command.engine.close()
-      member.close()
-      loop.onTurnEnd = nil
-    }
-    command.start()
+    let setup = GRPCProxies()
+    _ = try setup.members(1)
+    try setup.start(["--endpoints", "10.0.0.1:2379"] + flags)
     let address = SocketAddress.ip([10, 0, 0, 9], port: 2379)
     return [("PUT", "/v2/keys/a"), ("GET", "/v2/keys/a"), ("GET", "/health")].map {
-      String(reply(loop, from: address, $0.0, $0.1).prefix { $0 != "\r\n" })
+      String(reply(setup.loop, from: address, $0.0, $0.1).prefix { $0 != "\r\n" })
     }
   }
 
@@ -79,5 +47,66 @@ import Wire
     #expect(try replies(["--forward-pages"]) == [ok, ok, ok])
     #expect(
       try replies(["--forward-pages", "--readonly"]) == ["HTTP/1.1 501 Not Implemented", ok, ok])
+  }
+
+  /// A proxy that is connected to two members.
+  private func connected(_ setup: GRPCProxies) throws -> (Client, [FakeMember]) {
+    let members = try setup.members(2)
+    let client = try setup.start(["--endpoints", "10.0.0.1:2379,10.0.0.2:2379"])
+    for member in members { #expect(setup.shows("member_connected{endpoint=\"\(member.url.authority)\"} 1")) }
+    return (client, members)
+  }
+
+  @Test(
+    "a reply names the member that answered, also an error",
+    arguments: ["/etcdserverpb.KV/Range", "/etcdserverpb.Maintenance/Status"], [nil, RPCStatus.noLeader])
+  func namesMember(path: String, refusal: RPCStatus?) throws {
+    let setup = GRPCProxies()
+    let (_, members) = try connected(setup)
+    for member in members { member.refusal = { $0 == path ? refusal : nil } }
+    let names = (0..<2).compactMap { _ in
+      RawCall(setup.loop, to: "10.0.0.9:2379", path, RangeRequest(key: "k".bytes)).headers?["x-etcd-member"]
+    }
+    #expect(names.sorted() == ["10.0.0.1:2379", "10.0.0.2:2379"])
+  }
+
+  @Test("behind another proxy a reply names the member, not that proxy")
+  func namesMemberBehindProxy() throws {
+    let setup = GRPCProxies()
+    _ = try setup.members(1)
+    try setup.start(at: "10.0.0.8:2379", ["--endpoints", "10.0.0.1:2379"])
+    try setup.start(["--endpoints", "10.0.0.8:2379"])
+    let call = RawCall(setup.loop, to: "10.0.0.9:2379", "/etcdserverpb.KV/Range", RangeRequest(key: "k".bytes))
+    #expect(call.headers?.values("x-etcd-member") == ["10.0.0.1:2379"])
+  }
+
+  @Test(
+    "when a member dies with a call, a read goes to the other one and a write does not",
+    arguments: [true, false])
+  func lostCall(isRead: Bool) throws {
+    let setup = GRPCProxies()
+    let (client, members) = try connected(setup)
+    for member in members { member.holdsCalls = true }
+    var code: StatusCode?
+    let method = isRead ? EtcdRPC.range.method : EtcdRPC.put.method
+    client.attempt(method, RangeRequest(key: "k".bytes).encoded(), RPCOptions()) { result in
+      if case .failure(let failure) = result { code = failure.status.code } else { code = .ok }
+    }
+    #expect(run(setup.loop) { members.contains { !$0.held.isEmpty } })
+    for member in members { member.holdsCalls = false }
+    members.first { !$0.held.isEmpty }?.close()
+    #expect(run(setup.loop) { code != nil })
+    #expect(code == (isRead ? .ok : .unavailable))
+    #expect(members.flatMap(\.requests).count == (isRead ? 2 : 1))
+  }
+
+  @Test("a write that a member refuses for its full disk goes to the other one")
+  func fullDisk() throws {
+    let setup = GRPCProxies()
+    defer { withExtendedLifetime(setup) {} }
+    let (client, members) = try connected(setup)
+    members[0].refusal = { $0.hasSuffix("/Txn") ? .diskFull : nil }
+    for _ in 0..<4 { _ = try call(client, EtcdRPC.txn, TxnRequest()) }
+    #expect(members[0].requests.count > 0 && members[1].requests.count == 4)
   }
 }

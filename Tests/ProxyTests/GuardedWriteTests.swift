@@ -1,4 +1,5 @@
 import Base
+import StateMachine
 import Testing
 import Wire
 
@@ -10,16 +11,16 @@ import Wire
     RequestOp(request: .requestPut(PutRequest(key: key.bytes, value: value.bytes)))
   }
 
-  @Test("Single keys, ranges and ranges without an end have their leasing keys")
+  @Test("single keys, ranges and ranges without an end have their leasing keys")
   func keyFormat() {
     #expect(keys.of(Key("k")) == "lz/k".bytes)
-    #expect(keys.of(RequestRange("a".bytes, "b".bytes)) == RequestRange("lz/a".bytes, "lz/b".bytes))
-    #expect(keys.of(RequestRange("a".bytes, [0])) == RequestRange("lz/a".bytes, "lz0".bytes))
+    #expect(keys.of(KeyRange("a".bytes, "b".bytes)) == KeyRange("lz/a".bytes, "lz/b".bytes))
+    #expect(keys.of(KeyRange("a".bytes, [0])) == KeyRange("lz/a".bytes, "lz0".bytes))
     #expect(keys.owned(by: "lz/k".bytes) == Key("k"))
     #expect(keys.owned(by: "l".bytes) == nil)
   }
 
-  @Test("A free key is written in one transaction, which asks an owner if there is one")
+  @Test("a free key is written in one transaction, which asks an owner if there is one")
   func single() throws {
     let store = LeasingStore()
     let write = GuardedWrite(.put(PutRequest(key: "k".bytes, value: "1".bytes)), keys)
@@ -41,7 +42,7 @@ import Wire
     #expect(leasingKey.value == LeasingKeys.revoke && leasingKey.lease == 5)
   }
 
-  @Test("The owner writes as long as its leasing key exists")
+  @Test("the owner writes as long as its leasing key exists")
   func owned() throws {
     let store = LeasingStore()
     store.grant(5)
@@ -59,7 +60,7 @@ import Wire
     #expect(store.pairs[Key("k")]?.version == 1)
   }
 
-  @Test("The owners of more keys than fit into a transaction are listed before")
+  @Test("the owners of more keys than fit into a transaction are listed before")
   func many() throws {
     let count = Limits.Leasing.txnOperations - 1
     func operations(_ part: String) -> [RequestOp] { (0..<count).map { put("\(part)\($0)", "v") } }
@@ -89,7 +90,7 @@ import Wire
     #expect(small.operationCost == Limits.Leasing.txnOperations && small.success.count == count)
   }
 
-  @Test("A range is not deleted if a key in it gets an owner after the list")
+  @Test("a range is not deleted if a key in it gets an owner after the list")
   func ranges() throws {
     let store = LeasingStore()
     store.grant(5)
@@ -108,21 +109,21 @@ import Wire
     #expect(store.pairs[Key("k")] == nil)
   }
 
-  @Test("A write that deletes leasing keys directly asks their owners too")
+  @Test("a write that deletes leasing keys directly asks their owners too")
   func leasingKeys() {
-    func taken(_ key: Bytes, _ end: Bytes) -> [RequestRange] {
+    func taken(_ key: Bytes, _ end: Bytes) -> [KeyRange] {
       GuardedWrite(.delete(DeleteRangeRequest(key: key, rangeEnd: end)), keys).leasingKeys
     }
     #expect(taken("a".bytes, "b".bytes) == [])
     #expect(taken("a".bytes, "lz/".bytes) == [])
-    #expect(taken([0], [0]) == [RequestRange("lz/".bytes, "lz0".bytes)])
-    #expect(taken("lz/c".bytes, "z".bytes) == [RequestRange("lz/c".bytes, "lz0".bytes)])
-    #expect(taken("a".bytes, "lz/c".bytes) == [RequestRange("lz/".bytes, "lz/c".bytes)])
-    #expect(taken("lz/c".bytes, []) == [RequestRange("lz/c".bytes, [])])
-    #expect(taken("lz/c".bytes, "lz/d".bytes) == [RequestRange("lz/c".bytes, "lz/d".bytes)])
+    #expect(taken([0], [0]) == [KeyRange("lz/".bytes, "lz0".bytes)])
+    #expect(taken("lz/c".bytes, "z".bytes) == [KeyRange("lz/c".bytes, "lz0".bytes)])
+    #expect(taken("a".bytes, "lz/c".bytes) == [KeyRange("lz/".bytes, "lz/c".bytes)])
+    #expect(taken("lz/c".bytes, []) == [KeyRange("lz/c".bytes, [])])
+    #expect(taken("lz/c".bytes, "lz/d".bytes) == [KeyRange("lz/c".bytes, "lz/d".bytes)])
   }
 
-  @Test("Writes of nested transactions count if their branch ran")
+  @Test("writes of nested transactions count if their branch ran")
   func inner() {
     let innermost = TxnRequest(success: [put("x", "1")], failure: [put("y", "1")])
     let compare = Compare(result: .equal, target: .create, key: "x".bytes, targetUnion: .createRevision(0))
@@ -140,10 +141,10 @@ import Wire
         ResponseOp(response: .responsePut(PutResponse())),
       ])
     let changed = write.changes([ResponseOp(response: .responseTxn(reply))]).map { $0.range.key }
-    #expect(changed == [Key("y"), Key("z")])
+    #expect(changed == ["y".bytes, "z".bytes])
   }
 
-  @Test("A transaction that reads only owned keys needs no member")
+  @Test("a transaction that reads only owned keys needs no member")
   func local() throws {
     let pair = KeyValue(key: "k".bytes, createRevision: 3, modRevision: 5, version: 2, value: "v".bytes)
     func content(_ key: Key) -> KeyValue?? {
@@ -179,7 +180,7 @@ import Wire
     #expect(txn.reply(header, content) == nil)
   }
 
-  @Test("A read is answered as a member would")
+  @Test("a read is answered as a member would")
   func filters() {
     let pair = KeyValue(key: "k".bytes, createRevision: 3, modRevision: 5, version: 2, value: "v".bytes)
     func kvs(_ request: RangeRequest) -> [KeyValue] { request.reply(pair, nil).kvs }

@@ -9,6 +9,7 @@ import Wire
 
 @testable import Config
 @testable import Proxy
+@testable import Upstream
 
 /// The HTTP proxy, two members and a client on one event loop.
 @Suite struct HTTPProxyTests {
@@ -20,13 +21,13 @@ import Wire
     var isListening = false
     private let address = SocketAddress.ip([10, 0, 0, 9], port: 2379)
 
-    init(_ features: ProxyFeatures = ProxyFeatures()) throws {
+    init(_ features: ProxyFeatures = ProxyFeatures(), memberName: String = "") throws {
       _ = MemoryNetwork(loop)
       members = [
         try FakeMember(loop, "http://10.0.0.1:2379"), try FakeMember(loop, "http://10.0.0.2:2379"),
       ]
       let urls = members.map(\.url)
-      for member in members { member.members = urls }
+      for member in members { (member.members, member.name) = (urls, memberName) }
       let own = try EndpointURL(parsing: "http://10.0.0.9:2379")
       var settings = Settings()
       settings.dataDirectory = directory.path
@@ -81,6 +82,26 @@ import Wire
     setup.members[1].resetsRequests = true
     #expect(setup.send("PUT", "/v2/keys/a").hasPrefix("HTTP/1.1 502"))
     #expect(setup.members.reduce(0) { $0 + $1.requests.count } == reads[0] + reads[1] + 1)
+  }
+
+  @Test("a reply names the member that answered, over HTTP/1.1 and gRPC", arguments: [false, true])
+  func namesMember(sharesCalls: Bool) throws {
+    var features = ProxyFeatures()
+    features.sharesCalls = sharesCalls
+    let setup = try Setup(features, memberName: "infra-1")
+    #expect(setup.send("GET", "/v2/keys/a").contains("\r\nX-Etcd-Member: infra-1\r\n"))
+    let call = RawCall(setup.loop, to: "10.0.0.9:2379", "/etcdserverpb.KV/Range", RangeRequest(key: "k".bytes))
+    #expect(call.headers?["x-etcd-member"] == "infra-1")
+    #expect(!setup.send("GET", "/metrics").contains("X-Etcd-Member"))
+  }
+
+  @Test(
+    "host and port stand for a name that is missing or unfit for a header field",
+    arguments: ["", #"a\r\nX-Other: b"#])
+  func unfitName(name: String) throws {
+    let reply = try Setup(memberName: name).send("GET", "/v2/keys/a")
+    #expect(
+      reply.contains("X-Etcd-Member: \(reply.suffix("10.0.0.1:2379".count))\r\n") && !reply.contains("X-Other"))
   }
 
   @Test("a readonly proxy refuses a write, and no member receives it")

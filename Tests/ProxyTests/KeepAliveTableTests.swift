@@ -7,7 +7,7 @@ import Testing
   private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }
   private func renewal(_ ttl: Int64) -> KeepAliveTable.Renewal { .init(lease: 7, ttl: ttl) }
 
-  @Test("Renewals sent at once cost one call, and each gets the reply")
+  @Test("renewals sent at once cost one call, and each gets the reply")
   func together() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
@@ -17,7 +17,7 @@ import Testing
     #expect(table.renewed(renewal(9)) == [])
   }
 
-  @Test("The leader's renewals go to the member; the others get what is left, for a third of the lease's time")
+  @Test("the leader's renewals go to the member; the others get what is left, for a third of the lease's time")
   func leading() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
@@ -34,7 +34,7 @@ import Testing
     #expect(table.request(7, by: 2, at: at(6.1)) == .send)
   }
 
-  @Test("No client is told zero seconds: each renewal of a short lease goes to the member")
+  @Test("no client is told zero seconds: each renewal of a short lease goes to the member")
   func short() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
@@ -42,7 +42,7 @@ import Testing
     #expect(table.request(7, by: 2, at: at(0.1)) == .send)
   }
 
-  @Test("When the leader leaves, the next renewal goes to the member")
+  @Test("when the leader leaves, the next renewal goes to the member")
   func leaving() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
@@ -59,7 +59,7 @@ import Testing
     #expect(table.leaseCount == 0)
   }
 
-  @Test("Replies about expired leases, and replies from before an invalidation, are not shared")
+  @Test("replies about expired leases, and replies from before an invalidation, are not shared")
   func gone() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
@@ -75,7 +75,7 @@ import Testing
     #expect(table.request(7, by: 3, at: at(1)) == .send)
   }
 
-  @Test("When the member's stream fails, each waiting stream is told once and nothing stays behind")
+  @Test("when the member's stream fails, each waiting stream is told once and nothing stays behind")
   func failing() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)

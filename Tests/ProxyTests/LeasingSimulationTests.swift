@@ -1,4 +1,5 @@
 import Base
+import StateMachine
 import Testing
 import Wire
 
@@ -7,7 +8,7 @@ import Wire
 /// Three proxies share one store. The network delivers in any order, and sometimes loses a reply. Every read that a proxy answers itself must
 /// match the store at that moment.
 @Suite struct LeasingSimulationTests {
-  @Test("An owner's reads are never stale", arguments: 1...300)
+  @Test("an owner's reads are never stale", arguments: 1...300)
   func neverStale(seed: Int) {
     let world = World(seed: UInt64(seed))
     for _ in 0..<2_000 { world.step() }
@@ -174,7 +175,7 @@ import Wire
       guard let write = writes[id] else { return }
       if write.toBeListed.isEmpty { return commit(id, write, listed: 0) }
       let looks = write.toBeListed.map {
-        RequestOp(request: .requestRange(RangeRequest(key: $0.key.bytes, rangeEnd: $0.end.bytes)))
+        RequestOp(request: .requestRange(RangeRequest(key: $0.key, rangeEnd: $0.rangeEnd)))
       }
       world.send(TxnRequest(success: looks)) { [self] reply in
         guard let reply else { return writes[id] = nil }

@@ -1,4 +1,5 @@
 import Base
+import StateMachine
 import Wire
 
 @testable import Proxy
@@ -50,7 +51,7 @@ final class LeasingStore {
 
   private func run(_ txn: TxnRequest, _ next: Int64, _ wrote: inout Bool) -> TxnResponse {
     let holds = txn.compare.allSatisfy { compare in
-      let range = RequestRange(compare.key, compare.rangeEnd)
+      let range = KeyRange(compare.key, compare.rangeEnd)
       let found = matching(range)
       return found.isEmpty
         ? compare.holds(for: nil) == true : found.allSatisfy { compare.holds(for: $0) == true }
@@ -59,7 +60,7 @@ final class LeasingStore {
     for operation in holds ? txn.success : txn.failure {
       switch operation.request {
       case .requestRange(let range)?:
-        let found = matching(RequestRange(range.key, range.rangeEnd))
+        let found = matching(KeyRange(range.key, range.rangeEnd))
         reply.responses.append(
           ResponseOp(response: .responseRange(RangeResponse(kvs: found, count: Int64(found.count)))))
       case .requestPut(let put)?:
@@ -68,7 +69,7 @@ final class LeasingStore {
         change(Key(put.key), LeasingChange.put(put).applied(to: old, at: next), next)
         reply.responses.append(ResponseOp(response: .responsePut(PutResponse(prevKv: old))))
       case .requestDeleteRange(let delete)?:
-        let found = matching(RequestRange(delete.key, delete.rangeEnd))
+        let found = matching(KeyRange(delete.key, delete.rangeEnd))
         if !found.isEmpty { wrote = true }
         for pair in found { change(Key(pair.key), nil, next) }
         let deleted = DeleteRangeResponse(deleted: Int64(found.count), prevKvs: found)
@@ -81,7 +82,7 @@ final class LeasingStore {
     return reply
   }
 
-  func matching(_ range: RequestRange) -> [KeyValue] {
-    pairs.filter { range.overlaps(RequestRange($0.key.bytes, [])) }.sorted { $0.key < $1.key }.map { $0.value }
+  func matching(_ range: KeyRange) -> [KeyValue] {
+    pairs.filter { range.overlaps(KeyRange($0.key.bytes, [])) }.sorted { $0.key < $1.key }.map { $0.value }
   }
 }

@@ -1,4 +1,5 @@
 import Base
+import StateMachine
 import Testing
 import Wire
 
@@ -41,7 +42,7 @@ import Wire
     return table.end(ticket, .committed([change], revision: revision), at: now)
   }
 
-  @Test("Owned keys are read without a member, but only during a session")
+  @Test("owned keys are read without a member, but only during a session")
   func answers() {
     var table = owner()
     #expect(read(&table) == .reply(pair("a", 4), asOf: 10))
@@ -51,7 +52,7 @@ import Wire
     #expect(read(&table) == .acquire)
   }
 
-  @Test("While a key is being acquired, members answer its other reads; leasing keys are never acquired")
+  @Test("while a key is being acquired, members answer its other reads; leasing keys are never acquired")
   func acquiring() {
     var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
     table.begin(session: 5)
@@ -64,7 +65,7 @@ import Wire
     #expect(table.read(k, at: now + Limits.Leasing.revokedKeyTime).0 == .acquire)
   }
 
-  @Test("A key that others claim before the reply to its acquisition is not kept")
+  @Test("a key that others claim before the reply to its acquisition is not kept")
   func overtaken() {
     for isDeletion in [false, true] {
       var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
@@ -80,7 +81,7 @@ import Wire
     }
   }
 
-  @Test("A reply from an earlier session acquires nothing")
+  @Test("a reply from an earlier session acquires nothing")
   func earlier() {
     var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
     table.begin(session: 5)
@@ -91,7 +92,7 @@ import Wire
     #expect(read(&table) == .acquire)
   }
 
-  @Test("A key is not read from during a write, and holds its result afterwards")
+  @Test("a key is not read from during a write, and holds its result afterwards")
   func writing() {
     var table = owner()
     let ticket = table.begin(put("b"))
@@ -106,7 +107,7 @@ import Wire
     #expect(read(&table) == .reply(left, asOf: 12))
   }
 
-  @Test("An event that comes before the reply belongs to the write only if the revisions match")
+  @Test("an event that comes before the reply belongs to the write only if the revisions match")
   func earlyEvent() {
     var table = owner()
     var ticket = table.begin(put("b"))
@@ -121,7 +122,7 @@ import Wire
     #expect(read(&table) == .fetch(born: 10))
   }
 
-  @Test("After two writes at once the key is read again")
+  @Test("after two writes at once the key is read again")
   func ambiguous() {
     var table = owner()
     let first = table.begin(put("b"))
@@ -139,7 +140,7 @@ import Wire
     #expect(read(&table) == .reply(pair("b", 13, version: 3), asOf: 13))
   }
 
-  @Test("A write of unknown outcome gives the key back")
+  @Test("a write of unknown outcome gives the key back")
   func unknown() {
     var table = owner()
     let ticket = table.begin(put("b"))
@@ -152,14 +153,14 @@ import Wire
     #expect(table.read(k, at: now + Limits.Leasing.revokedKeyTime).0 == .acquire)
   }
 
-  @Test("A key that gets a lease is given back, since the end of the lease would go unnoticed")
+  @Test("a key that gets a lease is given back, since the end of the lease would go unnoticed")
   func leases() {
     var table = owner()
     #expect(put(&table, "b", at: 12, lease: 9) == [.unwatch(k), .giveBack(k, born: 10)])
     #expect(read(&table) == .pass)
   }
 
-  @Test("A key is given back when its owner is asked for it, and only then")
+  @Test("a key is given back when its owner is asked for it, and only then")
   func revoking() {
     var table = owner()
     #expect(table.revoked(k, born: 9, lease: 4, at: now) == [])
@@ -171,7 +172,7 @@ import Wire
     #expect(table.revoked(Key("r"), born: 11, lease: 4, at: now) == [])
   }
 
-  @Test("A key whose leasing key is deleted is no longer owned")
+  @Test("a key whose leasing key is deleted is no longer owned")
   func deleting() {
     var table = owner()
     #expect(table.deleted(k, at: 9) == [.freed(k, at: 9)])
@@ -181,12 +182,12 @@ import Wire
     // Through this proxy.
     table = owner()
     let ticket = table.begin(delete([0], [0]))
-    let all = LeasingChange.delete(RequestRange([0], [0]))
+    let all = LeasingChange.delete(KeyRange([0], [0]))
     #expect(
       table.end(ticket, .committed([all], revision: 13), at: now) == [.unwatch(k), .freed(k, at: 13)])
   }
 
-  @Test("After a write that bypassed the protocol the key is read again")
+  @Test("after a write that bypassed the protocol the key is read again")
   func bypassed() {
     var table = owner()
     table.changed(k, pair("z", 15, version: 2), at: 15)
@@ -201,19 +202,19 @@ import Wire
     #expect(read(&table) == .fetch(born: 10))
   }
 
-  @Test("Deleting a range counts as a write of every owned key in it")
+  @Test("deleting a range counts as a write of every owned key in it")
   func ranges() {
     var table = owner()
     let ticket = table.begin(delete("j".bytes, "l".bytes))
     #expect(ticket == [k: 10])
     #expect(read(&table) == .pass)
-    let change = LeasingChange.delete(RequestRange("j".bytes, "l".bytes))
+    let change = LeasingChange.delete(KeyRange("j".bytes, "l".bytes))
     _ = table.end(ticket, .committed([change], revision: 12), at: now)
     #expect(read(&table) == .reply(nil, asOf: 12))
     #expect(table.begin(delete("l".bytes, "ly".bytes)) == [:])
   }
 
-  @Test("Keys and bytes are bounded, and the least used keys are given back first")
+  @Test("keys and bytes are bounded, and the least used keys are given back first")
   func bounds() {
     var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
     table.begin(session: 5)

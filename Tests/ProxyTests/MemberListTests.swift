@@ -1,7 +1,8 @@
 import Base
 import Glibc
-import Proxy
 import Testing
+
+@testable import Upstream
 
 @Suite struct MemberListTests {
   private let body = """

@@ -1,10 +1,11 @@
 import Base
 import Testing
 
-@testable import Proxy
+@testable import Downstream
 
 @Suite struct MetricsSumTests {
-  @Test func `counts of all threads are added, those of the process are not`() {
+  @Test("counts of all threads are added, those of the process are not")
+  func sums() {
     let head = "# HELP a_total Some.\n# TYPE a_total counter\n"
     let process = "# HELP process_open_fds Open.\n# TYPE process_open_fds gauge\nprocess_open_fds 12\n"
     let first = head + "a_total{code=\"200\"} 3\na_total{code=\"404\"} 1\n" + process

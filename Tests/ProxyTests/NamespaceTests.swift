@@ -1,4 +1,5 @@
 import Base
+import StateMachine
 import Testing
 import Wire
 
@@ -7,7 +8,7 @@ import Wire
 @Suite struct NamespaceTests {
   private let space = Namespace("ns/".bytes)
 
-  @Test("Ranges keep to the name space, also those without an end")
+  @Test("ranges keep to the name space, also those without an end")
   func ranges() {
     #expect(space.into("a".bytes, []) == ("ns/a".bytes, []))
     #expect(space.into("a".bytes, "b".bytes) == ("ns/a".bytes, "ns/b".bytes))
@@ -26,7 +27,7 @@ import Wire
     return try Reply(decoding: reply.encoded().withUnsafeBytes { bytes in try rewrite(bytes) })
   }
 
-  @Test("Transactions are changed to their depth")
+  @Test("transactions are changed to their depth")
   func transactions() throws {
     var inner = TxnRequest()
     inner.success = [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: "d".bytes, rangeEnd: [0])))]
@@ -40,7 +41,7 @@ import Wire
     #expect(changed.compare[0].key == "ns/c".bytes)
     #expect(
       changed.writtenRanges == [
-        RequestRange("ns/p".bytes, []), RequestRange("ns/d".bytes, "ns0".bytes),
+        KeyRange("ns/p".bytes, []), KeyRange("ns/d".bytes, "ns0".bytes),
       ])
     var reply = TxnResponse()
     reply.responses = [
@@ -81,7 +82,7 @@ import Wire
     #expect(watched.events[0].kv?.key == "w".bytes && watched.events[0].prevKv?.key == "w".bytes)
   }
 
-  @Test("Without a name space messages pass as they are")
+  @Test("without a name space messages pass as they are")
   func none() throws {
     let method = try #require(Wire.Method.at("/etcdserverpb.KV/Put"))
     let rewriting = Namespace([]).rewriting(of: method)

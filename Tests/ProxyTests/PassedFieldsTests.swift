@@ -3,9 +3,10 @@ import HTTP
 import Testing
 
 @testable import Proxy
+@testable import Upstream
 
 @Suite struct PassedFieldsTests {
-  @Test("A proxy recognises its own mark among those of other proxies")
+  @Test("a proxy recognises its own mark among those of other proxies")
   func via() {
     let (mark, other) = (ViaMark(), ViaMark())
     var fields: HeaderList = ["via": "1.0 fred"]
@@ -17,7 +18,7 @@ import Testing
     #expect(mark.isIn(joined) && other.isIn(joined) && !ViaMark().isIn(joined))
   }
 
-  @Test("A request without credentials does not get the rights of the proxy's certificate")
+  @Test("a request without credentials does not get the rights of the proxy's certificate")
   func nobody() {
     func disclaimed(_ fields: HeaderList, _ target: String?) -> HeaderList {
       var fields = fields
@@ -37,7 +38,7 @@ import Testing
     #expect(disclaimed(HeaderList(), nil).contains("grpcgateway-accept"))
   }
 
-  @Test("A token is recognised in any of its fields, and those fields are passed on")
+  @Test("a token is recognised in any of its fields, and those fields are passed on")
   func callers() {
     for name in ["token", "authorization", "token-bin", "authorization-bin"] {
       let fields: HeaderList = ["user-agent": "x", name: "abc", "hasleader": "true"]

@@ -2,7 +2,7 @@ import Base
 import Discovery
 import Testing
 
-@testable import Proxy
+@testable import Upstream
 
 @Suite struct PeerDiscoveryTests {
   @Test("a peer with records of both kinds is called by https")

@@ -1,14 +1,15 @@
 import Base
+import StateMachine
 import Testing
 
 @testable import Proxy
 
 @Suite struct RangeCacheTests {
   private let now = Instant(nanoseconds: 1_000_000_000)
-  private func single(_ key: String) -> RequestRange { RequestRange(key.bytes, []) }
-  private func span(_ key: String, _ end: String) -> RequestRange { RequestRange(key.bytes, end.bytes) }
+  private func single(_ key: String) -> KeyRange { KeyRange(key.bytes, []) }
+  private func span(_ key: String, _ end: String) -> KeyRange { KeyRange(key.bytes, end.bytes) }
 
-  private func tracked(_ ranges: RequestRange...) -> RangeCache {
+  private func tracked(_ ranges: KeyRange...) -> RangeCache {
     var cache = RangeCache()
     for range in ranges {
       #expect(cache.missed(range) == [.watch(range)])
@@ -17,7 +18,7 @@ import Testing
     return cache
   }
 
-  @Test("A reply is kept only while its range is watched")
+  @Test("a reply is kept only while its range is watched")
   func tracking() {
     var cache = RangeCache()
     cache.keep([1], to: Key("q"), single("k"), revision: 10, at: now)
@@ -33,7 +34,7 @@ import Testing
     #expect(cache.reply(to: Key("q"), at: now) == nil)
   }
 
-  @Test("A reply of a member that lags behind is not kept")
+  @Test("a reply of a member that lags behind is not kept")
   func lagging() {
     var cache = tracked(single("k"))
     cache.keep([1], to: Key("q"), single("k"), revision: 9, at: now)
@@ -50,7 +51,7 @@ import Testing
     #expect(cache.reply(to: Key("q"), at: now) == nil)
   }
 
-  @Test("A write removes the replies that it outdates, and no others")
+  @Test("a write removes the replies that it outdates, and no others")
   func writes() {
     let ranges = [single("a"), single("b"), span("a", "b"), span("b", "c"), span("a", "\0")]
     func fresh() -> RangeCache {
@@ -78,7 +79,7 @@ import Testing
     #expect(kept(&cache) == [0, 1, 2, 3, 4])
   }
 
-  @Test("Replies expire, and none is older than the floor")
+  @Test("replies expire, and none is older than the floor")
   func time() {
     var cache = tracked(single("k"))
     cache.keep([1], to: Key("q"), single("k"), revision: 12, at: now)
@@ -89,7 +90,7 @@ import Testing
     #expect(cache.reply(to: Key("q"), at: now) == nil && cache.rangeCount == 1)
   }
 
-  @Test("Ranges and replies are bounded, and the least used go first")
+  @Test("ranges and replies are bounded, and the least used go first")
   func bounds() {
     var cache = RangeCache()
     for number in 0..<Limits.GRPCProxy.cachedRanges { _ = cache.missed(single("\(number)")) }

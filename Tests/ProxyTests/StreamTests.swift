@@ -5,7 +5,7 @@ import Wire
 @testable import Proxy
 
 @Suite struct StreamTests {
-  @Test("A message that is too long is found wherever its frame is split", arguments: 1...7)
+  @Test("a message that is too long is found wherever its frame is split", arguments: 1...7)
   func gauge(piece: Int) {
     func passes(_ length: UInt32, limit: Int) -> Bool {
       var body: Bytes = [0, 0, 0, 0, 1, 0xFF, 0]
@@ -21,7 +21,7 @@ import Wire
     #expect(!passes(101, limit: 100))
   }
 
-  @Test("The revision is read from a reply's first bytes as soon as they have arrived")
+  @Test("the revision is read from a reply's first bytes as soon as they have arrived")
   func header() {
     let header = ResponseHeader(clusterID: 1 << 63, memberID: 2, revision: 77, raftTerm: 9)
     let reply = RangeResponse(header: header, count: 3).encoded()
@@ -31,7 +31,7 @@ import Wire
     #expect(ReplyHeader.revision(in: [0x10, 1]) == 0)
   }
 
-  @Test("Each selection of events is encoded, and split into fragments between events")
+  @Test("each selection of events is encoded, and split into fragments between events")
   func delivery() throws {
     var reply = WatchResponse()
     reply.events = (1...4).map { number in
@@ -56,7 +56,7 @@ import Wire
     #expect(full.fragments(limit: 1).count == 4)
   }
 
-  @Test("An entry of a proxy is read as clientv3 writes it")
+  @Test("an entry of a proxy is read as clientv3 writes it")
   func registration() {
     let text = #"{"Op":0,"Addr":"127.0.0.1:23790","Metadata":"{\"name\":\"box\"}"}"#
     #expect(Registration.proxy(text.bytes) == Registration.Proxy(address: "127.0.0.1:23790", name: "box"))

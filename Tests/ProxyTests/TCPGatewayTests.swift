@@ -4,7 +4,7 @@ import MemoryNetwork
 import Testing
 import Transport
 
-@testable import Proxy
+@testable import TCPGateway
 
 /// The gateway between a client and a server that sends everything back.
 @Suite struct TCPGatewayTests {

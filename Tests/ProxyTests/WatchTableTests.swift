@@ -1,10 +1,11 @@
 import Base
+import StateMachine
 import Testing
 
 @testable import Proxy
 
 @Suite struct WatchTableTests {
-  private let key = WatchTable.Range(keys: RequestRange("k".bytes, []), requiresLeader: false)
+  private let key = WatchTable.Range(keys: KeyRange("k".bytes, []), requiresLeader: false)
 
   /// A table with one watcher on a group that is current at revision 10.
   private func begun() -> (WatchTable, watcher: Int) {
@@ -16,7 +17,7 @@ import Testing
     return (table, id)
   }
 
-  @Test("Watchers of one range share a watch, and a later one is confirmed at once")
+  @Test("watchers of one range share a watch, and a later one is confirmed at once")
   func sharing() {
     var (table, first) = begun()
     let (second, effects) = table.add(key, start: 0, wantsProgress: false)
@@ -29,7 +30,7 @@ import Testing
     #expect(gone == [] && last == [.close(1)])
   }
 
-  @Test("A watcher that joins before the watch is created waits for it")
+  @Test("a watcher that joins before the watch is created waits for it")
   func joiningEarly() {
     var table = WatchTable()
     let (first, _) = table.add(key, start: 0, wantsProgress: false)
@@ -39,7 +40,7 @@ import Testing
     #expect(created == [.created(first, revision: 4), .created(second, revision: 4)])
   }
 
-  @Test("A watcher that starts later skips earlier events")
+  @Test("a watcher that starts later skips earlier events")
   func laterStart() {
     var (table, first) = begun()
     let (second, effects) = table.add(key, start: 15, wantsProgress: false)
@@ -53,7 +54,7 @@ import Testing
       ])
   }
 
-  @Test("A watch of the past is separate until it has caught up")
+  @Test("a watch of the past is separate until it has caught up")
   func history() {
     var (table, first) = begun()
     _ = table.events(1, at: [12])
@@ -70,7 +71,7 @@ import Testing
     #expect(table.events(1, at: [14]) == [.deliver(first, first: 0), .deliver(second, first: 0)])
   }
 
-  @Test("A watcher that is ahead receives no event twice after a merge")
+  @Test("a watcher that is ahead receives no event twice after a merge")
   func mergingAhead() {
     var (table, first) = begun()
     let (second, _) = table.add(key, start: 3, wantsProgress: false)
@@ -80,7 +81,7 @@ import Testing
     #expect(table.events(1, at: [12]) == [.deliver(first, first: 0), .deliver(second, first: 0)])
   }
 
-  @Test("A paused watcher goes on where it stood")
+  @Test("a paused watcher goes on where it stood")
   func pausing() {
     var (table, first) = begun()
     let (second, _) = table.add(key, start: 0, wantsProgress: false)
@@ -98,7 +99,7 @@ import Testing
     #expect(table.remove(second) == [.close(2)])
   }
 
-  @Test("After a break each watch is created again where it stood")
+  @Test("after a break each watch is created again where it stood")
   func losing() {
     var (table, first) = begun()
     _ = table.events(1, at: [20])
@@ -116,7 +117,7 @@ import Testing
     #expect(table.watchers(requiresLeader: true).count == 1)
   }
 
-  @Test("When a watch ends its watchers end too, except those that miss no event")
+  @Test("when a watch ends its watchers end too, except those that miss no event")
   func ending() {
     var table = WatchTable()
     let (first, _) = table.add(key, start: 3, wantsProgress: false)
@@ -129,7 +130,7 @@ import Testing
     #expect(table.events(3, at: [41]) == [.deliver(new, first: 0)])
   }
 
-  @Test("Progress notices go to watchers that want them, and let watches merge")
+  @Test("progress notices go to watchers that want them, and let watches merge")
   func progress() {
     var table = WatchTable()
     let (first, _) = table.add(key, start: 0, wantsProgress: true)

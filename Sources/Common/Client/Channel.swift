@@ -16,9 +16,9 @@ package protocol ChannelOwner: AnyObject {
 ///
 /// With HTTP/2 it is ready once the server has sent its settings, as in grpc-go. With HTTP/1.1 it is ready as soon as it is
 /// connected.
-package final class Channel {
+package final class Channel: CallConnection {
   /// Index among its owner's endpoints.
-  package var index: Int
+  package let index: Int
   package let endpoint: ClientEndpoint
   private unowned let loop: EventLoop
   private unowned let resolver: Resolver
@@ -27,7 +27,6 @@ package final class Channel {
   private let tls: TLSContext?
   let keepalive: Keepalive
   private let version: ClientConnection.Version
-  private let ioThreads: IOThreads?
 
   package private(set) var isReady = false
   /// The reason why the last attempt to connect failed; nil after a success.
@@ -40,10 +39,8 @@ package final class Channel {
 
   package init(
     _ index: Int, _ endpoint: ClientEndpoint, _ loop: EventLoop, _ resolver: Resolver, tls: TLSContext?,
-    keepalive: Keepalive, version: ClientConnection.Version = .http2, ioThreads: IOThreads? = nil,
-    owner: any ChannelOwner
+    keepalive: Keepalive, version: ClientConnection.Version = .http2, owner: any ChannelOwner
   ) {
-    self.ioThreads = ioThreads
     self.index = index
     self.endpoint = endpoint
     self.loop = loop
@@ -60,22 +57,16 @@ package final class Channel {
   }
 
   package var isSecure: Bool { tls != nil }
-  package var scheme: String { isSecure ? "https" : "http" }
-  /// The time that a packet takes to the endpoint and back; nil if it is not known.
-  package var roundTrip: TimeSpan? { connection?.roundTrip }
   /// The validity of the server's certificate; nil without one.
   package var certificate: CertificateValidity? { connection?.certificate }
-  var lastReceived: Instant? { connection?.lastReceived }
-  /// Outlives the connection, so that an endpoint gets no calls just because it was connected again.
-  private(set) lazy var check: HealthCheck = HealthCheck(now: loop.now)
-  /// Calls that are open.
-  package var callCount: Int { connection?.callCount ?? 0 }
 
-  /// The request of a call of `/package.Service/Method` to this endpoint.
-  package func request(
-    _ method: String, timeout: TimeSpan? = nil, metadata: HeaderList = HeaderList()
-  ) -> Request {
-    .grpc(method, authority: endpoint.requestAuthority, scheme: scheme, timeout: timeout, metadata: metadata)
+  package func open(_ method: String, timeout: TimeSpan?, metadata: HeaderList, _ handler: any CallHandler)
+    -> Call?
+  {
+    let scheme: String = isSecure ? "https" : "http"
+    return open(
+      .grpc(method, authority: endpoint.requestAuthority, scheme: scheme, timeout: timeout, metadata: metadata),
+      handler)
   }
 
   package func open(_ request: Request, _ handler: any CallHandler) -> Call? {
@@ -87,7 +78,6 @@ package final class Channel {
     var settings = OutgoingConnection.Settings(version, dialTimeout: Limits.Client.connectTimeout)
     settings.keepalive = keepalive
     settings.awaitsSettings = version == .http2
-    settings.ioThreads = ioThreads
     connection = OutgoingConnection(
       to: endpoint.destination, settings, tls: tls, loop: loop, resolver: resolver, owner: self)
     connectTimer = Timer(loop, after: Limits.Client.connectTimeout) { [unownedSelf] in
@@ -139,21 +129,23 @@ extension Channel: OutgoingConnectionOwner {
   package func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
     didMeetTLS = didMeetTLS || connection.isEncrypted
     if case .tls(let error) = failure { didMeetTLS = error.cause != .notTLS }
-    end(reason(of: failure), EndpointFailure.Cause(failure))
+    end(failure.grpcText(authority: endpoint.authority, wasReady: isReady), EndpointFailure.Cause(failure))
   }
+}
 
+extension ConnectionFailure {
   /// As grpc-go: internal/transport/http2_client.go, newHTTP2Client.
-  private func reason(of failure: ConnectionFailure) -> String {
+  package func grpcText(authority: String, wasReady: Bool) -> String {
     let text =
-      switch failure {
-      case .missingPort: "Error while dialing dial tcp: address \(endpoint.authority): missing port in address"
-      case .unknownHost, .notConnected: "Error while dialing \(failure)"
+      switch self {
+      case .missingPort: "Error while dialing dial tcp: address \(authority): missing port in address"
+      case .unknownHost, .notConnected: "Error while dialing \(self)"
       case .tls(let error): "authentication handshake failed: \(error)"
       case .expectsTLS, .notHTTP2: "the server speaks no HTTP/2 without TLS"
-      case .lost where isReady, .finished, .closed: ""
+      case .lost where wasReady, .finished, .closed: ""
       case .lost(0): "EOF"
       case .lost(let code): systemText(code)
-      case .writeFailed: "\(failure)"
+      case .writeFailed: "\(self)"
       }
     return text.isEmpty ? "transport is closing" : "connection error: desc = \"transport: \(text)\""
   }

@@ -125,14 +125,14 @@ private final class RetryingCall {
   private func failed(_ failure: RPCFailure) {
     // A reply above the caller's own limit is no failure of the cluster.
     let isBound = failure.status.code == .resourceExhausted && options.receiveBytes < Limits.Client.receiveBytes
-    if !isBound { client.settings.onFailedAttempt(client.balancer.target, attempt, failure) }
+    if !isBound { client.settings.onFailedAttempt(client.target, attempt, failure) }
     attempt += 1
     if failure.isPastDeadline || attempt >= Limits.Client.attempts { return done(.failure(failure)) }
     if needsToken(failure) { return signIn() }
     // A learner or a member with a full disk did nothing, and another endpoint may serve. A single endpoint would refuse again.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
     if failure.means(.notSupportedForLearner) || failure.means(.diskFull) {
-      return client.settings.endpoints.count > 1 ? startLater() : done(.failure(failure))
+      return client.router.endpointCount > 1 ? startLater() : done(.failure(failure))
     }
     let isCutShort = failure.status.code == .deadlineExceeded || failure.status.code == .cancelled
     if isCutShort || policy.allows(failure) { startLater() } else { done(.failure(failure)) }
@@ -150,8 +150,10 @@ private final class RetryingCall {
 
   /// Retries at once on the next endpoint, but waits after each quorum of attempts.
   private func startLater() {
-    let quorum = client.settings.endpoints.count / 2 + 1
+    let quorum = client.router.endpointCount / 2 + 1
     guard attempt % quorum == 0 else { return start() }
-    timer = Timer(client.loop, after: client.balancer.retryWait()) { self.start() }
+    let timer = Timer(client.loop) { self.start() }
+    timer.once(after: client.retryWait())
+    self.timer = timer
   }
 }

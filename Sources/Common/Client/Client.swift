@@ -9,24 +9,27 @@ import HTTP
 import TLS
 import Wire
 
-/// Calls a cluster through its endpoints, with retries, sign-in and deadlines. Several clients may share a balancer.
+/// Calls a cluster through its endpoints, with retries, sign-in and deadlines. Several clients may share a router.
 package final class Client {
-  package let balancer: Balancer
+  let router: any CallRouter
   /// Open calls. Strong references, so that a call goes on when its caller drops it.
   private var live: [ObjectIdentifier: RPC] = [:]
-  var liveCount: Int { live.count }
+  private var random: SeededRandom
   /// Sent with each call once signed in.
   package var token = ""
 
-  package init(_ balancer: Balancer) { self.balancer = balancer }
+  package init(_ router: any CallRouter) {
+    self.router = router
+    random = SeededRandom(seed: router.settings.seed)
+  }
 
   /// Has connections of its own.
   package convenience init(_ loop: EventLoop, _ settings: ClientSettings) throws(ClientError) {
     self.init(try Balancer(loop, settings))
   }
 
-  package var settings: ClientSettings { balancer.settings }
-  package var loop: EventLoop { balancer.loop }
+  package var settings: ClientSettings { router.settings }
+  package var loop: EventLoop { router.loop }
   package var now: Instant { loop.now }
 
   /// The TLS context for a connection to `endpoint`; nil for a plain one.
@@ -56,33 +59,31 @@ package final class Client {
     let rpc = RPC(self, method, options, onMessage: onMessage, onEnd: onEnd)
     live[ObjectIdentifier(rpc)] = rpc
     rpc.startTimer(loop)
-    balancer.open(rpc)
+    router.open(rpc)
     return rpc
   }
 
   func forget(_ rpc: RPC) {
     live[ObjectIdentifier(rpc)] = nil
-    balancer.forget(rpc)
+    router.forget(rpc)
   }
 
-  func request(for rpc: RPC, _ channel: Channel) -> Request {
-    var metadata = rpc.options.metadata
-    metadata.add("client-api-version", etcdAPIVersion)
-    if rpc.options.requiresLeader { metadata.add("hasleader", "true") }
-    if !token.isEmpty { metadata.add("token", token) }
-    return channel.request(
-      rpc.method.path, timeout: rpc.options.deadline.map { max(.zero, $0 - now) }, metadata: metadata)
+  /// Names the endpoints in log lines about attempts.
+  var target: String {
+    "endpoint://client/\(settings.endpoints.first.map { ClientEndpoint($0).authority } ?? "")"
   }
 
-  /// Replaces the endpoints. There must be at least one.
-  package func replace(_ endpoints: [String]) throws(ClientError) { try balancer.replace(endpoints) }
+  /// The wait between attempts of a call, varied by up to 10 %.
+  func retryWait() -> TimeSpan {
+    TimeSpan(nanoseconds: Limits.Client.retryInterval.nanoseconds / 1_000 * Int64(900 + random.below(200)))
+  }
 
   /// The reasons why calls without a deadline are waiting. Empty while a connection is ready, and before the first attempt.
   package var reasonsToWait: [EndpointFailure] {
     let hasEndless = live.values.contains { $0.isWaiting && $0.options.deadline == nil }
-    return hasEndless && !balancer.hasReady ? balancer.endpointFailures : []
+    return hasEndless && !router.hasReady ? router.endpointFailures : []
   }
 
   /// Ends every connection; open calls fail.
-  package func close() { balancer.close() }
+  package func close() { router.close() }
 }

@@ -1,17 +1,14 @@
 import Base
 import TLS
-import Transport
 
 /// The settings of a client.
 package struct ClientSettings {
   /// As operators write them. The scheme of the first decides whether all are encrypted.
   package var endpoints: [String]
-  /// Each endpoint's own scheme decides instead. DNS discovery may return both kinds. `endpoints` may be empty until `replace`.
+  /// Each endpoint's own scheme decides instead. DNS discovery may return both kinds.
   package var mixesSchemes = false
   package var keepaliveTime = TimeSpan.zero
   package var keepaliveTimeout = TimeSpan.seconds(20)
-  /// Pings also while no call is open.
-  package var pingsWhileIdle = false
   /// Encrypts where endpoints have no scheme or `https`; nil means plain, or the system's authorities for `https`.
   package var tls: TLSSettings?
   /// Both empty: no authentication.
@@ -21,13 +18,6 @@ package struct ClientSettings {
   var canSignIn: Bool { !user.isEmpty && !password.isEmpty }
   /// Limit for the authentication; zero for none.
   package var dialTimeout = TimeSpan.zero
-  /// Connects at once, and again after each failure. Otherwise only calls make connections.
-  package var staysConnected = false
-  /// Asks the endpoints whether they can serve, and prefers those that can.
-  package var checksHealth: Bool = false
-  /// Waits between attempts to connect: the first one, and the longest.
-  package var firstBackoffSeconds = 1.0
-  package var longestBackoffSeconds = Limits.Client.backoffSeconds
   /// Limits how long calls wait for a connection; nil: until their own deadline.
   package var connectWait: ConnectWait?
   package struct ConnectWait {
@@ -39,9 +29,6 @@ package struct ClientSettings {
       self.duringOutage = duringOutage
     }
   }
-  package var preference = EndpointPreference()
-  /// Carry the bytes of busy connections; nil: the loop does.
-  package var ioThreads: IOThreads?
   /// Calls fail at once if every endpoint has an error that waiting cannot fix. To find out, an endpoint that closes the
   /// connection is probed with TLS if it was tried without, and the other way round.
   package var failsFast = false

@@ -29,11 +29,6 @@ final class EndpointFailures {
 
   func remove(_ channel: Channel) { failures[channel.index] = nil }
 
-  func removeAll() {
-    failures = [:]
-    underWay = [:]
-  }
-
   /// Notes why the channel's last attempt to connect failed. Calls `learnt` if a probe finds a lasting reason later.
   func note(_ channel: Channel, _ learnt: @escaping () -> Void) {
     guard let failure = channel.failure else { return }

@@ -90,7 +90,7 @@ package final class RPC {
   }
 
   private func deadlinePassed() {
-    guard let call else { return unreachable(client.balancer.deadlineStatus) }
+    guard let call else { return foundNoConnection() }
     self.call = nil
     call.cancel()
     end(RPCFailure(RPCStatus(.deadlineExceeded, "context deadline exceeded"), isPastDeadline: true))
@@ -111,19 +111,35 @@ package final class RPC {
   }
 }
 
-extension RPC: BalancedCall {
-  package func open(on channel: Channel) -> Bool {
-    guard let opened = channel.open(client.request(for: self, channel), self) else { return false }
+// Called by the router.
+extension RPC {
+  /// Returns false if the connection accepts no new calls.
+  package func open(on connection: any CallConnection) -> Bool {
+    var metadata: HeaderList = options.metadata
+    metadata.add("client-api-version", etcdAPIVersion)
+    if options.requiresLeader { metadata.add("hasleader", "true") }
+    if !client.token.isEmpty { metadata.add("token", client.token) }
+    let timeout: TimeSpan? = options.deadline.map { max(.zero, $0 - client.now) }
+    guard let opened = connection.open(method.path, timeout: timeout, metadata: metadata, self) else {
+      return false
+    }
     call = opened
     for message in outbox { opened.sendMessage(message) }
     if isFinished { opened.finish() }
     return true
   }
 
+  /// Ends the call as at its deadline. Tools search for this text.
+  func foundNoConnection() {
+    unreachable(RPCStatus(.deadlineExceeded, "latest balancer error: \(client.router.reasonToWait)"))
+  }
+
+  /// No endpoint could be reached in time.
   package func unreachable(_ status: RPCStatus) {
+    guard !isOver else { return }
     end(
       RPCFailure(
-        status, isPastDeadline: status.code == .deadlineExceeded, unusable: client.balancer.endpointFailures))
+        status, isPastDeadline: status.code == .deadlineExceeded, unusable: client.router.endpointFailures))
   }
 }
 
@@ -160,7 +176,7 @@ extension RPC: CallHandler {
   package func callFailed(_ call: Call, _ failure: CallFailure) {
     guard call === self.call else { return }
     self.call = nil
-    if failure == .notProcessed, !hasBegun, !client.balancer.isClosed { return client.balancer.open(self) }
+    if failure == .notProcessed, !hasBegun, !client.router.isClosed { return client.router.open(self) }
     end(RPCFailure(RPCStatus(failure)))
   }
 

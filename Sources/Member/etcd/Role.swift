@@ -5,6 +5,7 @@ import Server
 import Storage
 import Telemetry
 import Transport
+import Upstream
 
 /// Runs a member or a proxy. The data directory decides; if it is empty, the flags do.
 /// As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.

@@ -5,6 +5,7 @@ import Event
 import Glibc
 import Platform
 import Proxy
+import TCPGateway
 import Telemetry
 import Transport
 

@@ -14,83 +14,87 @@ protocol UpstreamWaiter: AnyObject {
 ///
 /// Requests that are no gRPC share HTTP/2 connections too, where the endpoint answers them there. Members of this project do, and Go's
 /// with TLS; Go's without TLS know only gRPC there. Each connection is probed for this, since another program may take an endpoint's place.
-final class ConnectionPool {
-  let id: Director.ID
-  let url: EndpointURL
+package final class ConnectionPool {
+  package let id: Director.ID
+  package let url: EndpointURL
+  /// `:authority` and `:scheme` of the proxy's own requests.
+  package let authority: String
+  package let scheme: String
+  /// The endpoint as the operator wrote it, for logs and metrics.
+  package private(set) var label: String = ""
+  /// The member's name where the proxy knows it, else its host and port. Fit for the value of a header field.
+  package private(set) var memberName: String = ""
+  /// When the endpoint left the cluster.
+  package private(set) var retiredAt: Instant?
+  /// The probe under way.
+  var healthProbe: HealthProbe?
   private let dialer: UpstreamDialer
-  /// Counts the HTTP/1.1 connections to all endpoints.
-  private let limit: ConnectionLimit
   /// Called when the endpoint ends a connection that was usable.
-  private let onAbandoned: () -> Void
+  private let onLost: (_ lane: Lane, _ reason: String) -> Void
   private var connections: [UpstreamConnection] = []
   /// Free HTTP/1.1 connections, the most recently used last.
   private var idle: [UpstreamConnection] = []
   /// HTTP/2 connections.
   private var shared: [UpstreamConnection] = []
-  private var waiting = Waiting()
-  private var pageProbe: PageSupportProbe?
+  private var waiting: [Lane: [any UpstreamWaiter]] = [:]
+  private var pageProbe: ProbeCall?
   /// No further connection is probed for pages before this.
   private var nextPageProbe = Instant(nanoseconds: 0)
-  /// The endpoint has left the cluster.
-  private var isRetired = false
-
-  private struct Waiting {
-    var http1: [any UpstreamWaiter] = []
-    var http2: [any UpstreamWaiter] = []
-    var uploads: [any UpstreamWaiter] = []
-  }
 
   init(
-    _ id: Director.ID, _ url: EndpointURL, _ dialer: UpstreamDialer, _ limit: ConnectionLimit,
-    onAbandoned: @escaping () -> Void
+    _ id: Director.ID, _ url: EndpointURL, _ dialer: UpstreamDialer, onLost: @escaping (Lane, String) -> Void
   ) {
     self.id = id
     self.url = url
     self.dialer = dialer
-    self.limit = limit
-    self.onAbandoned = onAbandoned
+    self.onLost = onLost
+    authority = url.scheme.isUnix ? "localhost" : url.authority
+    scheme = url.scheme.isSecure ? "https" : "http"
+  }
+
+  func describe(as endpoint: MemberEndpoint) {
+    label = endpoint.label ?? url.text
+    // Members accept any name, also one with a line end.
+    let isPlain: Bool = !endpoint.name.isEmpty && endpoint.name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
+    memberName = isPlain ? endpoint.name : url.authority
   }
 
   var connectionCount: Int { connections.count }
-  var via: ViaMark { dialer.via }
+  var hasCalls: Bool { shared.contains(where: \.hasCalls) }
+  var acceptsCalls: Bool { shared.contains { $0.lane == .calls && $0.isAvailable } }
+  private var isRetired: Bool { retiredAt != nil }
 
   /// Gives the waiter a connection, now or later: `connected` may be called from here.
   ///
-  /// - Parameters:
-  ///   - isUpload: the request is long and incomplete. It gets a connection where it holds up no short request.
-  ///   - isReserved: the limit does not hold for it.
-  func connect(
-    _ waiter: any UpstreamWaiter, _ version: ClientConnection.Version, isUpload: Bool = false,
-    isReserved: Bool = false
-  ) {
-    version == .http1 ? connectHTTP1(waiter, isUpload, isReserved) : connectHTTP2(waiter, isUpload)
+  /// - Parameter isReserved: the limit of HTTP/1.1 connections does not hold for it.
+  func connect(_ waiter: any UpstreamWaiter, _ lane: Lane, isReserved: Bool = false) {
+    if lane == .pages, let connection = sharedForPages() { return waiter.connected(connection) }
+    guard lane.isHTTP2 else { return connectHTTP1(waiter, isReserved) }
+    if let connection = shared.first(where: { $0.lane == lane && $0.hasRoom }) {
+      return waiter.connected(connection)
+    }
+    waiting[lane, default: []].append(waiter)
+    openShared(lane)
   }
 
-  private func connectHTTP1(_ waiter: any UpstreamWaiter, _ isUpload: Bool, _ isReserved: Bool) {
-    if !isUpload, !isReserved, let connection = sharedForPages() { return waiter.connected(connection) }
+  private func connectHTTP1(_ waiter: any UpstreamWaiter, _ isReserved: Bool) {
     while let connection = idle.popLast() {
       if connection.isAvailable { return waiter.connected(connection) }
     }
-    guard limit.acquire(isReserved: isReserved) else {
-      let limit = limit.limit
-      return dialer.loop.post { [weak waiter] in waiter?.noConnection(limit: limit) }
+    guard dialer.http1Count < dialer.http1Limit || isReserved else {
+      return dialer.loop.post { [weak waiter, limit = dialer.http1Limit] in waiter?.noConnection(limit: limit) }
     }
-    waiting.http1.append(waiter)
-    open(.http1)
+    dialer.http1Count += 1
+    waiting[.http1, default: []].append(waiter)
+    connections.add(UpstreamConnection(.http1, dialer, pool: self))
   }
 
-  private func connectHTTP2(_ waiter: any UpstreamWaiter, _ isUpload: Bool) {
-    if let connection = shared.first(where: { $0.isForUploads == isUpload && $0.hasRoom }) {
-      return waiter.connected(connection)
-    }
-    if isUpload { waiting.uploads.append(waiter) } else { waiting.http2.append(waiter) }
-    openShared(isForUploads: isUpload)
-  }
-
-  /// Opens an HTTP/2 connection, unless one of its kind is being opened.
-  private func openShared(isForUploads: Bool = false) {
-    if shared.contains(where: { !$0.isReady && $0.isForUploads == isForUploads }) { return }
-    open(.http2, isForUploads: isForUploads)
+  /// Opens an HTTP/2 connection, unless one of its lane is being opened.
+  private func openShared(_ lane: Lane) {
+    if shared.contains(where: { !$0.isReady && $0.lane == lane }) { return }
+    let connection: UpstreamConnection = UpstreamConnection(lane, dialer, pool: self)
+    connections.add(connection)
+    shared.append(connection)
   }
 
   /// An HTTP/2 connection for a request that is no gRPC. Where there is none, it starts to prepare one for later requests.
@@ -99,56 +103,56 @@ final class ConnectionPool {
     guard dialer.readTimeout <= .zero else { return nil }
     if let connection = shared.first(where: { $0.servesPages == true && $0.hasRoom }) { return connection }
     guard !isRetired, pageProbe == nil, dialer.loop.now >= nextPageProbe else { return nil }
-    if let connection = shared.first(where: { $0.servesPages == nil && !$0.isForUploads && $0.hasRoom }) {
+    if let connection = shared.first(where: { $0.servesPages == nil && $0.lane == .calls && $0.hasRoom }) {
       probePages(connection)
     } else {
-      openShared()
+      openShared(.calls)
     }
     return nil
   }
 
+  /// Sends `GET /version`, which needs neither disk nor quorum.
   private func probePages(_ connection: UpstreamConnection) {
-    let probe = PageSupportProbe { [unowned self, unowned connection] outcome in
+    pageProbe = ProbeCall(connection, get: "/version") { [unowned self, unowned connection] call, result in
       pageProbe = nil
-      switch outcome {
-      case .supported: connection.servesPages = true
-      case .lost: nextPageProbe = dialer.loop.now + Limits.HTTPProxy.http2FailureInterval
-      case .unsupported:
+      switch result {
+      case .success(let body) where Self.isVersionPage(status: call.status, body): connection.servesPages = true
+      case .success, .failure(.reset):
         connection.servesPages = false
         nextPageProbe = dialer.loop.now + Limits.HTTPProxy.http2RetryInterval
+      // The connection ended before a reply, which proves nothing.
+      case .failure: nextPageProbe = dialer.loop.now + Limits.HTTPProxy.http2FailureInterval
       }
     }
-    if probe.start(connection, url, via) { pageProbe = probe }
   }
 
-  private func open(_ version: ClientConnection.Version, isForUploads: Bool = false) {
-    let connection = UpstreamConnection(version, isForUploads: isForUploads, dialer, pool: self)
-    connections.add(connection)
-    if version == .http2 { shared.append(connection) }
+  /// Go's gRPC server answers requests that are no gRPC with texts of its own.
+  static func isVersionPage(status: Int, _ body: Bytes) -> Bool {
+    status == 200 && (try? JSONValue(parsing: body))?["etcdserver"]?.string != nil
   }
 
   /// The waiter needs no connection any more.
   func leave(_ waiter: any UpstreamWaiter) {
-    waiting.http1.removeAll { $0 === waiter }
-    waiting.http2.removeAll { $0 === waiter }
-    waiting.uploads.removeAll { $0 === waiter }
+    for lane in Lane.allCases { waiting[lane]?.removeAll { $0 === waiter } }
+  }
+
+  private func nextWaiter(_ lane: Lane) -> (any UpstreamWaiter)? {
+    guard let first = waiting[lane]?.first else { return nil }
+    waiting[lane]?.removeFirst()
+    if waiting[lane]?.isEmpty == true { waiting[lane] = nil }
+    return first
   }
 
   // MARK: Events of connections
 
   func connectionReady(_ connection: UpstreamConnection) {
-    if connection.version == .http1 { return connectionFreed(connection) }
-    if connection.isForUploads {
-      while !waiting.uploads.isEmpty, connection.hasRoom { waiting.uploads.removeFirst().connected(connection) }
-      if !waiting.uploads.isEmpty { openShared(isForUploads: true) }
-    } else {
-      while !waiting.http2.isEmpty, connection.hasRoom { waiting.http2.removeFirst().connected(connection) }
-      if !waiting.http2.isEmpty { open(.http2) }
-    }
+    guard connection.lane.isHTTP2 else { return connectionFreed(connection) }
+    while connection.hasRoom, let waiter = nextWaiter(connection.lane) { waiter.connected(connection) }
+    if waiting[connection.lane]?.isEmpty == false { openShared(connection.lane) }
   }
 
   func connectionFreed(_ connection: UpstreamConnection) {
-    if !waiting.http1.isEmpty { return waiting.http1.removeFirst().connected(connection) }
+    if let waiter = nextWaiter(.http1) { return waiter.connected(connection) }
     if isRetired || idle.count >= Limits.HTTPProxy.idleConnections { return connection.close() }
     idle.append(connection)
   }
@@ -157,33 +161,22 @@ final class ConnectionPool {
   func connectionClosed(_ connection: UpstreamConnection, _ reason: String, isLost: Bool = false) {
     connections.remove(connection)
     var wasFree = connection.isReady
-    if connection.version == .http2 {
+    if connection.lane.isHTTP2 {
       shared.removeAll { $0 === connection }
       if !connection.isReady {
         nextPageProbe = max(nextPageProbe, dialer.loop.now + Limits.HTTPProxy.http2FailureInterval)
       }
     } else {
-      limit.release()
+      dialer.http1Count -= 1
       let index = idle.lastIndex { $0 === connection }
       if let index { idle.remove(at: index) }
       wasFree = index != nil
     }
     // The endpoint's process may be gone.
-    if isLost, wasFree, !isRetired { onAbandoned() }
-    if !connection.isReady { failWaiters(of: connection, reason) }
-  }
-
-  /// The endpoint refused a connection. All requests that wait for a connection of this kind try another endpoint.
-  private func failWaiters(of connection: UpstreamConnection, _ reason: String) {
-    var waiters: [any UpstreamWaiter] = []
-    if connection.version == .http1 {
-      swap(&waiters, &waiting.http1)
-    } else if connection.isForUploads {
-      swap(&waiters, &waiting.uploads)
-    } else {
-      swap(&waiters, &waiting.http2)
-    }
-    for waiter in waiters { waiter.couldNotConnect(reason) }
+    if isLost, wasFree, !isRetired { onLost(connection.lane, reason) }
+    guard !connection.isReady else { return }
+    // The endpoint refused a connection. All requests that wait in this lane try another endpoint.
+    for waiter in waiting.removeValue(forKey: connection.lane) ?? [] { waiter.couldNotConnect(reason) }
   }
 
   // MARK: Time and end
@@ -196,25 +189,10 @@ final class ConnectionPool {
 
   /// The endpoint gets no new requests. Free connections end now, the others with their requests.
   func retire() {
-    isRetired = true
+    retiredAt = dialer.loop.now
     for connection in idle { connection.close() }
     for connection in shared { connection.drain() }
   }
 
   func close() { for connection in Array(connections) { connection.close() } }
-}
-
-/// Bounds the HTTP/1.1 connections to all endpoints: they share the process's descriptors with the clients' connections.
-final class ConnectionLimit {
-  let limit: Int
-  private(set) var used = 0
-  init(_ limit: Int) { self.limit = limit }
-
-  func acquire(isReserved: Bool) -> Bool {
-    guard used < limit || isReserved else { return false }
-    used += 1
-    return true
-  }
-
-  func release() { used -= 1 }
 }

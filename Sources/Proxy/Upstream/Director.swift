@@ -1,5 +1,4 @@
 import Base
-import Client
 
 /// Decides which endpoint a request goes to, when endpoints are probed, and when the list of members is fetched. It does no I/O.
 ///
@@ -12,6 +11,8 @@ package struct Director {
     /// `--proxy-refresh-interval`.
     package var refreshInterval: TimeSpan
     package var preference = EndpointPreference()
+    /// The proxy stays connected to all endpoints, and probes them often, with gRPC calls.
+    package var staysConnected: Bool = false
     package init(failureWait: TimeSpan, refreshInterval: TimeSpan) {
       self.failureWait = failureWait
       self.refreshInterval = refreshInterval
@@ -36,14 +37,31 @@ package struct Director {
     case remove(ID)
     /// The endpoint no longer answers: close its connections, so that their requests fail now.
     case disconnect(ID)
+    /// With `staysConnected`: the endpoint gets calls from now on.
+    case connected(ID)
+    /// With `staysConnected`, once for each outage.
+    case notConnected(ID, reason: String)
+    /// With `staysConnected`: the endpoint cannot serve for this reason; with nil it can again.
+    case healthChanged(ID, problem: String?)
+    /// With `staysConnected`: watches would wait at the endpoint for ever. Close its connections if they have calls.
+    case endCalls(ID, reason: String)
     /// A line of etcd's package `proxy/httpproxy`.
     case log(LogLevel, String)
     /// A line of etcd's package `etcdmain`, which logs the list of members.
     case logMembers(LogLevel, String)
   }
 
-  /// `loop`: the probe came back to this proxy.
-  package enum Health: Sendable { case healthy, unhealthy, unreachable, loop }
+  package enum Health: Sendable {
+    case healthy
+    /// The endpoint asks for no requests. Its open ones may still succeed.
+    case unhealthy
+    case leaderless
+    /// Its connection stands, but brings nothing.
+    case silent
+    case unreachable
+    /// The probe came back to this proxy.
+    case loop
+  }
 
   private enum State: Equatable {
     case ready
@@ -70,11 +88,15 @@ package struct Director {
     /// nil while a probe is under way.
     var nextProbe: Instant?
     var lastProbe: Instant?
+    /// With `staysConnected`: a probe has passed its connection, which has not ended since. Nil before the first probe.
+    var isConnected: Bool?
+    /// The last probe that passed a connection, and since when probes find the same.
+    var health: (found: Health, since: Instant)?
   }
 
   private let rules: Rules
   private var endpoints: [Endpoint] = []
-  package private(set) var peers: [EndpointURL]
+  private(set) var peers: [EndpointURL]
   /// Peers that DNS names. They are tried when no known peer answers.
   private var discoveredPeers: [EndpointURL] = []
   /// Why the known peers gave no list. Set while the discovered ones are tried.
@@ -91,6 +113,8 @@ package struct Director {
   private var preference: EndpointPreference
   private var cluster: UInt64?
   private var didAnnounce = false
+  /// When no endpoint could serve. They do not all learn of a new leader in the same moment.
+  private var lastOutage: Instant = Instant(nanoseconds: 0)
 
   package init(_ rules: Rules, peers: [EndpointURL], saved: [EndpointURL]? = nil) {
     self.rules = rules
@@ -154,6 +178,8 @@ package struct Director {
 
   /// Uses these endpoints from now on. Those that stay keep their state.
   package mutating func replace(by urls: [EndpointURL], at now: Instant) -> [Effect] {
+    // A single endpoint is probed seldom.
+    if rules.staysConnected, endpoints.count == 1, urls.count > 1 { probeSoon(endpoints[0].id, at: now) }
     let removed = endpoints.filter { !urls.contains($0.url) }
     endpoints.removeAll { !urls.contains($0.url) }
     for url in urls where !endpoints.contains(where: { $0.url == url }) {
@@ -195,18 +221,31 @@ package struct Director {
 
   /// The endpoint for a request that has `tried` others. Healthy ones come first, then unhealthy ones, then those that failed, which may be
   /// back already. Among equals `EndpointPreference` decides.
-  package mutating func pick(without tried: [ID] = []) -> ID? {
-    let left = tried.isEmpty ? endpoints : endpoints.filter { !tried.contains($0.id) }
-    let best = left.reduce(Int.max) { min($0, $1.state.rank) }
-    let index = preference.choose(among: left.count) { left[$0].state.rank == best ? left[$0].facts : nil }
-    return index.map { left[$0].id }
+  ///
+  /// - Parameter amongConnected: only connected endpoints count, and their open requests do not.
+  package mutating func pick(without tried: [ID] = [], amongConnected: Bool = false) -> ID? {
+    let all: [Endpoint] = endpoints
+    func isLeft(_ index: Int) -> Bool {
+      (!amongConnected || all[index].isConnected == true) && !tried.contains(all[index].id)
+    }
+    let best: Int = all.indices.reduce(Int.max) { isLeft($1) ? min($0, all[$1].state.rank) : $0 }
+    let index: Int? = preference.choose(among: all.count) { index in
+      guard all[index].state.rank == best, isLeft(index) else { return nil }
+      var facts: EndpointPreference.Facts = all[index].facts
+      if amongConnected { facts.openRequests = 0 }
+      return facts
+    }
+    return index.map { all[$0].id }
+  }
+
+  package func isConnected(_ id: ID) -> Bool {
+    index(of: id).map { endpoints[$0].isConnected == true } ?? false
   }
 
   /// The endpoint failed, or has left the cluster. It is used only when no other is left.
   package func isFailed(_ id: ID) -> Bool { index(of: id).map { isFailed(endpoints[$0]) } ?? true }
 
   package func endpoint(at url: EndpointURL) -> ID? { endpoints.first { $0.url == url }?.id }
-  package func url(of id: ID) -> EndpointURL? { index(of: id).map { endpoints[$0].url } }
 
   package mutating func requestStarted(_ id: ID) { change(id) { $0.facts.openRequests += 1 } }
   package mutating func requestFinished(_ id: ID) { change(id) { $0.facts.openRequests -= 1 } }
@@ -224,6 +263,20 @@ package struct Director {
     endpoints[index].state = .failed(pause: pause)
     if endpoints[index].nextProbe != nil { endpoints[index].nextProbe = now + pause }
     return [.log(.warning, "marked endpoint \(endpoints[index].url.text) unavailable: \(reason)")]
+      + disconnected(index, reason)
+  }
+
+  /// With `staysConnected`: the connection for calls has ended. The endpoint gets no calls until a probe has passed a new one.
+  package mutating func lostConnection(_ id: ID, _ reason: String, at now: Instant) -> [Effect] {
+    guard let index = index(of: id), endpoints[index].isConnected == true else { return [] }
+    if endpoints[index].nextProbe != nil { endpoints[index].nextProbe = now }
+    return disconnected(index, reason)
+  }
+
+  private mutating func disconnected(_ index: Int, _ reason: String) -> [Effect] {
+    guard rules.staysConnected, endpoints[index].isConnected != false else { return [] }
+    endpoints[index].isConnected = false
+    return [.notConnected(endpoints[index].id, reason: reason)]
   }
 
   /// An endpoint that had failed replied to a request.
@@ -238,32 +291,66 @@ package struct Director {
 
   package mutating func probed(_ id: ID, _ health: Health, _ reason: String, at now: Instant) -> [Effect] {
     guard let index = index(of: id) else { return [] }
-    let before = endpoints[index].state
-    let name = endpoints[index].url.text
-    switch health {
-    case .unreachable, .loop:
-      guard case .failed(let pause) = before else {
-        endpoints[index].nextProbe = now
-        return failed(id, reason, at: now) + (health == .unreachable ? [.disconnect(id)] : [])
-      }
-      let next = min(pause * 2, rules.failureWait)
-      endpoints[index].state = .failed(pause: next)
-      endpoints[index].nextProbe = now + next
-      return []
-    case .healthy:
-      endpoints[index].state = .ready
-      endpoints[index].nextProbe = now + Limits.HTTPProxy.probeInterval
-      switch before {
-      case .ready: return []
-      case .unready: return [.log(.info, "endpoint \(name) is healthy again")]
-      case .failed: return [.log(.info, "marked endpoint \(name) available, it answers again")]
-      }
-    case .unhealthy:
-      endpoints[index].state = .unready
-      endpoints[index].nextProbe = now + Limits.HTTPProxy.unhealthyProbeInterval
-      if before == .unready { return [] }
+    if health == .unreachable || health == .loop { return missed(index, health, reason, at: now) }
+    guard rules.staysConnected else { return answered(index, health, reason, at: now) }
+    // A single endpoint gets the calls whatever its health.
+    let health: Health = endpoints.count > 1 ? health : .healthy
+    return answered(index, health, reason, at: now) + checked(index, health, reason, at: now)
+  }
+
+  private mutating func missed(_ index: Int, _ health: Health, _ reason: String, at now: Instant) -> [Effect] {
+    guard case .failed(let pause) = endpoints[index].state else {
+      endpoints[index].nextProbe = now
+      let id: ID = endpoints[index].id
+      // Frequent probes also meet a member that refuses new connections while it finishes its calls.
+      return failed(id, reason, at: now)
+        + (health == .unreachable && !rules.staysConnected ? [.disconnect(id)] : [])
+    }
+    let next: TimeSpan = min(pause * 2, rules.failureWait)
+    endpoints[index].state = .failed(pause: next)
+    endpoints[index].nextProbe = now + next
+    return []
+  }
+
+  private mutating func answered(_ index: Int, _ health: Health, _ reason: String, at now: Instant) -> [Effect]
+  {
+    let before: State = endpoints[index].state
+    let name: String = endpoints[index].url.text
+    endpoints[index].state = health == .healthy ? .ready : .unready
+    endpoints[index].nextProbe = now + probeInterval(after: health)
+    if endpoints[index].state == before { return [] }
+    guard health == .healthy else {
       return [.log(.warning, "endpoint \(name) is not healthy, and is used after the others: \(reason)")]
     }
+    if before == .unready { return [.log(.info, "endpoint \(name) is healthy again")] }
+    return [.log(.info, "marked endpoint \(name) available, it answers again")]
+  }
+
+  private func probeInterval(after health: Health) -> TimeSpan {
+    guard rules.staysConnected else {
+      return health == .healthy ? Limits.HTTPProxy.probeInterval : Limits.HTTPProxy.unhealthyProbeInterval
+    }
+    // That probe has waited long enough.
+    if health == .silent { return .zero }
+    return endpoints.count > 1 ? Limits.GRPCProxy.healthInterval : Limits.GRPCProxy.loopCheckInterval
+  }
+
+  /// With `staysConnected`: a probe has passed the endpoint's connection.
+  private mutating func checked(_ index: Int, _ health: Health, _ reason: String, at now: Instant) -> [Effect] {
+    let id: ID = endpoints[index].id
+    var effects: [Effect] = endpoints[index].isConnected == true ? [] : [.connected(id)]
+    endpoints[index].isConnected = true
+    if health != endpoints[index].health?.found ?? .healthy {
+      endpoints[index].health = (health, now)
+      effects.append(.healthChanged(id, problem: health == .healthy ? nil : reason))
+    }
+    if !endpoints.contains(where: { $0.state == .ready && $0.isConnected == true }) { lastOutage = now }
+    if health == .leaderless || health == .silent, let since = endpoints[index].health?.since,
+      now - max(since, lastOutage) >= Limits.GRPCProxy.unhealthyTime
+    {
+      effects.append(.endCalls(id, reason: reason))
+    }
+    return effects
   }
 
   /// Probes an endpoint whose reply is late, or that ended a connection. There is at most one probe per `Limits.HTTPProxy.slowRequestTime`.
@@ -298,7 +385,6 @@ package struct Director {
   /// The endpoints that requests may go to now.
   package var available: [EndpointURL] { endpoints.filter { !isFailed($0) }.map(\.url) }
   package var healthyCount: Int { endpoints.count { $0.state == .ready } }
-  package var count: Int { endpoints.count }
   package var openRequests: Int { endpoints.reduce(0) { $0 + $1.facts.openRequests } }
 
   private func isFailed(_ endpoint: Endpoint) -> Bool {

@@ -1,97 +1,131 @@
 import Base
+import Client
 import Event
 import HTTP
+import Wire
 
-/// Checks an endpoint with `GET /health`, on one of the proxy's own connections.
-///
-/// An endpoint that does not reply in time gets a second request: `GET /version`, which needs neither disk nor quorum. If it answers that
-/// it is unhealthy, else unreachable.
-final class HealthProbe: UpstreamWaiter, CallHandler {
-  private let pool: ConnectionPool
-  private var call: HTTP.Call?
-  private var body = Bytes()
-  private var timer: Timer?
-  private var path = "/health"
-  private var done: ((Director.Health, String) -> Void)?
-  private weak var connection: UpstreamConnection?
+/// What a probe has found out about an endpoint.
+package struct EndpointHealth: Sendable {
+  var health: Director.Health
+  var reason: String
   /// The time that a packet takes to the endpoint and back; nil if it is not known.
-  private(set) var roundTrip: TimeSpan?
+  var roundTrip: TimeSpan?
+}
+
+/// Checks an endpoint once, on one of the proxy's own connections. The check also finds out whether the endpoint leads back to this proxy,
+/// perhaps through a load balancer.
+package final class HealthProbe: UpstreamWaiter {
+  enum Question {
+    /// `GET /health`.
+    case health
+    /// `GET /version` follows if that gets no reply in time, and needs neither disk nor quorum. An endpoint that answers it is unhealthy,
+    /// any other is unreachable.
+    case version
+    /// A gRPC call that needs no rights and no quorum: every etcd refuses a call that requires a leader while it knows none. The call
+    /// has the marks of the proxies in front of this one.
+    case call(DownstreamProxies)
+  }
+
+  package static let callPath: String = "/grpc.health.v1.Health/Check"
+
+  private let pool: ConnectionPool
+  private let dialer: UpstreamDialer
+  private var question: Question
+  private var connection: UpstreamConnection?
+  private var call: ProbeCall?
+  private var timer: Timer?
+  private var done: ((EndpointHealth) -> Void)?
 
   /// Calls `done` once. Keep the probe until then.
-  init(_ loop: EventLoop, _ pool: ConnectionPool, _ done: @escaping (Director.Health, String) -> Void) {
+  init(
+    _ pool: ConnectionPool, _ dialer: UpstreamDialer, _ question: Question,
+    _ done: @escaping (EndpointHealth) -> Void
+  ) {
     self.pool = pool
+    self.dialer = dialer
+    self.question = question
     self.done = done
-    let timer = Timer(loop) { [weak self] in self?.timedOut() }
-    timer.once(after: Limits.HTTPProxy.probeTimeout)
-    self.timer = timer
+    timer = Timer(dialer.loop) { [weak self] in self?.timedOut() }
+    connect()
+  }
+
+  private func connect() {
+    // The connection for calls has time limits of its own.
+    if case .call = question { return pool.connect(self, .calls) }
+    timer?.once(after: Limits.HTTPProxy.probeTimeout)
     pool.connect(self, .http1, isReserved: true)
   }
 
   private func timedOut() {
     pool.leave(self)
-    let late = call
-    call = nil
-    guard path == "/health" else {
-      late?.cancel()
-      return finish(.unreachable, "it answers nothing any more")
+    switch question {
+    case .health:
+      question = .version
+      call.take()?.cancel()
+      connect()
+    case .version: finish(.unreachable, "it answers nothing any more")
+    case .call:
+      // The reply may wait behind others. Only a connection without any input is silent.
+      let rest: TimeSpan =
+        connection.map { $0.lastReceived + Limits.GRPCProxy.silentTime - dialer.loop.now } ?? .zero
+      if rest > .zero { timer?.once(after: rest) } else { finish(.silent, "it does not answer") }
     }
-    path = "/version"
-    late?.cancel()
-    timer?.once(after: Limits.HTTPProxy.probeTimeout)
-    pool.connect(self, .http1, isReserved: true)
   }
 
-  private func finish(_ health: Director.Health, _ reason: String) {
-    guard let done else { return }
-    self.done = nil
+  private func finish(_ health: Director.Health, _ reason: String = "") {
     timer = nil
-    let call = call
-    self.call = nil
-    call?.cancel()
-    done(health, reason)
+    call.take()?.cancel()
+    done.take()?(EndpointHealth(health: health, reason: reason, roundTrip: connection?.roundTrip))
   }
 
   func connected(_ connection: UpstreamConnection) {
     guard done != nil else { return }
     self.connection = connection
-    var request = Request(
-      "GET", path, authority: pool.url.authority, scheme: pool.url.scheme.isSecure ? "https" : "http")
-    pool.via.add(to: &request.headers)
-    call = connection.open(request, self)
+    let ended: ProbeCall.Done = { [weak self] in self?.ended($0, $1) }
+    switch question {
+    case .health: call = ProbeCall(connection, get: "/health", ended)
+    case .version: call = ProbeCall(connection, get: "/version", ended)
+    case .call(let downstream):
+      var metadata: HeaderList = ["hasleader": "true"]
+      dialer.via.add(to: &metadata)
+      downstream.add(to: &metadata)
+      call = ProbeCall(connection, call: Self.callPath, metadata, ended)
+      timer?.once(after: Limits.GRPCProxy.silentTime)
+    }
     if call == nil { finish(.unreachable, "the connection cannot be used") }
   }
 
   func couldNotConnect(_ reason: String) { finish(.unreachable, reason) }
   func noConnection(limit: Int) { finish(.unreachable, "all \(limit) connections are in use") }
 
-  func callBegan(_ call: HTTP.Call) {}
-
-  func callBody(_ call: HTTP.Call, _ bytes: UnsafeRawBufferPointer) {
-    guard call === self.call else { return }
-    if body.count + bytes.count <= Limits.Page.bodyBytes { body.append(contentsOf: bytes) }
-    call.consumed(bytes.count)
+  private func ended(_ call: Call, _ result: Result<Bytes, CallFailure>) {
+    switch (question, result) {
+    case (.call(let downstream), .success(let body)): judge(call, body, downstream)
+    // A reset is a reply too.
+    case (.call, .failure(.reset)): finish(.healthy)
+    case (_, .failure): finish(.unreachable, "the connection was lost before a reply came")
+    case _ where call.status == 508 && dialer.via.isIn(call.headers): finish(.loop, ViaMark.refusal)
+    case (.version, _): finish(.unhealthy, "no answer to GET /health in time")
+    case (.health, .success(let body)):
+      // Members answer 503 and `{"health":"false"}`. A proxy in between may answer 503 alone.
+      let isUnhealthy: Bool =
+        call.status == 503 || (try? JSONValue(parsing: body))?["health"]?.string == "false"
+      isUnhealthy ? finish(.unhealthy, "it says so itself") : finish(.healthy)
+    }
   }
 
-  func callEnded(_ call: HTTP.Call) {
-    guard call === self.call else { return }
-    self.call = nil
-    roundTrip = connection?.roundTrip
-    if call.status == 508, pool.via.isIn(call.headers) { return finish(.loop, ViaMark.refusal) }
-    if path == "/version" { return finish(.unhealthy, "no answer to GET /health in time") }
-    Self.isUnhealthy(status: call.status, body) ? finish(.unhealthy, "it says so itself") : finish(.healthy, "")
-  }
-
-  func callFailed(_ call: HTTP.Call, _ failure: CallFailure) {
-    guard call === self.call else { return }
-    self.call = nil
-    finish(.unreachable, "the connection was lost before a reply came")
-  }
-
-  func callDrained(_ call: HTTP.Call) {}
-
-  /// Members answer 503 and `{"health":"false"}`. A proxy in between may answer 503 alone.
-  static func isUnhealthy(status: Int, _ body: Bytes) -> Bool {
-    if status == 503 { return true }
-    return (try? JSONValue(parsing: body))?["health"]?.string == "false"
+  private func judge(_ call: Call, _ body: Bytes, _ downstream: DownstreamProxies) {
+    if [call.headers, call.trailers].contains(where: { dialer.via.isIn($0) || downstream.isIn($0) }) {
+      // Shared streams must not stay on it, and the next connection may reach a member. Posted: the connection is still at work.
+      dialer.loop.post { [connection] in connection?.close(ViaMark.refusal) }
+      return finish(.loop, ViaMark.refusal)
+    }
+    let status: RPCStatus = RPCStatus(call.grpcStatus)
+    if status == .noLeader { return finish(.leaderless, "it has no leader") }
+    let isRefusing: Bool =
+      status.code == .unavailable || status.message == RPCStatus.notSupportedForLearner.message
+      || (try? HealthCheckResponse(decoding: body.dropFirst(5)))?.status == .notServing
+    // An endpoint that does not know the call, such as another proxy, is there at least.
+    isRefusing ? finish(.unhealthy, "it asks for no calls") : finish(.healthy)
   }
 }

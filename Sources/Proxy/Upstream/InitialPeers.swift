@@ -6,12 +6,14 @@ import Discovery
 ///
 /// The file of the last run comes first, then discovery, then `--initial-cluster`. Where DNS names the cluster the proxy follows it from
 /// then on, whichever was used (`PeerDiscovery`). As etcd 3.4: etcdmain/etcd.go, startProxy.
-struct InitialPeers {
+package struct InitialPeers {
   let urls: [EndpointURL]
   let isFromFile: Bool
 
   /// - Parameter discover: nil where the settings name no discovery service.
-  init(_ settings: Settings, _ file: ClusterFile, _ log: Log, _ discover: () throws -> [EndpointURL]?) throws {
+  package init(_ settings: Settings, _ file: ClusterFile, _ log: Log, _ discover: () throws -> [EndpointURL]?)
+    throws
+  {
     if let kept = try file.read() {
       Self.logFile(settings, file, kept, log)
       urls = kept

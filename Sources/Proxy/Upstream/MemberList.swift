@@ -1,5 +1,14 @@
 import Base
 
+/// An endpoint of a member, and what the proxy knows of it.
+package struct MemberEndpoint: Sendable {
+  package let url: EndpointURL
+  /// The member's name; empty if it is not known.
+  package var name: String = ""
+  /// The endpoint as the operator wrote it; nil for the text of the URL.
+  package var label: String?
+}
+
 /// A member's reply to `GET /members` on its peer port, as far as a proxy needs it.
 /// As etcd 3.4: etcdserver/cluster_util.go, getClusterFromRemotePeers.
 package struct MemberList: Equatable, Sendable {
@@ -7,6 +16,8 @@ package struct MemberList: Equatable, Sendable {
   package var clientURLs: [EndpointURL]
   package var peerURLs: [EndpointURL]
   package var clusterID: UInt64
+  /// The members' names by their client URLs.
+  package var names: [EndpointURL: String] = [:]
 
   package struct Failure: Error, Equatable, CustomStringConvertible {
     package let description: String
@@ -26,6 +37,9 @@ package struct MemberList: Equatable, Sendable {
     clusterID = id
     clientURLs = Self.urls(members, "clientURLs")
     peerURLs = Self.urls(members, "peerURLs")
+    for member in members {
+      for url in Self.urls([member], "clientURLs") { names[url] = member["name"]?.string }
+    }
   }
 
   /// The client URLs without those that plainly lead to the proxy's own port.

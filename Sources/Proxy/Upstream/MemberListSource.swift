@@ -1,6 +1,7 @@
 import Base
 import Config
 import Event
+import HTTP
 import Platform
 import TLS
 import Transport
@@ -13,7 +14,7 @@ final class MemberListSource {
   private let tls: UpstreamTLS
   private let log: Log
   private let writer: ClusterFileWriter
-  private var fetch: MemberListFetch?
+  private var fetch: PeerFetch?
   /// nil without `--discovery-srv`.
   private var discovery: PeerDiscovery?
 
@@ -26,27 +27,50 @@ final class MemberListSource {
     writer = ClusterFileWriter(ClusterFile(dataDirectory: settings.dataDirectory), log)
   }
 
+  typealias Done = (Result<MemberList, MemberList.Failure>) -> Void
+
   /// Fetches the list from the first peer that has one. Calls `done` once, never from here.
-  func fetch(
-    from peers: [EndpointURL], _ done: @escaping (Result<MemberList, MemberList.Failure>) -> Void
-  ) {
+  /// As etcd 3.4: etcdserver/cluster_util.go, GetClusterFromRemotePeers.
+  func fetch(from peers: [EndpointURL], _ done: @escaping Done) {
     let context: TLSContext?
     do throws(TLSError) {
       context = peers.contains(where: \.scheme.isSecure) ? try tls.context(.peers) : nil
-    } catch {
-      let text = "\(error)"
-      return loop.post { done(.failure(MemberList.Failure(description: text))) }
-    }
+    } catch { return fail("\(error)", done) }
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: resolver, tls: context, dialTimeout: settings.proxyDialTimeout)
-    fetch = MemberListFetch(dialer, peers) { [unowned self] result in
-      fetch = nil
-      done(result)
+    ask(peers[...], dialer, reasons: [], done)
+  }
+
+  /// - Parameter reasons: why the peers before these gave no list.
+  private func ask(
+    _ peers: ArraySlice<EndpointURL>, _ dialer: PeerCall.Dialer, reasons: [String], _ done: @escaping Done
+  ) {
+    guard let peer = peers.first else {
+      return fail(reasons.isEmpty ? "no peer URL is known" : reasons.joined(separator: "; "), done)
+    }
+    let request = Request("GET", "/members", authority: peer.authority, scheme: peer.scheme.rawValue)
+    fetch = PeerFetch(dialer, peer, request, timeout: Limits.HTTPProxy.memberListTimeout) {
+      [weak self] result in
+      do {
+        let reply: PeerFetch.Reply = try result.get()
+        guard reply.status == 200 else {
+          throw MemberList.Failure(description: "GET /members was answered with status \(reply.status)")
+        }
+        done(.success(try MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"])))
+      } catch { self?.ask(peers.dropFirst(), dialer, reasons: reasons + ["\(peer.text): \(error)"], done) }
     }
   }
 
-  /// The members' client URLs, without the proxy's own.
-  func clientURLs(of list: MemberList) -> [EndpointURL] { list.clientURLs(besides: settings.listenClientURLs) }
+  private func fail(_ reason: String, _ done: @escaping Done) {
+    loop.post { done(.failure(MemberList.Failure(description: reason))) }
+  }
+
+  /// The members' endpoints, without the proxy's own.
+  func endpoints(of list: MemberList) -> [MemberEndpoint] {
+    list.clientURLs(besides: settings.listenClientURLs).map {
+      MemberEndpoint(url: $0, name: list.names[$0] ?? "")
+    }
+  }
 
   /// Follows the peer URLs that DNS names, where `--discovery-srv` is given.
   func followDNS(_ changed: @escaping ([EndpointURL]) -> Void) {

@@ -1,101 +1,104 @@
 import Base
+import Client
 import Event
 import HTTP
 import TLS
 import Transport
 
-/// What connections to all endpoints share.
-struct UpstreamDialer {
-  unowned(unsafe) let loop: EventLoop
-  let resolver: Resolver
-  let tls: UpstreamTLS
-  let dialTimeout: TimeSpan
-  let readTimeout: TimeSpan
-  let writeTimeout: TimeSpan
-  let via: ViaMark
-  let output = FlushQueue()
+/// The kind of connection that a request needs.
+package enum Lane: CaseIterable {
+  /// An HTTP/1.1 connection, which carries one request at a time.
+  case http1
+  /// For requests that are no gRPC: a connection of `calls` where the endpoint answers them there, else one of `http1`.
+  case pages
+  /// HTTP/2, like the following.
+  case calls
+  /// For calls that are long in coming, and may never come in full. There they hold up no short call.
+  case uploads
+  /// For the mirror, so that large replies to clients never delay it.
+  case mirror
+
+  package var isHTTP2: Bool { self != .http1 && self != .pages }
 }
 
-/// A connection of the HTTP proxy to an endpoint: how many calls it carries, and how long the endpoint may be silent.
-final class UpstreamConnection: Listed {
-  let version: ClientConnection.Version
-  /// Over HTTP/2: for requests that are long in coming, and may never come in full.
-  let isForUploads: Bool
+/// A connection of a proxy to an endpoint: how many calls it carries, and how long the endpoint may be silent.
+package final class UpstreamConnection: Listed, CallConnection {
+  let lane: Lane
   /// Calls with a large reply under way.
-  var largeReplies = 0
-  var place = -1
+  package var largeReplies = 0
+  package var place = -1
   /// Over HTTP/2: whether the endpoint also answers here what is no gRPC; nil while `ConnectionPool` has not probed it.
   var servesPages: Bool?
   /// It has carried calls before.
   private(set) var isUsed = false
   private(set) var isReady = false
   /// It ended because nothing came for `--proxy-read-timeout`.
-  private(set) var didTimeOut = false
+  package private(set) var didTimeOut = false
   /// When a call last began or ended.
   private(set) var lastChange: Instant
   /// Strong reference: once the endpoint has left the cluster, only its last connections keep the pool.
-  private let pool: ConnectionPool
+  package let pool: ConnectionPool
   private let dialer: UpstreamDialer
   private var connection: OutgoingConnection?
   private var isClosed = false
   private var stall = WriteStall()
 
-  init(_ version: ClientConnection.Version, isForUploads: Bool, _ dialer: UpstreamDialer, pool: ConnectionPool)
-  {
-    self.version = version
-    self.isForUploads = isForUploads
+  init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool) {
+    self.lane = lane
     self.dialer = dialer
     self.pool = pool
     lastChange = dialer.loop.now
-    do throws(TLSError) { try connect() } catch {
-      dialer.loop.post { [self] in end("\(error)") }
+    do throws(TLSError) { connection = try dialer.connect(to: pool.url, lane, owner: self) } catch {
+      dialer.loop.post { [self] in close("\(error)") }
     }
   }
 
   deinit { connection?.close() }
 
-  private func connect() throws(TLSError) {
-    let isSecure = pool.url.scheme.isSecure
-    let tls = isSecure ? try dialer.tls.context(version == .http1 ? .back1 : .back2) : nil
-    var settings = OutgoingConnection.Settings(
-      version, dialTimeout: dialer.dialTimeout > .zero ? dialer.dialTimeout : .seconds(3600))
-    settings.flushQueue = dialer.output
-    if version == .http2 {
-      settings.keepalive = Keepalive(
-        interval: Limits.HTTPProxy.pingInterval, timeout: Limits.HTTPProxy.pingTimeout, onlyWithStreams: true)
-    }
-    connection = OutgoingConnection(
-      to: .init(pool.url), settings, tls: tls, loop: dialer.loop, resolver: dialer.resolver, owner: self)
-  }
-
   /// The time that a packet takes to the endpoint and back; nil if it is not known.
   var roundTrip: TimeSpan? { connection?.roundTrip }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }
+  var lastReceived: Instant { connection?.lastReceived ?? lastChange }
+  var hasCalls: Bool { connection?.callCount ?? 0 > 0 }
   var isAvailable: Bool { isReady && connection?.isAvailable == true }
   /// It accepts another call, which will not be one in a crowd.
   var hasRoom: Bool {
     guard isAvailable, let connection else { return false }
-    let limit = isForUploads ? Limits.HTTPProxy.uploadsPerConnection : Limits.HTTPProxy.streamsPerConnection
+    let limit = lane == .uploads ? Limits.HTTPProxy.uploadsPerConnection : Limits.HTTPProxy.streamsPerConnection
     return connection.callCount < min(limit, connection.callLimit)
       && largeReplies < Limits.HTTPProxy.largeRepliesPerConnection
   }
 
-  func open(_ request: Request, _ handler: any CallHandler) -> Call? {
+  package func open(_ request: Request, _ handler: any CallHandler) -> Call? {
     guard let call = connection?.open(request, handler) else { return nil }
     isUsed = true
     lastChange = dialer.loop.now
     return call
   }
 
-  // MARK: Ending
+  package func open(_ method: String, timeout: TimeSpan?, metadata: HeaderList, _ handler: any CallHandler)
+    -> Call?
+  {
+    open(
+      .grpc(method, authority: pool.authority, scheme: pool.scheme, timeout: timeout, metadata: metadata),
+      handler)
+  }
 
-  /// Closes; calls that are open fail.
-  func close() { end("closed") }
+  /// Opens a GET of the proxy itself.
+  func get(_ path: String, _ headers: HeaderList = HeaderList(), _ handler: any CallHandler) -> Call? {
+    var request: Request = Request(
+      "GET", path, authority: pool.authority, scheme: pool.scheme, headers: headers)
+    dialer.via.add(to: &request.headers)
+    return open(request, handler)
+  }
+
+  // MARK: Ending
 
   /// Accepts no further calls, and closes when the open ones have ended.
   func drain() { connection?.drain() }
 
-  private func end(_ reason: String) {
+  /// Calls that are open fail.
+  func close(_ reason: String = "closed") {
     guard !isClosed else { return }
     isClosed = true
     connection?.close()
@@ -106,36 +109,40 @@ final class UpstreamConnection: Listed {
     guard let connection else { return }
     let silence = now - max(connection.lastReceived, lastChange)
     if connection.isConnected, !connection.isReady, silence > Limits.HTTPProxy.handshakeTime {
-      return end("TLS handshake timeout")
+      return close("TLS handshake timeout")
     }
     connection.tick(at: now)
-    if dialer.readTimeout > .zero, version == .http1, connection.callCount > 0, silence >= dialer.readTimeout {
+    if dialer.readTimeout > .zero, lane == .http1, connection.callCount > 0, silence >= dialer.readTimeout {
       didTimeOut = true
-      return end("i/o timeout")
+      return close("i/o timeout")
     }
-    if dialer.writeTimeout > .zero, stall.lasts(dialer.writeTimeout, connection, at: now) {
-      end("write: i/o timeout")
+    // Probes and pings watch the connections that stay.
+    if dialer.writeTimeout > .zero, !dialer.keeps(lane), stall.lasts(dialer.writeTimeout, connection, at: now) {
+      close("write: i/o timeout")
     }
   }
 }
 
 extension UpstreamConnection: OutgoingConnectionOwner {
-  func outgoingReady(_ connection: OutgoingConnection) {
+  package func outgoingReady(_ connection: OutgoingConnection) {
     isReady = true
     lastChange = dialer.loop.now
     pool.connectionReady(self)
   }
 
-  func outgoingFreed(_ connection: OutgoingConnection) {
+  package func outgoingFreed(_ connection: OutgoingConnection) {
     lastChange = dialer.loop.now
     pool.connectionFreed(self)
   }
 
-  func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
+  package func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
     guard !isClosed else { return }
     isClosed = true
-    if case .lost = failure { return pool.connectionClosed(self, failure.description, isLost: true) }
-    pool.connectionClosed(self, failure.description)
+    let reason: String =
+      dialer.keeps(lane)
+      ? failure.grpcText(authority: pool.url.authority, wasReady: isReady) : failure.description
+    let isLost: Bool = if case .lost = failure { true } else { dialer.keeps(lane) }
+    pool.connectionClosed(self, reason, isLost: isLost)
   }
 }
 

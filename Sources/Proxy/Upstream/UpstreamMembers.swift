@@ -1,89 +1,110 @@
 import Base
-import Client
 import Config
 import Event
 import HTTP
-import TLS
 import Transport
 
-/// The members that the HTTP proxy forwards to: which there are, their health, and the connections to them.
+/// The members of a proxy: which there are, their health, and a pool of connections to each.
 ///
 /// `Director` decides. This class carries it out: it fetches the list of members, sends probes and keeps connections.
-final class UpstreamMembers {
-  let via: ViaMark
-  unowned let loop: EventLoop
-  private let log: Log
-  /// As etcd's package `proxy/httpproxy`. Programs that start a proxy wait for its line `endpoints found`.
-  private let proxyLog: Log
+package final class UpstreamMembers {
+  /// In the order of the endpoints.
+  package private(set) var pools: [ConnectionPool] = []
+  /// Pools of members that have left, while they have connections.
+  private var leaving: [ConnectionPool] = []
+  private(set) lazy var waiting: WaitingRoutes = WaitingRoutes(self)
   private var director: Director
   private let source: MemberListSource
   private let dialer: UpstreamDialer
-  private let connectionLimit: ConnectionLimit
-  private var pools: [Director.ID: ConnectionPool] = [:]
-  private var probes: [Director.ID: HealthProbe] = [:]
+  private var downstream: DownstreamProxies = DownstreamProxies()
+  private let log: Log
+  /// As etcd's package `proxy/httpproxy`. Programs that start a proxy wait for its line `endpoints found`.
+  private let proxyLog: Log
   private var deadlineTimer: Timer?
   private var ticker: Timer?
-  /// Called with the endpoints of each list of members.
-  var onChange: (([EndpointURL]) -> Void)?
+  private var loopTimer: Timer?
+  /// Called with the endpoints of each list of members that a peer sent.
+  package var onChange: (([MemberEndpoint]) -> Void)?
+  /// With `StandingConnections`: called when a member got connected, and when the members changed while one is.
+  package var onConnected: (() -> Void)?
   /// Called with each result of a probe.
-  var onProbe: ((EndpointURL, EndpointHealth) -> Void)?
+  package var onProbe: ((EndpointURL, EndpointHealth) -> Void)?
   /// Another thread probes the endpoints for this one, which asks for it here and hears of it by `learned`.
-  var askForProbe: ((EndpointURL) -> Void)?
+  package var askForProbe: ((EndpointURL) -> Void)?
   /// Called after the first attempt to get the list of members.
   private var onFirstAttempt: (() -> Void)?
 
   /// - Parameters:
   ///   - peers: where to get the list of members; nil if the endpoints are given to `install`.
+  ///   - standing: nil where only requests make connections.
   ///   - connectionLimit: HTTP/1.1 connections to all members together.
-  init(
+  ///   - logsAsHTTPProxy: the log gets the lines of etcd's package `proxy/httpproxy`.
+  package init(
     _ loop: EventLoop, _ settings: Settings, peers: InitialPeers?, tls: UpstreamTLS, via: ViaMark = ViaMark(),
-    preference: EndpointPreference = EndpointPreference(), connectionLimit: Int, log: Log
+    preference: EndpointPreference, standing: StandingConnections? = nil, connectionLimit: Int, log: Log,
+    logsAsHTTPProxy: Bool = true
   ) {
-    self.via = via
-    self.loop = loop
     self.log = log
-    proxyLog = log.named("proxy/httpproxy")
+    proxyLog = logsAsHTTPProxy ? log.named("proxy/httpproxy") : .silent
     var rules = Director.Rules(
-      failureWait: settings.proxyFailureWait, refreshInterval: settings.proxyRefreshInterval)
+      failureWait: min(standing?.failureWait ?? settings.proxyFailureWait, settings.proxyFailureWait),
+      refreshInterval: settings.proxyRefreshInterval)
     rules.preference = preference
+    rules.staysConnected = standing != nil
     director = Director(
       rules, peers: peers?.urls ?? [], saved: peers?.isFromFile == true ? peers?.urls : nil)
-    let resolver = Resolver(loop)
-    source = MemberListSource(loop, settings, resolver, tls, log: log)
-    dialer = UpstreamDialer(
-      loop: loop, resolver: resolver, tls: tls, dialTimeout: settings.proxyDialTimeout,
-      readTimeout: settings.proxyReadTimeout, writeTimeout: settings.proxyWriteTimeout, via: via)
-    self.connectionLimit = ConnectionLimit(connectionLimit)
+    dialer = UpstreamDialer(loop, settings, tls: tls, via: via, standing: standing, http1Limit: connectionLimit)
+    source = MemberListSource(loop, settings, dialer.resolver, tls, log: log)
   }
 
-  var now: Instant { loop.now }
+  package var loop: EventLoop { dialer.loop }
+  package var now: Instant { loop.now }
+  package var via: ViaMark { dialer.via }
+  package var tls: UpstreamTLS { dialer.tls }
 
   /// Fetches the list of members, and calls `done` after the first reply or failure.
-  func start(_ done: @escaping () -> Void) {
+  package func start(_ done: @escaping () -> Void) {
     onFirstAttempt = done
     startTimers()
     source.followDNS { [unowned self] peers in
-      director.discovered(peers, at: loop.now)
+      director.discovered(peers, at: now)
       setDeadline()
     }
     perform(director.start())
   }
 
-  /// Uses these endpoints, and no others.
-  func install(_ endpoints: [EndpointURL]) {
+  /// Uses these endpoints, and no others. New requests go only to these.
+  package func install(_ endpoints: [MemberEndpoint]) {
+    adopt(endpoints, director.replace(by: endpoints.map(\.url), at: now))
     startTimers()
-    perform(director.replace(by: endpoints, at: loop.now))
+  }
+
+  /// Gives each of the director's endpoints a pool, before the effects of the change send requests there.
+  private func adopt(_ endpoints: [MemberEndpoint], _ effects: [Director.Effect]) {
+    let former: [ConnectionPool] = pools
+    pools = []
+    for endpoint in endpoints {
+      guard let id = director.endpoint(at: endpoint.url), pool(id) == nil else { continue }
+      let pool: ConnectionPool =
+        former.first { $0.id == id }
+        ?? ConnectionPool(id, endpoint.url, dialer) { [unowned self] in lost(id, $0, $1) }
+      pool.describe(as: endpoint)
+      pools.append(pool)
+    }
+    leaving += former.filter { pool($0.id) == nil }
+    perform(effects)
+    guard dialer.standing != nil, ticker != nil, !pools.elementsEqual(former, by: ===) else { return }
+    log(.info, "members changed", LogField("endpoints", .texts(pools.map(\.label))))
+    if hasConnected { onConnected?() }
   }
 
   private func startTimers() {
     guard ticker == nil else { return }
-    deadlineTimer = Timer(loop) { [unowned self] in perform(director.tick(at: loop.now)) }
-    let ticker = Timer(loop) { [unowned self] in
-      let now = loop.now
-      for pool in pools.values { pool.tick(at: now) }
-    }
-    ticker.every(tickInterval)
-    self.ticker = ticker
+    deadlineTimer = Timer(loop) { [unowned self] in perform(director.tick(at: now)) }
+    loopTimer = Timer(loop) { [unowned self] in for pool in pools { probeSoon(pool.id) } }
+    ticker = Timer(loop) { [unowned self] in tick() }
+    ticker?.every(tickInterval)
+    setDeadline()
   }
 
   /// Often enough for the shortest timeout.
@@ -93,38 +114,66 @@ final class UpstreamMembers {
     return max(.milliseconds(50), min(.seconds(1), TimeSpan(nanoseconds: shortest.nanoseconds / 8)))
   }
 
-  func close() {
-    for pool in pools.values { pool.close() }
+  private func tick() {
+    for pool in pools + leaving { pool.tick(at: now) }
+    // Calls to a former member end after a while, and clients open them elsewhere.
+    for pool in leaving
+    where dialer.standing != nil && now - (pool.retiredAt ?? now) >= Limits.GRPCProxy.removedEndpointTime {
+      pool.close()
+    }
+    leaving.removeAll { $0.connectionCount == 0 }
+  }
+
+  /// Closes every connection. Open requests fail.
+  package func close() {
+    waiting.close()
+    (deadlineTimer, loopTimer) = (nil, nil)
+    let all: [ConnectionPool] = pools + leaving
+    pools = []
+    for pool in all { pool.close() }
     source.close()
   }
 
-  // MARK: Requests
+  // MARK: Routes
 
-  /// The endpoint for a request, by its connections; nil when the request has `tried` all of them.
-  func pick(without tried: [Director.ID]) -> ConnectionPool? {
-    guard let id = director.pick(without: tried) else { return nil }
-    return pools[id] ?? director.url(of: id).map { pool(id, $0) }
+  private func pool(_ id: Director.ID) -> ConnectionPool? { pools.first { $0.id == id } }
+
+  /// The member for a request; nil when the request has `tried` all of them.
+  func pick(without tried: [Director.ID], amongConnected: Bool) -> ConnectionPool? {
+    director.pick(without: tried, amongConnected: amongConnected).flatMap(pool)
   }
 
-  func isFailed(_ id: Director.ID) -> Bool { director.isFailed(id) }
-  func requestStarted(_ id: Director.ID) { director.requestStarted(id) }
-  func requestFinished(_ id: Director.ID) { director.requestFinished(id) }
-  func failed(_ id: Director.ID, _ reason: String) { perform(director.failed(id, reason, at: loop.now)) }
-  /// An endpoint that had failed has replied to a request.
-  func recovered(_ id: Director.ID) { perform(director.recovered(id, at: loop.now)) }
+  func connectedPool(_ id: Director.ID) -> ConnectionPool? { isConnected(id) ? pool(id) : nil }
 
-  /// Probes an endpoint whose reply is late.
-  func probeSoon(_ id: Director.ID) {
-    director.probeSoon(id, at: loop.now)
-    setDeadline()
+  /// Returns true if the endpoint has failed before.
+  func requestStarted(_ id: Director.ID) -> Bool {
+    director.requestStarted(id)
+    return director.isFailed(id)
+  }
+
+  func requestFinished(_ id: Director.ID) { director.requestFinished(id) }
+
+  func failed(_ id: Director.ID, _ reason: String, in lane: Lane) {
+    // A port may serve calls and no pages. A request for a page must not keep the calls away.
+    if dialer.standing != nil, !lane.isHTTP2 { return probeSoon(id) }
+    perform(director.failed(id, reason, at: now))
+  }
+
+  /// An endpoint that had failed has replied to a request.
+  func recovered(_ id: Director.ID) { perform(director.recovered(id, at: now)) }
+
+  /// The endpoint ended a connection that was usable.
+  private func lost(_ id: Director.ID, _ lane: Lane, _ reason: String) {
+    guard lane == .calls, dialer.keeps(lane), pool(id)?.acceptsCalls == false else { return probeSoon(id) }
+    perform(director.lostConnection(id, reason, at: now))
   }
 
   // MARK: Output
 
-  var hasOutput: Bool { !dialer.output.isEmpty }
+  package var hasOutput: Bool { !dialer.output.isEmpty }
 
   /// Sends what waits for the members. Returns false when nothing did.
-  func flush() -> Bool { dialer.output.flush() }
+  package func flush() -> Bool { dialer.output.flush() }
 
   // MARK: Effects
 
@@ -133,9 +182,23 @@ final class UpstreamMembers {
       switch effect {
       case .fetchMembers(let peers): fetchMembers(peers)
       case .save(let peers): source.save(peers)
-      case .probe(let id, let url): probe(id, url)
-      case .remove(let id): pools.removeValue(forKey: id)?.retire()
-      case .disconnect(let id): pools[id]?.close()
+      case .probe(let id, let url): if let askForProbe { askForProbe(url) } else { probe(id) }
+      case .remove(let id): leaving.first { $0.id == id }?.retire()
+      case .disconnect(let id): pool(id)?.close()
+      case .connected(let id):
+        log(.info, "connected to a member", field(id))
+        waiting.resume()
+        onConnected?()
+      case .notConnected(let id, let reason):
+        waiting.lastReason = reason
+        log(.warning, "no connection to a member", field(id), LogField("error", reason))
+      case .healthChanged(let id, nil): log(.info, "a member serves again", field(id))
+      case .healthChanged(let id, let problem?):
+        log(.warning, "a member gets no calls while others serve", field(id), LogField("error", problem))
+      case .endCalls(let id, let reason):
+        guard let pool = pool(id), pool.hasCalls else { break }
+        perform(director.lostConnection(id, reason, at: now))
+        pool.close()
       case .log(let level, let text): proxyLog(level, text)
       case .logMembers(let level, let text): log(level, text)
       }
@@ -143,86 +206,81 @@ final class UpstreamMembers {
     setDeadline()
   }
 
+  private func field(_ id: Director.ID) -> LogField { LogField("endpoint", pool(id)?.label ?? "") }
+
   private func setDeadline() {
     guard let deadline = director.nextDeadline else { return deadlineTimer?.cancel() ?? () }
-    deadlineTimer?.once(after: max(.milliseconds(1), deadline - loop.now))
+    deadlineTimer?.once(after: max(.milliseconds(1), deadline - now))
   }
 
   private func fetchMembers(_ peers: [EndpointURL]) {
     source.fetch(from: peers) { [unowned self] result in
       switch result {
       case .success(let list):
-        let clients = source.clientURLs(of: list)
-        perform(
-          director.membersFetched(
-            clients: clients, peers: list.peerURLs, cluster: list.clusterID, at: loop.now))
-        if !clients.isEmpty { onChange?(clients.sorted()) }
-      case .failure(let failure): perform(director.fetchFailed(failure.description, at: loop.now))
+        let found: [MemberEndpoint] = source.endpoints(of: list)
+        let effects: [Director.Effect] = director.membersFetched(
+          clients: found.map(\.url), peers: list.peerURLs, cluster: list.clusterID, at: now)
+        // The director keeps its endpoints if a list is of no use.
+        guard !found.isEmpty, !list.peerURLs.isEmpty else {
+          perform(effects)
+          break
+        }
+        adopt(found, effects)
+        onChange?(found)
+      case .failure(let failure): perform(director.fetchFailed(failure.description, at: now))
       }
-      let done = onFirstAttempt
-      onFirstAttempt = nil
-      done?()
+      onFirstAttempt.take()?()
     }
   }
 
-  private func probe(_ id: Director.ID, _ url: EndpointURL) {
-    if let askForProbe { return askForProbe(url) }
-    probes[id] = HealthProbe(loop, pool(id, url)) { [unowned self] health, reason in
+  // MARK: Health
+
+  private func probe(_ id: Director.ID) {
+    guard let pool = pool(id) else { return }
+    pool.healthProbe = HealthProbe(pool, dialer, dialer.standing == nil ? .health : .call(downstream)) {
+      [unowned self] found in
       // Posted: the probe may still be at work.
       loop.post { [self] in
-        let found = EndpointHealth(
-          health: health, reason: reason, roundTrip: probes.removeValue(forKey: id)?.roundTrip)
-        note(found, of: id)
-        onProbe?(url, found)
+        pool.healthProbe = nil
+        learned(found, of: id)
+        onProbe?(pool.url, found)
       }
     }
   }
 
-  private func note(_ found: EndpointHealth, of id: Director.ID) {
+  private func learned(_ found: EndpointHealth, of id: Director.ID) {
     if let roundTrip = found.roundTrip { director.measured(id, roundTrip) }
-    perform(director.probed(id, found.health, found.reason, at: loop.now))
+    if found.health == .unreachable || found.health == .loop { waiting.lastReason = found.reason }
+    perform(director.probed(id, found.health, found.reason, at: now))
   }
 
   /// Another thread has probed an endpoint.
-  func learned(_ found: EndpointHealth, of url: EndpointURL) {
-    if let id = director.endpoint(at: url) { note(found, of: id) }
+  package func learned(_ found: EndpointHealth, of url: EndpointURL) {
+    if let id = director.endpoint(at: url) { learned(found, of: id) }
+  }
+
+  /// Probes an endpoint whose reply is late.
+  func probeSoon(_ id: Director.ID) {
+    director.probeSoon(id, at: now)
+    setDeadline()
   }
 
   /// Another thread doubts an endpoint.
-  func probeSoon(_ url: EndpointURL) { if let id = director.endpoint(at: url) { probeSoon(id) } }
+  package func probeSoon(_ url: EndpointURL) { if let id = director.endpoint(at: url) { probeSoon(id) } }
 
-  private func pool(_ id: Director.ID, _ url: EndpointURL) -> ConnectionPool {
-    if let pool = pools[id] { return pool }
-    let pool = ConnectionPool(
-      id, url, dialer, connectionLimit,
-      onAbandoned: { [unowned self] in probeSoon(id) })
-    pools[id] = pool
-    return pool
+  /// Another proxy has probed this one, with these headers.
+  package func probed(with headers: HeaderList) {
+    // Connections that were in order may now be a part of a loop. Probes under way must be done.
+    if downstream.note(headers, now: now) { loopTimer?.once(after: Limits.GRPCProxy.loopCheckPause) }
   }
 
   // MARK: Figures
 
   /// The endpoints that requests may go to now.
-  var available: [EndpointURL] { director.available }
-
-  struct Figures {
-    var endpoints: Int
-    var available: Int
-    var healthy: Int
-    var connections: Int
-    var openRequests: Int
-  }
-  var figures: Figures {
-    Figures(
-      endpoints: director.count, available: director.available.count, healthy: director.healthyCount,
-      connections: pools.values.reduce(0) { $0 + $1.connectionCount }, openRequests: director.openRequests)
-  }
-}
-
-/// What a probe has found out about an endpoint.
-struct EndpointHealth: Sendable {
-  var health: Director.Health
-  var reason: String
-  /// The time that a packet takes to the endpoint and back; nil if it is not known.
-  var roundTrip: TimeSpan?
+  package var available: [EndpointURL] { director.available }
+  package var healthyCount: Int { director.healthyCount }
+  package var openRequests: Int { director.openRequests }
+  package var connectionCount: Int { pools.reduce(0) { $0 + $1.connectionCount } }
+  package func isConnected(_ id: Director.ID) -> Bool { director.isConnected(id) }
+  var hasConnected: Bool { pools.contains { isConnected($0.id) } }
 }

@@ -5,14 +5,14 @@ import TLS
 import Telemetry
 import Transport
 
-/// The HTTP proxy's certificates and authorities: for its clients, for endpoints, and for the peer ports that know the members.
+/// A proxy's certificates and authorities: for its clients, for endpoints, and for the peer ports that know the members.
 ///
 /// As etcd 3.4: etcdmain/etcd.go, startProxy. The client files are used for endpoints, or the peer files where there are none. Files that
 /// the settings name are read at the start, so that mistakes show. The system's authorities are read when the first `https` URL needs them:
 /// that takes time and memory, and most proxies never need it.
-final class UpstreamTLS {
+package final class UpstreamTLS {
   /// nil where no URL to listen on is `https`.
-  let downstream: TLSContext?
+  package let downstream: TLSContext?
   private let endpointSettings: TLSSettings
   /// nil where the endpoints are given, so that no peer is called.
   private let peerSettings: TLSSettings?
@@ -22,14 +22,17 @@ final class UpstreamTLS {
   /// HTTP/1.1 and HTTP/2 offer different protocols in the handshake with an endpoint.
   enum Side: Hashable { case back1, back2, peers }
 
-  init(_ settings: Settings, _ log: Log) throws {
+  package init(_ settings: Settings, _ log: Log) throws {
     self.log = log
     downstream = try makeTLS(settings, log, automaticIn: settings.dataDirectory + "/proxy/clientCerts")
     let usesPeerFiles =
       settings.clientTLS.isEmpty && settings.clientTLS.trustedCAFile.isEmpty
       && settings.clientTLS.outgoingCertificateFile.isEmpty
     let files = usesPeerFiles ? settings.peerTLS : settings.clientTLS
-    endpointSettings = Self.client(files, settings, trustsAll: settings.clientTLS.isAutomatic)
+    var endpoints: TLSSettings = Self.client(files, settings, trustsAll: settings.clientTLS.isAutomatic)
+    // Calls that clients share cannot be marked as anonymous.
+    endpoints.requiresEmptyCN = settings.proxyFeatures.handlesCalls
+    endpointSettings = endpoints
     var peers = Self.client(settings.peerTLS, settings, trustsAll: settings.peerTLS.isAutomatic)
     // As between members: without an authority of their own, peers' certificates must name the domain.
     if !settings.discoveryDomain.isEmpty, peers.trustedCAFile.isEmpty {
@@ -39,16 +42,15 @@ final class UpstreamTLS {
     try checkFiles()
   }
 
-  /// For endpoints that are given.
-  init(endpoints: TLSSettings, _ log: Log) throws {
+  /// For endpoints that are given. Their files are read by `checkFiles`, or when they are needed.
+  init(endpoints: TLSSettings, _ log: Log) {
     self.log = log
     downstream = nil
     endpointSettings = endpoints
     peerSettings = nil
-    try checkFiles()
   }
 
-  private func checkFiles() throws {
+  func checkFiles() throws {
     if Self.namesFiles(endpointSettings) {
       _ = try context(.back1)
       _ = try context(.back2)
@@ -64,16 +66,8 @@ final class UpstreamTLS {
   }
 
   /// The certificate shown to endpoints has, or had, a common name that members may take for a user.
-  var hasCommonName: Bool {
+  package var hasCommonName: Bool {
     made[.back1]?.hasShownName == true || made[.back2]?.hasShownName == true
-  }
-
-  /// For calls that clients share. They cannot be marked as anonymous, so the certificate must have no common name. Throws if it has one.
-  func settingsForSharedCalls() throws(TLSError) -> TLSSettings {
-    var settings = endpointSettings
-    settings.requiresEmptyCN = true
-    if Self.namesFiles(settings) { _ = try TLSContext(.client, settings) }
-    return settings
   }
 
   /// Throws if the side's files cannot be used.
@@ -88,7 +82,11 @@ final class UpstreamTLS {
     }
     let context = try TLSContext(.client, settings)
     context.onReloadFailure = { [log] error in
-      log(.warning, "the changed key pair \(settings.certFile) cannot be used: \(error)")
+      guard settings.requiresEmptyCN else {
+        return log(.warning, "the changed key pair \(settings.certFile) cannot be used: \(error)")
+      }
+      log(
+        .warning, "the changed key pair cannot be used, the former stays in use", LogField("error", "\(error)"))
     }
     made[side] = context
     return context

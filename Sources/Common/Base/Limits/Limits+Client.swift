@@ -1,12 +1,6 @@
 extension Limits {
   /// The client library, which `etcdctl` and the gRPC proxy use.
   package enum Client {
-    /// A proxy with several members asks each this often whether it can serve.
-    package static let healthInterval: TimeSpan = .milliseconds(250)
-    /// A member that sends nothing for this long after that gets no new calls.
-    package static let silentTime: TimeSpan = .seconds(1)
-    /// After this long without a leader or an answer its open calls end too, if another member serves. An election is shorter.
-    package static let unhealthyTime: TimeSpan = .seconds(2)
     /// Largest request. As etcd 3.4: clientv3/options.go.
     package static let sendBytes = 2 * 1024 * 1024
     /// Largest reply.
@@ -18,8 +12,6 @@ extension Limits {
     /// Shortest interval between keep-alive pings. Servers close connections that ping more often. As grpc-go:
     /// internal.KeepaliveMinPingTime.
     package static let pingInterval = TimeSpan.seconds(10)
-    /// The round trips to all endpoints are measured this often if the nearest are preferred.
-    package static let measuringInterval = TimeSpan.seconds(10)
     /// Attempts of one unary call. As etcd 3.4: clientv3/options.go, defaultUnaryMaxRetries.
     package static let attempts = 100
     /// Wait after each round over a quorum of the endpoints, give or take a tenth.
@@ -30,9 +22,6 @@ extension Limits {
     package static let streamRetryInterval = TimeSpan.milliseconds(500)
     /// Finished call objects that a connection keeps for reuse.
     package static let pooledCalls = 64
-    /// Calls to an endpoint that DNS no longer names may go on for this long. Streams shared by several callers move to
-    /// another member at once.
-    package static let removedEndpointTime = TimeSpan.seconds(30)
     /// Endpoints that failed are connected to once more for this long, to learn why.
     package static let endpointCheckTime = TimeSpan.seconds(1)
     /// Largest page fetched from a member, such as its metrics.

@@ -5,11 +5,18 @@ extension Limits {
     package static let connectWaitTime = TimeSpan.seconds(5)
     /// The same while every endpoint has failed.
     package static let outageWaitTime = TimeSpan.seconds(1)
-    /// Wait between attempts to connect to an endpoint, at first and at most. It is short, since many clients wait with
-    /// the proxy.
-    package static let firstBackoffSeconds = 0.1
-    package static let backoffSeconds = 2.0
-    /// Attempts of a read whose member went away, or whose reply was older than one before.
+    /// Longest wait between attempts to connect to an endpoint. It is short, since many clients wait with the proxy.
+    package static let failureWait: TimeSpan = .seconds(2)
+    /// A proxy with several members asks each this often whether it can serve.
+    package static let healthInterval: TimeSpan = .milliseconds(250)
+    /// A member that sends nothing for this long after that gets no new calls.
+    package static let silentTime: TimeSpan = .seconds(1)
+    /// After this long without a leader or an answer its open calls end too, if another member serves. An election is shorter.
+    package static let unhealthyTime: TimeSpan = .seconds(2)
+    /// Calls to an endpoint that DNS no longer names may go on for this long. Streams shared by several callers move to
+    /// another member at once.
+    package static let removedEndpointTime = TimeSpan.seconds(30)
+    /// Attempts of a read whose reply was older than one before, and of a renewal whose member went away.
     package static let readAttempts = 5
     /// Wait before a broken stream of watches is opened again.
     package static let streamRetryInterval = TimeSpan.milliseconds(100)
@@ -45,9 +52,7 @@ extension Limits {
     /// such callers may get shared replies for this long. The check is one small read, and only runs while something is
     /// shared.
     package static let accessCheckInterval = TimeSpan.seconds(2)
-    /// Time for a new connection to prove that it does not lead back to the proxy. Then it is trusted.
-    package static let loopCheckTime = TimeSpan.seconds(2)
-    /// Connections are checked again this often: an endpoint may have become a proxy that leads back.
+    /// A single endpoint is checked again this often: it may have become a proxy that leads back.
     package static let loopCheckInterval = TimeSpan.seconds(30)
     /// The same after a check by a proxy that was not known.
     package static let loopCheckPause = TimeSpan.seconds(1)

@@ -24,7 +24,7 @@ extension Limits {
     package static let shortestPause = TimeSpan.milliseconds(50)
     package static let longestPause = TimeSpan.seconds(5)
     /// Longest wait between attempts to connect to a member: the mirror is up to date within a second after an outage.
-    package static let longestBackoffSeconds = 0.5
+    package static let failureWait: TimeSpan = .milliseconds(500)
     /// A call of the mirror that finds no connection for this long has failed.
     package static let connectWaitTime = TimeSpan.milliseconds(500)
     /// Interval of `Mirror.tick`.

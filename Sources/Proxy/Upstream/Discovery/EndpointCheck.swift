@@ -60,10 +60,8 @@ final class EndpointCheck: SocketDelegate {
   }
 
   private func end(_ problem: String?) {
-    let done = done
-    self.done = nil
     close()
-    done?(problem)
+    done.take()?(problem)
   }
 
   private func close() {

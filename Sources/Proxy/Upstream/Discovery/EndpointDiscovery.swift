@@ -5,8 +5,8 @@ import Platform
 import TLS
 
 /// Follows the client endpoints that DNS names, for the gateway and the gRPC proxy.
-final class EndpointDiscovery {
-  typealias Endpoint = SRVEndpoints.Endpoint
+package final class EndpointDiscovery {
+  package typealias Endpoint = SRVEndpoints.Endpoint
 
   private let loop: EventLoop
   private let resolver: Resolver
@@ -22,10 +22,10 @@ final class EndpointDiscovery {
   private var recheckTimer: Timer?
   private var first: ((Result<[Endpoint], ProxyFailure>) -> Void)?
   /// Called with the endpoints when they change after the start.
-  var onChange: (([Endpoint]) -> Void)?
+  package var onChange: (([Endpoint]) -> Void)?
 
   /// - Parameter tls: for the checks of certificates; nil if insecure records are accepted.
-  init(_ loop: EventLoop, domain: String, tls: TLSSettings?, log: Log) throws(TLSError) {
+  package init(_ loop: EventLoop, domain: String, tls: TLSSettings?, log: Log) throws(TLSError) {
     self.loop = loop
     self.domain = domain
     self.log = log
@@ -43,14 +43,14 @@ final class EndpointDiscovery {
   /// With an authority of the cluster's own, a certificate may name the host or the domain. With the system's authorities it must name the
   /// domain: whoever can change the records can also get a certificate for a host of his own. As etcd 3.4: etcdmain/util.go, which always
   /// checks the domain.
-  static func settings(_ files: TLSSettings, domain: String) -> TLSSettings {
+  package static func settings(_ files: TLSSettings, domain: String) -> TLSSettings {
     var tls = files
     if tls.trustedCAFile.isEmpty { tls.serverName = domain } else { tls.alternativeName = domain }
     return tls
   }
 
   /// Runs the loop until the first endpoints are found, or the reason why there are none. Nothing else runs on it yet.
-  func waitForFirst(serviceName: String) throws(ProxyFailure) -> [Endpoint] {
+  package func waitForFirst(serviceName: String) throws(ProxyFailure) -> [Endpoint] {
     var found: Result<[Endpoint], ProxyFailure>?
     first = { [loop] in
       found = $0
@@ -67,16 +67,8 @@ final class EndpointDiscovery {
       switch effect {
       case .check(let endpoint): check(endpoint)
       case .use(let endpoints):
-        guard let first else {
-          onChange?(endpoints)
-          break
-        }
-        self.first = nil
-        first(.success(endpoints))
-      case .refuse(let reason):
-        let first = first
-        self.first = nil
-        first?(.failure(ProxyFailure(reason)))
+        if let first = first.take() { first(.success(endpoints)) } else { onChange?(endpoints) }
+      case .refuse(let reason): first.take()?(.failure(ProxyFailure(reason)))
       case .log(let level, let text, let endpoints, let error): write(level, text, endpoints, error)
       }
     }

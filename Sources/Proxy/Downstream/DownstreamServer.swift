@@ -1,0 +1,50 @@
+import Base
+import Event
+import HTTP
+import Transport
+
+/// The ports on which a proxy serves its clients and its own pages.
+package final class DownstreamServer {
+  package let http: HTTPServer
+  private unowned let loop: EventLoop
+  private var contexts: [ServerContext] = []
+  private var ticker: Timer?
+  private var drainTimer: Timer?
+
+  package init(_ loop: EventLoop, _ http: HTTPServer) {
+    self.loop = loop
+    self.http = http
+  }
+
+  /// The rules of a port. Its connections count their bytes together with those of the other ports.
+  package func makeContext(_ handler: any ExchangeHandler) -> ServerContext {
+    let context = ServerContext(handler: handler)
+    context.budget = http.bytes
+    contexts.append(context)
+    return context
+  }
+
+  /// Accepts connections from now on. Calls `everySecond` with the rules of all ports.
+  package func start(everySecond: @escaping ([ServerContext]) -> Void = { _ in }) {
+    let ticker = Timer(loop) { [unowned self] in
+      http.tick(at: loop.now)
+      everySecond(contexts)
+    }
+    ticker.every(.seconds(1))
+    self.ticker = ticker
+    http.start()
+  }
+
+  /// Accepts no new connections, and calls `done` when the open ones have ended or `Limits.HTTPProxy.drainTime` is over.
+  package func drain(_ done: @escaping () -> Void) {
+    http.drain()
+    let until = loop.now + Limits.HTTPProxy.drainTime
+    let timer = Timer(loop) { [unowned self] in
+      guard http.connectionCount == 0 || loop.now >= until else { return }
+      drainTimer = nil
+      done()
+    }
+    timer.every(.milliseconds(20))
+    drainTimer = timer
+  }
+}

@@ -1,0 +1,94 @@
+import Base
+import HTTP
+import Telemetry
+import Transport
+
+/// `/metrics`, and where the proxy has them `/health` and `/debug/pprof/`. Other requests go to the next part, or get 404.
+package final class StatusPages: ExchangeHandler {
+  private let metrics: MetricsPage
+  /// Calls back once, now or later, with true if the cluster can be reached. nil: the page is not served here.
+  private let health: ((@escaping (Bool) -> Void) -> Void)?
+  /// How old the mirror's state may be, in seconds; nil without a mirror.
+  private let mirrorAge: (() -> UInt64)?
+  private let profiles: Pages?
+  private let next: (any ExchangeHandler)?
+
+  package init(
+    _ metrics: MetricsPage, health: ((@escaping (Bool) -> Void) -> Void)? = nil,
+    mirrorAge: (() -> UInt64)? = nil, profiles: Pages? = nil, next: (any ExchangeHandler)? = nil
+  ) {
+    self.metrics = metrics
+    self.health = health
+    self.mirrorAge = mirrorAge
+    self.profiles = profiles
+    self.next = next
+  }
+
+  package func requestBegan(_ exchange: Exchange) {
+    if Self.isMetrics(exchange) || exchange.isPage(Self.ownMetricsPath) {
+      return Self.sendMetrics(exchange, metrics)
+    }
+    if let health, exchange.isPage(Self.healthPath) || exchange.isPage(Self.ownHealthPath) {
+      return sendHealth(exchange, health)
+    }
+    if let other = other(for: exchange) { other.requestBegan(exchange) } else { PlainText.notFound(exchange) }
+  }
+
+  private static let metricsPath = "/metrics".bytes
+  private static let healthPath = "/health".bytes
+  /// The names that the gRPC proxy of etcd 3.5 has for them.
+  private static let ownMetricsPath = "/proxy/metrics".bytes
+  private static let ownHealthPath = "/proxy/health".bytes
+  private static let profilesPath = "/debug/pprof".bytes
+
+  package static func isMetrics(_ exchange: Exchange) -> Bool { exchange.isPage(metricsPath) }
+
+  /// Any method gets the page, as from Go's Prometheus library.
+  package static func sendMetrics(_ exchange: Exchange, _ metrics: MetricsPage) {
+    metrics.collect { text in
+      exchange.respond(200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"], body: text)
+    }
+  }
+
+  /// As etcd 3.4: etcdserver/api/etcdhttp/metrics.go, NewHealthHandler. The client may be gone by the reply, which then does nothing.
+  private func sendHealth(_ exchange: Exchange, _ health: (@escaping (Bool) -> Void) -> Void) {
+    guard exchange.method == .get || exchange.method == .head else {
+      return PlainText.methodNotAllowed(exchange, allow: "GET")
+    }
+    health { [mirrorAge] isHealthy in
+      let age = mirrorAge.map { ",\"mirror_age_seconds\":\"\($0())\"" } ?? ""
+      if isHealthy {
+        exchange.respond(200, body: "{\"health\":\"true\"\(age)}".bytes)
+      } else {
+        PlainText.reply(exchange, 503, "{\"health\":\"false\"\(age)}\n")
+      }
+    }
+  }
+
+  // MARK: Requests of others
+
+  package static func isProfile(_ exchange: Exchange) -> Bool { exchange.target.starts(with: profilesPath) }
+
+  private func other(for exchange: Exchange) -> (any ExchangeHandler)? {
+    if let profiles, next == nil || Self.isProfile(exchange) { return profiles }
+    return next
+  }
+
+  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+    if let other = other(for: exchange) {
+      other.requestBody(exchange, bytes)
+    } else {
+      exchange.consumed(bytes.count)
+    }
+  }
+  package func requestEnded(_ exchange: Exchange) { other(for: exchange)?.requestEnded(exchange) }
+  package func requestCancelled(_ exchange: Exchange) { other(for: exchange)?.requestCancelled(exchange) }
+  package func exchangeDrained(_ exchange: Exchange) { other(for: exchange)?.exchangeDrained(exchange) }
+}
+
+extension Exchange {
+  /// The request is for this path, with or without a query. Compares bytes, because this runs for each request.
+  package func isPage(_ path: Bytes) -> Bool {
+    target.starts(with: path) && (target.count == path.count || target[path.count] == UInt8(ascii: "?"))
+  }
+}

@@ -1,0 +1,84 @@
+import Base
+import Downstream
+import HTTP
+import Telemetry
+import Upstream
+
+/// Lets only requests pass that read. `ReadOnlyRules` knows them; transactions are read whole and checked.
+final class ReadOnlyGate: ProxyPart {
+  private let guarded: ProxyPart
+  private let via: ViaMark
+  private let access: AccessControl
+  /// `/debug/pprof/` is the proxy's own page, and costs no member anything.
+  private let servesProfiles: Bool
+  /// The longest message that members accept.
+  private let messageLimit: Int
+  private let log: Log
+  private var refusedCount: UInt64 = 0
+
+  /// - Parameter guarded: the next part.
+  init(
+    _ guarded: ProxyPart, via: ViaMark, access: AccessControl, servesProfiles: Bool, messageLimit: Int,
+    metrics: MetricsPage, log: Log
+  ) {
+    self.guarded = guarded
+    self.via = via
+    self.access = access
+    self.servesProfiles = servesProfiles
+    self.messageLimit = messageLimit
+    self.log = log
+    super.init()
+    next = guarded
+    metrics.add { [unowned self] text in
+      text.begin(
+        "etcd_proxy_readonly_refused_total", .counter, "Requests that a readonly proxy did not let through.")
+      text.sample(refusedCount)
+    }
+  }
+
+  /// As etcd 3.4: proxy/httpproxy/proxy.go, readonlyHandlerFunc. There every GET passes, here only GETs of pages that read. Reading calls of
+  /// the JSON gateway are POSTs and pass too. The proxy itself answers OPTIONS.
+  override func requestBegan(_ exchange: Exchange) {
+    // The proxy's own probe must learn that it came back, and not that it was refused.
+    if via.isIn(exchange.headers) { return via.refuse(exchange) }
+    if exchange.isGRPC { return decide(ReadOnlyRules.verdict(call: exchange.path), exchange) }
+    if exchange.method == .options || StatusPages.isMetrics(exchange) || isReadingPage(exchange) {
+      return guarded.requestBegan(exchange)
+    }
+    guard exchange.method == .post, let verdict = ReadOnlyRules.verdict(gateway: exchange.path) else {
+      refusedCount += 1
+      return exchange.respond(501)
+    }
+    if verdict == .pass || access.admits(exchange, log) { decide(verdict, exchange) }
+  }
+
+  private func isReadingPage(_ exchange: Exchange) -> Bool {
+    guard exchange.method == .get || exchange.method == .head else { return false }
+    return ReadOnlyRules.isReading(page: exchange.target) || servesProfiles && StatusPages.isProfile(exchange)
+  }
+
+  private func decide(_ verdict: ReadOnlyRules.Verdict, _ exchange: Exchange) {
+    switch verdict {
+    case .pass: guarded.requestBegan(exchange)
+    case .passReadingTxn: inspect(exchange)
+    case .refuse: refuse(exchange)
+    }
+  }
+
+  private func inspect(_ exchange: Exchange) {
+    exchange.userData = TxnInspection(exchange, limit: messageLimit) { [unowned self] outcome in
+      exchange.userData = nil
+      switch outcome {
+      case .passes(let body): guarded.requestBegan(exchange, body: body)
+      case .refused: refuse(exchange)
+      case .fault(let fault): ProxyReplies.fault(exchange, fault)
+      }
+    }
+  }
+
+  private func refuse(_ exchange: Exchange) {
+    refusedCount += 1
+    ProxyReplies.fault(
+      exchange, GRPC.Fault(code: ReadOnlyRules.refusalCode, message: ReadOnlyRules.refusal))
+  }
+}

@@ -1,0 +1,82 @@
+import Base
+import HTTP
+import Wire
+
+/// Reads a whole transaction and checks that it only reads, for a readonly proxy.
+///
+/// The proxy forwards the transaction as it understood it, encoded anew. So a body that the member would read differently cannot pass the
+/// check and then write.
+final class TxnInspection: PendingRequest {
+  enum Outcome {
+    /// It only reads. The body to forward.
+    case passes(Bytes)
+    case refused
+    case fault(GRPC.Fault)
+  }
+
+  private let isGRPC: Bool
+  private let limit: Int
+  private var body = Bytes()
+  private var isTooLong = false
+  private var done: ((Outcome) -> Void)?
+
+  /// - Parameter limit: the longest message that members accept (`--max-request-bytes`).
+  init(_ exchange: Exchange, limit: Int, _ done: @escaping (Outcome) -> Void) {
+    isGRPC = exchange.isGRPC
+    self.limit = isGRPC ? limit + 5 : limit * Limits.Request.jsonBytesPerByte
+    self.done = done
+    super.init(exchange)
+  }
+
+  override func received(_ bytes: UnsafeRawBufferPointer) {
+    exchange.consumed(bytes.count)
+    guard !isTooLong else { return }
+    if body.count + bytes.count > limit {
+      isTooLong = true
+      body = []
+    } else {
+      body.append(contentsOf: bytes)
+    }
+    exchange.noteGathered(body.count)
+  }
+
+  override func requestEnded() {
+    exchange.noteGathered(0)
+    let done: ((Outcome) -> Void)? = done.take()
+    if isTooLong {
+      done?(
+        .fault(GRPC.Fault(code: 8, message: "etcdproxy: received message larger than max (\(limit) bytes)")))
+    } else {
+      done?(isGRPC ? checkMessage() : checkJSON())
+    }
+  }
+
+  override func cancel() { done = nil }
+
+  private func checkMessage() -> Outcome {
+    var deframer = GRPCDeframer(limit: limit, request: exchange)
+    var messages: [TxnRequest?] = []
+    var fault: GRPC.Fault?
+    body.withUnsafeBytes { bytes in
+      do throws(GRPC.Fault) {
+        try deframer.receive(bytes) { messages.append(try? TxnRequest(decoding: $0)) }
+      } catch { fault = error }
+    }
+    if let fault { return .fault(fault) }
+    guard messages.count == 1, !deframer.isMidMessage, let found = messages.first, let txn = found else {
+      return .fault(GRPC.Fault(code: 13, message: "etcdproxy: the body is not one transaction"))
+    }
+    guard ReadOnlyRules.onlyReads(txn) else { return .refused }
+    return .passes(txn.encoded().withUnsafeBytes { Bytes(framing: $0) })
+  }
+
+  private func checkJSON() -> Outcome {
+    do throws(JSONMappingError) {
+      let txn = try TxnRequest(json: body)
+      guard ReadOnlyRules.onlyReads(txn) else { return .refused }
+      return .passes(txn.json())
+    } catch {
+      return .fault(GRPC.Fault(code: 3, message: error.description))
+    }
+  }
+}

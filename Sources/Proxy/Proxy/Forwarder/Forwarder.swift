@@ -1,0 +1,148 @@
+import Base
+import Config
+import Console
+import Downstream
+import HTTP
+import Telemetry
+import Transport
+import Upstream
+import Wire
+
+/// Forwards requests to members as they come, over HTTP/1.1 and HTTP/2. It is the last part of a proxy, and knows all requests
+/// that are on their way to a member.
+final class Forwarder: ProxyPart {
+  let members: UpstreamMembers
+  let headers: ForwardedHeaders
+  /// `--enable-console`.
+  let hasConsole: Bool
+  var metrics: ForwarderMetrics = ForwarderMetrics()
+  private let access: AccessControl
+  private let metricsPage: MetricsPage
+  private let console: ConsolePage
+  private let log: Log
+  /// As etcd's package `proxy/httpproxy`.
+  private let proxyLog: Log
+  /// Open requests, in no order.
+  private var requests: [ForwardedRequest] = []
+
+  init(
+    _ members: UpstreamMembers, access: AccessControl, metrics: MetricsPage, hasConsole: Bool,
+    _ features: ProxyFeatures, log: Log
+  ) {
+    self.members = members
+    self.access = access
+    self.hasConsole = hasConsole
+    self.log = log
+    headers = ForwardedHeaders(members.via, members.tls)
+    metricsPage = metrics
+    console = ConsolePage(isOn: hasConsole, hidesKeys: !features.namespace.isEmpty)
+    proxyLog = log.named("proxy/httpproxy")
+  }
+
+  override func requestBegan(_ exchange: Exchange) {
+    if members.via.isIn(exchange.headers) { return members.via.refuse(exchange) }
+    if exchange.isGRPC {
+      // A method that this proxy does not know may be a newer member's stream.
+      return forward(exchange, isStream: Wire.Method.at(exchange.path)?.kind.streamsRequests ?? true).start()
+    }
+    if StatusPages.isMetrics(exchange) { return StatusPages.sendMetrics(exchange, metricsPage) }
+    guard access.admits(exchange, log) else { return }
+    if exchange.isPage(Self.configPath) { return sendConfig(exchange) }
+    // The proxy has the page itself, so that it can say that no member answers.
+    if console.serve(exchange) { return }
+    forward(exchange, isStream: isStream(exchange)).start()
+  }
+
+  /// `ReadOnlyGate` has checked the request, and let browsers in.
+  override func requestBegan(_ exchange: Exchange, body: Bytes) {
+    let request: ForwardedRequest = forward(exchange, isStream: false)
+    request.isKnownToRead = true
+    request.start(with: .bytes(body))
+  }
+
+  /// A call of the JSON gateway with a stream of messages.
+  private func isStream(_ exchange: Exchange) -> Bool {
+    !exchange.didReceiveAll && exchange.target.starts(with: Self.gatewayPath)
+      && ReadOnlyRules.streamsRequests(gateway: exchange.path)
+  }
+
+  private static let gatewayPath = "/v3".bytes
+
+  // MARK: Open requests
+
+  private func forward(_ exchange: Exchange, isStream: Bool) -> ForwardedRequest {
+    metrics.received(exchange.method)
+    let request: ForwardedRequest = ForwardedRequest(exchange, self, isStream: isStream)
+    exchange.userData = request
+    return request
+  }
+
+  func add(_ request: ForwardedRequest) { requests.add(request) }
+
+  func remove(_ request: ForwardedRequest) {
+    guard request.place >= 0 else { return }
+    requests.remove(request)
+    request.place = -1
+  }
+
+  /// To be called every second.
+  func tick(at now: Instant) { for request in requests { request.tick(at: now) } }
+
+  /// Ends the requests that wait for events, so that clients send them elsewhere.
+  func endWaitingRequests() {
+    for request in requests where request.exchange.waitsForEvents {
+      request.cancel()
+      let exchange = request.exchange
+      if exchange.isGRPC {
+        exchange.replyError(14, "etcdproxy: the proxy is stopping")
+      } else if exchange.didSendHead {
+        exchange.reset(.cancel)
+      } else {
+        ProxyReplies.message(exchange, 503, "httpproxy: the proxy is stopping")
+      }
+    }
+  }
+
+  private static let configPath = "/v2/config/local/proxy".bytes
+
+  /// As etcd 3.4: proxy/httpproxy/proxy.go, configHandler.
+  private func sendConfig(_ exchange: Exchange) {
+    guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
+    let urls = JSONValue.array(members.available.map { .string($0.text) })
+    let body = JSONValue.object([.init("endpoints", urls)]).serialized()
+    exchange.respond(200, ["content-type": "text/plain; charset=utf-8"], body: body + [0x0A])
+  }
+
+  // MARK: Failures
+
+  func attemptFailed(_ exchange: Exchange, _ reason: String) {
+    metrics.dropped(exchange.method, .failedSendingRequest)
+    proxyLog(.info, "failed to direct request to an endpoint: \(reason)")
+  }
+
+  /// No member's reply will come.
+  func refuse(_ exchange: Exchange, _ reason: MemberRoute.Refusal) {
+    let text: String
+    let status: Int
+    switch reason {
+    case .noEndpoints, .unreachable:
+      metrics.dropped(exchange.method, .zeroEndpoints)
+      (status, text) = (503, "zero endpoints currently available")
+    case .allFailed(let count):
+      metrics.dropped(exchange.method, .failedGettingResponse)
+      (status, text) = (502, "unable to get response from \(count) endpoint(s)")
+    case .loop:
+      metrics.dropped(exchange.method, .failedGettingResponse)
+      (status, text) = (508, ViaMark.refusal)
+    case .noConnection(let limit):
+      metrics.dropped(exchange.method, .failedSendingRequest)
+      (status, text) = (503, "all \(limit) connections to the cluster are in use")
+    }
+    proxyLog(.info, "httpproxy: \(text)")
+    if exchange.isGRPC {
+      exchange.replyError(14, "etcdproxy: \(text)")
+    } else {
+      ProxyReplies.message(exchange, status, "httpproxy: \(text)")
+    }
+  }
+}

@@ -1,0 +1,95 @@
+import Base
+import HTTP
+import Telemetry
+import Transport
+import Upstream
+
+/// The counters of forwarded requests. Names as etcd 3.4: proxy/httpproxy/metrics.go.
+struct ForwarderMetrics {
+  /// From half a millisecond, doubling up to two seconds.
+  private static let buckets = Buckets(start: 0.0005, factor: 2, count: 13)
+  /// Labels by `Method.rawValue`. The client's own text would let it create labels without end.
+  private static let methods: [StaticString] = [
+    "GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "PATCH", "other",
+  ]
+
+  enum DropReason: Int, CaseIterable {
+    case zeroEndpoints, failedSendingRequest, failedGettingResponse
+    var label: StaticString {
+      switch self {
+      case .zeroEndpoints: "zero_endpoints"
+      case .failedSendingRequest: "failed_sending_request"
+      case .failedGettingResponse: "failed_getting_response"
+      }
+    }
+  }
+
+  private struct MethodCounts {
+    var requests: UInt64 = 0
+    /// By status.
+    var handled: [Int: UInt64] = [:]
+    var dropped = [UInt64](repeating: 0, count: DropReason.allCases.count)
+    var durations = Histogram(ForwarderMetrics.buckets)
+  }
+  private var byMethod = [MethodCounts](repeating: MethodCounts(), count: methods.count)
+
+  mutating func received(_ method: Method) { byMethod[Int(method.rawValue)].requests += 1 }
+
+  /// A reply's head has arrived. Statuses outside of HTTP's range count as 0.
+  mutating func handled(_ method: Method, status: Int, took: TimeSpan) {
+    let status = (100...599).contains(status) ? status : 0
+    byMethod[Int(method.rawValue)].handled[status, default: 0] += 1
+    byMethod[Int(method.rawValue)].durations.observe(took)
+  }
+
+  mutating func dropped(_ method: Method, _ reason: DropReason) {
+    byMethod[Int(method.rawValue)].dropped[reason.rawValue] += 1
+  }
+
+  func append(to page: inout MetricsText, _ members: UpstreamMembers, clientCount: Int) {
+    each(&page, "etcd_proxy_requests_total", "Counter requests incoming by method.") { page, label, of in
+      if of.requests > 0 { page.sample(label, of.requests) }
+    }
+    each(&page, "etcd_proxy_handled_total", "Counter of requests fully handled (by authoritative servers)") {
+      page, label, of in
+      for (status, count) in of.handled.sorted(by: { $0.key < $1.key }) {
+        page.sample("code=\"\(status)\",\(label)", count)
+      }
+    }
+    each(&page, "etcd_proxy_dropped_total", "Counter of requests dropped on the proxy.") { page, label, of in
+      for why in DropReason.allCases where of.dropped[why.rawValue] > 0 {
+        page.sample("\(label),proxying_error=\"\(why.label)\"", of.dropped[why.rawValue])
+      }
+    }
+    page.begin(
+      "etcd_proxy_handling_duration_seconds", .histogram,
+      "Bucketed histogram of handling time of successful events (non-watches), by method (GET/PUT etc.).")
+    for (index, of) in byMethod.enumerated() where of.durations.count > 0 {
+      page.samples(of.durations, labels: "method=\"\(Self.methods[index])\"")
+    }
+    gauges(&page, members, clientCount)
+  }
+
+  private func each(
+    _ page: inout MetricsText, _ name: StaticString, _ help: StaticString,
+    _ body: (inout MetricsText, String, MethodCounts) -> Void
+  ) {
+    page.begin(name, .counter, help)
+    for (index, of) in byMethod.enumerated() { body(&page, "method=\"\(Self.methods[index])\"", of) }
+  }
+
+  private func gauges(
+    _ page: inout MetricsText, _ members: UpstreamMembers, _ clientCount: Int
+  ) {
+    page.begin("etcd_proxy_endpoints", .gauge, "Endpoints of the cluster, by what they can be used for.")
+    page.sample("state=\"known\"", UInt64(members.pools.count))
+    page.sample("state=\"available\"", UInt64(members.available.count))
+    page.sample("state=\"healthy\"", UInt64(members.healthyCount))
+    page.begin("etcd_proxy_client_connections", .gauge, "Connections of clients.")
+    page.sample(UInt64(clientCount))
+    page.begin("etcd_proxy_endpoint_connections", .gauge, "Connections to endpoints of the cluster.")
+    page.sample(UInt64(members.connectionCount))
+    page.begin("etcd_proxy_requests_under_way", .gauge, "Requests and streams that are open.")
+    page.sample(UInt64(max(0, members.openRequests)))
+  }
+}

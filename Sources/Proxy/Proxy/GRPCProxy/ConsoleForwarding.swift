@@ -1,0 +1,32 @@
+import Base
+import Downstream
+import HTTP
+
+/// Forwards `/version` and the requests of the console at a proxy that forwards no other pages.
+final class ConsoleForwarding: ProxyPart {
+  private let hasConsole: Bool
+
+  init(_ forwarder: Forwarder) {
+    hasConsole = forwarder.hasConsole
+    super.init()
+    next = forwarder
+  }
+
+  override func requestBegan(_ exchange: Exchange) {
+    let passes: Bool = exchange.isPage(Self.version) || hasConsole && Self.isWanted(exchange)
+    passes ? super.requestBegan(exchange) : PlainText.notFound(exchange)
+  }
+
+  /// The page itself, the state of the members, and calls of the JSON gateway.
+  private static func isWanted(_ exchange: Exchange) -> Bool {
+    if exchange.method == .post { return exchange.target.starts(with: gateway) }
+    guard exchange.method == .get || exchange.method == .head else { return false }
+    return exchange.target == root || exchange.target.starts(with: console) || exchange.isPage(diagnosis)
+  }
+
+  private static let version: Bytes = "/version".bytes
+  private static let root = "/".bytes
+  private static let gateway = "/v3/".bytes
+  private static let console = "/console/".bytes
+  private static let diagnosis = "/diagnosis/cluster".bytes
+}

@@ -1,0 +1,196 @@
+import Base
+import Client
+import Config
+import Event
+import HTTP
+import Mirror
+import StateMachine
+import Upstream
+import Wire
+
+/// What a proxy knows of its clients' gRPC calls: the cache, watches and leases that they share, and the keys that it owns.
+final class GRPCProxy {
+  var loop: EventLoop { members.loop }
+  let features: ProxyFeatures
+  /// Where clients reach this proxy, for the list of members; empty: the list names the members.
+  let advertisedURL: String
+  let forwarder: Forwarder
+  var members: UpstreamMembers { forwarder.members }
+  /// For the proxy's own calls.
+  let client: Client
+  let limits: MessageLimits
+  let namespace: Namespace
+  let log: Log
+  var cache = RangeCache()
+  private(set) lazy var watches = SharedWatches(self)
+  /// Nil without `--mirror`.
+  let mirror: MirrorHost?
+  private lazy var invalidator = CacheInvalidator(self)
+  private(set) lazy var authentication = AuthenticationMonitor(self)
+  /// One for streams that require a leader, one for the others.
+  private lazy var keepAliveHubs = [
+    KeepAliveHub(self, requiresLeader: false), KeepAliveHub(self, requiresLeader: true),
+  ]
+  /// The highest revision in any reply.
+  private(set) var newest: Int64 = 0
+  private var watchStreams: [ObjectIdentifier: DownstreamWatch] = [:]
+  /// nil without `--resolver-prefix`.
+  var registration: Registration?
+  /// nil without `--experimental-leasing-prefix`.
+  private(set) lazy var leasing: LeasingHub? =
+    features.leasingPrefix.isEmpty ? nil : LeasingHub(self, prefix: features.leasingPrefix.bytes)
+
+  /// - Parameter mirrorDirectory: for the copy of the keys, if `features` want one.
+  init(
+    _ features: ProxyFeatures, _ forwarder: Forwarder, limits: MessageLimits, advertisedURL: String = "",
+    mirrorDirectory: String, seed: UInt64, log: Log
+  ) throws {
+    self.features = features
+    self.forwarder = forwarder
+    self.limits = limits
+    self.advertisedURL = advertisedURL
+    self.log = log
+    namespace = Namespace(features.namespace.bytes)
+    var settings: ClientSettings = ClientSettings(endpoints: [])
+    (settings.seed, settings.receiveBytes) = (seed, limits.receive)
+    client = Client(OwnCalls(forwarder.members, settings))
+    mirror =
+      features.mirror.isOn
+      ? try MirrorHost(
+        features.mirror, directory: mirrorDirectory, forwarder.members, judging: client, namespace, log: log)
+      : nil
+    if let mirror { watches.mirrored = MirroredWatches(watches, mirror) }
+    members.onConnected = { [unowned self] in
+      watches.leaveFormerMembers()
+      for hub in keepAliveHubs { hub.leaveFormerMember() }
+      mirror?.memberConnected()
+    }
+  }
+
+  /// A call cannot go to a member as it came.
+  var changesCalls: Bool { !namespace.isEmpty || !features.leasingPrefix.isEmpty }
+
+  // MARK: Start and end
+
+  func start() {
+    mirror?.start()
+    authentication.start()
+    registration?.start()
+    leasing?.start()
+  }
+
+  /// First the registration goes, so that no new clients come. Then owned keys are given back.
+  func leave(_ done: @escaping () -> Void) {
+    let returnKeys: () -> Void = { [self] in
+      if let leasing { leasing.leave(done) } else { done() }
+    }
+    if let registration { registration.revoke(returnKeys) } else { returnKeys() }
+  }
+
+  // MARK: Members
+
+  /// Checks a client's right to watch these keys, by a read that returns none of them. As etcd 3.4: proxy/grpcproxy/watch.go,
+  /// checkPermissionForWatch.
+  ///
+  /// - Parameter serializable: the member's present state is enough. A linearizable read makes sure of the newest.
+  func checkRight(
+    to keys: KeyRange, serializable: Bool = true, _ done: @escaping (ReadRights.Verdict) -> Void
+  ) {
+    guard serializable, let mirror else { return askRight(to: keys, serializable: serializable, done) }
+    mirror.checkRight(keys.key, keys.rangeEnd) { [unowned self] verdict in
+      if verdict == .passOn { askRight(to: keys, serializable: true, done) } else { done(verdict) }
+    }
+  }
+
+  private func askRight(
+    to keys: KeyRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void
+  ) {
+    var request = RangeRequest(key: keys.key, rangeEnd: keys.rangeEnd)
+    request.serializable = serializable
+    request.countOnly = true
+    namespace.into(&request)
+    client.callOnce("/etcdserverpb.KV/Range", request, timeout: Limits.GRPCProxy.connectWaitTime) {
+      result in
+      if case .failure(let status) = result { done(ReadRights.verdict(status)) } else { done(.allowed) }
+    }
+  }
+
+  /// A linearizable read. A refusal for lack of rights shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
+  /// A proxy that answers from its mirror during an outage stays healthy.
+  func checkHealth(_ done: @escaping (Bool) -> Void) {
+    if let mirror, mirror.staleSeconds > 0, mirror.answersDuringOutage { return done(true) }
+    client.callOnce(
+      "/etcdserverpb.KV/Range", RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout
+    ) { result in
+      switch result {
+      case .success: done(true)
+      case .failure(let status):
+        done([RPCStatus.permissionDenied, .userEmpty].contains { $0.message == status.message })
+      }
+    }
+  }
+
+  // MARK: Cache
+
+  /// No reply to a serializable read of this range was kept.
+  func missed(_ range: KeyRange) { invalidator.missed(range) }
+
+  /// The lowest revision that a serializable read may return; 0 where any may.
+  var orderingFloor: Int64 { features.ordersReads ? newest : 0 }
+
+  func saw(_ revision: Int64) { newest = max(newest, revision) }
+
+  /// A client that watches from now on must not get the events of writes that it knows already.
+  var revisionOfNow: Int64 { max(newest, watches.header.revision) }
+
+  // MARK: Rights
+
+  /// Anonymous clients get replies or events that no member has judged.
+  var sharesAnything: Bool { cache.rangeCount > 0 || watches.watcherCount > 0 }
+
+  /// Users, roles or authentication itself may have been changed through this proxy.
+  func rightsChanged() {
+    cache.clear()
+    authentication.check()
+  }
+
+  /// Members refuse anonymous clients now, so everything that these share ends. A member refuses them when they come again.
+  func endShared(_ refusal: RPCStatus) {
+    cache.clear()
+    leasesChanged()
+    watches.endAll(refusal)
+  }
+
+  // MARK: Streams
+
+  func joined(_ stream: DownstreamWatch) { watchStreams[ObjectIdentifier(stream)] = stream }
+  func left(_ stream: DownstreamWatch) { watchStreams[ObjectIdentifier(stream)] = nil }
+
+  /// Ends the streams that have no end of their own, so that clients open them elsewhere.
+  func endStreams() {
+    for stream in watchStreams.values { stream.watchStreamFailed(.stopped) }
+    for hub in keepAliveHubs { hub.endAll(.stopped) }
+  }
+
+  func keepAlives(requiresLeader: Bool) -> KeepAliveHub { keepAliveHubs[requiresLeader ? 1 : 0] }
+  var sharedKeepAlives: UInt64 { keepAliveHubs.reduce(0) { $0 + $1.sharedCount } }
+
+  /// Leases may have been granted or revoked through this proxy.
+  func leasesChanged() {
+    for hub in keepAliveHubs { hub.invalidate() }
+  }
+}
+
+extension Client {
+  /// Makes a unary call of the proxy itself, once: anonymous, or with the token in a client's `metadata`. Calls `done` once, after
+  /// this method has returned.
+  func callOnce(
+    _ path: String, _ message: some WireMessage, metadata: HeaderList = HeaderList(), timeout: TimeSpan,
+    _ done: @escaping (Result<Bytes, RPCStatus>) -> Void
+  ) {
+    guard let method = Wire.Method.at(path) else { broken("no method \(path)") }
+    attempt(method, message.encoded(), RPCOptions(deadline: now + timeout, metadata: metadata)) {
+      done($0.mapError(\.status))
+    }
+  }
+}

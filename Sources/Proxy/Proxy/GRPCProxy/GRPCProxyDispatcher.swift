@@ -1,0 +1,169 @@
+import Base
+import Config
+import Downstream
+import HTTP
+import Services
+import Telemetry
+import Upstream
+import Wire
+
+/// Handles gRPC calls where clients share them, where keys have a name space or an owner, or where the proxy has a mirror.
+final class GRPCProxyDispatcher: ProxyPart {
+  private unowned let proxy: GRPCProxy
+  /// Nil where the proxy forwards no pages.
+  private let forwarder: Forwarder?
+  private let access: AccessControl
+  private let log: Log
+  private var routes: [Key: Wire.Method] = [:]
+  /// Calls by `Wire.Method.id`.
+  private var counts = Array(repeating: UInt64(0), count: Wire.Method.all.count)
+
+  /// As etcd 3.4: etcdmain/grpc_proxy.go, newGRPCProxyServer.
+  private static let services: Set<String> = [
+    "etcdserverpb.KV", "etcdserverpb.Watch", "etcdserverpb.Cluster", "etcdserverpb.Lease",
+    "etcdserverpb.Maintenance", "etcdserverpb.Auth", "v3electionpb.Election", "v3lockpb.Lock",
+  ]
+
+  private var mirrored: MirrorServices?
+  private var jsonCalls: JSONCalls?
+  /// Gets the calls in JSON; nil where they go to members as they come.
+  private var json: CallDispatcher? { mirrored?.dispatcher ?? jsonCalls?.dispatcher }
+
+  /// - Parameter pages: gets the requests that are no calls.
+  init(_ proxy: GRPCProxy, _ parts: ProxyEngine.Parts, _ pages: StatusPages) {
+    self.proxy = proxy
+    forwarder = parts.forwardsPages ? parts.forwarder : nil
+    access = parts.access
+    log = proxy.log
+    for method in Wire.Method.all where Self.services.contains(method.service) {
+      routes[Key(method.path)] = method
+    }
+    super.init()
+    next = pages
+    parts.metrics.add { [unowned self] text in
+      proxy.appendMetrics(to: &text, calls: methods.map { ($0, counts[$0.id]) })
+    }
+    let forwarding = MirrorForwarding(proxy) { [unowned self] exchange, method, message in
+      let call = kvCall(exchange, method, method.name == "Range" ? .range : .txn)
+      exchange.userData = call
+      call.begin(with: message)
+    }
+    if let mirror = proxy.mirror {
+      mirrored = MirrorServices(mirror, forwarding: forwarding, pages: pages, loop: proxy.loop)
+    } else if forwarder != nil || parts.forwarder.hasConsole, proxy.changesCalls {
+      jsonCalls = JSONCalls(forwarding, pages: pages, loop: proxy.loop)
+    }
+    if let json { next = json }
+  }
+
+  /// Call it at the end of each turn of the loop, before the output is sent.
+  func endTurn() {
+    guard let mirrored else { return }
+    proxy.mirror?.endTurn()
+    proxy.watches.mirrored?.deliver()
+    mirrored.endTurn()
+  }
+
+  func tick(now: Instant) { json?.endExpiredCalls(now: now) }
+
+  private var methods: [Wire.Method] { routes.values.sorted { $0.id < $1.id } }
+
+  override func requestBegan(_ exchange: Exchange) {
+    guard exchange.isGRPC else { return beginOther(exchange) }
+    if proxy.members.via.isIn(exchange.headers) { return proxy.members.via.refuse(exchange) }
+    if let mirrored, let method = mirrored.methodID(at: exchange.target) {
+      counts[method] += 1
+      return mirrored.dispatcher.requestBegan(exchange)
+    }
+    guard exchange.method == .post else {
+      return exchange.replyError(13, "http2Server.operateHeaders parsed a :method field which should be POST")
+    }
+    guard let method = routes[Key(exchange.target)] else { return beginUnknown(exchange) }
+    if let fault = GRPC.fault(forEncodingIn: exchange.headers) { return exchange.replyError(fault) }
+    counts[method.id] += 1
+    exchange.userData = pendingRequest(exchange, method)
+  }
+
+  /// A later member may know the call. But it could name keys outside the name space, or change keys that have an owner.
+  private func beginUnknown(_ exchange: Exchange) {
+    if exchange.path == HealthProbe.callPath { proxy.members.probed(with: exchange.headers) }
+    let isHealth: Bool = exchange.path.hasPrefix("/grpc.health.")
+    if let forwarder, isHealth || !proxy.changesCalls { return forwarder.requestBegan(exchange) }
+    if isHealth || proxy.changesCalls { return refuseUnknown(exchange) }
+    exchange.userData = forward(exchange, nil)
+  }
+
+  private func beginOther(_ exchange: Exchange) {
+    // The other parts check requests of browsers themselves.
+    if json != nil, exchange.target.starts(with: Self.gatewayPath), !access.admits(exchange, log) { return }
+    next?.requestBegan(exchange)
+  }
+  private static let gatewayPath = "/v3".bytes
+
+  override func requestBegan(_ exchange: Exchange, body: Bytes) {
+    if !exchange.isGRPC, json == nil, let forwarder { return forwarder.requestBegan(exchange, body: body) }
+    super.requestBegan(exchange, body: body)
+  }
+
+  private func pendingRequest(_ exchange: Exchange, _ method: Wire.Method) -> PendingRequest {
+    switch method.path {
+    case "/etcdserverpb.KV/Range": return kvCall(exchange, method, .range)
+    case "/etcdserverpb.KV/Put": return kvCall(exchange, method, .put)
+    case "/etcdserverpb.KV/DeleteRange": return kvCall(exchange, method, .deleteRange)
+    case "/etcdserverpb.KV/Txn": return kvCall(exchange, method, .txn)
+    case "/etcdserverpb.Cluster/MemberList" where !proxy.advertisedURL.isEmpty:
+      return MemberListCall(exchange, proxy)
+    // Streams with a token are not shared: the member judges each by its user's rights.
+    case "/etcdserverpb.Watch/Watch" where !exchange.headers.namesCaller:
+      return DownstreamWatch(exchange, proxy)
+    case "/etcdserverpb.Lease/LeaseKeepAlive" where !exchange.headers.namesCaller:
+      return DownstreamKeepAlive(
+        exchange, proxy, proxy.keepAlives(requiresLeader: exchange.headers.has("hasleader", "true")))
+    default: return forward(exchange, method)
+    }
+  }
+
+  private func kvCall(_ exchange: Exchange, _ method: Wire.Method, _ kind: KVCall.Kind) -> KVCall {
+    if let leasing = proxy.leasing { return LeasingCall(exchange, proxy, leasing, method, kind) }
+    return KVCall(exchange, proxy, method, kind)
+  }
+
+  private func forward(_ exchange: Exchange, _ method: Wire.Method?) -> ForwardedCall {
+    let call: ForwardedCall = ForwardedCall(exchange, proxy, method)
+    if method?.service == "etcdserverpb.Auth", method?.name != "Authenticate" {
+      call.onEnd = { [proxy] in proxy.rightsChanged() }
+    } else if method?.name == "LeaseRevoke" || method?.name == "LeaseGrant" {
+      call.onEnd = { [proxy] in proxy.leasesChanged() }
+    }
+    call.start()
+    return call
+  }
+
+  private func refuseUnknown(_ exchange: Exchange) {
+    exchange.refuseUnknownMethod { Self.services.contains($0) }
+  }
+}
+
+/// Answers `MemberList` with the proxies instead of the members, so that clients that follow the list stay with the proxies.
+/// As etcd 3.4: proxy/grpcproxy/cluster.go, MemberList.
+private final class MemberListCall: PendingRequest {
+  private unowned let proxy: GRPCProxy
+
+  init(_ exchange: Exchange, _ proxy: GRPCProxy) {
+    self.proxy = proxy
+    super.init(exchange)
+  }
+
+  override var awaitsBody: Bool { !exchange.didReceiveAll }
+
+  override func requestEnded() {
+    var reply = MemberListResponse()
+    reply.members = (proxy.registration?.proxies ?? []).map {
+      ClusterMember(name: $0.name, clientURLs: [$0.address])
+    }
+    if reply.members.isEmpty {
+      reply.members = [ClusterMember(name: hostName(), clientURLs: [proxy.advertisedURL])]
+    }
+    exchange.replyUnary(reply.encoded())
+  }
+}

@@ -1,0 +1,216 @@
+import Base
+import Client
+import Event
+import HTTP
+import StateMachine
+import Upstream
+import Wire
+
+/// A call of the KV service. Reads may be answered from the cache, and writes remove from it what they change.
+///
+/// The request is read whole, so a read can go to a second member: when the first goes away, or when it answers with an older
+/// revision than a reply before (`--experimental-serializable-ordering`).
+class KVCall: ForwardedCall {
+  enum Kind { case range, put, deleteRange, txn }
+
+  let kind: Kind
+  private var didReceiveMessage = false
+  private var isSerializable = false
+  /// The keys that a write may change.
+  private var writtenRanges: [KeyRange] = []
+  /// nil: the reply may not be kept.
+  private var caching: Caching?
+  /// The beginning of the reply, held until the revision in it is known; nil from then on.
+  private var held: Bytes? = []
+  private var retryTimer: Timer?
+
+  /// How the reply is kept.
+  private struct Caching {
+    /// The client's own message.
+    let request: Key
+    let range: KeyRange
+    var revision: Int64 = 0
+    /// The reply's bytes so far; nil when they are not to be kept.
+    var copy: Bytes?
+  }
+
+  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ method: Wire.Method, _ kind: Kind) {
+    self.kind = kind
+    super.init(exchange, proxy, method)
+  }
+
+  // MARK: The client
+
+  final override var readsMessages: Bool { true }
+  final override var awaitsBody: Bool { !didReceiveMessage && !isOver }
+
+  final override func received(_ bytes: UnsafeRawBufferPointer) {
+    awaitsBody ? super.received(bytes) : exchange.consumed(bytes.count)
+  }
+
+  final override func receive(message: UnsafeRawBufferPointer) throws(RPCStatus) {
+    guard !didReceiveMessage else { return }
+    didReceiveMessage = true
+    try handle(message)
+  }
+
+  /// Goes on with a call whose message was read elsewhere.
+  func begin(with message: UnsafeRawBufferPointer) {
+    do throws(RPCStatus) { try receive(message: message) } catch { fail(error) }
+  }
+
+  override func requestEnded() {
+    // As grpc-go: the stream ended where a message was due.
+    if awaitsBody { fail(RPCStatus(.unknown, requests.wholeCount > 0 ? "unexpected EOF" : "EOF")) }
+  }
+
+  /// Handles the call's message.
+  func handle(_ request: UnsafeRawBufferPointer) throws(RPCStatus) {
+    switch kind {
+    case .range:
+      // Members judge each call with a token: rights may have changed since a reply was kept.
+      if exchange.headers.namesCaller {
+        isSerializable = try request.decoded(RangeRequest.self).serializable
+      } else {
+        let key = Key(Bytes(request))
+        if let reply = proxy.cache.reply(to: key, at: proxy.loop.now, floor: proxy.orderingFloor) {
+          return self.reply(reply)
+        }
+        try prepareCaching(try request.decoded(RangeRequest.self), key)
+      }
+    case .put: writtenRanges = [KeyRange(try request.decoded(PutRequest.self).key, [])]
+    case .deleteRange:
+      let delete = try request.decoded(DeleteRangeRequest.self)
+      writtenRanges = [KeyRange(delete.key, delete.rangeEnd)]
+    case .txn: writtenRanges = try request.decoded(TxnRequest.self).writtenRanges
+    }
+    start(with: .bytes(try framed(request)))
+  }
+
+  /// Answers with one message, without a member.
+  final func reply(_ message: Bytes) { end { exchange.replyUnary(message) } }
+
+  private func prepareCaching(_ request: RangeRequest, _ key: Key) throws(RPCStatus) {
+    isSerializable = request.serializable
+    // Reads at a revision are not kept: nothing would tell of that revision's compaction.
+    guard request.serializable, request.revision <= 0 else { return }
+    let range = KeyRange(request.key, request.rangeEnd)
+    caching = Caching(request: key, range: range)
+    proxy.missed(range)
+  }
+
+  // MARK: The member
+
+  override func messagesBegan(_ call: Call) {
+    held = []
+    if let range = caching?.range { caching?.copy = proxy.cache.wants(range) ? [] : nil }
+  }
+
+  override func messagesReceived(_ bytes: UnsafeRawBufferPointer) {
+    guard held != nil else { return pass(bytes) }
+    held?.append(contentsOf: bytes)
+    readRevision()
+  }
+
+  /// Reads the revision at the reply's beginning. Nothing goes to the client before that.
+  private func readRevision() {
+    guard let held, let call, held.count >= 5,
+      let revision = ReplyHeader.revision(in: held[5...]) ?? (held.startsWithWholeMessage ? 0 : nil)
+    else { return }
+    if kind == .range, isSerializable, revision > 0, revision < proxy.orderingFloor { return readElsewhere() }
+    proxy.saw(revision)
+    for range in writtenRanges { proxy.cache.wrote(range, at: revision) }
+    caching?.revision = revision
+    self.held = nil
+    sendHead(call, isWholeReply: false)
+    held.withUnsafeBytes { pass($0) }
+  }
+
+  /// This member lags behind an earlier reply. As etcd 3.4: clientv3/ordering/util.go, which goes through the endpoints several
+  /// times and then gives up.
+  private func readElsewhere() {
+    passOverMember()
+    guard attempts < max(Limits.GRPCProxy.readAttempts, 2 * proxy.members.pools.count) else {
+      return fail(
+        RPCStatus(
+          .unavailable,
+          "etcdclient: no cluster members have a revision higher than the previously received revision"))
+    }
+    let timer = Timer(proxy.loop) { [self] in
+      retryTimer = nil
+      if !isOver { sendToMember() }
+    }
+    // The other endpoints get the read at once. After a round through all of them there is a pause.
+    timer.once(after: attempts % max(1, proxy.members.pools.count) == 0 ? Limits.Client.retryInterval : .zero)
+    retryTimer = timer
+  }
+
+  private func pass(_ bytes: UnsafeRawBufferPointer) {
+    if let count = caching?.copy?.count {
+      if count + bytes.count > Limits.GRPCProxy.cachedReplyBytes {
+        caching?.copy = nil
+      } else {
+        caching?.copy?.append(contentsOf: bytes)
+      }
+    }
+    super.messagesReceived(bytes)
+  }
+
+  override func sendReply(_ message: Bytes) {
+    if caching?.copy != nil { keep(message) }
+    super.sendReply(message)
+  }
+
+  private func keep(_ reply: Bytes) {
+    guard let caching else { return }
+    self.caching = nil
+    proxy.cache.keep(reply, to: caching.request, caching.range, revision: caching.revision, at: proxy.loop.now)
+  }
+
+  override func replyEnded(_ call: Call) {
+    if rewriting.reply == nil, let copy = caching?.copy, copy.count > 5, call.grpcStatus.code == 0 {
+      keep(Bytes(copy[5...]))
+    }
+    // An error may follow the head instead of a message.
+    if !exchange.didSendHead { sendHead(call, isWholeReply: false) }
+    super.replyEnded(call)
+  }
+}
+
+extension TxnRequest {
+  /// The keys that either branch may change, with those of nested transactions.
+  var writtenRanges: [KeyRange] {
+    (success + failure).flatMap { operation -> [KeyRange] in
+      switch operation.request {
+      case .requestPut(let put)?: [KeyRange(put.key, [])]
+      case .requestDeleteRange(let delete)?: [KeyRange(delete.key, delete.rangeEnd)]
+      case .requestTxn(let inner)?: inner.writtenRanges
+      case .requestRange?, nil: []
+      }
+    }
+  }
+}
+
+/// The `ResponseHeader` that every reply of etcd begins with.
+enum ReplyHeader {
+  /// The revision in the first bytes of a reply; nil while the header is incomplete, 0 where there is none.
+  static func revision(in bytes: ArraySlice<UInt8>) -> Int64? {
+    // Field 1, a message. Its length fits into one byte.
+    guard let tag = bytes.first else { return nil }
+    guard tag == 0x0A else { return 0 }
+    guard bytes.count >= 2 else { return nil }
+    let length = Int(bytes[bytes.startIndex + 1])
+    guard length < 0x80 else { return 0 }
+    let begin = bytes.startIndex + 2
+    guard bytes.endIndex >= begin + length else { return nil }
+    return (try? ResponseHeader(decoding: bytes[begin..<begin + length]))?.revision
+  }
+
+  /// The header of a complete reply; nil where there is none.
+  static func whole(in bytes: Bytes) -> ResponseHeader? {
+    guard bytes.count >= 2, bytes[0] == 0x0A, bytes[1] < 0x80, bytes.count >= 2 + Int(bytes[1]) else {
+      return nil
+    }
+    return try? ResponseHeader(decoding: bytes[2..<2 + Int(bytes[1])])
+  }
+}

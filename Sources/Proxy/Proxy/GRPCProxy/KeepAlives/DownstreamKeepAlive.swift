@@ -1,0 +1,82 @@
+import Base
+import Client
+import HTTP
+import Wire
+
+/// One client's stream of keep-alives. The hub sends its renewals to a member together with those of other clients.
+final class DownstreamKeepAlive: PendingRequest {
+  private let hub: KeepAliveHub
+  private var requests: GRPCDeframer
+  private var stream: KeepAliveTable.StreamID = 0
+  /// Renewals without a reply.
+  private var openCount = 0
+  private var owedToClient = OwedWindow()
+  private var isComplete = false
+  private var isOver = false
+
+  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ hub: KeepAliveHub) {
+    self.hub = hub
+    requests = GRPCDeframer(limit: proxy.limits.send, request: exchange)
+    super.init(exchange)
+    stream = hub.join(self)
+  }
+
+  override var awaitsBody: Bool { requests.isMidMessage }
+
+  override func received(_ bytes: UnsafeRawBufferPointer) {
+    guard !isOver else { return exchange.consumed(bytes.count) }
+    owedToClient.add(bytes.count)
+    let refusal: RPCStatus? = requests.read(bytes) { message throws(RPCStatus) in
+      if !isOver { renew(try message.decoded(LeaseKeepAliveRequest.self).id) }
+    }
+    if let refusal { fail(refusal) }
+    exchange.noteGathered(requests.partialCount)
+    openClientWindow()
+  }
+
+  private func renew(_ lease: Int64) {
+    openCount += 1
+    hub.renew(lease, by: stream)
+  }
+
+  /// Stops reading a client that does not read its replies, or that sends renewals faster than they are answered.
+  private func openClientWindow() {
+    guard isOver || exchange.canSend && openCount < Limits.GRPCProxy.keepAlivesPerStream else { return }
+    exchange.consumed(owedToClient.settle())
+  }
+
+  func renewed(_ reply: LeaseKeepAliveResponse) {
+    guard !isOver else { return }
+    openCount -= 1
+    exchange.sendMessage(reply.encoded())
+    openClientWindow()
+    finishIfDone()
+  }
+
+  override func requestEnded() {
+    isComplete = true
+    finishIfDone()
+  }
+
+  private func finishIfDone() {
+    guard isComplete, openCount == 0, !isOver else { return }
+    if requests.isMidMessage { return fail(RPCStatus(.internalError, "unexpected EOF")) }
+    cancel()
+    exchange.finishGRPC()
+  }
+
+  override func cancel() {
+    guard !isOver else { return }
+    isOver = true
+    hub.leave(stream)
+  }
+
+  override func clientDrained() { openClientWindow() }
+
+  func fail(_ status: RPCStatus) {
+    guard !isOver else { return }
+    cancel()
+    exchange.fail(status)
+    openClientWindow()
+  }
+}

@@ -1,0 +1,45 @@
+import Base
+import StateMachine
+import Wire
+
+extension KeyRange: Hashable {
+  package func hash(into hasher: inout Hasher) {
+    hasher.combine(Key(key))
+    if case .before(let end) = end { hasher.combine(Key(end)) }
+  }
+}
+
+extension KeyRange {
+  /// As requests have it.
+  var rangeEnd: Bytes {
+    switch end {
+    case .single: []
+    case .open: RangeEnd.open
+    case .before(let end): end
+    }
+  }
+
+  func watch(from revision: Int64) -> WatchCreateRequest {
+    WatchCreateRequest(key: key, rangeEnd: rangeEnd, startRevision: revision)
+  }
+
+  /// The keys in both ranges; nil if there are none.
+  func common(with other: KeyRange) -> KeyRange? {
+    guard overlaps(other) else { return nil }
+    if isSingle { return self }
+    if other.isSingle { return other }
+    let endsFirst: Bool = other.end == .open || end != .open && Key(rangeEnd) < Key(other.rangeEnd)
+    return KeyRange(max(Key(key), Key(other.key)).bytes, endsFirst ? rangeEnd : other.rangeEnd)
+  }
+
+  func overlaps(_ other: KeyRange) -> Bool { begins(before: other) && other.begins(before: self) }
+
+  /// This range starts below the end of the other.
+  private func begins(before other: KeyRange) -> Bool {
+    switch other.end {
+    case .single: compareBytes(key, other.key) <= 0
+    case .open: true
+    case .before(let end): compareBytes(key, end) < 0
+    }
+  }
+}

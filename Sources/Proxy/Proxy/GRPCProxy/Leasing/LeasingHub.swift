@@ -1,0 +1,299 @@
+import Base
+import Client
+import Event
+import HTTP
+import Wire
+
+/// `--experimental-leasing-prefix`: the proxy owns keys, and answers linearizable reads of them without a member. Other proxies and clients
+/// with the same prefix own other keys. As etcd 3.4: clientv3/leasing.
+///
+/// `LeasingTable` decides, the hub carries it out.
+final class LeasingHub {
+  private unowned let proxy: GRPCProxy
+  let keys: LeasingKeys
+  private var table: LeasingTable
+  private var session: LeasingSession?
+  private lazy var watches = LeasingWatches(proxy, self)
+  /// Keys whose leasing keys are still to be deleted.
+  private var returning: [(key: Key, born: Int64)] = []
+  private var isReturning = false
+  /// Operations in one transaction. Halved when members refuse that many.
+  private(set) var batch = Limits.Leasing.keysPerTxn
+  private var returnTimer: Timer?
+  /// Writes that wait until other owners have given keys back.
+  private var waits: [Key: [LeasingWait]] = [:]
+  private var writers = 0
+  /// The header of replies that no member made.
+  private var header = ResponseHeader()
+
+  init(_ proxy: GRPCProxy, prefix: Bytes) {
+    self.proxy = proxy
+    keys = LeasingKeys(prefix: prefix)
+    table = LeasingTable(keys)
+  }
+
+  func start() { watches.follow() }
+
+  /// Gives every key back. Calls `done` once.
+  func leave(_ done: @escaping () -> Void) {
+    watches.stop()
+    guard let session else { return proxy.loop.post(done) }
+    session.leave(done)
+  }
+
+  // MARK: The session
+
+  /// The watch of the leasing keys is open, so the proxy learns when others want its keys.
+  func watchOpened() {
+    let session =
+      session
+      ?? LeasingSession(proxy) { [weak self] lease in
+        guard let self else { return }
+        if let lease { table.begin(session: lease) } else { sessionEnded() }
+      }
+    self.session = session
+    session.start()
+  }
+
+  func watchLost(_ reason: String) { session?.stop(reason) }
+
+  private func sessionEnded() {
+    returning = []
+    returnTimer = nil
+    perform(table.end())
+  }
+
+  // MARK: Reads
+
+  private var mayAnswer: Bool { session?.isValid == true && !proxy.authentication.refusesAnonymous }
+
+  /// Calls `done` with the reply, or with nil if a member must answer.
+  func read(_ request: RangeRequest, _ done: @escaping (RangeResponse?) -> Void) {
+    let key = Key(request.key)
+    guard mayAnswer, request.isForOwner else { return done(nil) }
+    // Serializable reads are cheap elsewhere, so the proxy acquires no key for one.
+    if request.serializable, table.content(of: key) == nil { return done(nil) }
+    let (read, effects) = table.read(key, at: proxy.loop.now)
+    perform(effects)
+    switch read {
+    case .reply(let pair, let asOf): done(request.reply(pair, header(from: asOf)))
+    case .pass: done(nil)
+    case .acquire: acquire(key) { done($0.map { request.reply($0.pair, $0.header) }) }
+    case .fetch(let born): fetch(key, born: born) { done($0.map { request.reply($0.pair, $0.header) }) }
+    }
+  }
+
+  /// The reply to a transaction that reads only keys that the proxy owns; nil for others.
+  func read(_ request: TxnRequest) -> TxnResponse? {
+    guard mayAnswer else { return nil }
+    let reply = request.reply(header(from: 0)) { table.content(of: $0) }
+    if reply != nil { table.countHit() }
+    return reply
+  }
+
+  /// An owned key is known at every revision up to now. So the header may carry the newest revision that any client has seen.
+  private func header(from revision: Int64) -> ResponseHeader {
+    var header = header
+    header.revision = max(revision, proxy.newest)
+    return header
+  }
+
+  private typealias Found = (pair: KeyValue?, header: ResponseHeader?)
+
+  private func acquire(_ key: Key, _ done: @escaping (Found?) -> Void) {
+    let lease = table.session
+    txn(keys.acquisition(of: key, lease: lease)) { [weak self] result in
+      guard let self else { return }
+      guard case .success(let reply) = result, reply.responses.count == 2,
+        case .responseRange(let range)? = reply.responses[0].response, let revision = reply.header?.revision
+      else {
+        if case .failure(let status) = result, status.message == RPCStatus.leaseNotFound.message {
+          session?.leaseIsGone(lease)
+        }
+        perform(table.acquired(key, in: lease, born: nil, nil, revision: 0, at: proxy.loop.now))
+        return done(nil)
+      }
+      var born = reply.succeeded ? revision : nil
+      // An earlier request acquired the key, and its reply got lost.
+      if case .responseRange(let look)? = reply.responses[1].response, let owner = look.kvs.first,
+        owner.lease == lease, owner.value.isEmpty
+      {
+        born = owner.createRevision
+      }
+      let pair = range.kvs.first
+      perform(table.acquired(key, in: lease, born: born, pair, revision: revision, at: proxy.loop.now))
+      done((pair, reply.header))
+    }
+  }
+
+  private func fetch(_ key: Key, born: Int64, _ done: @escaping (Found?) -> Void) {
+    range(RangeRequest(key: key.bytes)) { [weak self] result in
+      guard let self else { return }
+      guard case .success(let reply) = result, let revision = reply.header?.revision else {
+        perform(table.fetched(key, born: born, nil))
+        return done(nil)
+      }
+      perform(table.fetched(key, born: born, (reply.kvs.first, revision)))
+      done((reply.kvs.first, reply.header))
+    }
+  }
+
+  // MARK: Writes
+
+  /// Registers a write. Returns false if too many wait already.
+  func startWrite() -> Bool {
+    guard writers < Limits.Leasing.waitingWrites else { return false }
+    writers += 1
+    return true
+  }
+  func finishWrite() { writers -= 1 }
+
+  func begin(_ write: GuardedWrite) -> LeasingTable.Ticket { table.begin(write) }
+
+  func end(_ ticket: LeasingTable.Ticket, _ outcome: LeasingTable.Outcome) {
+    if case .committed(let changes, let revision) = outcome {
+      for change in changes { proxy.cache.wrote(change.range, at: revision) }
+    }
+    perform(table.end(ticket, outcome, at: proxy.loop.now))
+  }
+
+  func plan(_ write: GuardedWrite, listed: Int64) -> GuardedWrite.Plan {
+    write.transaction(listed: listed) { table.standing(of: $0) }
+  }
+
+  /// A write found another leasing key than ours, or none.
+  func found(_ key: Key, born: Int64, ticket: LeasingTable.Ticket) {
+    guard let expected = ticket[key], expected != born else { return }
+    perform(table.lost(key, born: expected))
+  }
+
+  func isOurs(_ leasingKey: KeyValue) -> Bool {
+    guard leasingKey.lease == table.session, table.session != 0, let key = keys.owned(by: leasingKey.key) else {
+      return false
+    }
+    return switch table.standing(of: key) {
+    case .owned(let born), .returning(let born): born == leasingKey.createRevision
+    case .free: false
+    }
+  }
+
+  func join(_ wait: LeasingWait) { for key in wait.keys { waits[key, default: []].append(wait) } }
+  func leave(_ wait: LeasingWait) {
+    for key in wait.keys {
+      waits[key]?.removeAll { $0 === wait }
+      if waits[key]?.isEmpty == true { waits[key] = nil }
+    }
+  }
+
+  // MARK: Calls to members
+
+  /// - Parameter caller: the client's token; empty for an anonymous call.
+  func txn(
+    _ request: TxnRequest, caller: HeaderList = HeaderList(),
+    _ done: @escaping (Result<TxnResponse, RPCStatus>) -> Void
+  ) {
+    var request = request
+    proxy.namespace.into(&request)
+    let namespace = proxy.namespace
+    call("/etcdserverpb.KV/Txn", request, caller, out: { namespace.out(&$0) }, done)
+  }
+
+  private func range(_ request: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCStatus>) -> Void) {
+    var request = request
+    proxy.namespace.into(&request)
+    let namespace = proxy.namespace
+    call("/etcdserverpb.KV/Range", request, HeaderList(), out: { namespace.out(&$0) }, done)
+  }
+
+  private func call<Reply: WireMessage>(
+    _ path: String, _ request: some WireMessage, _ caller: HeaderList, out: @escaping (inout Reply) -> Void,
+    _ done: @escaping (Result<Reply, RPCStatus>) -> Void
+  ) {
+    proxy.client.callOnce(path, request, metadata: caller, timeout: Limits.Leasing.callTimeout) {
+      [weak self] result in
+      done(
+        result.flatMap { bytes in
+          guard var reply = try? Reply(decoding: bytes) else {
+            return .failure(RPCStatus(.internalError, "grpc: failed to unmarshal the received message"))
+          }
+          if let header = ReplyHeader.whole(in: bytes) { self?.saw(header) }
+          out(&reply)
+          return .success(reply)
+        })
+    }
+  }
+
+  private func saw(_ header: ResponseHeader) {
+    self.header = header
+    proxy.saw(header.revision)
+  }
+
+  // MARK: Events of the watches
+
+  func revoked(_ key: Key, born: Int64, lease: Int64) {
+    perform(table.revoked(key, born: born, lease: lease, at: proxy.loop.now))
+  }
+  func deleted(_ key: Key, at revision: Int64) { perform(table.deleted(key, at: revision)) }
+  func changed(_ key: Key, _ pair: KeyValue?, at revision: Int64) { table.changed(key, pair, at: revision) }
+  func unwatched(_ key: Key) { perform(table.unwatched(key)) }
+
+  // MARK: Effects
+
+  private func perform(_ effects: [LeasingTable.Effect]) {
+    for effect in effects {
+      switch effect {
+      case .watch(let key, let from): watches.watch(key, from: from)
+      case .unwatch(let key): watches.unwatch(key)
+      case .giveBack(let key, let born): returning.append((key, born))
+      case .freed(let key, let revision): for wait in waits[key] ?? [] { wait.freed(key, at: revision) }
+      }
+    }
+    returnKeys()
+  }
+
+  /// Deletes leasing keys, many in one transaction. Retries until they are certainly gone, or the session is over.
+  private func returnKeys() {
+    guard !isReturning, returnTimer == nil, !returning.isEmpty else { return }
+    isReturning = true
+    let batch = Array(returning.prefix(self.batch))
+    returning.removeFirst(batch.count)
+    let lease = table.session
+    txn(keys.returning(batch)) { [weak self] result in
+      guard let self else { return }
+      isReturning = false
+      if case .success = result {
+        for (key, born) in batch { table.returned(key, born: born) }
+      } else if lease == table.session, lease != 0 {
+        if case .failure(let status) = result { _ = reduceBatch(status) }
+        returning = batch + returning
+        let timer = Timer(proxy.loop) { [weak self] in
+          self?.returnTimer = nil
+          self?.returnKeys()
+        }
+        timer.once(after: Limits.Leasing.retryInterval)
+        returnTimer = timer
+      }
+      returnKeys()
+    }
+  }
+
+  /// Halves the size of transactions if a member refused one for its size. Returns whether it did.
+  func reduceBatch(_ status: RPCStatus) -> Bool {
+    guard status.message == RPCStatus.tooManyOperations.message, batch > 1 else { return false }
+    batch /= 2
+    return true
+  }
+
+  // MARK: Figures
+
+  struct Figures {
+    var keys: UInt64
+    var hits: UInt64
+    var revoked: UInt64
+    var hasSession: Bool
+  }
+  var figures: Figures {
+    Figures(
+      keys: UInt64(table.count), hits: table.hits, revoked: table.revoked, hasSession: table.session != 0)
+  }
+}

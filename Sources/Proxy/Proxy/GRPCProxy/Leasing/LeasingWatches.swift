@@ -1,0 +1,93 @@
+import Base
+import Event
+import StateMachine
+import Wire
+
+/// The watches of the leasing protocol.
+///
+/// One watches all leasing keys: it shows which of the proxy's keys others want, and which keys others have given back. One more for each
+/// owned key shows writes that bypassed the protocol, which 3.4 never notices. All of them require a leader: through a member cut off from the
+/// others nobody could ask for the proxy's keys.
+final class LeasingWatches: WatchOwner {
+  private unowned let proxy: GRPCProxy
+  private unowned let hub: LeasingHub
+  private var all: WatchTable.WatcherID?
+  private var watchers: [Key: WatchTable.WatcherID] = [:]
+  private var keys: [WatchTable.WatcherID: Key] = [:]
+  private var timer: Timer?
+  private var isOver = false
+  /// These watches go on when anonymous clients are refused: keys must still be given back.
+  var informsClients: Bool { false }
+
+  init(_ proxy: GRPCProxy, _ hub: LeasingHub) {
+    self.proxy = proxy
+    self.hub = hub
+  }
+
+  func follow() {
+    guard all == nil, !isOver else { return }
+    proxy.watches.watch(
+      self, WatchTable.Range(keys: hub.keys.all, requiresLeader: true), start: 0, wantsProgress: false
+    ) { all = $0 }
+  }
+
+  func stop() {
+    isOver = true
+    timer = nil
+  }
+
+  func watch(_ key: Key, from revision: Int64) {
+    guard watchers[key] == nil else { return }
+    proxy.watches.watch(
+      self, WatchTable.Range(keys: KeyRange(key.bytes, []), requiresLeader: true), start: revision,
+      wantsProgress: false
+    ) { id in
+      watchers[key] = id
+      keys[id] = key
+    }
+  }
+
+  func unwatch(_ key: Key) {
+    guard let id = watchers.removeValue(forKey: key) else { return }
+    keys[id] = nil
+    proxy.watches.cancel(id)
+  }
+
+  func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) { if id == all { hub.watchOpened() } }
+
+  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
+    if id == all {
+      all = nil
+      hub.watchLost(reply.cancelReason.isEmpty ? "the watch of the leasing keys ended" : reply.cancelReason)
+      let timer = Timer(proxy.loop) { [weak self] in self?.follow() }
+      timer.once(after: Limits.Leasing.retryInterval)
+      self.timer = timer
+    } else if let key = keys.removeValue(forKey: id) {
+      watchers[key] = nil
+      hub.unwatched(key)
+    }
+  }
+
+  func watchDelivered(_ id: WatchTable.WatcherID, _ delivery: SharedEvents, first: Int) {
+    for event in delivery.reply.events[first...] {
+      guard let pair = event.kv else { continue }
+      if id != all {
+        if let key = keys[id] {
+          hub.changed(key, event.type == .delete ? nil : pair, at: pair.modRevision)
+        }
+      } else if let key = hub.keys.owned(by: pair.key) {
+        if event.type == .delete {
+          hub.deleted(key, at: pair.modRevision)
+        } else if pair.value == LeasingKeys.revoke {
+          hub.revoked(key, born: pair.createRevision, lease: pair.lease)
+        }
+      }
+    }
+  }
+
+  /// Missed events come later. Others wait for that, or for the end of the lease.
+  func watchInterrupted() {}
+
+  /// The member knows no leader. The hub opens the watches again at another one.
+  func watchStreamFailed(_ status: RPCStatus) {}
+}

@@ -1,0 +1,315 @@
+import Base
+import Client
+import Event
+import HTTP
+import Mirror
+import StateMachine
+import Wire
+
+/// One client's stream of watches. Its watchers share watches at members with those of other clients. Watch IDs, filters, previous
+/// pairs, progress notices and fragments are the client's own.
+///
+/// The watchers of a client that does not read are paused, and go on later from there. So its window bounds what waits for it, and
+/// it holds up nobody else.
+final class DownstreamWatch: PendingRequest, WatchOwner {
+  private struct Watch {
+    /// Chosen when the watch is created, unless the client chose it: a refused one takes no ID.
+    var id: Int64?
+    /// The client has seen this revision already, so the reply names no older one.
+    let knownRevision: Int64
+    let selection: SharedEvents.Selection
+    let wantsFragments: Bool
+  }
+
+  private unowned let proxy: GRPCProxy
+  private let requiresLeader: Bool
+  private var requests: GRPCDeframer
+  /// By the client's watch ID, and by the hub's.
+  private var ids: [Int64: WatchTable.WatcherID] = [:]
+  private var watches: [WatchTable.WatcherID: Watch] = [:]
+  /// Requests that wait for earlier ones, from `queueHead` on: clients may rely on replies in the order of their requests.
+  private var queue: [WatchRequest] = []
+  private var queueHead = 0
+  private var isPumping = false
+  /// Watches that no member has confirmed yet. Members confirm in order, so several may be under way.
+  private var unconfirmed = 0
+  /// A member is checking the client's right to watch a range.
+  private var isChecking = false
+  private var checkTimer: Timer?
+  private var nextID: Int64 = 0
+  private var paused: [WatchTable.WatcherID] = []
+  private var isOver = false
+  /// Progress requests without a reply yet.
+  private var owedProgress: Int = 0
+  /// The revision of the last such reply. The next source of the watchers may be behind it.
+  private var reportedRevision: Int64 = 0
+  private lazy var progressTimer: Timer = Timer(proxy.loop) { [weak self] in self?.requestProgress() }
+
+  init(_ exchange: Exchange, _ proxy: GRPCProxy) {
+    self.proxy = proxy
+    requiresLeader = exchange.headers.has("hasleader", "true")
+    requests = GRPCDeframer(limit: proxy.limits.send, request: exchange)
+    super.init(exchange)
+    proxy.joined(self)
+  }
+
+  // MARK: Requests
+
+  override var awaitsBody: Bool { requests.isMidMessage }
+
+  override func received(_ bytes: UnsafeRawBufferPointer) {
+    defer { exchange.consumed(bytes.count) }
+    guard !isOver else { return }
+    let refusal: RPCStatus? = requests.read(bytes) { message throws(RPCStatus) in
+      if !isOver { handle(try message.decoded(WatchRequest.self)) }
+    }
+    if let refusal { fail(refusal) }
+    exchange.noteGathered(requests.partialCount)
+  }
+
+  private func handle(_ request: WatchRequest) {
+    guard queue.count - queueHead < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
+    queue.append(request)
+    processQueue()
+  }
+
+  /// Processes requests until one has to wait.
+  private func processQueue() {
+    guard !isPumping else { return }
+    isPumping = true
+    defer { isPumping = false }
+    while !isOver, !isChecking, queueHead < queue.count, begin(queue[queueHead]) { queueHead += 1 }
+    if queueHead == queue.count || queueHead > 1_024 {
+      queue.removeFirst(min(queueHead, queue.count))
+      queueHead = 0
+    }
+  }
+
+  /// False when the request has to wait for the reply to an earlier one.
+  private func begin(_ request: WatchRequest) -> Bool {
+    if case .createRequest(var create)? = request.requestUnion {
+      // As etcd 3.4: etcdserver/api/v3rpc/watch.go, recvLoop.
+      if create.key.isEmpty { create.key = [0] }
+      return begin(create)
+    }
+    guard unconfirmed == 0 else { return false }
+    switch request.requestUnion {
+    case .cancelRequest(let cancel)?: self.cancel(cancel.watchID)
+    case .progressRequest?:
+      owedProgress = min(owedProgress + 1, Limits.GRPCProxy.owedProgressReplies)
+      if owedProgress == 1 { requestProgress() }
+    case .createRequest?, nil: break
+    }
+    return true
+  }
+
+  private func begin(_ create: WatchCreateRequest) -> Bool {
+    var create = create
+    let range = WatchTable.Range(
+      keys: KeyRange(create.key, create.rangeEnd), requiresLeader: requiresLeader)
+    let isMirrored = proxy.watches.isMirrored(range, start: create.startRevision)
+    if isMirrored, create.startRevision == 0 { create.startRevision = proxy.revisionOfNow + 1 }
+    let isTaken = create.watchID != 0 && ids[create.watchID] != nil
+    let isTooMany = watches.count >= Limits.GRPCProxy.watchesPerStream
+    let isJoin = proxy.watches.isJoin(range, start: create.startRevision)
+    // A reply of the proxy's own must not overtake one that a member still owes.
+    if unconfirmed > 0, isTaken || isTooMany || isJoin { return false }
+    if isTaken {
+      refuse("mvcc: duplicate watch ID provided on the WatchStream")
+    } else if isTooMany {
+      refuse("etcdserver: too many requests")
+    } else if isJoin {
+      check(create, range)
+    } else {
+      watch(create, range)
+    }
+    return true
+  }
+
+  /// Checks the client's right to a watch that it would share: no member has judged this client yet.
+  private func check(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
+    isChecking = true
+    proxy.checkRight(to: range.keys) { [weak self] verdict in
+      guard let self, !isOver else { return }
+      isChecking = verdict == .passOn
+      switch verdict {
+      case .allowed: watchAllowed(create, range)
+      case .refused(let refusal): refuse(refusal.message)
+      case .passOn:
+        // Clients never repeat a refused watch. This one waits for a member, as the open ones do.
+        checkTimer = Timer(proxy.loop) { [weak self] in self?.check(create, range) }
+        checkTimer?.once(after: Limits.GRPCProxy.streamRetryInterval)
+      }
+      processQueue()
+    }
+  }
+
+  /// The mirror may have history that the cluster has compacted. Then a member ends the watch.
+  private func watchAllowed(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
+    guard let mirrored = proxy.watches.mirrored, create.startRevision <= mirrored.header.revision,
+      mirrored.canServe(range, start: create.startRevision)
+    else { return watch(create, range) }
+    isChecking = true
+    mirrored.confirmStart(create.startRevision) { [weak self] isThere in
+      guard let self, !isOver else { return }
+      isChecking = false
+      var range = range
+      range.needsMember = !isThere
+      watch(create, range)
+      processQueue()
+    }
+  }
+
+  private func nextFreeID() -> Int64 {
+    while ids[nextID] != nil { nextID += 1 }
+    defer { nextID += 1 }
+    return nextID
+  }
+
+  private func watch(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
+    var selection: SharedEvents.Selection = []
+    if create.filters.contains(.noput) { selection.insert(.noPuts) }
+    if create.filters.contains(.nodelete) { selection.insert(.noDeletes) }
+    if create.prevKv { selection.insert(.previousPair) }
+    unconfirmed += 1
+    let id = create.watchID == 0 ? nil : create.watchID
+    let watch = Watch(
+      id: id, knownRevision: create.startRevision == proxy.revisionOfNow + 1 ? proxy.revisionOfNow : 0,
+      selection: selection, wantsFragments: create.fragment)
+    proxy.watches.watch(
+      self, range, start: create.startRevision, wantsProgress: create.progressNotify,
+      needsPreviousPairs: create.prevKv
+    ) {
+      watcher in
+      if let id { ids[id] = watcher }
+      watches[watcher] = watch
+    }
+    exchange.noteKept(watches.count * 256)
+  }
+
+  private func refuse(_ reason: String) {
+    send(
+      WatchResponse(
+        header: proxy.watches.header, watchID: -1, created: true, canceled: true, cancelReason: reason))
+  }
+
+  private func cancel(_ id: Int64) {
+    guard let watcher = ids.removeValue(forKey: id) else { return }
+    watches[watcher] = nil
+    paused.removeAll { $0 == watcher }
+    proxy.watches.cancel(watcher)
+    exchange.noteKept(watches.count * 256)
+    send(WatchResponse(header: proxy.watches.header, watchID: id, canceled: true))
+  }
+
+  private func requestProgress() {
+    // As etcd 3.5: a stream without watchers has no progress.
+    guard !watches.isEmpty else { return owedProgress = 0 }
+    let count: Int = owedProgress
+    let watchers: () -> [WatchTable.WatcherID] = { [weak self] in self.map { Array($0.watches.keys) } ?? [] }
+    proxy.watches.requestProgress(of: watchers, requiresLeader: requiresLeader) { [weak self] header in
+      guard let self else { return }
+      guard let header, header.revision >= reportedRevision else {
+        return progressTimer.once(after: Limits.GRPCProxy.streamRetryInterval)
+      }
+      reportedRevision = header.revision
+      for _ in 0..<count { send(WatchResponse(header: header, watchID: -1)) }
+      owedProgress -= count
+      if owedProgress > 0 { progressTimer.once(after: .zero) }
+    }
+  }
+
+  // MARK: The stream
+
+  /// The end of the requests does not end the stream: as in etcd 3.4 the client still receives events.
+  override func requestEnded() {}
+
+  override func cancel() {
+    guard !isOver else { return }
+    isOver = true
+    let watchers = watches.keys.sorted()
+    watches = [:]
+    ids = [:]
+    paused = []
+    for watcher in watchers { proxy.watches.cancel(watcher) }
+    proxy.left(self)
+  }
+
+  private func fail(_ status: RPCStatus) {
+    guard !isOver else { return }
+    cancel()
+    exchange.fail(status)
+  }
+
+  override func clientDrained() {
+    let waiting = paused
+    paused = []
+    for watcher in waiting where watches[watcher] != nil { proxy.watches.resume(watcher) }
+  }
+
+  private func send(_ reply: WatchResponse) {
+    guard !isOver else { return }
+    exchange.sendMessage(reply.encoded())
+  }
+
+  // MARK: Events of the hub
+
+  func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
+    guard let watch = watches[id] else { return }
+    let clientID = watch.id ?? nextFreeID()
+    watches[id]?.id = clientID
+    ids[clientID] = id
+    var reply: WatchResponse = WatchResponse(header: header, watchID: clientID, created: true)
+    reply.header?.revision = max(header.revision, watch.knownRevision)
+    send(reply)
+    confirmed()
+  }
+
+  private func confirmed() {
+    unconfirmed -= 1
+    processQueue()
+  }
+
+  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
+    guard let watch = watches.removeValue(forKey: id) else { return }
+    if let clientID = watch.id { ids[clientID] = nil }
+    guard wasCreated, let clientID = watch.id else {
+      refuse(reply.cancelReason)
+      return confirmed()
+    }
+    send(
+      WatchResponse(
+        header: reply.header ?? proxy.watches.header, watchID: clientID, canceled: true,
+        compactRevision: reply.compactRevision, cancelReason: reply.cancelReason))
+  }
+
+  func watchDelivered(_ id: WatchTable.WatcherID, _ delivery: SharedEvents, first: Int) {
+    guard !isOver, let watch = watches[id] else { return }
+    let events = delivery.encoded(watch.selection, from: first)
+    if !events.ends.isEmpty { send(events, of: delivery, to: watch) }
+    if !exchange.canSend {
+      paused.append(id)
+      proxy.watches.pause(id)
+    }
+  }
+
+  private func send(_ events: SharedEvents.Encoded, of delivery: SharedEvents, to watch: Watch) {
+    var head: WatchResponse = WatchResponse(header: delivery.reply.header, watchID: watch.id ?? 0)
+    let fragments =
+      watch.wantsFragments ? events.fragments(limit: Limits.GRPCProxy.fragmentBytes) : [0..<events.bytes.count]
+    for (number, fragment) in fragments.enumerated() {
+      head.fragment = number + 1 < fragments.count
+      exchange.sendMessage { out in
+        head.append(to: &out)
+        out.append(events.bytes[fragment])
+      }
+    }
+  }
+
+  func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
+    guard let clientID = watches[id]?.id, header.revision >= reportedRevision else { return }
+    send(WatchResponse(header: header, watchID: clientID))
+  }
+
+  func watchStreamFailed(_ status: RPCStatus) { fail(status) }
+}

@@ -1,0 +1,114 @@
+import Base
+import Mirror
+import StateMachine
+import Wire
+
+/// Serves shared watches from the mirror instead of from a member's stream.
+final class MirroredWatches {
+  private unowned let hub: SharedWatches
+  private let host: MirrorHost
+  private let stream: StreamID
+  /// Their numbers are their watch IDs in the mirror.
+  private var groups: [WatchTable.GroupID: WatchTable.Range] = [:]
+  private var isDelivering = false
+
+  init(_ hub: SharedWatches, _ host: MirrorHost) {
+    self.hub = hub
+    self.host = host
+    stream = host.mirror.hub.openStream(now: host.now)
+    host.onEndWatchers = { [unowned self] in move { _ in true } }
+    host.onLeaderLost = { [unowned self] in move(\.requiresLeader) }
+  }
+
+  private var mirror: Mirror { host.mirror }
+  func serves(_ group: WatchTable.GroupID) -> Bool { groups[group] != nil }
+
+  func canServe(_ range: WatchTable.Range, start: Int64) -> Bool {
+    !range.needsMember && mirror.canServe(range.keys.watch(from: start), now: host.now)
+  }
+
+  var header: ResponseHeader { mirror.header }
+
+  /// The cluster may have compacted this revision, although the mirror still has it. Calls `done` with true if it has not.
+  func confirmStart(_ revision: Int64, _ done: @escaping (Bool) -> Void) { host.confirm(revision, done) }
+
+  func create(_ group: WatchTable.GroupID, _ range: WatchTable.Range, start: Int64) {
+    // Earlier events go first: the group is told of the newest revision.
+    deliver()
+    do throws(WatchRefusal) {
+      _ = try mirror.hub.create(
+        on: stream, key: range.keys.key, rangeEnd: range.keys.rangeEnd, startRevision: start,
+        options: .progressNotify, requestedID: group)
+    } catch { return hub.ended(group, WatchResponse(header: mirror.header, cancelReason: error.reason)) }
+    groups[group] = range
+    hub.created(group, mirror.header)
+  }
+
+  func cancel(_ group: WatchTable.GroupID) {
+    guard groups.removeValue(forKey: group) != nil else { return }
+    _ = mirror.hub.cancel(group, on: stream)
+  }
+
+  private func move(_ isMoving: (WatchTable.Range) -> Bool) {
+    deliver()
+    let moved = groups.filter { isMoving($0.value) }.keys.sorted()
+    for group in moved { cancel(group) }
+    hub.move(moved)
+  }
+
+  /// Brings the mirror up to date. Then `done` gets the revision up to which everything has been delivered; nil while watchers are behind.
+  func requestProgress(_ done: @escaping (ResponseHeader?) -> Void) {
+    host.confirm(0) { [unowned self] _ in
+      deliver()
+      done(isDelivering || mirror.hub.hasCatchingUp || !mirror.hub.output.isEmpty ? nil : mirror.header)
+    }
+  }
+
+  /// Passes on the events that the mirror has gathered.
+  func deliver() {
+    // A watcher that is told of an event may create another one.
+    guard !mirror.hub.output.isEmpty, !isDelivering else { return }
+    isDelivering = true
+    defer { isDelivering = false }
+    var output = WatchOutput()
+    swap(&output, &mirror.hub.output)
+    for delivery in output.deliveries {
+      mirror.hub.eventsSent(delivery.picks.count)
+      guard groups[delivery.watchID] != nil else { continue }
+      var reply: WatchResponse = WatchResponse(header: mirror.header)
+      reply.header?.revision = delivery.revision
+      switch delivery.kind {
+      case .progress: hub.delivered(delivery.watchID, reply)
+      case .compacted: passOn(delivery.watchID)
+      case .events:
+        let events = output.changes(of: delivery).map(event)
+        if events.contains(where: { $0 == nil }) {
+          passOn(delivery.watchID)
+        } else {
+          reply.events = events.compactMap { $0 }
+          hub.delivered(delivery.watchID, reply)
+        }
+      }
+    }
+    if mirror.hub.output.isEmpty {
+      output.removeAll()
+      mirror.hub.output = output
+    }
+  }
+
+  /// The mirror has dropped changes that this watch needs. The cluster may still have them, so a member continues it.
+  private func passOn(_ group: WatchTable.GroupID) {
+    cancel(group)
+    hub.move([group])
+  }
+
+  /// Nil if the pair before the change is compacted.
+  private func event(_ change: Change) -> KVEvent? {
+    guard let previous = mirror.store.previousRecord(of: change),
+      let pair = try? KeyValue(decoding: change.record)
+    else { return nil }
+    var event: KVEvent = KVEvent(type: change.isDelete ? .delete : .put, kv: pair)
+    if !previous.isEmpty { event.prevKv = try? KeyValue(decoding: previous) }
+    return event
+  }
+}

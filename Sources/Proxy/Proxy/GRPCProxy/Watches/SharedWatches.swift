@@ -1,0 +1,232 @@
+import Base
+import StateMachine
+import Wire
+
+/// Receives the events of its watchers.
+protocol WatchOwner: AnyObject {
+  /// Clients learn from this owner what its watchers receive.
+  var informsClients: Bool { get }
+  func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader)
+  /// The watcher has ended. `wasCreated` is false when it ended before `watchCreated`.
+  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool)
+  /// The watcher receives the delivery's events from index `first` on.
+  func watchDelivered(_ id: WatchTable.WatcherID, _ delivery: SharedEvents, first: Int)
+  func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader)
+  /// The member's stream broke. Events that happen until the next one is open come later.
+  func watchInterrupted()
+  /// The member ended its stream with a status that clients must receive.
+  func watchStreamFailed(_ status: RPCStatus)
+}
+
+extension WatchOwner {
+  var informsClients: Bool { true }
+  func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {}
+  func watchInterrupted() {}
+}
+
+/// The watches that clients, the cache and leasing share. `WatchTable` decides, the hub carries it out.
+final class SharedWatches {
+  private unowned let proxy: GRPCProxy
+  private var table = WatchTable()
+  private var owners: [WatchTable.WatcherID: any WatchOwner] = [:]
+  /// One stream for watches that require a leader, one for the others.
+  private lazy var streams = [
+    SharedWatchStream(self, proxy, requiresLeader: false),
+    SharedWatchStream(self, proxy, requiresLeader: true),
+  ]
+  /// Serves the watches that the mirror covers. Nil without a mirror.
+  var mirrored: MirroredWatches?
+  /// The newest header of a member, for replies of the proxy's own.
+  private var memberHeader = ResponseHeader()
+  /// The newest header that is known.
+  var header: ResponseHeader {
+    guard let mirrored, mirrored.header.revision > memberHeader.revision else { return memberHeader }
+    return mirrored.header
+  }
+  private(set) var coalescedEvents: UInt64 = 0
+
+  init(_ proxy: GRPCProxy) { self.proxy = proxy }
+
+  var watcherCount: Int { table.watcherCount }
+  var groupCount: Int { table.groupCount }
+
+  private func stream(_ requiresLeader: Bool) -> SharedWatchStream { streams[requiresLeader ? 1 : 0] }
+
+  // MARK: Watchers
+
+  /// A watcher of this range would share a watch that exists. Then no member judges its client: the caller must check the rights.
+  func isJoin(_ range: WatchTable.Range, start: Int64) -> Bool {
+    table.isJoin(range, start: start) || isMirrored(range, start: start)
+  }
+
+  func watch(
+    _ owner: any WatchOwner, _ range: WatchTable.Range, start: Int64, wantsProgress: Bool,
+    needsPreviousPairs: Bool = true,
+    _ adopt: (WatchTable.WatcherID) -> Void
+  ) {
+    // Shared watches of the mirror are then as far as the mirror.
+    mirrored?.deliver()
+    let (id, effects) = table.add(
+      range, start: start, wantsProgress: wantsProgress, needsPreviousPairs: needsPreviousPairs)
+    owners[id] = owner
+    adopt(id)
+    perform(effects)
+  }
+
+  func cancel(_ id: WatchTable.WatcherID) {
+    owners[id] = nil
+    perform(table.remove(id))
+  }
+
+  /// Streams at members that have left the cluster move to another one.
+  func leaveFormerMembers() { for stream in streams { stream.leaveFormerMember() } }
+
+  func pause(_ id: WatchTable.WatcherID) { perform(table.pause(id)) }
+  func resume(_ id: WatchTable.WatcherID) { perform(table.resume(id)) }
+
+  // MARK: Progress
+
+  /// Calls `done` once, with a revision up to which one client's watchers have every event, and none beyond it. With nil there is no such
+  /// revision now. The mirror and a member stand at different revisions, so a client with watchers at both moves to the member.
+  ///
+  /// - Parameter watchers: the client's; it is called again when the reply is there.
+  func requestProgress(
+    of watchers: @escaping () -> [WatchTable.WatcherID], requiresLeader: Bool,
+    _ done: @escaping (ResponseHeader?) -> Void
+  ) {
+    let all: [WatchTable.WatcherID] = watchers()
+    let atMirror: [WatchTable.WatcherID] = all.filter(isAtMirror)
+    let asksMirror: Bool = !all.isEmpty && atMirror.count == all.count
+    let check: (ResponseHeader?) -> Void = { [unowned self] header in
+      guard let header else { return done(nil) }
+      if !asksMirror { remember(header) }
+      let holds: Bool = watchers().allSatisfy {
+        table.activeGroup(of: $0) != nil && isAtMirror($0) == asksMirror
+          && table.position(of: $0) <= header.revision
+      }
+      done(holds ? header : nil)
+    }
+    if asksMirror, let mirrored { return mirrored.requestProgress(check) }
+    for id in atMirror { perform(table.moveToMember(id)) }
+    stream(requiresLeader).requestProgress(check)
+  }
+
+  private func isAtMirror(_ id: WatchTable.WatcherID) -> Bool {
+    table.activeGroup(of: id).flatMap { mirrored?.serves($0) } ?? false
+  }
+
+  // MARK: Events of members
+
+  func created(_ group: WatchTable.GroupID, _ header: ResponseHeader?) {
+    remember(header)
+    perform(table.created(group, at: header?.revision ?? 0))
+  }
+
+  func ended(_ group: WatchTable.GroupID, _ reply: WatchResponse) {
+    remember(reply.header)
+    perform(table.ended(group, compacted: reply.compactRevision), reply: reply)
+  }
+
+  func delivered(_ group: WatchTable.GroupID, _ reply: WatchResponse) {
+    remember(reply.header)
+    if reply.events.isEmpty {
+      return perform(table.progressed(group, to: reply.header?.revision ?? 0), reply: reply)
+    }
+    let revisions = reply.events.map { $0.kv?.modRevision ?? 0 }
+    let effects = table.events(group, at: revisions)
+    let shared = effects.count { if case .deliver = $0 { true } else { false } }
+    if shared > 1 { coalescedEvents += UInt64(shared - 1) }
+    perform(effects, delivery: SharedEvents(reply))
+  }
+
+  func lost(requiresLeader: Bool) {
+    table.lost(requiresLeader: requiresLeader)
+    for owner in uniqueOwners(requiresLeader) { owner.watchInterrupted() }
+  }
+
+  /// Ends every watch that informs clients: they have lost the right to watch.
+  func endAll(_ refusal: RPCStatus) {
+    let reply: WatchResponse = WatchResponse(header: header, canceled: true, cancelReason: refusal.message)
+    for id in owners.keys.sorted() {
+      guard let owner = owners[id], owner.informsClients else { continue }
+      let wasCreated = table.wasCreated(id)
+      cancel(id)
+      owner.watchEnded(id, reply, wasCreated: wasCreated)
+    }
+  }
+
+  /// The mirror serves these watches no longer. They go on at a member, where they stand.
+  func move(_ groups: [WatchTable.GroupID]) { for group in groups { perform(table.move(group)) } }
+
+  /// The watches to create on a new stream.
+  func openings(requiresLeader: Bool) -> [(group: WatchTable.GroupID, start: Int64)] {
+    table.openings(requiresLeader: requiresLeader)
+  }
+
+  /// The member ended the stream. Its clients receive the status.
+  func failed(requiresLeader: Bool, _ status: RPCStatus) {
+    for owner in uniqueOwners(requiresLeader) { owner.watchStreamFailed(status) }
+  }
+
+  private func uniqueOwners(_ requiresLeader: Bool) -> [any WatchOwner] {
+    var seen: Set<ObjectIdentifier> = []
+    return table.watchers(requiresLeader: requiresLeader).compactMap { owners[$0] }.filter {
+      seen.insert(ObjectIdentifier($0)).inserted
+    }
+  }
+
+  func request(for group: WatchTable.GroupID, start: Int64) -> WatchRequest? {
+    guard let range = table.range(of: group) else { return nil }
+    var create: WatchCreateRequest = range.keys.watch(from: start)
+    proxy.namespace.into(&create)
+    create.progressNotify = true
+    create.prevKv = range.hasPreviousPairs
+    // The group's own number, so that replies need no second table.
+    create.watchID = group
+    return WatchRequest(requestUnion: .createRequest(create))
+  }
+
+  private func remember(_ header: ResponseHeader?) {
+    guard let header else { return }
+    let revision = max(header.revision, memberHeader.revision)
+    memberHeader = header
+    memberHeader.revision = revision
+  }
+
+  private func header(at revision: Int64) -> ResponseHeader {
+    var header = header
+    header.revision = revision
+    return header
+  }
+
+  /// The mirror would serve a watch of this range.
+  func isMirrored(_ range: WatchTable.Range, start: Int64) -> Bool {
+    mirrored?.canServe(range, start: start) ?? false
+  }
+
+  private func perform(
+    _ effects: [WatchTable.Effect], reply: WatchResponse? = nil, delivery: SharedEvents? = nil
+  ) {
+    for effect in effects {
+      switch effect {
+      case .open(let group, let start):
+        guard let range = table.range(of: group) else { break }
+        if let mirrored, mirrored.canServe(range, start: start) {
+          mirrored.create(group, range, start: start)
+        } else {
+          stream(range.requiresLeader).create(group, start: start)
+        }
+      case .close(let group):
+        mirrored?.cancel(group)
+        for stream in streams { stream.cancel(group) }
+      case .created(let id, let revision): owners[id]?.watchCreated(id, header(at: revision))
+      case .refused(let id), .ended(let id):
+        owners.removeValue(forKey: id)?.watchEnded(
+          id, reply ?? WatchResponse(), wasCreated: effect == .ended(id))
+      case .deliver(let id, let first):
+        if let delivery { owners[id]?.watchDelivered(id, delivery, first: first) }
+      case .progress(let id): owners[id]?.watchProgressed(id, header(at: reply?.header?.revision ?? 0))
+      }
+    }
+  }
+}

@@ -1,0 +1,156 @@
+import Base
+import Config
+import Downstream
+import Event
+import Platform
+import Telemetry
+import Transport
+import Upstream
+
+/// Another thread of the HTTP proxy, with its own loop, clients and connections to members.
+///
+/// The main thread accepts the clients, and keeps the list of members and their health for all.
+final class ProxyThread {
+  /// What a thread gets from the main one at its start.
+  struct Start: Sendable {
+    let settings: Settings
+    let via: ViaMark
+    let limits: ClientLimits?
+    let threadCount: Int
+    let seed: UInt64
+    let log: Log
+    let askForProbe: @Sendable (EndpointURL) -> Void
+    let collectMetrics: @Sendable (@escaping @Sendable (Bytes) -> Void) -> Void
+  }
+
+  /// Work for the thread. It gets the thread's loop, and its proxy; nil if that could not start.
+  typealias Task = @Sendable (EventLoop, HTTPProxy?) -> Void
+
+  /// Clients that the thread has, and those on their way to it.
+  private let clients = AtomicCount()
+  private let tasks: Mailbox<Task>
+  private let thread: Thread
+
+  init(_ start: Start) {
+    let wake = Wake()
+    let tasks = Mailbox<Task> { wake.signal() }
+    self.tasks = tasks
+    thread = Thread(name: "etcd-proxy") { [clients] in ProxyThread.run(start, clients, tasks, wake) }
+  }
+
+  var clientCount: Int { clients.value }
+
+  func take(_ socket: Socket, port: Int) {
+    clients.add(1)
+    let peer = socket.peer
+    let descriptor: Int32 = socket.giveDescriptor(carriedBy: nil)
+    post { $0?.engine.server.http.adopt(descriptor, peer: peer, port: port) }
+  }
+
+  /// Does some work on the thread, with its proxy.
+  func post(_ work: @escaping @Sendable (HTTPProxy?) -> Void) { tasks.post { _, proxy in work(proxy) } }
+
+  func stop() {
+    tasks.post { loop, _ in loop.stop() }
+    thread.join()
+  }
+
+  /// The part that runs on the thread.
+  private static func run(_ start: Start, _ clients: AtomicCount, _ tasks: Mailbox<Task>, _ wake: Wake) {
+    let loop: EventLoop = EventLoop()
+    var proxy: HTTPProxy?
+    // The main thread has read the same settings and files before.
+    do { proxy = try HTTPProxy(loop, start) } catch {
+      start.log(.error, "a thread of the proxy cannot serve clients: \(error)")
+    }
+    proxy?.engine.server.http.onConnectionEnd = { clients.add(-1) }
+    proxy?.metrics.remote = { done in
+      let done = TransferBox(done)
+      start.collectMetrics { page in tasks.post { _, _ in done.value(page) } }
+    }
+    let watch: WakeWatch = wake.watch(on: loop) { for task in tasks.takeAll() { task(loop, proxy) } }
+    withExtendedLifetime(watch) { loop.run() }
+    proxy?.engine.close()
+    proxy?.engine.accessLog?.close()
+  }
+}
+
+/// The further threads of the HTTP proxy, as its main thread sees them.
+final class ProxyThreads {
+  private let threads: [ProxyThread]
+  private unowned let members: UpstreamMembers
+  /// Tasks of the threads for the main loop.
+  private let tasks: Mailbox<@Sendable (ProxyThreads) -> Void>
+  private var watch: WakeWatch?
+  private var turn = 0
+
+  init(
+    _ loop: EventLoop, count: Int, _ members: UpstreamMembers, _ http: HTTPServer, _ metrics: MetricsPage,
+    _ settings: Settings, seed: UInt64, log: Log
+  ) {
+    self.members = members
+    let wake = Wake()
+    let tasks = Mailbox<@Sendable (ProxyThreads) -> Void> { wake.signal() }
+    self.tasks = tasks
+    threads = (1..<count).map { index in
+      ProxyThread(
+        .init(
+          settings: settings, via: members.via, limits: http.clientLimits, threadCount: count,
+          seed: seed &+ UInt64(index), log: log,
+          askForProbe: { url in tasks.post { $0.members.probeSoon(url) } },
+          collectMetrics: { done in tasks.post { $0.page?.collect(done) } }))
+    }
+    page = metrics
+    watch = wake.watch(on: loop) { [unowned self] in for task in tasks.takeAll() { task(self) } }
+    members.onProbe = { [unowned self] url, health in post { $0?.members.learned(health, of: url) } }
+    metrics.others = { [unowned self] in collect($0) }
+    http.passOn = { [unowned self, unowned http] socket, port in
+      guard let thread = nextThread(mainCount: http.connectionCount) else { return false }
+      thread.take(socket, port: port)
+      return true
+    }
+  }
+
+  /// The thread with the fewest clients; nil for the main one. Among equals they take turns, so that clients that come one after the other
+  /// do not all go to the same.
+  private func nextThread(mainCount: Int) -> ProxyThread? {
+    turn += 1
+    let fewest = threads.reduce(mainCount) { min($0, $1.clientCount) }
+    let free = threads.filter { $0.clientCount == fewest }
+    let place = turn % (free.count + (mainCount == fewest ? 1 : 0))
+    return place < free.count ? free[place] : nil
+  }
+
+  private weak var page: MetricsPage?
+
+  /// Does some work on each thread.
+  func post(_ work: @escaping @Sendable (HTTPProxy?) -> Void) { for thread in threads { thread.post(work) } }
+
+  private func collect(_ done: @escaping ([Bytes]) -> Void) {
+    var pages: [Bytes] = []
+    let add = TransferBox<(Bytes) -> Void> { [count = threads.count] page in
+      pages.append(page)
+      if pages.count == count { done(pages) }
+    }
+    // The page comes back to the main thread before the box is opened.
+    post { [tasks] proxy in
+      let page: Bytes = proxy?.metrics.text() ?? []
+      tasks.post { _ in add.value(page) }
+    }
+  }
+
+  /// Finishes what is open on all threads, then calls `done`.
+  func drain(_ done: @escaping () -> Void) {
+    var left = threads.count
+    let drained = TransferBox<() -> Void> {
+      left -= 1
+      if left == 0 { done() }
+    }
+    post { [tasks] proxy in
+      let report: () -> Void = { tasks.post { _ in drained.value() } }
+      if let proxy { proxy.engine.drain(report) } else { report() }
+    }
+  }
+
+  func stop() { for thread in threads { thread.stop() } }
+}

@@ -1,0 +1,71 @@
+import Base
+import Config
+import Downstream
+import Event
+import Glibc
+import HTTP
+import Telemetry
+import Transport
+import Upstream
+
+/// Runs `etcd --proxy on|readonly` until a signal. As etcd 3.4: etcdmain/etcd.go, startProxy.
+///
+/// - Parameters:
+///   - seed: for the random waits between connection attempts.
+///   - discover: finds the peer URLs when the data directory has none and the settings name a discovery service; nil where they
+///     name none. It may block: nothing else runs yet.
+package func runProxy(
+  _ settings: Settings, log: Log, seed: UInt64, discover: () throws -> [EndpointURL]? = { nil }
+) -> ProgramEnd {
+  signal(SIGUSR1, SIG_IGN)
+  let log = log.named("etcdmain")
+  if let problem = HTTPServer.tooFewDescriptors() {
+    log(.critical, problem)
+    return .code(1)
+  }
+  // A data directory with `proxy/` starts a proxy even without the flag.
+  let mode = settings.proxy == "readonly" ? "readonly" : "on"
+  log(
+    .notice, "proxy: \(mode) for the v2 API, the v3 API and its JSON form",
+    zap: ZapLine(.info, "v2 API proxy starting", LogField("mode", mode)))
+  var settings = settings
+  settings.proxyFeatures.isReadOnly = mode == "readonly"
+  return runProgram(log: log, complain: { log(.critical, $0) }) { loop in
+    let file = ClusterFile(dataDirectory: settings.dataDirectory)
+    try file.prepare()
+    let peers = try InitialPeers(settings, file, log, discover)
+    let proxy = try HTTPProxy(
+      loop, settings, peers: peers, tls: try UpstreamTLS(settings, log), seed: seed, log: log,
+      threadCount: settings.clientPorts.threads.forProxy)
+    proxy.start { [urls = settings.listenClientURLs] in
+      for url in urls {
+        log(
+          .info, "v2 proxy started listening on client requests on \(goQuoted(url.text))",
+          zap: ZapLine(.info, "v2 proxy started listening on client requests", LogField("host", url.text)))
+      }
+    }
+    return proxy.engine
+  }
+}
+
+/// The reasons why the HTTP proxy would not start, for `--check-config`. Leaves no files behind.
+package func obstaclesToProxy(_ settings: Settings) -> [String] {
+  var found: [String] = []
+  if let problem = HTTPServer.tooFewDescriptors() { found.append(problem) }
+  let file = ClusterFile(dataDirectory: settings.dataDirectory)
+  if let problem = StartChecks.obstacle(toWritingIn: file.directory) { found.append(problem) }
+  do {
+    var settings = settings
+    // The start itself makes the key pair of `--auto-tls`.
+    if settings.clientTLS.isAutomatic, settings.clientTLS.isEmpty {
+      settings.listenClientURLs = []
+      settings.listenMetricsURLs = []
+    }
+    _ = try UpstreamTLS(settings, .silent)
+    // A check does not call the discovery service.
+    if !settings.usesToken, settings.discoveryDomain.isEmpty {
+      _ = try InitialPeers(settings, file, .silent) { nil }
+    }
+  } catch { found.append("\(error)") }
+  return found
+}

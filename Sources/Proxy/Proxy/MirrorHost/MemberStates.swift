@@ -1,0 +1,100 @@
+import Base
+import Client
+import Event
+import Upstream
+import Wire
+
+/// What the mirror must know of each member: whether it leads, and whether it replies to progress requests in order.
+///
+/// Before 3.4.25 and 3.5.8, Go members send the reply before events that they still owe. A mirror of some prefixes would then take
+/// its state for newer than it is.
+final class MemberStates {
+  /// Every member replies in order, as far as they have been reached. False until one has.
+  private(set) var allOrderProgress = false
+  /// Called when `allOrderProgress` may have changed.
+  var onChange: () -> Void = {}
+  private let members: UpstreamMembers
+  private let settings: ClientSettings
+  /// Each calls one member. `ordersProgress` is nil until it has replied.
+  private var states: [Director.ID: (client: Client, ordersProgress: Bool?)] = [:]
+  /// Nil until it is known.
+  private var leader: Director.ID?
+  /// The newest term that a member replied with.
+  private var term: UInt64 = 0
+  private var timer: Timer?
+
+  init(_ members: UpstreamMembers, _ settings: ClientSettings) {
+    self.members = members
+    self.settings = settings
+  }
+
+  func start() {
+    timer = Timer(members.loop) { [unowned self] in check() }
+    timer?.every(Limits.Mirror.versionInterval)
+    check()
+  }
+
+  func close() { (timer, leader, states) = (nil, nil, [:]) }
+
+  /// Sends a read to the leader. If it is not known or does not reply soon, `done` gets nil.
+  func readAtLeader(
+    _ range: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCFailure>?) -> Void
+  ) {
+    guard let leader, let client = states[leader]?.client else { return done(nil) }
+    let deadline = members.now + Limits.Mirror.leaderReplyTime
+    client.call(EtcdRPC.rangeOnce, range, deadline: deadline) { [weak self] result in
+      switch result {
+      case .success(let reply): self?.noteTerm(reply.header?.raftTerm ?? 0)
+      case .failure(let failure) where [.unavailable, .deadlineExceeded].contains(failure.status.code):
+        self?.leader = nil
+        return done(nil)
+      case .failure: break
+      }
+      done(result)
+    }
+  }
+
+  /// A later term than the known one: there may be another leader.
+  private func noteTerm(_ new: UInt64) {
+    guard new > term else { return }
+    term = new
+    check()
+  }
+
+  /// Asks the members that are connected.
+  func check() {
+    states = states.filter { id, _ in members.pools.contains { $0.id == id } }
+    for id in members.pools.map(\.id) where members.isConnected(id) {
+      let client: Client =
+        states[id]?.client ?? Client(OwnCalls(members, settings, lane: .mirror, onlyMember: id))
+      states[id] = (client, states[id]?.ordersProgress)
+      client.call(EtcdRPC.status, StatusRequest(), deadline: members.now + Limits.Mirror.confirmationTimeout) {
+        [weak self] result in
+        if case .success(let reply) = result { self?.received(reply, from: id) }
+      }
+    }
+  }
+
+  private func received(_ reply: StatusResponse, from id: Director.ID) {
+    guard states[id] != nil else { return }
+    if reply.raftTerm >= term, reply.leader != 0, reply.leader == reply.header?.memberID {
+      leader = id
+      term = reply.raftTerm
+    }
+    states[id]?.ordersProgress = Self.ordersProgress(reply.version)
+    let known: [Bool] = states.values.compactMap(\.ordersProgress)
+    allOrderProgress = !known.isEmpty && known.allSatisfy { $0 }
+    onChange()
+  }
+
+  static func ordersProgress(_ version: String) -> Bool {
+    let parts = version.split(whereSeparator: { $0 == "." || $0 == "-" || $0 == "+" }).map { Int($0) ?? 0 }
+    guard parts.count >= 3 else { return false }
+    switch (parts[0], parts[1]) {
+    case (3, ..<4): return false
+    case (3, 4): return parts[2] >= 25
+    case (3, 5): return parts[2] >= 8
+    default: return parts[0] >= 3
+    }
+  }
+}

@@ -1,0 +1,346 @@
+import Base
+import Client
+import Config
+import Event
+import HTTP
+import Mirror
+import StateMachine
+import Storage
+import Upstream
+import Wire
+
+/// Runs a proxy's `Mirror`: calls the members for it, keeps its store on disk, and gives it the time.
+///
+/// It has connections of its own in the members' pools, so that large replies to clients never delay it.
+final class MirrorHost {
+  let mirror: Mirror
+  let rights = ReadRights()
+  /// Reads that the mirror has answered.
+  var answered: UInt64 = 0
+  /// Called when the mirror can serve no watch any longer.
+  var onEndWatchers: () -> Void = {}
+  /// Called when members serve watches that require a leader, because the mirror does not know of one.
+  var onLeaderLost: () -> Void = {}
+  private var wasClusterAway = false
+  /// The watch stream broke, and no other one is open.
+  private var isInterrupted = false
+  private(set) var isClosed = false
+  private let loop: EventLoop
+  private lazy var link = MirrorLink(self)
+  /// With the mirror's own user.
+  private let client: Client
+  /// For the rights of clients, which are checked with their own tokens.
+  private let judging: Client
+  private let namespace: Namespace
+  private let files: MirrorFiles
+  private let members: MemberStates
+  private let log: Log
+  /// The watch stream, and its number in the mirror.
+  private var stream: (number: UInt64, rpc: RPC)?
+  private var ticker: Timer?
+  private var confirmationTimer: Timer?
+  /// When the time of the last confirmation was stored.
+  private var storedAt: Instant?
+
+  /// - Parameter judging: the proxy's client without a user.
+  init(
+    _ settings: MirrorSettings, directory: String, _ members: UpstreamMembers, judging: Client,
+    _ namespace: Namespace, log: Log
+  ) throws {
+    loop = members.loop
+    self.judging = judging
+    self.namespace = namespace
+    self.log = log
+    var own: ClientSettings = judging.settings
+    if let colon = settings.user.firstIndex(of: ":") {
+      own.user = String(settings.user[..<colon])
+      own.password = String(settings.user[settings.user.index(after: colon)...])
+    }
+    own.receiveBytes = Limits.Client.receiveBytes
+    self.members = MemberStates(members, own)
+    // The mirror must notice soon that the members are gone.
+    own.connectWait = .init(longest: Limits.Mirror.connectWaitTime, duringOutage: .zero)
+    client = Client(OwnCalls(members, own, lane: .mirror))
+    do throws(DiskError) { files = try MirrorFiles(directory, log: log) } catch {
+      throw ProxyFailure("the mirror cannot use \(directory): \(error)")
+    }
+    let options: Mirror.Options = Self.options(settings, namespace, seed: own.seed)
+    let kept = files.openKept()
+    mirror = Mirror(options, backend: kept, age: Self.age(of: kept, loop), now: loop.now)
+    mirror.trustsProgress = hasAllKeys
+    rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
+    if let backend = kept { rights.wasOpen = backend.get(.meta, Self.openMark) != nil }
+    if kept != nil { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
+  }
+
+  private static func options(_ settings: MirrorSettings, _ namespace: Namespace, seed: UInt64)
+    -> Mirror.Options
+  {
+    var options = Mirror.Options(seed: seed)
+    if !settings.mirrorsAll { options.coverage = Coverage(prefixes: settings.prefixes.map(\.bytes)) }
+    options.isNameSpace = !namespace.isEmpty
+    options.maxBytes = settings.maxBytes > 0 ? Int64(settings.maxBytes) : .max
+    options.maxStaleness = settings.maxStaleness
+    options.outageStaleness = settings.outageStaleness ?? .zero
+    return options
+  }
+
+  func start() {
+    files.watch(on: loop) { [unowned self] in endTurn() }
+    let ticker = Timer(loop) { [unowned self] in tick() }
+    ticker.every(Limits.Mirror.tickInterval)
+    self.ticker = ticker
+    confirmationTimer = Timer(loop) { [unowned self] in tick() }
+    if !hasAllKeys { members.onChange = { [unowned self] in mirror.trustsProgress = members.allOrderProgress } }
+    members.start()
+    performEffects()
+  }
+
+  /// A member got connected, or the members have changed.
+  func memberConnected() {
+    // Not before `start`, and not after `close`.
+    guard ticker != nil else { return }
+    members.check()
+    mirror.memberConnected(now: loop.now)
+    performEffects()
+  }
+
+  func close() {
+    storeAge(isLast: true)
+    isClosed = true
+    ticker = nil
+    confirmationTimer = nil
+    stream?.rpc.cancel()
+    members.close()
+    files.close()
+  }
+
+  /// Progress replies do not matter then: each revision has an event.
+  private var hasAllKeys: Bool { mirror.options.coverage.isEverything && namespace.isEmpty }
+  var now: Instant { loop.now }
+
+  // MARK: Time
+
+  private func tick() {
+    mirror.tick(now: loop.now)
+    rights.isOutage = mirror.isClusterAway
+    rights.tick(now: loop.now)
+    sendProbes()
+    storeAge()
+    performEffects()
+    if mirror.isClusterAway, !wasClusterAway, mirror.options.outageStaleness == .zero { onLeaderLost() }
+    wasClusterAway = mirror.isClusterAway
+  }
+
+  /// Call it at the end of each turn of the loop.
+  func endTurn() {
+    if isClosed { return }
+    let hasMore = mirror.endTurn(now: loop.now)
+    performEffects()
+    if let due = mirror.confirmationDue { confirmationTimer?.once(after: max(.zero, due - loop.now)) }
+    if hasMore { loop.post {} }
+  }
+
+  /// Calls `done` with true if the mirror may show this past revision: the cluster has not compacted it, or cannot be reached.
+  func confirm(_ revision: Int64, _ done: @escaping (Bool) -> Void) {
+    guard !mirror.isClusterAway else { return done(true) }
+    mirror.wait(ConfirmationCallback { done($0 != .passOn) }, revision: revision, now: loop.now)
+    performEffects()
+  }
+
+  // MARK: Effects
+
+  func performEffects() {
+    // Some effects have their reply at once, which may have effects again.
+    while true {
+      let effects = mirror.removeEffects()
+      if effects.isEmpty { return }
+      for effect in effects { perform(effect) }
+    }
+  }
+
+  private func perform(_ effect: MirrorEffect) {
+    switch effect {
+    case .openBackend: openBackend()
+    case .discard(let backend, let keys): files.discard(backend, keys: keys)
+    case .fetchPage(let range, let number): read(range, number, timeout: Limits.Mirror.pageTimeout)
+    case .confirm(let range, let number): confirm(range, number)
+    case .openWatch(let requests, let number): openWatch(requests, number)
+    case .closeWatch(let number): if stream?.number == number { closeWatch() }
+    case .requestProgress(let number):
+      guard stream?.number == number else { return }
+      stream?.rpc.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
+    case .endWatchers: onEndWatchers()
+    case .stopped(let bytes):
+      log(
+        .warning,
+        "the mirror has stopped, and members answer everything: the keys need \(bytes) bytes, and it may have "
+          + "\(mirror.options.maxBytes). Raise --mirror-max-bytes (etcd --proxy: --proxy-mirror-max-bytes), or mirror fewer prefixes"
+      )
+    }
+  }
+
+  private func openBackend() {
+    do throws(BackendError) { mirror.backendReady(try files.create(), now: loop.now) } catch {
+      log(.warning, "the mirror cannot create its store: \(error)")
+      mirror.backendFailed(now: loop.now)
+    }
+  }
+
+  private func confirm(_ range: RangeRequest, _ number: UInt64) {
+    var inner = range
+    namespace.into(&inner)
+    members.readAtLeader(inner) { [weak link] result in
+      guard let host = link?.host, !host.isClosed else { return }
+      guard let result else { return host.read(range, number, timeout: Limits.Mirror.confirmationTimeout) }
+      host.readEnded(number, result)
+    }
+  }
+
+  private func read(_ range: RangeRequest, _ number: UInt64, timeout: TimeSpan) {
+    var range = range
+    namespace.into(&range)
+    client.call(EtcdRPC.rangeOnce, range, deadline: loop.now + timeout) { [weak link] in
+      link?.host.readEnded(number, $0)
+    }
+  }
+
+  private func readEnded(_ number: UInt64, _ result: Result<RangeResponse, RPCFailure>) {
+    if isClosed { return }
+    switch result {
+    case .success(var reply):
+      namespace.out(&reply)
+      mirror.receive(reply, for: number, now: loop.now)
+    case .failure(let failure): mirror.callFailed(failure.status, number: number, now: loop.now)
+    }
+    performEffects()
+  }
+
+  // MARK: The watch stream
+
+  private func openWatch(_ requests: [WatchCreateRequest], _ number: UInt64) {
+    closeWatch()
+    let rpc = client.open(
+      EtcdRPC.watch, RPCOptions(requiresLeader: true),
+      onMessage: { [weak link] in link?.host.received($0, number) },
+      onEnd: { [weak link] in link?.host.watchEnded(number, $0) })
+    stream = (number, rpc)
+    for var request in requests {
+      namespace.into(&request)
+      rpc.send(WatchRequest(requestUnion: .createRequest(request)))
+    }
+  }
+
+  private func closeWatch() {
+    let rpc = stream?.rpc
+    stream = nil
+    rpc?.cancel()
+  }
+
+  private func received(_ message: UnsafeRawBufferPointer, _ number: UInt64) {
+    guard var reply = try? WatchResponse(decoding: message) else { return }
+    namespace.out(&reply)
+    if isInterrupted, reply.created, !reply.canceled { log(.info, "the mirror gets changes again") }
+    isInterrupted = isInterrupted && !reply.created
+    mirror.receive(reply, from: number, now: loop.now)
+  }
+
+  private func watchEnded(_ number: UInt64, _ failure: RPCFailure?) {
+    guard stream?.number == number else { return }
+    stream = nil
+    // Log each outage once, not each attempt.
+    if let failure, !isInterrupted { log(.warning, "the mirror gets no changes: \(failure)") }
+    isInterrupted = true
+    mirror.watchEnded(stream: number, now: loop.now)
+  }
+
+  // MARK: Rights
+
+  /// Sends the questions that `rights` has.
+  func sendProbes() {
+    for probe in rights.removeProbes() {
+      var range = probe.range
+      namespace.into(&range)
+      let metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
+      judging.callOnce("/etcdserverpb.KV/Range", range, metadata: metadata, timeout: Limits.Mirror.rightTime) {
+        [weak link] result in
+        guard let host = link?.host else { return }
+        if case .failure(let status) = result {
+          host.rights.replied(status, to: probe.number, now: host.now)
+        } else {
+          host.rights.replied(nil, to: probe.number, now: host.now)
+        }
+      }
+    }
+  }
+
+  /// Whether a client without a name may read these keys.
+  func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    let caller = RightsCallback(done)
+    guard let verdict = rights.check(key, rangeEnd, token: [], now: loop.now, caller) else {
+      return sendProbes()
+    }
+    caller.rightsReplied(verdict)
+  }
+
+  // MARK: Age
+
+  /// How old the mirror's state may be. If nobody knows, as old as the clock.
+  var ageSeconds: UInt64 {
+    let age = mirror.age(now: loop.now)
+    return UInt64(max(0, age == .always ? loop.wallNanoseconds : age.nanoseconds)) / 1_000_000_000
+  }
+
+  var answersDuringOutage: Bool {
+    mirror.options.outageStaleness > .zero && mirror.age(now: loop.now) <= mirror.options.outageStaleness
+  }
+
+  /// For replies while the cluster cannot be reached; otherwise 0.
+  var staleSeconds: UInt64 { mirror.isClusterAway ? max(1, ageSeconds) : 0 }
+
+  /// Tells the client that the reply may be old. The reply's own header says so too.
+  func markOld(_ exchange: Exchange) { exchange.replyFields.add("etcd-stale-seconds", "\(staleSeconds)") }
+
+  private static let confirmedAt = "confirmedAt".bytes
+  /// There while authentication is off.
+  private static let openMark = "open".bytes
+
+  /// Stores when the state was last the newest, so that a later process knows how old it is.
+  private func storeAge(isLast: Bool = false) {
+    guard mirror.state == .following else { return }
+    if let last = storedAt, !isLast, loop.now - last < Limits.Mirror.ageInterval { return }
+    let age = mirror.age(now: loop.now)
+    guard age < Limits.Mirror.ageInterval, !rights.remembers || rights.wasOpen || isLast else { return }
+    storedAt = loop.now
+    let backend = mirror.store.backend
+    backend.put(.meta, Self.confirmedAt, String(loop.wallNanoseconds - age.nanoseconds).bytes)
+    if rights.wasOpen { backend.put(.meta, Self.openMark, [1]) } else { backend.delete(.meta, Self.openMark) }
+  }
+
+  private static func age(of backend: (any DurableStore)?, _ loop: EventLoop) -> TimeSpan {
+    guard let stored = backend?.get(.meta, confirmedAt), let time = Int64(String(utf8: stored)) else {
+      return .always
+    }
+    return TimeSpan(nanoseconds: max(0, loop.wallNanoseconds - time))
+  }
+}
+
+/// Calls that may outlive the host refer weakly to this object. Weak references to the host would slow each read, because
+/// they move its reference count elsewhere.
+private final class MirrorLink {
+  unowned let host: MirrorHost
+  init(_ host: MirrorHost) { self.host = host }
+}
+
+private final class RightsCallback: RightsCaller {
+  private let done: (ReadRights.Verdict) -> Void
+  init(_ done: @escaping (ReadRights.Verdict) -> Void) { self.done = done }
+  func rightsReplied(_ verdict: ReadRights.Verdict) { done(verdict) }
+}
+
+/// A read as a closure.
+final class ConfirmationCallback: MirrorReader {
+  private let done: (MirrorOutcome) -> Void
+  init(_ done: @escaping (MirrorOutcome) -> Void) { self.done = done }
+  func mirrorReplied(_ outcome: MirrorOutcome) { done(outcome) }
+}

@@ -1,0 +1,179 @@
+import Base
+import Event
+import HTTP
+import Mirror
+import StateMachine
+import TLS
+import Upstream
+import V2Tree
+
+/// Runs a proxy's `V2Mirror`: calls the members for it, and gives it the time.
+final class V2MirrorHost {
+  let mirror: V2Mirror
+  private let members: UpstreamMembers
+  private let log: Log
+  /// Calls by their number in the mirror.
+  private var calls: [UInt64: MemberFetch] = [:]
+  private var ticker: Timer?
+  private var confirmationTimer: Timer?
+  /// Nobody has this name. So members refuse the calls while the authentication of the v2 API is enabled.
+  private let credentials: HeaderList
+
+  init(_ options: Mirror.Options, _ members: UpstreamMembers, log: Log) {
+    mirror = V2Mirror(options)
+    self.members = members
+    self.log = log
+    let name = "etcd-proxy-mirror-" + hex(secureRandomBytes(8))
+    credentials = ["authorization": "Basic " + Base64.encode((name + ":").bytes)]
+  }
+
+  func start() {
+    let ticker = Timer(members.loop) { [unowned self] in tick() }
+    ticker.every(Limits.Mirror.tickInterval)
+    self.ticker = ticker
+    confirmationTimer = Timer(members.loop) { [unowned self] in tick() }
+    tick()
+  }
+
+  func close() {
+    (ticker, confirmationTimer) = (nil, nil)
+    for call in calls.values { call.cancel() }
+    calls = [:]
+  }
+
+  var now: Instant { members.now }
+
+  private func tick() {
+    mirror.tick(now: now)
+    performEffects()
+  }
+
+  /// Calls `done` when a read may be answered that needs the newest state.
+  func confirm(_ done: @escaping (MirrorOutcome) -> Void) {
+    mirror.wait(ConfirmationCallback(done), now: now)
+    performEffects()
+  }
+
+  /// For replies while the cluster cannot be reached.
+  var staleSeconds: UInt64 { UInt64(max(1, mirror.age(now: now).nanoseconds / 1_000_000_000)) }
+
+  // MARK: Effects
+
+  private func performEffects() {
+    for effect in mirror.removeEffects() {
+      switch effect {
+      case .openWatch(let number): openWatch(number)
+      case .closeWatch(let number): calls.removeValue(forKey: number)?.cancel()
+      case .load(let number): load(number)
+      case .confirm(let number): confirm(number)
+      }
+    }
+    if let due = mirror.confirmationDue { confirmationTimer?.once(after: max(.zero, due - now)) }
+  }
+
+  private func get(
+    _ path: String, _ number: UInt64, timeout: TimeSpan?, _ onEvent: @escaping (MemberFetch.Event) -> Void
+  ) {
+    calls[number] = MemberFetch(members, path, credentials, timeout: timeout) { [weak self] event in
+      guard let self else { return }
+      onEvent(event)
+      if case .ended = event { calls[number] = nil }
+      performEffects()
+    }
+  }
+
+  private func openWatch(_ number: UInt64) {
+    var failure = V2MirrorFailure.unreachable
+    var line = Bytes()
+    get("/v2/keys/?wait=true&recursive=true&stream=true", number, timeout: nil) { [unowned self] event in
+      switch event {
+      case .began(let status, let headers):
+        switch Self.head(status, headers) {
+        case .success(let head) where status == 200: mirror.watchBegan(head, stream: number, now: now)
+        case .success: failure = .refused
+        case .failure(let reason): failure = reason.failure
+        }
+      case .body(let bytes):
+        for byte in bytes where calls[number] != nil {
+          line.append(byte)
+          guard byte == UInt8(ascii: "\n") || line.count > Limits.Mirror.treeBytes else { continue }
+          guard let event = V2Event(clientLine: line) else {
+            // No member sends this.
+            calls.removeValue(forKey: number)?.cancel()
+            return mirror.watchEnded(.refused, stream: number, now: now)
+          }
+          mirror.receive(event, stream: number, now: now)
+          line.removeAll(keepingCapacity: true)
+        }
+      case .ended: mirror.watchEnded(failure, stream: number, now: now)
+      }
+    }
+  }
+
+  private func load(_ number: UInt64) {
+    var head = Result<V2ReplyHead, Refusal>.failure(Refusal(.unreachable))
+    var body = Bytes()
+    get("/v2/keys/?recursive=true&quorum=true", number, timeout: Limits.Mirror.pageTimeout) {
+      [unowned self] event in
+      switch event {
+      case .began(let status, let headers): head = Self.head(status, headers)
+      case .body(let bytes):
+        if body.count <= Limits.Mirror.treeBytes { body.append(contentsOf: bytes) }
+      case .ended(let isComplete):
+        loaded(isComplete ? head : .failure(Refusal(.unreachable)), body, number)
+      }
+    }
+  }
+
+  private func loaded(_ head: Result<V2ReplyHead, Refusal>, _ body: Bytes, _ number: UInt64) {
+    switch head {
+    case .failure(let reason): mirror.callFailed(reason.failure, number: number, now: now)
+    case .success(let head):
+      guard body.count <= Limits.Mirror.treeBytes, let reply = V2Event(clientLine: body, index: head.index)
+      else {
+        log(.info, "the mirror leaves the v2 API to the members: its keys need \(body.count) bytes or more")
+        return mirror.callFailed(.refused, number: number, now: now)
+      }
+      mirror.loaded(reply, head, number: number, now: now)
+    }
+  }
+
+  private func confirm(_ number: UInt64) {
+    var head = Result<V2ReplyHead, Refusal>.failure(Refusal(.unreachable))
+    // Any key has the index in its reply. This one does not exist, so the reply is short.
+    get("/v2/keys/_etcd/mirror?quorum=true", number, timeout: Limits.Mirror.confirmationTimeout) {
+      [unowned self] event in
+      switch event {
+      case .began(let status, let headers): head = Self.head(status, headers)
+      case .body: break
+      case .ended:
+        switch head {
+        case .success(let head): mirror.confirmed(head, number: number, now: now)
+        case .failure(let reason): mirror.callFailed(reason.failure, number: number, now: now)
+        }
+      }
+    }
+  }
+
+  // MARK: Replies
+
+  private struct Refusal: Error {
+    let failure: V2MirrorFailure
+    init(_ failure: V2MirrorFailure) { self.failure = failure }
+  }
+
+  /// A missing key has an index too.
+  private static func head(_ status: Int, _ headers: HeaderList) -> Result<V2ReplyHead, Refusal> {
+    // 508 comes from a proxy that stands in place of a member.
+    guard status < 500, status != 408 else { return .failure(Refusal(.unreachable)) }
+    guard status == 200 || status == 404, let index = headers["x-etcd-index"].flatMap({ UInt64($0) }),
+      index <= Limits.Raft.index,
+      let cluster = headers["x-etcd-cluster-id"].flatMap({ UInt64($0, radix: 16) })
+    else { return .failure(Refusal(.refused)) }
+    return .success(
+      V2ReplyHead(
+        clusterID: ClusterID(cluster), index: index,
+        raftIndex: headers["x-raft-index"].flatMap { UInt64($0) } ?? 0,
+        raftTerm: headers["x-raft-term"].flatMap { UInt64($0) } ?? 0))
+  }
+}

@@ -1,0 +1,163 @@
+import Base
+import Event
+import Upstream
+
+/// The gateway's endpoints: their addresses, and which of them can be reached.
+///
+/// `EndpointChoice` decides, this class looks up names and makes the probes.
+final class GatewayEndpoints {
+  typealias Endpoint = EndpointChoice.Endpoint
+
+  private unowned let loop: EventLoop
+  private let log: Log
+  private let resolver: Resolver
+  private var choice: EndpointChoice
+  private let retryDelay: TimeSpan
+  private let prefersNearest: Bool
+  private var retryTimer: Timer?
+  /// Runs while every endpoint is inactive.
+  private var outageTimer: Timer?
+  private var probes: [String: Connector] = [:]
+  private var failures: [String: UInt64] = [:]
+  /// The gateway listens here, so no endpoint may lead here.
+  var ownAddresses: [SocketAddress] = []
+
+  /// - Parameter retryDelay: time between probes of inactive endpoints. Zero means five minutes, as in etcd 3.4.
+  init(
+    _ loop: EventLoop, _ endpoints: [Endpoint], retryDelay: TimeSpan, prefersNearest: Bool = false,
+    seed: UInt64,
+    log: Log
+  ) {
+    self.prefersNearest = prefersNearest
+    self.loop = loop
+    self.log = log
+    self.retryDelay = retryDelay == .zero ? .seconds(300) : retryDelay
+    choice = EndpointChoice(endpoints, prefersNearest: prefersNearest, seed: seed)
+    resolver = Resolver(loop)
+    let timer = Timer(loop) { [unowned self] in probe(prefersNearest ? choice.endpoints : choice.inactive) }
+    timer.every(self.retryDelay)
+    retryTimer = timer
+    if prefersNearest { probe(choice.endpoints) }
+  }
+
+  struct Status {
+    let name: String
+    let isActive: Bool
+    let failureCount: UInt64
+  }
+  var all: [Status] {
+    choice.endpoints.map {
+      Status(name: $0.name, isActive: choice.isActive($0.name), failureCount: failures[$0.name] ?? 0)
+    }
+  }
+  var hasActive: Bool { choice.hasActive }
+
+  func pick(without tried: [Endpoint]) -> Endpoint? { choice.pick(without: tried) }
+
+  /// Installs another list, from DNS. Open connections stay where they are: the bytes of one belong together.
+  func replace(_ endpoints: [Endpoint]) {
+    guard endpoints != choice.endpoints else { return }
+    choice.replace(with: endpoints)
+    let names = Set(choice.endpoints.map(\.name))
+    failures = failures.filter { names.contains($0.key) }
+    for name in probes.keys where !names.contains(name) { probes.removeValue(forKey: name)?.cancel() }
+    log(.info, "endpoints changed", LogField("endpoints", .texts(choice.endpoints.map(\.name))))
+  }
+
+  func stop() {
+    retryTimer = nil
+    outageTimer = nil
+  }
+
+  /// Looks up an endpoint's addresses, without the gateway's own.
+  func addresses(of endpoint: Endpoint, _ done: @escaping (Result<[SocketAddress], ProxyFailure>) -> Void) {
+    resolver.addresses(of: endpoint.host, port: endpoint.port) { [weak self] result in
+      guard let self else { return }
+      switch result {
+      case .failure(let failure): done(.failure(ProxyFailure("dial tcp: \(failure)")))
+      case .success(let found):
+        let others = found.filter { target in !self.ownAddresses.contains { $0.leads(to: target) } }
+        done(
+          others.isEmpty
+            ? .failure(ProxyFailure("\(endpoint.name) is the gateway's own address")) : .success(others))
+      }
+    }
+  }
+
+  // MARK: Health
+
+  func failed(_ endpoint: Endpoint, _ reason: String) {
+    guard choice.contains(endpoint.name) else { return }
+    failures[endpoint.name, default: 0] += 1
+    guard choice.failed(endpoint.name) else { return }
+    log(
+      .warning, "deactivated endpoint", LogField("address", endpoint.name),
+      LogField("interval", retryDelay), LogField("error", reason))
+    watchOutage()
+  }
+
+  /// A connection to the endpoint was made.
+  func reached(_ endpoint: Endpoint, _ socket: Socket) {
+    if prefersNearest, let roundTrip = socket.roundTrip { choice.measured(endpoint.name, roundTrip) }
+    guard choice.hasInactive, choice.recovered(endpoint.name) else { return }
+    log(.info, "activated", LogField("address", endpoint.name))
+  }
+
+  /// Probes more often while every endpoint is inactive: `/health` fails then, and may keep clients away.
+  private func watchOutage() {
+    guard outageTimer == nil, !choice.hasActive else { return }
+    let timer = Timer(loop) { [unowned self] in
+      outageTimer = nil
+      guard !choice.hasActive else { return }
+      probe(choice.inactive, logsFailures: false)
+      watchOutage()
+    }
+    timer.once(after: min(retryDelay, Limits.Gateway.outageCheckInterval))
+    outageTimer = timer
+  }
+
+  private func probe(_ endpoints: [Endpoint], logsFailures: Bool = true) {
+    for endpoint in endpoints where probes[endpoint.name] == nil {
+      addresses(of: endpoint) { [weak self] result in
+        guard let self, choice.contains(endpoint.name) else { return }
+        switch result {
+        case .failure(let failure): stillFails(endpoint, failure.description, logsFailures: logsFailures)
+        case .success(let found): probe(endpoint, found, logsFailures: logsFailures)
+        }
+      }
+    }
+  }
+
+  private func probe(_ endpoint: Endpoint, _ addresses: [SocketAddress], logsFailures: Bool) {
+    probes[endpoint.name] = Connector(loop, to: addresses, timeout: Limits.Gateway.dialTimeout) {
+      [weak self] outcome in
+      guard let self else { return }
+      probes[endpoint.name] = nil
+      switch outcome {
+      case .connected(let socket):
+        reached(endpoint, socket)
+        socket.close()
+      case .failed(let error): stillFails(endpoint, error.description, logsFailures: logsFailures)
+      }
+    }
+  }
+
+  private func stillFails(_ endpoint: Endpoint, _ reason: String, logsFailures: Bool) {
+    // Only measured, and so far thought to be active.
+    if choice.isActive(endpoint.name) { return failed(endpoint, reason) }
+    guard logsFailures else { return }
+    log(
+      .warning, "failed to activate endpoint (stay inactive for another interval)",
+      LogField("address", endpoint.name), LogField("interval", retryDelay), LogField("error", reason))
+  }
+}
+
+extension SocketAddress {
+  /// A connection to `target` arrives at a listener that is bound to this address.
+  func leads(to target: SocketAddress) -> Bool {
+    guard case .ip(let own, let port, _) = kind, case .ip(let other, target.port, _) = target.kind,
+      port == target.port
+    else { return false }
+    return own == other || own.allSatisfy { $0 == 0 } && target.isLoopback
+  }
+}

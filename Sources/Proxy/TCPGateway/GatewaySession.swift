@@ -1,0 +1,108 @@
+import Base
+import Event
+import HTTP
+import Platform
+import Transport
+import Upstream
+
+/// One client's connection on its way to a member. A `SocketPair` copies the bytes then, here or on a thread of its own.
+final class GatewaySession: Listed {
+  private let downstream: Socket
+  private var connector: Connector?
+  private unowned let gateway: TCPGateway
+  /// Endpoints that could not be reached for this client.
+  private var tried: [EndpointChoice.Endpoint] = []
+  var place = -1
+
+  private var isClosed = false
+  private let traffic = SocketPair.Traffic()
+  /// Nil while no member is connected.
+  private var pair: Place?
+  private enum Place {
+    case here(SocketPair)
+    case at(GatewayThread, number: Int)
+  }
+
+  init(_ downstream: Socket, _ gateway: TCPGateway) {
+    self.downstream = downstream
+    self.gateway = gateway
+    traffic.lastActivity.set(downstream.loop.now)
+  }
+
+  // MARK: Connecting
+
+  /// Tries endpoints until one accepts. The client's bytes wait in the kernel meanwhile.
+  func connect() {
+    guard !isClosed else { return }
+    guard let endpoint = gateway.endpoints.pick(without: tried) else {
+      gateway.counts.refused += 1
+      return close()
+    }
+    gateway.endpoints.addresses(of: endpoint) { [weak self] result in
+      guard let self, !isClosed else { return }
+      switch result {
+      case .success(let addresses): dial(endpoint, addresses)
+      case .failure(let failure): failed(endpoint, failure.description)
+      }
+    }
+  }
+
+  private func dial(_ endpoint: EndpointChoice.Endpoint, _ addresses: [SocketAddress]) {
+    connector = Connector(downstream.loop, to: addresses, timeout: Limits.Gateway.dialTimeout) {
+      [weak self] outcome in
+      guard let self, !isClosed else { return }
+      connector = nil
+      switch outcome {
+      case .connected(let socket):
+        gateway.endpoints.reached(endpoint, socket)
+        join(socket)
+      case .failed(let error): failed(endpoint, error.description)
+      }
+    }
+  }
+
+  private func failed(_ endpoint: EndpointChoice.Endpoint, _ reason: String) {
+    gateway.endpoints.failed(endpoint, reason)
+    tried.append(endpoint)
+    connect()
+  }
+
+  private func join(_ upstream: Socket) {
+    tried = []
+    let first =
+      gateway.sendsProxyProtocol ? ProxyHeader.encoded(client: downstream.peer, local: downstream.local) : []
+    let ended: () -> Void = { [weak self] in self?.close() }
+    if let thread = gateway.leastUsedThread {
+      pair = .at(thread, number: thread.add(downstream, upstream, first: first, traffic, onEnd: ended))
+    } else {
+      pair = .here(SocketPair(downstream, upstream, first: first, traffic, gateway.totals, onEnd: ended))
+    }
+  }
+
+  // MARK: The end
+
+  func close() {
+    guard !isClosed else { return }
+    isClosed = true
+    connector?.cancel()
+    connector = nil
+    switch pair {
+    case .here(let pair): pair.close()
+    case .at(let thread, let number): thread.close(number)
+    case nil: downstream.close()
+    }
+    gateway.ended(self)
+  }
+}
+
+extension GatewaySession: EvictableConnection {
+  /// A watch without events looks like a client at rest, since the gateway does not read the bytes. Its client opens it again.
+  func evictionRank(at now: Instant) -> EvictionRank? {
+    if isClosed { return nil }
+    let lastActivity = traffic.lastActivity.value
+    return traffic.receivedBytes.value == 0
+      ? EvictionRank(unfinishedSince: lastActivity, now) : EvictionRank(.idle, since: lastActivity)
+  }
+
+  func evict() { close() }
+}

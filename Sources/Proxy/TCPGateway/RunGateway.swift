@@ -1,0 +1,165 @@
+import Base
+import Config
+import Discovery
+import Downstream
+import Event
+import HTTP
+import TLS
+import Telemetry
+import Transport
+import Upstream
+
+/// Runs `etcd gateway start` until a signal. As etcd 3.4: etcdmain/gateway.go, startGateway.
+///
+/// - Parameters:
+///   - seed: for the random choice of endpoints.
+///   - complain: prints why the gateway cannot start.
+package func runGateway(
+  _ settings: GatewaySettings, log: Log, seed: UInt64, complain: (String) -> Void
+) -> ProgramEnd {
+  runProgram(log: log, complain: complain) { loop in
+    try GatewayProgram(loop, settings, seed: seed, log: log)
+  }
+}
+
+/// A gateway, its pages, and its endpoints' source.
+private final class GatewayProgram: ProxyProgram {
+  private let gateway: TCPGateway
+  private let pages: DownstreamServer?
+  /// nil where the endpoints are named by `--endpoints`.
+  private let discovery: EndpointDiscovery?
+
+  init(_ loop: EventLoop, _ settings: GatewaySettings, seed: UInt64, log: Log) throws {
+    discovery = try Self.discovery(settings, loop, log)
+    let found = try discovery?.waitForFirst(serviceName: settings.discoveryServiceName)
+    let plan = try GatewayPlan(settings, discovered: found?.map { EndpointChoice.Endpoint($0) })
+    let endpoints = GatewayEndpoints(
+      loop, plan.endpoints, retryDelay: settings.retryDelay, prefersNearest: settings.preference.prefersNearest,
+      seed: seed, log: log)
+    let gateway = TCPGateway(
+      loop, endpoints, sendsProxyProtocol: settings.sendsProxyProtocol,
+      threadCount: settings.threads.forProxy, log: log)
+    self.gateway = gateway
+    do throws(EventError) { try gateway.listen(plan.listenAddress) } catch {
+      throw ProxyFailure(error.description)
+    }
+    pages =
+      try settings.metricsAddress.isEmpty
+      ? nil : Self.pages(loop, gateway, settings.metricsAddress, log)
+    gateway.start()
+    discovery?.onChange = { endpoints.replace($0.map { EndpointChoice.Endpoint($0) }) }
+    Notify.ready()
+    ProgramPages.releaseAfterStart(loop)
+  }
+
+  func drain(_ done: @escaping () -> Void) { gateway.drain(done) }
+  func close() { gateway.close() }
+
+  private static func discovery(
+    _ settings: GatewaySettings, _ loop: EventLoop, _ log: Log
+  ) throws -> EndpointDiscovery? {
+    guard !settings.discoveryDomain.isEmpty else { return nil }
+    let files = TLSSettings(certFile: "", keyFile: "", trustedCAFile: settings.trustedCAFile)
+    return try EndpointDiscovery(
+      loop, domain: settings.discoveryDomain,
+      tls: settings.insecureDiscovery
+        ? nil : EndpointDiscovery.settings(files, domain: settings.discoveryDomain), log: log)
+  }
+
+  /// `--metrics-addr`.
+  private static func pages(
+    _ loop: EventLoop, _ gateway: TCPGateway, _ address: String, _ log: Log
+  ) throws -> DownstreamServer {
+    let metrics = MetricsPage(loop)
+    metrics.add { gateway.appendMetrics(to: &$0) }
+    let server = DownstreamServer(loop, HTTPServer(loop, log: log))
+    let url: EndpointURL
+    do { url = try EndpointURL(parsing: "http://" + address) } catch {
+      throw ProxyFailure("failed to validate metrics address \(goQuoted(address)): it must be host:port")
+    }
+    let pages = StatusPages(metrics, health: { $0(gateway.endpoints.hasActive) })
+    try server.http.listen(url, context: server.makeContext(pages), tls: nil, isReserved: true)
+    loop.onTurnEnd = { server.http.flush() }
+    server.start()
+    return server
+  }
+}
+
+extension EndpointChoice.Endpoint {
+  fileprivate init(_ found: SRVEndpoints.Endpoint) {
+    self.init(host: found.host, port: found.port, priority: found.priority, weight: found.weight)
+  }
+}
+
+/// The gateway's endpoints and its own address, checked as by etcd 3.4 and with its texts.
+struct GatewayPlan {
+  private(set) var endpoints: [EndpointChoice.Endpoint]
+  let listenAddress: SocketAddress
+
+  /// Looks up names, and blocks until the reply.
+  ///
+  /// - Parameter discovered: endpoints from DNS; nil where `--endpoints` names them.
+  init(_ settings: GatewaySettings, discovered: [EndpointChoice.Endpoint]?) throws {
+    endpoints = try discovered ?? settings.endpoints.filter { !$0.isEmpty }.map(Self.endpoint)
+    for (index, weight) in settings.preference.weights.enumerated() where index < endpoints.count {
+      endpoints[index].weight = weight
+    }
+    guard let (host, portText) = splitHostPort(settings.listenAddress), let port = UInt16(portText) else {
+      throw ProxyFailure("failed to validate listen address: \(settings.listenAddress)")
+    }
+    // Go listens on the first address of a name.
+    let own = Resolver.addressesNow(of: host, port: port)
+    guard let first = own.first else { throw ProxyFailure("failed to resolve listen host: \(host)") }
+    listenAddress = first
+    var unknown: [String] = []
+    for endpoint in endpoints {
+      let found = Resolver.addressesNow(of: endpoint.host, port: endpoint.port)
+      if found.isEmpty { unknown.append(endpoint.host) }
+      if let loop = found.first(where: { address in own.contains { $0.leads(to: address) } }) {
+        throw ProxyFailure(
+          "SRV or endpoint (\(endpoint.name)->\(loop)) should not resolve to the gateway listen addr "
+            + "(\(settings.listenAddress))")
+      }
+    }
+    // One unknown host in DNS must not keep the others from serving. In `--endpoints` it is a typing error.
+    if let host = unknown.first, discovered == nil || unknown.count == endpoints.count {
+      throw ProxyFailure("failed to resolve endpoint host: \(host)")
+    }
+    if endpoints.isEmpty { throw ProxyFailure("no endpoints found") }
+  }
+
+  private static func endpoint(_ text: String) throws -> EndpointChoice.Endpoint {
+    var rest = Substring(text)
+    if let mark = rest.firstRange(of: "://") { rest = rest[mark.upperBound...].prefix { $0 != "/" } }
+    guard let (host, port) = splitHostPort(String(rest)), let number = UInt16(port) else {
+      throw ProxyFailure("error parsing endpoint \(goQuoted(text))")
+    }
+    return EndpointChoice.Endpoint(host: host, port: number)
+  }
+}
+
+extension TCPGateway {
+  func appendMetrics(to text: inout MetricsText) {
+    text.begin("etcd_gateway_connections", .gauge, "Connections that are open now.")
+    text.sample(UInt64(connectionCount))
+    text.begin("etcd_gateway_accepted_connections_total", .counter, "Connections accepted from clients.")
+    text.sample(counts.accepted)
+    text.begin(
+      "etcd_gateway_refused_connections_total", .counter, "Connections closed because no endpoint was active.")
+    text.sample(counts.refused)
+    text.begin("etcd_gateway_bytes_total", .counter, "Bytes copied, by direction.")
+    text.sample("direction=\"to_member\"", UInt64(bytesUpstream))
+    text.sample("direction=\"to_client\"", UInt64(bytesDownstream))
+    let endpoints = endpoints.all
+    text.begin(
+      "etcd_gateway_endpoint_active", .gauge, "Whether an endpoint gets connections. 1 is yes, 0 is no.")
+    for endpoint in endpoints {
+      text.sample("endpoint=\(MetricsText.quoted(endpoint.name))", endpoint.isActive ? 1 : UInt64(0))
+    }
+    text.begin(
+      "etcd_gateway_dial_failures_total", .counter, "Failed attempts to connect to an endpoint.")
+    for endpoint in endpoints {
+      text.sample("endpoint=\(MetricsText.quoted(endpoint.name))", endpoint.failureCount)
+    }
+  }
+}

@@ -1,0 +1,104 @@
+// TCPGateway: `etcd gateway start`. It copies the bytes of TCP connections between clients and members.
+//
+// `EndpointChoice` decides which member gets a connection, classes carry it out. The gateway never reads what the bytes mean, so TLS
+// passes through it.
+import Base
+import Downstream
+import Event
+import HTTP
+import Platform
+import Telemetry
+import Transport
+
+/// Accepts connections and copies the bytes of each to and from a member. It does not know what they mean.
+/// As etcd 3.4: proxy/tcpproxy/userspace.go.
+final class TCPGateway: ProxyProgram {
+  struct Counts {
+    var accepted: UInt64 = 0
+    /// Closed because no endpoint could be reached.
+    var refused: UInt64 = 0
+  }
+
+  let endpoints: GatewayEndpoints
+  var counts = Counts()
+  /// Of the connections whose bytes the loop copies itself.
+  let totals = GatewayTotals()
+  private var threads: [GatewayThread] = []
+  private unowned let loop: EventLoop
+  private let log: Log
+  private var listeners: [Listener] = []
+  private let budget: ConnectionBudget
+  /// Each connection to a member begins with a header of the PROXY protocol.
+  let sendsProxyProtocol: Bool
+  private var eviction: ConnectionEviction?
+  private var sessions: [GatewaySession] = []
+  private var drained: (() -> Void)?
+
+  /// - Parameter threadCount: with more than one, threads copy the bytes, and the loop only connects.
+  init(
+    _ loop: EventLoop, _ endpoints: GatewayEndpoints, sendsProxyProtocol: Bool = false, threadCount: Int = 1,
+    log: Log
+  ) {
+    self.sendsProxyProtocol = sendsProxyProtocol
+    self.loop = loop
+    self.endpoints = endpoints
+    self.log = log
+    // Each client costs two descriptors.
+    let limit = Int(clamping: ProcessFacts.descriptorLimit)
+    budget = ConnectionBudget(limit: max((limit - Limits.Server.reservedDescriptors) / 2, 1))
+    if threadCount > 1 { threads = (0..<threadCount).map { _ in GatewayThread(loop) } }
+    eviction = ConnectionEviction(loop, budget) { [unowned self] in sessions }
+  }
+
+  var connectionCount: Int { sessions.count }
+  var leastUsedThread: GatewayThread? { threads.min { $0.connectionCount < $1.connectionCount } }
+  var bytesUpstream: Int { threads.reduce(totals.upstream.value) { $0 + $1.totals.upstream.value } }
+  var bytesDownstream: Int { threads.reduce(totals.downstream.value) { $0 + $1.totals.downstream.value } }
+
+  func listen(_ address: SocketAddress) throws(EventError) {
+    let listener = try Listener(loop, address, budget: budget)
+    listener.onAccept = { [unowned self] in accept($0) }
+    listener.onError = { [log] in log(.warning, "\($0)") }
+    listeners.append(listener)
+    endpoints.ownAddresses.append(listener.address)
+  }
+
+  func start() {
+    for listener in listeners { listener.start() }
+    let names = endpoints.all.map(\.name)
+    log(.info, "ready to proxy client requests", LogField("endpoints", .texts(names)))
+  }
+
+  private func accept(_ socket: Socket) {
+    counts.accepted += 1
+    let session = GatewaySession(socket, self)
+    sessions.add(session)
+    session.connect()
+  }
+
+  func ended(_ session: GatewaySession) {
+    sessions.remove(session)
+    budget.release()
+    if sessions.isEmpty { drained?() }
+  }
+
+  func drain(_ done: @escaping () -> Void) {
+    for listener in listeners { listener.close() }
+    listeners = []
+    endpoints.stop()
+    guard !sessions.isEmpty else { return done() }
+    let timer = Timer(loop) { [weak self] in self?.closeAll() }
+    timer.once(after: Limits.HTTPProxy.drainTime)
+    drained = {
+      timer.cancel()
+      done()
+    }
+  }
+
+  func close() { for thread in threads { thread.stop() } }
+
+  private func closeAll() {
+    log(.warning, "connections still open at the end were closed", LogField("count", sessions.count))
+    for session in Array(sessions) { session.close() }
+  }
+}

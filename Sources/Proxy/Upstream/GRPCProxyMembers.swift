@@ -1,0 +1,101 @@
+import Base
+import Client
+import Config
+import Discovery
+import Event
+import TLS
+import Transport
+import Wire
+
+/// How a gRPC proxy finds and calls the members, by its settings.
+package final class GRPCProxyMembers {
+  private let settings: GRPCProxySettings
+  /// nil where the members are named by `--endpoints`.
+  private let discovery: EndpointDiscovery?
+  private var sync: EndpointSync?
+  /// The endpoints at the start.
+  private let first: [String]
+  private let tls: TLSSettings?
+  private let log: Log
+
+  /// Looks the members up in DNS where the settings ask for that, and waits for the result.
+  package init(_ settings: GRPCProxySettings, _ loop: EventLoop, log: Log) throws {
+    self.settings = settings
+    self.log = log
+    let files = Self.tls(settings, log: log)
+    if settings.discoveryDomain.isEmpty {
+      (discovery, first, tls) = (nil, settings.endpoints.filter { !$0.isEmpty }, files)
+    } else {
+      let checked = EndpointDiscovery.settings(files ?? TLSSettings(), domain: settings.discoveryDomain)
+      let discovery = try EndpointDiscovery(
+        loop, domain: settings.discoveryDomain, tls: settings.insecureDiscovery ? nil : checked, log: log)
+      self.discovery = discovery
+      first = try discovery.waitForFirst(serviceName: settings.discoveryServiceName).map(\.url)
+      // Calls accept the same certificate names as the check did.
+      tls = settings.insecureDiscovery ? files : checked
+    }
+    guard !first.isEmpty else { throw ProxyFailure("no endpoints found") }
+    if let wrong = first.first(where: { endpoint($0) == nil }) {
+      throw ProxyFailure("error parsing endpoint \(goQuoted(wrong)): it must be host:port or a URL of that")
+    }
+  }
+
+  /// Connects to the members, and follows their changes while this object lives.
+  package func connect(_ loop: EventLoop, ioThreads: IOThreads?, connectionLimit: Int, seed: UInt64) throws
+    -> UpstreamMembers
+  {
+    let endpoints: [MemberEndpoint] = first.compactMap { endpoint($0) }
+    let files: UpstreamTLS = UpstreamTLS(endpoints: tls ?? TLSSettings(), log)
+    if endpoints.contains(where: \.url.scheme.isSecure) { try files.checkFiles() }
+    let members: UpstreamMembers = UpstreamMembers(
+      loop, .defaults, peers: nil, tls: files,
+      preference: EndpointPreference(
+        settings.features.preference, endpoints: discovery == nil ? first : [], seed: seed),
+      standing: StandingConnections(settings.features, keepAlives: settings.keepAlives, ioThreads: ioThreads),
+      connectionLimit: connectionLimit, log: log, logsAsHTTPProxy: settings.forwardsPages)
+    members.install(endpoints)
+    discovery?.onChange = { [unowned self] in members.install($0.compactMap { endpoint($0.url) }) }
+    sync = EndpointSync(members, every: settings.endpointSyncInterval, log: log) { [unowned self] listed in
+      let found: [MemberEndpoint] = listed.flatMap { member in
+        member.clientURLs.compactMap { endpoint($0, name: member.name) }
+      }
+      // A cluster whose members advertise nothing is still reached by the present endpoints.
+      if !found.isEmpty { members.install(found) }
+    }
+    return members
+  }
+
+  /// Nil if the text is no endpoint. As in `Client`, the first endpoint decides whether all are encrypted. DNS may name both kinds.
+  private func endpoint(_ text: String, name: String = "") -> MemberEndpoint? {
+    let parsed: ClientEndpoint = ClientEndpoint(text)
+    guard parsed.isUnixSocket || parsed.port != nil else { return nil }
+    let isSecure: Bool =
+      switch discovery == nil ? ClientEndpoint(first[0]).scheme : parsed.scheme {
+      case .http: false
+      case .https, .unixs: true
+      case .unix, nil: tls != nil
+      }
+    let url: EndpointURL? = try? EndpointURL(
+      parsing: "\(parsed.isUnixSocket ? "unix" : "http")\(isSecure ? "s" : "")://\(parsed.authority)")
+    return url.map { MemberEndpoint(url: $0, name: name, label: text) }
+  }
+
+  private static func tls(_ settings: GRPCProxySettings, log: Log) -> TLSSettings? {
+    let files = settings.upstreamTLS
+    guard
+      !files.isEmpty || !files.trustedCAFile.isEmpty || settings.skipsVerification
+    else { return nil }
+    var tls = TLSSettings(
+      certFile: files.certificateFile, keyFile: files.keyFile, trustedCAFile: files.trustedCAFile)
+    // Members take a common name for a user, and every client of the proxy would get that user's rights.
+    tls.requiresEmptyCN = true
+    tls.insecureSkipVerify = settings.skipsVerification
+    if settings.skipsVerification {
+      log(
+        .warning,
+        "--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS "
+          + "certificates. This option should be enabled only for testing purposes.")
+    }
+    return tls
+  }
+}

@@ -1,0 +1,215 @@
+import Base
+import Client
+import HTTP
+import Wire
+
+/// A request on a `MemberRoute`. It knows its own bytes, and receives the reply.
+package protocol RoutedRequest: AnyObject {
+  /// Asked at each attempt.
+  var lane: Lane { get }
+  /// Sends the request from its beginning. Returns false if the connection accepts no new calls.
+  func open(on connection: UpstreamConnection) -> Bool
+  func attemptFailed(_ reason: String)
+  /// No member's reply will come. The route has ended.
+  func refused(_ refusal: MemberRoute.Refusal)
+}
+
+extension RoutedRequest {
+  package func attemptFailed(_ reason: String) {}
+}
+
+/// The way of one request to a member. It chooses the member, waits for a connection, and chooses another member after a failure. Every
+/// request of a proxy goes this way: those of its clients, and its own.
+///
+/// A request is sent again only if nothing of it has left, or if it only reads. etcd 3.4 sends any request again, and so may execute it
+/// twice: proxy/httpproxy/reverse.go.
+package final class MemberRoute: UpstreamWaiter {
+  /// Why no member's reply will come.
+  package enum Refusal {
+    case noEndpoints
+    /// This many endpoints failed.
+    case allFailed(Int)
+    /// The endpoints that are left lead back to this proxy.
+    case loop
+    case noConnection(limit: Int)
+    /// The request has waited in vain for a connected member.
+    case unreachable(RPCStatus)
+
+    /// As gRPC's own clients would report it.
+    package var status: RPCStatus {
+      switch self {
+      case .unreachable(let status): status
+      case .loop: RPCStatus(.unavailable, ViaMark.refusal)
+      case .noEndpoints, .allFailed, .noConnection: RPCStatus(.connectionLost)
+      }
+    }
+  }
+
+  /// Nil: the request may go to any member, counts as its load, and is refused when it has tried all. Otherwise it goes only to members
+  /// that are connected (`StandingConnections`), and waits this long for one.
+  let wait: ClientSettings.ConnectWait?
+  /// When the request began to wait for a connected member; nil while it does not.
+  var waitingSince: Instant?
+  package private(set) var attempts: Int = 0
+  /// The member of the present attempt, and the connection once there is one.
+  package private(set) var pool: ConnectionPool?
+  package private(set) var connection: UpstreamConnection?
+
+  private let members: UpstreamMembers
+  /// The only member that may get the request; nil for any.
+  private let onlyMember: Director.ID?
+  /// Strong reference until the route ends: nobody else may hold a request that waits.
+  private var request: (any RoutedRequest)?
+  /// The member had failed before, and no other was left.
+  private var isLastResort: Bool = false
+  /// The connection before this request: the bytes that had left on it, and whether it had carried other requests.
+  private var before: (sentBytes: UInt64, wasUsed: Bool) = (0, false)
+  private var sentAt: Instant?
+  /// Members that do not get the request again, and how many of them were tried as a last resort.
+  private var tried: [Director.ID] = []
+  private var lastResorts: Int = 0
+  private var foundLoop: Bool = false
+
+  package init(
+    _ members: UpstreamMembers, wait: ClientSettings.ConnectWait? = nil, onlyMember: Director.ID? = nil
+  ) {
+    self.members = members
+    self.wait = wait
+    self.onlyMember = onlyMember
+  }
+
+  // MARK: Choosing a member
+
+  /// Starts the next attempt. The request may be opened from here. A request with a `wait` is never refused from here for lack of members.
+  package func send(_ request: any RoutedRequest) {
+    self.request = request
+    guard attempts < Limits.HTTPProxy.attempts else { return refuse(refusal) }
+    guard let pool = pick() else { return wait == nil ? refuse(refusal) : members.waiting.add(self) }
+    attempts += 1
+    self.pool = pool
+    if wait == nil { isLastResort = members.requestStarted(pool.id) }
+    pool.connect(self, request.lane)
+  }
+
+  private func pick() -> ConnectionPool? {
+    if let onlyMember { return members.connectedPool(onlyMember) }
+    guard wait != nil else { return members.pick(without: tried, amongConnected: false) }
+    if let pool = members.pick(without: tried, amongConnected: true) { return pool }
+    tried = []
+    return members.pick(without: [], amongConnected: true)
+  }
+
+  /// A member is connected now.
+  func resume() { if let request { send(request) } }
+
+  /// An endpoint that had failed before, and fails again, counts as unavailable.
+  private var refusal: Refusal {
+    if foundLoop { return .loop }
+    return tried.count == lastResorts ? .noEndpoints : .allFailed(tried.count - lastResorts)
+  }
+
+  func connected(_ connection: UpstreamConnection) {
+    guard let request else { return }
+    self.connection = connection
+    before = (connection.sentBytes, connection.isUsed)
+    sentAt = members.now
+    if !request.open(on: connection) {
+      fail("the connection cannot be used", isBlamed: false, isReplayable: true)
+    }
+  }
+
+  func couldNotConnect(_ reason: String) { fail(reason, isBlamed: true, isReplayable: true) }
+  func noConnection(limit: Int) { refuse(.noConnection(limit: limit)) }
+
+  // MARK: The reply
+
+  /// The reply's head has arrived. Returns false if the request came back to this proxy: then cancel the call, and call `cameBack`.
+  package func accepts(_ call: Call) -> Bool {
+    if call.didReceiveAll || call.status == 508, members.via.isIn(call.headers) { return false }
+    if isLastResort, let pool { members.recovered(pool.id) }
+    sentAt = nil
+    return true
+  }
+
+  /// No member has seen the request, so any request may go to another endpoint.
+  ///
+  /// - Parameter isWhole: the request can be sent from its beginning.
+  package func cameBack(isWhole: Bool) {
+    foundLoop = true
+    fail(ViaMark.refusal, isBlamed: true, isReplayable: isWhole)
+  }
+
+  /// The call failed before anything of its reply was used. Sends the request again if that is safe, else refuses it.
+  ///
+  /// - Parameter onlyReads: sending the request twice has the same effect as sending it once.
+  package func callFailed(_ failure: CallFailure, isWhole: Bool, onlyReads: Bool) {
+    let hasLeft: Bool = connection?.sentBytes != before.sentBytes && failure != .notProcessed
+    let isReplayable: Bool = isWhole && (onlyReads || !hasLeft)
+    switch failure {
+    case .reset: fail(failure.text, isBlamed: false, isReplayable: isWhole && onlyReads, isFinal: true)
+    case .malformed: fail(failure.text, isBlamed: true, isReplayable: isReplayable)
+    case .notProcessed, .connectionLost, .cancelled:
+      fail(failure.text, isBlamed: !before.wasUsed, isReplayable: isReplayable)
+    }
+  }
+
+  /// Has the member probed if its reply has not begun in time.
+  package func probeIfLate(at now: Instant) {
+    guard let pool, let sentAt, now - sentAt >= Limits.HTTPProxy.slowRequestTime else { return }
+    members.probeSoon(pool.id)
+  }
+
+  /// - Parameters:
+  ///   - isBlamed: the endpoint is not used for a while.
+  ///   - isFinal: the endpoint would reply the same again.
+  private func fail(_ reason: String, isBlamed: Bool, isReplayable: Bool, isFinal: Bool = false) {
+    guard let pool, let request else { return }
+    if isBlamed { members.failed(pool.id, reason, in: request.lane) }
+    request.attemptFailed(reason)
+    // A kept connection that had ended says nothing about its endpoint, which may get the request again.
+    if isBlamed || isFinal || !isReplayable || wait != nil { tried.append(pool.id) }
+    if isBlamed, isReplayable, isLastResort { lastResorts += 1 }
+    leaveMember()
+    isReplayable ? send(request) : refuse(refusal)
+  }
+
+  // MARK: The end
+
+  /// The member's reply was of no use. The next `send` prefers the other members.
+  package func passOver() {
+    if let pool { tried.append(pool.id) }
+    leaveMember()
+  }
+
+  func refuse(_ refusal: Refusal) {
+    let request: (any RoutedRequest)? = request
+    end()
+    request?.refused(refusal)
+  }
+
+  /// The request needs its member no longer. Its call is its own to cancel.
+  package func end() {
+    if waitingSince != nil { members.waiting.remove(self) }
+    if connection == nil { pool?.leave(self) }
+    leaveMember()
+    request = nil
+  }
+
+  private func leaveMember() {
+    if wait == nil, let pool { members.requestFinished(pool.id) }
+    (pool, connection, sentAt) = (nil, nil, nil)
+  }
+}
+
+extension CallFailure {
+  /// For the log.
+  package var text: String {
+    switch self {
+    case .reset(let code): "the endpoint broke the call off (\(code))"
+    case .notProcessed: "the endpoint takes no more calls"
+    case .connectionLost: "the connection was lost before a reply came"
+    case .malformed(let text): text
+    case .cancelled: "it answered in another protocol"
+    }
+  }
+}

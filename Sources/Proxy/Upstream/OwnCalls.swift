@@ -1,0 +1,58 @@
+import Base
+import Client
+import Event
+import Wire
+
+/// Gives the calls of a `Client` their routes, so that a proxy's own calls use the same members as those of its clients.
+package final class OwnCalls: CallRouter {
+  package let settings: ClientSettings
+  private let members: UpstreamMembers
+  private let lane: Lane
+  private let onlyMember: Director.ID?
+  private var routes: [ObjectIdentifier: MemberRoute] = [:]
+
+  private final class Request: RoutedRequest {
+    let rpc: RPC
+    let lane: Lane
+
+    init(_ rpc: RPC, _ lane: Lane) { (self.rpc, self.lane) = (rpc, lane) }
+    func open(on connection: UpstreamConnection) -> Bool { rpc.open(on: connection) }
+    func refused(_ refusal: MemberRoute.Refusal) { rpc.unreachable(refusal.status) }
+  }
+
+  /// - Parameter settings: for the user, the limits of messages and `connectWait`. Its endpoints and TLS are not used.
+  package init(
+    _ members: UpstreamMembers, _ settings: ClientSettings, lane: Lane = .calls, onlyMember: Director.ID? = nil
+  ) {
+    self.members = members
+    self.settings = settings
+    self.lane = lane
+    self.onlyMember = onlyMember
+  }
+
+  package var loop: EventLoop { members.loop }
+  package var endpointCount: Int { onlyMember == nil ? members.pools.count : 1 }
+  package var isClosed: Bool { members.waiting.isClosed }
+  package var hasReady: Bool { members.hasConnected }
+  package var endpointFailures: [EndpointFailure] { [] }
+  package var reasonToWait: String { members.waiting.lastReason }
+
+  package func open(_ call: RPC) {
+    let route: MemberRoute = MemberRoute(
+      members, wait: settings.connectWait ?? .forProxy, onlyMember: onlyMember)
+    routes.updateValue(route, forKey: ObjectIdentifier(call))?.end()
+    route.send(Request(call, lane))
+  }
+
+  package func forget(_ call: RPC) { routes.removeValue(forKey: ObjectIdentifier(call))?.end() }
+
+  /// The connections are not its own.
+  package func close() {}
+}
+
+extension ClientSettings.ConnectWait {
+  /// For calls of the gRPC proxy and its clients.
+  package static var forProxy: Self {
+    Self(longest: Limits.GRPCProxy.connectWaitTime, duringOutage: Limits.GRPCProxy.outageWaitTime)
+  }
+}

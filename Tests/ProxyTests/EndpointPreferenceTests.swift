@@ -1,0 +1,50 @@
+import Base
+import Testing
+
+@testable import Upstream
+
+@Suite struct EndpointPreferenceTests {
+  private func choices(
+    _ preference: inout EndpointPreference, _ count: Int, _ facts: [EndpointPreference.Facts?]
+  ) -> [Int] {
+    var counts = facts.map { _ in 0 }
+    for _ in 0..<count {
+      if let index = preference.choose(among: facts.count, { facts[$0] }) { counts[index] += 1 }
+    }
+    return counts
+  }
+
+  @Test("endpoints take turns, and those that cannot serve are left out")
+  func turns() {
+    var preference = EndpointPreference()
+    let facts = EndpointPreference.Facts()
+    #expect(choices(&preference, 30, [facts, facts, facts]) == [10, 10, 10])
+    #expect(choices(&preference, 30, [facts, nil, facts]) == [15, 0, 15])
+    #expect(preference.choose(among: 2) { _ in nil } == nil)
+  }
+
+  @Test("weights are shares of requests, and of open requests")
+  func weights() {
+    var preference = EndpointPreference(weights: ["a:1": 5])
+    var facts = ["a:1", "b:1"].map { preference.facts(of: $0) }
+    #expect(facts.map(\.weight) == [5, 1])
+    let counts = choices(&preference, 6_000, facts)
+    #expect((4_800...5_200).contains(counts[0]))
+    // The first has a sixth of its share open, the second has all of it.
+    (facts[0].openRequests, facts[1].openRequests) = (4, 1)
+    #expect(choices(&preference, 50, facts) == [50, 0])
+    facts[0].openRequests = 6
+    #expect(choices(&preference, 50, facts) == [0, 50])
+  }
+
+  @Test("the nearest come first, whatever their weights and load")
+  func nearest() {
+    var preference = EndpointPreference(prefersNearest: true, weights: ["far:1": 100])
+    var facts = ["far:1", "near:1"].map { preference.facts(of: $0) }
+    facts[0].measured(.milliseconds(40))
+    facts[1].measured(.milliseconds(2))
+    facts[1].openRequests = 1_000
+    #expect(choices(&preference, 50, facts) == [0, 50])
+    #expect(choices(&preference, 50, [facts[0], nil]) == [50, 0])
+  }
+}

@@ -1,0 +1,113 @@
+import Base
+import Client
+import Config
+import Event
+import HTTP
+import MemoryNetwork
+import TLS
+import Testing
+import Wire
+
+@testable import Upstream
+
+/// A proxy's standing connections to two members, and its own calls on them.
+@Suite final class UpstreamMembersTests {
+  private let loop = EventLoop()
+  private let fakes: [FakeMember]
+  private let members: UpstreamMembers
+  private let client: Client
+
+  init() throws {
+    _ = MemoryNetwork(loop)
+    fakes = [try FakeMember(loop, "http://10.0.0.1:2379"), try FakeMember(loop, "http://10.0.0.2:2379")]
+    members = UpstreamMembers(
+      loop, .defaults, peers: nil, tls: UpstreamTLS(endpoints: TLSSettings(), .silent),
+      preference: EndpointPreference(),
+      standing: StandingConnections(ProxyFeatures()), connectionLimit: 10, log: .silent)
+    client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
+    loop.onTurnEnd = { [members, fakes] in
+      while members.flush() {}
+      for fake in fakes { fake.flush() }
+    }
+  }
+
+  deinit {
+    members.close()
+    for fake in fakes { fake.close() }
+    loop.onTurnEnd = nil
+  }
+
+  private func install(_ fakes: [FakeMember]) { members.install(fakes.map { MemberEndpoint(url: $0.url) }) }
+  private func isConnected(_ flags: [Bool]) -> Bool {
+    run(loop) { members.pools.map { members.isConnected($0.id) } == flags }
+  }
+
+  /// How many of these reads each member got.
+  private func spread(of count: Int) throws -> [Int] {
+    let before = fakes.map(\.requests.count)
+    for _ in 0..<count {
+      #expect(try call(client, EtcdRPC.rangeOnce, RangeRequest(key: "k".bytes)).header?.revision == 5)
+    }
+    return zip(fakes, before).map { $0.requests.count - $1 }
+  }
+
+  @Test("calls go to the connected members in turn, and to the other one when a member is gone")
+  func turns() throws {
+    install(fakes)
+    #expect(isConnected([true, true]))
+    #expect(try spread(of: 4) == [2, 2])
+    fakes[0].close()
+    #expect(isConnected([false, true]))
+    #expect(try spread(of: 4) == [0, 4])
+  }
+
+  @Test("a call that waits for a member fails when none can be reached")
+  func unreachable() {
+    fakes[0].close()
+    install([fakes[0]])
+    #expect(performing: { try spread(of: 1) }, throws: { ($0 as? RPCFailure)?.status.code == .unavailable })
+  }
+
+  @Test("a member without a leader gets no calls, and loses its open ones, while another one serves")
+  func leaderless() throws {
+    install([fakes[0]])
+    fakes[0].holdsCalls = true
+    var failure: RPCFailure?
+    client.call(EtcdRPC.put, PutRequest(), deadline: nil) {
+      if case .failure(let found) = $0 { failure = found }
+    }
+    #expect(run(loop) { fakes[0].held.count == 1 })
+    fakes[0].refusal = { _ in .noLeader }
+    install(fakes)
+    #expect(run(loop) { members.healthyCount == 1 && members.isConnected(members.pools[1].id) })
+    #expect(try spread(of: 4) == [0, 4])
+    #expect(run(loop) { failure != nil })
+    #expect(failure?.status.code == .unavailable)
+    (fakes[0].refusal, fakes[0].holdsCalls) = ({ _ in nil }, false)
+    #expect(run(loop) { members.healthyCount == 2 })
+    #expect(try spread(of: 4) == [2, 2])
+  }
+
+  @Test("other members get the new calls, and those under way go on")
+  func replaced() throws {
+    install([fakes[0]])
+    fakes[0].holdsCalls = true
+    var result: Result<RangeResponse, RPCFailure>?
+    client.call(EtcdRPC.range, RangeRequest(), deadline: loop.now + .seconds(5)) { result = $0 }
+    #expect(run(loop) { fakes[0].held.count == 1 })
+    install([fakes[1]])
+    #expect(try spread(of: 2) == [0, 2])
+    #expect(result == nil)
+    fakes[0].held[0].replyUnary(RangeResponse(count: 7).encoded())
+    #expect(run(loop) { result != nil })
+    #expect(try result?.get().count == 7)
+  }
+
+  @Test("a client of one member calls no other one")
+  func onlyMember() throws {
+    install(fakes)
+    let pinned = Client(OwnCalls(members, client.settings, lane: .mirror, onlyMember: members.pools[1].id))
+    for _ in 0..<3 { _ = try call(pinned, EtcdRPC.rangeOnce, RangeRequest()) }
+    #expect(fakes.map(\.requests.count) == [0, 3])
+  }
+}
