@@ -15,8 +15,7 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
 }
 
 @Suite struct BackupFileTests {
-  @Test("a name holds everything, and is read back")
-  func names() throws {
+  @Test func `a name holds everything, and is read back`() throws {
     let time = try #require(BackupTime(name: "20261201T030000123Z"))
     #expect(time.text == "2026-12-01T03:00:00.123Z")
     #expect(time.name == "20261201T030000123Z")
@@ -27,18 +26,15 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     for file in [whole, part] { #expect(BackupFile(name: file.name) == file) }
   }
 
-  @Test(
-    "foreign names are no backups",
-    arguments: [
-      "", "a.db", "snapshot.db", "000000000000a4c1.r1.20261201T030000123Z.db.part",
-      "000000000000a4c1.r-1.20261201T030000123Z.db", "000000000000a4c1.r1.20261301T030000123Z.db",
-      "0000000000000002-0000000000000001.r1.20261201T030000123Z.20261201T030000123Z.log",
-      "a4c1.r1.20261201T030000123Z.db", "00000000000+a4c1.r1.20261201T030000123Z.db",
-    ])
-  func foreign(name: String) { #expect(BackupFile(name: name) == nil) }
+  @Test(arguments: [
+    "", "a.db", "snapshot.db", "000000000000a4c1.r1.20261201T030000123Z.db.part",
+    "000000000000a4c1.r-1.20261201T030000123Z.db", "000000000000a4c1.r1.20261301T030000123Z.db",
+    "0000000000000002-0000000000000001.r1.20261201T030000123Z.20261201T030000123Z.log",
+    "a4c1.r1.20261201T030000123Z.db", "00000000000+a4c1.r1.20261201T030000123Z.db",
+  ])
+  func `foreign names are no backups`(name: String) { #expect(BackupFile(name: name) == nil) }
 
-  @Test("the folder of a member is one path part, whatever its name is")
-  func folders() {
+  @Test func `the folder of a member is one path part, whatever its name is`() {
     let cluster = ClusterID(0xcdf8)
     #expect(BackupChain.folder(cluster: cluster, member: "m1") == "\(cluster.hex)/m1")
     for name in ["..", ".", "a/b", "a b%", "ü"] {
@@ -50,8 +46,7 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
 }
 
 @Suite struct BackupChainTests {
-  @Test("files are continued as far as no entry is missing")
-  func continuation() {
+  @Test func `files are continued as far as no entry is missing`() {
     let files = [
       snapshot(5, at: 10), entries(1...4, 0...9), entries(4...8, 9...20), entries(9...9, 20...30),
       entries(11...12, 40...50),
@@ -64,8 +59,7 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     #expect(chain.last == 12)
   }
 
-  @Test("a gap is one even with a snapshot behind it")
-  func gap() {
+  @Test func `a gap is one even with a snapshot behind it`() {
     let chain = BackupChain(
       path: "c/m/s",
       [snapshot(5, at: 10), entries(6...8, 10...20), snapshot(12, at: 40), entries(13...14, 40...50)])
@@ -75,8 +69,7 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     #expect(idle.spans == [at(10)...at(40)])
   }
 
-  @Test("a snapshot is needed first, after a gap, and when one is old and something has changed")
-  func needs() {
+  @Test func `a snapshot is needed first, after a gap, and when one is old and something has changed`() {
     func needs(_ files: [BackupFile], now: Int64 = 100) -> Bool {
       BackupChain(path: "", files).needsSnapshot(now: at(now), interval: .seconds(60))
     }
@@ -88,8 +81,7 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     #expect(!needs([snapshot(5, at: 40), entries(1...5, 0...40)]))
   }
 
-  @Test("retention keeps every moment that it promises")
-  func retention() {
+  @Test func `retention keeps every moment that it promises`() {
     let files = [
       snapshot(10, at: 10), entries(1...10, 0...10), entries(11...20, 10...20), snapshot(20, at: 20),
       entries(18...25, 18...25), entries(26...30, 25...30), snapshot(30, at: 30),
@@ -118,15 +110,13 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     try RestorePlan(.time(at(seconds).nanoseconds), in: chains)
   }
 
-  @Test("the newest snapshot before the moment, and the entries up to it")
-  func one() throws {
+  @Test func `the newest snapshot before the moment, and the entries up to it`() throws {
     let found = try plan(15, [first])
     #expect(found.snapshot == first.snapshots[0] && found.isCovered)
     #expect(found.entries.map(\.last) == [20, 30])
   }
 
-  @Test("while a member was stopped, another one knows better")
-  func others() throws {
+  @Test func `while a member was stopped, another one knows better`() throws {
     let alone = try plan(50, [first])
     #expect(!alone.isCovered && alone.known == at(30))
     // The entries that were applied before the stop may be in the next file.
@@ -139,34 +129,29 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     #expect(shared.witnesses == ["c/m1/s/\(first.entries[0].name)"] && shared.path == "c/m2/s")
   }
 
-  @Test("after everything that is known comes the last known state")
-  func after() throws {
+  @Test func `after everything that is known comes the last known state`() throws {
     let found = try plan(5_000, [first, second])
     #expect(found.path == "c/m1/s" && !found.isCovered && found.known == at(100))
     #expect(found.entries.count == 3)
     #expect(try RestorePlan(.newest, in: [second, first]).path == "c/m1/s")
   }
 
-  @Test(
-    "a member whose clock was ahead does not have the newest state",
-    arguments: [RestoreMoment.newest, .time(at(95).nanoseconds), .time(at(200).nanoseconds)])
-  func wrongClock(moment: RestoreMoment) throws {
+  @Test(arguments: [RestoreMoment.newest, .time(at(95).nanoseconds), .time(at(200).nanoseconds)])
+  func `a member whose clock was ahead does not have the newest state`(moment: RestoreMoment) throws {
     let ahead = BackupChain(path: "c/m3/s", [snapshot(5, at: 6), entries(6...12, 6...606)])
     let found = try RestorePlan(moment, in: [first, second, ahead])
     #expect(found.path == "c/m1/s")
     #expect(found.disagreements.map { $0.prefix(6) } == ["c/m3/s"])
   }
 
-  @Test("a revision is found in the chain that reaches it")
-  func revision() throws {
+  @Test func `a revision is found in the chain that reaches it`() throws {
     #expect(try RestorePlan(.revision(7), in: [first, second]).path == "c/m2/s")
     let found = try RestorePlan(.revision(40), in: [first, second])
     #expect(found.path == "c/m1/s" && found.entries.map(\.last) == [20, 30, 40])
     #expect(throws: BackupError.self) { try RestorePlan(.revision(41), in: [first, second]) }
   }
 
-  @Test("what cannot be restored is refused with the reason")
-  func refused() throws {
+  @Test func `what cannot be restored is refused with the reason`() throws {
     #expect(throws: BackupError("there are no backups")) { try plan(5, []) }
     #expect(throws: BackupError("the oldest moment in the backups is 1970-01-01T00:00:06.000Z")) {
       try plan(5, [first, second])

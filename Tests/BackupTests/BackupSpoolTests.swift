@@ -53,8 +53,7 @@ func batch(_ groups: [(ClosedRange<UInt64>, wall: Int64)], followsGap: Bool = fa
     return found
   }
 
-  @Test("entries are written with their times, and files cover the time between them")
-  func write() throws {
+  @Test func `entries are written with their times, and files cover the time between them`() throws {
     let spool = try spool()
     try spool.add(batch([(1...3, 10), (4...4, 12)], followsGap: true))
     let first = try #require(try spool.close(at: 15 * second))
@@ -69,8 +68,7 @@ func batch(_ groups: [(ClosedRange<UInt64>, wall: Int64)], followsGap: Bool = fa
     #expect(found.map(\.index) == [1, 2, 3, 4] && found.map(\.wall) == [10, 10, 10, 12])
   }
 
-  @Test("every changed byte is found")
-  func damage() throws {
+  @Test func `every changed byte is found`() throws {
     let spool = try spool()
     try spool.add(batch([(1...3, 10), (4...4, 12)]))
     let file = try #require(try spool.close(at: 15 * second))
@@ -87,8 +85,7 @@ func batch(_ groups: [(ClosedRange<UInt64>, wall: Int64)], followsGap: Bool = fa
     try file.checkLog(source)
   }
 
-  @Test("a killed process continues where it stopped, and what comes again counts as of then")
-  func killed() throws {
+  @Test func `a killed process continues where it stopped, and what comes again counts as of then`() throws {
     var spool: BackupSpool? = try spool()
     try spool?.add(batch([(1...3, 10), (4...4, 12)]))
     let directory = try #require(spool?.directory)
@@ -109,8 +106,7 @@ func batch(_ groups: [(ClosedRange<UInt64>, wall: Int64)], followsGap: Bool = fa
     #expect(found.map(\.index) == [5, 6, 7, 8] && found.map(\.wall) == [12, 12, 100, 100])
   }
 
-  @Test("missing entries begin another file, and a clock that goes back changes no order")
-  func gap() throws {
+  @Test func `missing entries begin another file, and a clock that goes back changes no order`() throws {
     let spool = try spool()
     try spool.add(batch([(1...3, 10)]))
     try spool.add(batch([(7...8, 5)]))

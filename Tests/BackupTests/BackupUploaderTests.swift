@@ -77,8 +77,7 @@ private final class MemoryTarget: BackupTarget {
       v2: V2TreeCopy(keyCount: 0, tree: "{}".bytes), now: seconds(time))
   }
 
-  @Test("a target that was away gets everything, once")
-  func away() throws {
+  @Test func `a target that was away gets everything, once`() throws {
     let uploader = uploader()
     target.failure = BackupError("away")
     for number in UInt64(1)...4 {
@@ -94,8 +93,7 @@ private final class MemoryTarget: BackupTarget {
     #expect(target.writes == 4)
   }
 
-  @Test("with a snapshot everything counts as saved, and old files go")
-  func snapshots() throws {
+  @Test func `with a snapshot everything counts as saved, and old files go`() throws {
     let uploader = uploader()
     try add(1...5, wall: 10)
     _ = try uploader.copyEntries(now: seconds(10))
@@ -110,8 +108,7 @@ private final class MemoryTarget: BackupTarget {
     #expect(left.count == 1 && left[0].entries.isEmpty)
   }
 
-  @Test("what the target returns differently is no backup")
-  func damaged() throws {
+  @Test func `what the target returns differently is no backup`() throws {
     let uploader = uploader()
     try add(1...5, wall: 10)
     target.damages = true
@@ -122,8 +119,7 @@ private final class MemoryTarget: BackupTarget {
     #expect(target.files.count == 1)
   }
 
-  @Test("a data directory that was put back from a copy continues in another folder")
-  func putBack() throws {
+  @Test func `a data directory that was put back from a copy continues in another folder`() throws {
     try add(1...5, wall: 10)
     _ = try uploader().copyEntries(now: seconds(10))
     let later = BackupFile.entries(6...9, revision: 9, from: seconds(10), through: seconds(20))
@@ -138,8 +134,7 @@ private final class MemoryTarget: BackupTarget {
 }
 
 @Suite struct S3Tests {
-  @Test("keys are read from a file as AWS's tools write it")
-  func credentials() {
+  @Test func `keys are read from a file as AWS's tools write it`() {
     let text = """
       [default]
       aws_access_key_id = A
@@ -155,15 +150,14 @@ private final class MemoryTarget: BackupTarget {
     #expect(S3Credentials(parsing: text, profile: "third") == nil)
   }
 
-  @Test("the little XML that is needed")
-  func xml() {
+  @Test func `the little XML that is needed`() {
     let text = "<?xml version=\"1.0\"?><L><C><Key>a&amp;lt;b</Key></C><C><Key>c</Key></C><T>false</T></L>"
     #expect(XMLText.elements("C", in: text).compactMap { XMLText.value("Key", in: $0) } == ["a&lt;b", "c"])
     #expect(XMLText.value("T", in: text) == "false" && XMLText.value("U", in: text) == nil)
   }
 
-  @Test("places", arguments: ["s3://b/p/q", "s3://b", "s3://b/"])
-  func places(text: String) throws {
+  @Test(arguments: ["s3://b/p/q", "s3://b", "s3://b/"])
+  func `places`(text: String) throws {
     guard case .bucket(let location) = try BackupLocation(text) else { return #expect(Bool(false)) }
     #expect(location.bucket == "b" && location.text == (text.hasSuffix("/") ? String(text.dropLast()) : text))
     #expect(throws: BackupError.self) { try BackupLocation("s3://") }

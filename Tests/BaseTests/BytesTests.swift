@@ -2,8 +2,7 @@ import Base
 import Testing
 
 @Suite struct BytesTests {
-  @Test("hex is written in lower case and read in both, with spaces")
-  func hexadecimal() {
+  @Test func `hex is written in lower case and read in both, with spaces`() {
     let all = Bytes(0...255)
     #expect(bytes(hex: hex(all)) == all)
     #expect(bytes(hex: hex(all).uppercased()) == all)
@@ -12,14 +11,12 @@ import Testing
     for text in ["0", "0g", "é0", "0x00", "+1"] { #expect(bytes(hex: text) == nil, "\(text)") }
   }
 
-  @Test("numbers in file names have sixteen digits")
-  func sixteenDigits() {
+  @Test func `numbers in file names have sixteen digits`() {
     #expect(hex16(0) == "0000000000000000" && hex16(.max) == "ffffffffffffffff")
     #expect(hex16(0x1234_ABCD) == "000000001234abcd")
   }
 
-  @Test("keys are ordered bytewise, a prefix first, beyond ASCII too")
-  func order() {
+  @Test func `keys are ordered bytewise, a prefix first, beyond ASCII too`() {
     let row: [Bytes] = [
       [], [0], [0, 0], [0, 255], [1], [97], [97, 0], [97, 97], [98], [127], [128], [255], [255, 0],
     ]
@@ -32,8 +29,7 @@ import Testing
     }
   }
 
-  @Test("equal keys hash alike and find each other")
-  func hashing() {
+  @Test func `equal keys hash alike and find each other`() {
     var random = SeededRandom(seed: 2)
     var table: [Key: Int] = [:]
     let keys = (0..<500).map { number in
@@ -44,8 +40,7 @@ import Testing
     #expect(Key("a/b") == Key([0x61, 0x2F, 0x62]) && Key("a").hashValue == Key([0x61]).hashValue)
   }
 
-  @Test("the end of a prefix is the next key behind it")
-  func prefixEnds() {
+  @Test func `the end of a prefix is the next key behind it`() {
     #expect(RangeEnd.ofPrefix("ab".bytes) == "ac".bytes)
     #expect(RangeEnd.ofPrefix([0x61, 0xFF]) == [0x62])
     #expect(RangeEnd.ofPrefix([0xFF, 0xFF]) == RangeEnd.open)
@@ -53,26 +48,22 @@ import Testing
     #expect(RangeEnd.range(ofPrefix: []) == ([0], RangeEnd.open))
   }
 
-  @Test("a quota of 0 is the default, and a negative one is none")
-  func quota() {
+  @Test func `a quota of 0 is the default, and a negative one is none`() {
     #expect([0, -1, 7].map { backendQuota(given: $0) } == [2 << 30, nil, 7])
   }
 
-  @Test("a user's name ends at the first colon, and the password may hold more")
-  func cut() throws {
+  @Test func `a user's name ends at the first colon, and the password may hold more`() throws {
     #expect(try #require("root:a:b".cut(at: ":")) == ("root", "a:b"))
     #expect("root".cut(at: ":") == nil)
   }
 
-  @Test("paths are cleaned as Go does")
-  func cleanPaths() {
+  @Test func `paths are cleaned as Go does`() {
     for (text, clean) in [("", "/"), ("a//b/", "/a/b"), ("/a/./b/../c", "/a/c"), ("/../x", "/x"), ("//", "/")] {
       #expect(text.cleanPath == clean)
     }
   }
 
-  @Test("SHA-1 has the sums of FIPS 180")
-  func sha1() {
+  @Test func `SHA-1 has the sums of FIPS 180`() {
     #expect(hex(SHA1.digest("abc".bytes)) == "a9993e364706816aba3e25717850c26c9cd0d89d")
     #expect(hex(SHA1.digest([])) == "da39a3ee5e6b4b0d3255bfef95601890afd80709")
     #expect(
@@ -83,8 +74,7 @@ import Testing
     #expect(SHA1.prefix64("abc".bytes) == 0xA999_3E36_4706_816A)
   }
 
-  @Test("percent escapes are read leniently for gRPC and strictly for paths")
-  func percent() {
+  @Test func `percent escapes are read leniently for gRPC and strictly for paths`() {
     #expect(String(utf8: PercentEncoding.grpcMessage("a%b\né")) == "a%25b%0A%C3%A9")
     #expect(PercentEncoding.grpcMessage("plain text") == "plain text".bytes)
     #expect(PercentEncoding.lenientlyDecoded("a%zz%41%4".bytes) == "a%zzA%4".bytes)

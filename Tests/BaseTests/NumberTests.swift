@@ -2,8 +2,7 @@ import Base
 import Testing
 
 @Suite struct NumberTests {
-  @Test("equal seeds give equal rows, and the row is that of SplitMix64")
-  func random() {
+  @Test func `equal seeds give equal rows, and the row is that of SplitMix64`() {
     var (a, b) = (SeededRandom(seed: 1_234_567), SeededRandom(seed: 1_234_567))
     // The first numbers of the reference implementation for this seed.
     #expect(a.next() == 6_457_827_717_110_365_317)
@@ -15,8 +14,7 @@ import Testing
     #expect(other.next() != 6_457_827_717_110_365_317)
   }
 
-  @Test("numbers below a bound reach each of its values")
-  func below() {
+  @Test func `numbers below a bound reach each of its values`() {
     var random = SeededRandom(seed: 3)
     var seen: Set<Int> = []
     for _ in 0..<500 { seen.insert(random.below(7)) }
@@ -24,8 +22,7 @@ import Testing
     #expect(random.below(1) == 0)
   }
 
-  @Test("time spans and instants are counted in nanoseconds")
-  func time() {
+  @Test func `time spans and instants are counted in nanoseconds`() {
     #expect(TimeSpan.seconds(2) == .milliseconds(2_000) && TimeSpan.milliseconds(1) == .microseconds(1_000))
     #expect(TimeSpan.seconds(1) - .milliseconds(1) == .microseconds(999_000))
     #expect(TimeSpan.milliseconds(3) * 4 == .milliseconds(12))
@@ -37,8 +34,7 @@ import Testing
     #expect((start - later).nanoseconds == -1_000_000_000)
   }
 
-  @Test("times beyond the longest are the longest")
-  func longTimes() {
+  @Test func `times beyond the longest are the longest`() {
     let (least, most) = (TimeSpan(nanoseconds: .min), TimeSpan(nanoseconds: .max))
     #expect(
       TimeSpan.seconds(.max) == most && TimeSpan.milliseconds(.min) == least
@@ -53,14 +49,12 @@ import Testing
     #expect(Instant(nanoseconds: .max) - Instant(nanoseconds: -1) == most)
   }
 
-  @Test("revisions are ordered by their main number first")
-  func revisions() {
+  @Test func `revisions are ordered by their main number first`() {
     let row = [Revision(main: 1), Revision(main: 1, sub: 1), Revision(main: 2), Revision(main: 10, sub: 0)]
     #expect(row.reversed().sorted() == row)
   }
 
-  @Test("ids print as etcd prints them")
-  func ids() {
+  @Test func `ids print as etcd prints them`() {
     #expect(MemberID(0x8e9e_05c5_2164_694d).hex == "8e9e05c52164694d" && MemberID.none.hex == "0")
     #expect(ClusterID(0xAB).hex == "ab" && MemberID(1) < MemberID(2) && LeaseID(-1) < LeaseID.none)
   }

@@ -2,8 +2,7 @@ import Base
 import Testing
 
 @Suite struct OutputBufferTests {
-  @Test("bytes come out in the order they went in, however they are taken")
-  func order() {
+  @Test func `bytes come out in the order they went in, however they are taken`() {
     var random = SeededRandom(seed: 4)
     let buffer = OutputBuffer()
     var (put, taken) = (Bytes(), Bytes())
@@ -22,17 +21,14 @@ import Testing
     #expect(taken == put && buffer.count == buffer.unsent.count)
   }
 
-  @Test(
-    "decimal numbers have the digits of their type's ends",
-    arguments: [0, 7, -1, 10, 4_294_967_296, Int.max, Int.min])
-  func decimal(number: Int) {
+  @Test(arguments: [0, 7, -1, 10, 4_294_967_296, Int.max, Int.min])
+  func `decimal numbers have the digits of their type's ends`(number: Int) {
     let buffer = OutputBuffer()
     buffer.append(decimal: number)
     #expect(String(utf8: buffer.unsent) == String(number))
   }
 
-  @Test("bytes may be written in place, behind those that are there")
-  func inPlace() {
+  @Test func `bytes may be written in place, behind those that are there`() {
     let buffer = OutputBuffer()
     buffer.append("b" as StaticString)
     buffer.append("c" as String)

@@ -2,8 +2,7 @@ import Base
 import Testing
 
 @Suite struct SlabTests {
-  @Test("elements are found by the index they were given, and places are used again")
-  func reuse() {
+  @Test func `elements are found by the index they were given, and places are used again`() {
     var slab = Slab<String>()
     let (a, b, c) = (slab.insert("a"), slab.insert("b"), slab.insert("c"))
     #expect([a, b, c] == [0, 1, 2])
@@ -17,16 +16,14 @@ import Testing
     #expect(slab.count == 0 && slab.indices.isEmpty)
   }
 
-  @Test("indices that were never given are not there")
-  func strangers() {
+  @Test func `indices that were never given are not there`() {
     var slab = Slab<Int>()
     #expect(!slab.contains(0) && !slab.contains(-1))
     _ = slab.insert(1)
     #expect(slab.contains(0) && !slab.contains(1))
   }
 
-  @Test("it agrees with a dictionary through thousands of changes")
-  func model() {
+  @Test func `it agrees with a dictionary through thousands of changes`() {
     var random = SeededRandom(seed: 9)
     var slab = Slab<UInt64>()
     var model: [Int: UInt64] = [:]
@@ -49,8 +46,7 @@ import Testing
     for (index, element) in model { #expect(slab[index] == element) }
   }
 
-  @Test("an empty place ends the process")
-  func emptyPlace() async {
+  @Test func `an empty place ends the process`() async {
     await #expect(processExitsWith: .failure) {
       var slab = Slab<Int>()
       let index = slab.insert(1)

@@ -21,8 +21,7 @@ import Wire
     return Entry(type: .confChange, term: 3, index: index, data: change.encoded())
   }
 
-  @Test("the others are removed behind what the log holds, acknowledged or not")
-  func removal() {
+  @Test func `the others are removed behind what the log holds, acknowledged or not`() {
     let entries = [
       Entry(term: 3, index: 11), Self.entry(12, .addNode, 9), Self.entry(13, .removeNode, 2),
       Entry(term: 3, index: 14), Entry(term: 3, index: 15),
@@ -36,9 +35,11 @@ import Wire
     #expect(forced.state.commit == 17)
   }
 
-  @Test(
-    "the member of a backup, which no log knows, enters before the others go and takes its address after them")
-  func backup() throws {
+  @Test
+  func
+    `the member of a backup, which no log knows, enters before the others go and takes its address after them`()
+    throws
+  {
     let url = "http://127.0.0.1:2380"
     let forced = ForcedCluster(
       of: MemberID(7), ConfState(voters: [1, 2]), [], HardState(term: 2, vote: 0, commit: 20), peerURLs: [url])
@@ -58,8 +59,7 @@ import Wire
     #expect(others.ids == [MemberID(7)])
   }
 
-  @Test("a learner becomes a voter before the voters go")
-  func learner() {
+  @Test func `a learner becomes a voter before the voters go`() {
     let forced = ForcedCluster(
       of: MemberID(4), ConfState(voters: [1, 2], learners: [4]), [], HardState(term: 2, vote: 0, commit: 20))
     #expect(Self.changes(forced).map(\.1) == [4, 1, 2])
@@ -67,8 +67,7 @@ import Wire
     #expect(forced.appended.map(\.index) == [21, 22, 23])
   }
 
-  @Test("a member that is alone stays as it is")
-  func alone() {
+  @Test func `a member that is alone stays as it is`() {
     let forced = ForcedCluster(
       of: MemberID(1), ConfState(voters: [1]), [Entry(term: 1, index: 5)],
       HardState(term: 1, vote: 1, commit: 5))

@@ -31,8 +31,7 @@ import Wire
     return result
   }
 
-  @Test("a call is answered, also when the first endpoint is dead")
-  func failover() throws {
+  @Test func `a call is answered, also when the first endpoint is dead`() throws {
     let server = try LocalServer(loop) { exchange, path, message in
       #expect(path == "/etcdserverpb.KV/Range")
       let query = try? RangeRequest(decoding: message)
@@ -49,8 +48,7 @@ import Wire
     #expect(server.connectionCount == 1)
   }
 
-  @Test("messages beyond the client's limits are refused, requests before they are sent")
-  func messageLimits() throws {
+  @Test func `messages beyond the client's limits are refused, requests before they are sent`() throws {
     var count = 0
     let server = try LocalServer(loop) { exchange, _, _ in
       count += 1
@@ -71,8 +69,7 @@ import Wire
     #expect(count > 0)
   }
 
-  @Test("a read is repeated while a member is unavailable, a write is not")
-  func retries() throws {
+  @Test func `a read is repeated while a member is unavailable, a write is not`() throws {
     var count = 0
     let server = try LocalServer(loop) { exchange, path, _ in
       count += 1
@@ -89,8 +86,7 @@ import Wire
     #expect(count == 1 && failure.means(.noLeader))
   }
 
-  @Test("a write that a learner refuses goes on to the next endpoint")
-  func learner() throws {
+  @Test func `a write that a learner refuses goes on to the next endpoint`() throws {
     let learner = try LocalServer(loop) { exchange, _, _ in
       exchange.replyError(14, "etcdserver: rpc not supported for learner")
     }
@@ -108,8 +104,7 @@ import Wire
     #expect(failure.means(.notSupportedForLearner))
   }
 
-  @Test("clients of one balancer share its connections")
-  func shared() throws {
+  @Test func `clients of one balancer share its connections`() throws {
     let server = try LocalServer(loop) { exchange, _, _ in
       exchange.replyUnary(RangeResponse(count: 1).encoded())
     }
@@ -120,8 +115,7 @@ import Wire
     #expect(server.connectionCount == 1)
   }
 
-  @Test("a deadline ends a call that nobody answers, and one that has no connection")
-  func deadlines() throws {
+  @Test func `a deadline ends a call that nobody answers, and one that has no connection`() throws {
     let server = try LocalServer(loop) { _, _, _ in }
     for endpoint in [server.endpoint, "127.0.0.1:1"] {
       let result = call(try client([endpoint]), EtcdRPC.put, PutRequest(), within: .milliseconds(100))
@@ -130,16 +124,14 @@ import Wire
     }
   }
 
-  @Test("a request beyond two megabytes is not sent")
-  func tooLarge() throws {
+  @Test func `a request beyond two megabytes is not sent`() throws {
     let client = try client(["127.0.0.1:1"])
     let result = call(client, EtcdRPC.put, PutRequest(value: Bytes(repeating: 0, count: 3 << 20)))
     guard case .failure(let failure) = result else { return #expect(Bool(false)) }
     #expect(failure.description.contains("trying to send message larger than max (3145733 vs. 2097152)"))
   }
 
-  @Test("a token is fetched, sent, and fetched again when it is refused")
-  func tokens() throws {
+  @Test func `a token is fetched, sent, and fetched again when it is refused`() throws {
     var issued = 0
     let server = try LocalServer(loop) { exchange, path, _ in
       if path.hasSuffix("Authenticate") {
@@ -162,8 +154,9 @@ import Wire
     #expect(issued == 2)
   }
 
-  @Test("a call that users' changes overtook is made again, also by who has nothing to sign in with")
-  func overtaken() throws {
+  @Test func `a call that users' changes overtook is made again, also by who has nothing to sign in with`()
+    throws
+  {
     var count = 0
     let server = try LocalServer(loop) { exchange, _, _ in
       count += 1
@@ -176,8 +169,7 @@ import Wire
     #expect(count == 3)
   }
 
-  @Test("a watch whose token has run out is made again with another")
-  func watchWithOldToken() throws {
+  @Test func `a watch whose token has run out is made again with another`() throws {
     var issued = 0
     let server = try LocalServer(loop) { exchange, path, _ in
       if path.hasSuffix("Authenticate") {
@@ -210,8 +202,7 @@ import Wire
     #expect(news == ["1"] && issued == 2)
   }
 
-  @Test("a watch goes on behind the last event when its connection breaks")
-  func watchResumes() throws {
+  @Test func `a watch goes on behind the last event when its connection breaks`() throws {
     var starts: [Int64] = []
     let server = try LocalServer(loop) { exchange, _, message in
       guard case .createRequest(let create) = (try? WatchRequest(decoding: message))?.requestUnion else {

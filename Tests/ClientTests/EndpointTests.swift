@@ -4,8 +4,7 @@ import Testing
 @testable import Client
 
 @Suite struct EndpointTests {
-  @Test("an endpoint is read with and without a scheme")
-  func endpoints() {
+  @Test func `an endpoint is read with and without a scheme`() {
     let plain = ClientEndpoint("127.0.0.1:2379")
     #expect(plain.scheme == nil && plain.host == "127.0.0.1" && plain.port == 2379)
     let secure = ClientEndpoint("https://[::1]:2379/ignored")
@@ -19,8 +18,7 @@ import Testing
     #expect(ClientEndpoint("nowhere").port == nil)
   }
 
-  @Test("calls go round the endpoints that are ready")
-  func roundRobin() {
+  @Test func `calls go round the endpoints that are ready`() {
     var ring = EndpointRing(count: 3)
     #expect(ring.next() == nil)
     #expect(ring.takeDue(at: Instant(nanoseconds: 0)) == [0, 1, 2])
@@ -32,8 +30,7 @@ import Testing
     #expect(ring.takeDue(at: Instant(nanoseconds: 0)) == [0])
   }
 
-  @Test("an endpoint that failed is tried again after a wait that grows")
-  func waits() {
+  @Test func `an endpoint that failed is tried again after a wait that grows`() {
     var ring = EndpointRing(count: 1)
     var random = SeededRandom(seed: 7)
     var now = Instant(nanoseconds: 0)

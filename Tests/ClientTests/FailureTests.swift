@@ -5,8 +5,7 @@ import Wire
 @testable import Client
 
 @Suite struct FailureTests {
-  @Test("etcd's own texts are printed bare, others with their code, a deadline as Go's context")
-  func texts() {
+  @Test func `etcd's own texts are printed bare, others with their code, a deadline as Go's context`() {
     #expect(RPCFailure(.compacted).description == "etcdserver: mvcc: required revision has been compacted")
     let closing = RPCFailure(RPCStatus(.unavailable, "transport is closing"))
     #expect(closing.description == "rpc error: code = Unavailable desc = transport is closing")
@@ -14,8 +13,7 @@ import Wire
     #expect(late.description == "context deadline exceeded")
   }
 
-  @Test("a write is repeated only where no member was reached")
-  func policies() {
+  @Test func `a write is repeated only where no member was reached`() {
     let closing = RPCFailure(RPCStatus(.unavailable, "transport is closing"))
     #expect(RetryPolicy.repeatable.allows(closing))
     #expect(!RetryPolicy.once.allows(closing))

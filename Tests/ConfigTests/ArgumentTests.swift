@@ -4,8 +4,7 @@ import Testing
 @testable import Config
 
 @Suite struct ArgumentTests {
-  @Test("every form of a flag that Go accepts sets the value")
-  func forms() throws {
+  @Test func `every form of a flag that Go accepts sets the value`() throws {
     for words in [["-name", "a"], ["--name", "a"], ["-name=a"], ["--name=a"], ["--name", "b", "--name=a"]] {
       #expect(try settings(words).name == "a")
     }
@@ -15,51 +14,50 @@ import Testing
     #expect(try settings(["--name", "x", "--"]).name == "x")
   }
 
-  @Test(
-    "a flag that is unknown or malformed ends with code 2, Go's sentence and the usage",
-    arguments: [
-      (["--nosuch"], "flag provided but not defined: -nosuch"),
-      (["--heartbeat-interval=zz"], "invalid value \"zz\" for flag -heartbeat-interval: parse error"),
-      (["--heartbeat-interval"], "flag needs an argument: -heartbeat-interval"),
-      (
-        ["--listen-client-urls", "foo"],
-        "invalid value \"foo\" for flag -listen-client-urls: URL scheme must be http, https, unix, or unixs: foo"
-      ),
-      (["--proxy", "foo"], "invalid value \"foo\" for flag -proxy: invalid value"),
-      (
-        ["--initial-cluster-state", "foo"],
-        "invalid value \"foo\" for flag -initial-cluster-state: invalid value"
-      ),
-      (["--pre-vote=zz"], "invalid boolean value \"zz\" for -pre-vote: parse error"),
-      (["--snapshot-count", "-1"], "invalid value \"-1\" for flag -snapshot-count: parse error"),
-      (["--backend-batch-interval", "5"], "invalid value \"5\" for flag -backend-batch-interval: parse error"),
-      (["-="], "bad flag syntax: -="), (["---x"], "bad flag syntax: ---x"),
-      (
-        ["--quota-backend-bytes=99999999999999999999"],
-        "invalid value \"99999999999999999999\" for flag -quota-backend-bytes: value out of range"
-      ),
-      (
-        ["--max-concurrent-streams=5000000000"],
-        "invalid value \"5000000000\" for flag -max-concurrent-streams: strconv.ParseUint: parsing \"5000000000\": value out of range"
-      ),
-      (
-        ["--listen-peer-urls", "http://1.1.1.1"],
-        "invalid value \"http://1.1.1.1\" for flag -listen-peer-urls: URL address does not have the form \"host:port\": http://1.1.1.1"
-      ),
-      (
-        ["--cors", "foo"],
-        "invalid value \"foo\" for flag -cors: URL scheme must be http, https, unix, or unixs: foo"
-      ),
-    ])
-  func malformed(words: [String], sentence: String) throws {
+  @Test(arguments: [
+    (["--nosuch"], "flag provided but not defined: -nosuch"),
+    (["--heartbeat-interval=zz"], "invalid value \"zz\" for flag -heartbeat-interval: parse error"),
+    (["--heartbeat-interval"], "flag needs an argument: -heartbeat-interval"),
+    (
+      ["--listen-client-urls", "foo"],
+      "invalid value \"foo\" for flag -listen-client-urls: URL scheme must be http, https, unix, or unixs: foo"
+    ),
+    (["--proxy", "foo"], "invalid value \"foo\" for flag -proxy: invalid value"),
+    (
+      ["--initial-cluster-state", "foo"],
+      "invalid value \"foo\" for flag -initial-cluster-state: invalid value"
+    ),
+    (["--pre-vote=zz"], "invalid boolean value \"zz\" for -pre-vote: parse error"),
+    (["--snapshot-count", "-1"], "invalid value \"-1\" for flag -snapshot-count: parse error"),
+    (["--backend-batch-interval", "5"], "invalid value \"5\" for flag -backend-batch-interval: parse error"),
+    (["-="], "bad flag syntax: -="), (["---x"], "bad flag syntax: ---x"),
+    (
+      ["--quota-backend-bytes=99999999999999999999"],
+      "invalid value \"99999999999999999999\" for flag -quota-backend-bytes: value out of range"
+    ),
+    (
+      ["--max-concurrent-streams=5000000000"],
+      "invalid value \"5000000000\" for flag -max-concurrent-streams: strconv.ParseUint: parsing \"5000000000\": value out of range"
+    ),
+    (
+      ["--listen-peer-urls", "http://1.1.1.1"],
+      "invalid value \"http://1.1.1.1\" for flag -listen-peer-urls: URL address does not have the form \"host:port\": http://1.1.1.1"
+    ),
+    (
+      ["--cors", "foo"],
+      "invalid value \"foo\" for flag -cors: URL scheme must be http, https, unix, or unixs: foo"
+    ),
+  ])
+  func `a flag that is unknown or malformed ends with code 2, Go's sentence and the usage`(
+    words: [String], sentence: String
+  ) throws {
     let end = try ending(words)
     #expect(end.code == 2)
     #expect(end.errors.hasPrefix(sentence + "\nUsage:\n"))
     #expect(end.output.isEmpty)
   }
 
-  @Test("a stray word ends with code 1")
-  func stray() throws {
+  @Test func `a stray word ends with code 1`() throws {
     for word in ["foo", "-"] {
       let end = try ending([word])
       #expect(end.code == 1)
@@ -70,8 +68,7 @@ import Testing
     }
   }
 
-  @Test("help goes to both outputs and names every flag")
-  func help() throws {
+  @Test func `help goes to both outputs and names every flag`() throws {
     for word in ["--help", "-h", "-help"] {
       let end = try ending([word])
       #expect(end.code == 0)
@@ -80,8 +77,7 @@ import Testing
     }
   }
 
-  @Test("the version's first four lines are those clients parse, ours follows")
-  func version() throws {
+  @Test func `the version's first four lines are those clients parse, ours follows`() throws {
     let end = try ending(["--name=a", "--version"])
     let lines = end.output.split(separator: "\n")
     #expect(end.code == 0)
@@ -93,8 +89,7 @@ import Testing
     #expect(lines[4] == "etcd-swift Version: \(projectVersion)")
   }
 
-  @Test("legacy flags are taken with a warning, with or without a value")
-  func legacy() throws {
+  @Test func `legacy flags are taken with a warning, with or without a value`() throws {
     for flag in MemberFlag.ignoredFlags {
       #expect(
         try notes(["-\(flag.name)"]).contains("flag \"-\(flag.name)\" is no longer supported - ignoring."))
@@ -102,8 +97,7 @@ import Testing
     }
   }
 
-  @Test("the old --ca-file means a trusted CA that asks for certificates")
-  func oldCA() throws {
+  @Test func `the old --ca-file means a trusted CA that asks for certificates`() throws {
     let words = ["--ca-file", "ca.pem"]
     let settings = try settings(words)
     #expect(settings.clientTLS.trustedCAFile == "ca.pem")
@@ -111,8 +105,8 @@ import Testing
     #expect(try notes(words).contains { $0.contains("\"-ca-file\" is deprecated") })
   }
 
-  @Test("a flag whose function is not built stops the start and says why", arguments: MemberFlag.all)
-  func notBuilt(flag: MemberFlag) throws {
+  @Test(arguments: MemberFlag.all)
+  func `a flag whose function is not built stops the start and says why`(flag: MemberFlag) throws {
     guard case .unsupported(let reason) = flag.support else { return }
     let value =
       switch flag.flag.kind {
@@ -131,8 +125,7 @@ import Testing
     #expect(try settings(["--\(flag.name)=\(flag.defaultText)"]).name == "default")
   }
 
-  @Test("weights and trusted proxies are checked, and the message says what is expected")
-  func preferences() throws {
+  @Test func `weights and trusted proxies are checked, and the message says what is expected`() throws {
     let proxy = ["grpc-proxy", "start", "--endpoints=a:1,b:2"]
     guard case .grpcProxy(let given) = configure(ConfigInput(arguments: proxy + ["--endpoint-weights=5,1"]))
     else {
@@ -154,8 +147,7 @@ import Testing
     #expect(block.contains([10, 200, 1, 1]) && !block.contains([10, 100, 1, 1]) && !block.contains([0]))
   }
 
-  @Test("the sub-commands have flags of their own, read as pflag reads them")
-  func commands() throws {
+  @Test func `the sub-commands have flags of their own, read as pflag reads them`() throws {
     func gateway(_ words: String...) -> GatewaySettings? {
       if case .gateway(let settings) = configure(ConfigInput(arguments: ["gateway", "start"] + words)) {
         return settings
@@ -215,8 +207,7 @@ import Testing
           + "\"4294967296\": value out of range\n"))
   }
 
-  @Test("both proxies get the same features by their flags")
-  func proxyFeatures() throws {
+  @Test func `both proxies get the same features by their flags`() throws {
     let own = [
       "--proxy=on", "--proxy-namespace=n/", "--proxy-mirror=a,b", "--proxy-stale=10m", "--proxy-share",
     ]
@@ -230,8 +221,7 @@ import Testing
     #expect(try ending(["--proxy=on", "--proxy-stale=x"]).errors.contains("--proxy-stale"))
   }
 
-  @Test("numbers are read as Go reads them with base 0")
-  func numbers() throws {
+  @Test func `numbers are read as Go reads them with base 0`() throws {
     for (text, value) in [("0x10", 16), ("010", 8), ("0o10", 8), ("0b11", 3), ("1_000", 1000), ("0", 0)] {
       #expect(try settings(["--max-wals=\(text)"]).maxWALs == value)
     }

@@ -8,16 +8,14 @@ import Testing
     do throws(AuthTokenType.Failure) { return try AuthTokenType(parsing: text) } catch { return nil }
   }
 
-  @Test("kinds without keys; options behind them mean nothing")
-  func kinds() {
+  @Test func `kinds without keys; options behind them mean nothing`() {
     #expect(choice("") == AuthTokenType.none)
     #expect(choice("simple") == .simple)
     #expect(choice("simple,a=b") == .simple)
     #expect(choice("foo") == nil)
   }
 
-  @Test("a signed token's options")
-  func signed() {
+  @Test func `a signed token's options`() {
     guard case .signed(let options) = choice("jwt,pub-key=p,priv-key=s,sign-method=ES384,ttl=1h,more=1") else {
       Issue.record("not read")
       return
@@ -34,11 +32,9 @@ import Testing
     #expect(short.ttl == .seconds(300))
   }
 
-  @Test(
-    "options that mean nothing are refused",
-    arguments: [
-      "jwt", "jwt,sign-method", "jwt,a=b=c", "jwt,sign-method=none", "jwt,sign-method=RS256,sign-method=RS256",
-      "jwt,sign-method=RS256,ttl=x",
-    ])
-  func refused(text: String) { #expect(choice(text) == nil) }
+  @Test(arguments: [
+    "jwt", "jwt,sign-method", "jwt,a=b=c", "jwt,sign-method=none", "jwt,sign-method=RS256,sign-method=RS256",
+    "jwt,sign-method=RS256,ttl=x",
+  ])
+  func `options that mean nothing are refused`(text: String) { #expect(choice(text) == nil) }
 }

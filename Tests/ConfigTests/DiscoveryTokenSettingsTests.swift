@@ -8,8 +8,7 @@ import Testing
     configure(ConfigInput(arguments: ["discovery-token"] + words))
   }
 
-  @Test("size and endpoints, in either form of a flag")
-  func values() throws {
+  @Test func `size and endpoints, in either form of a flag`() throws {
     guard case .token(let plain) = outcome() else { throw Missing() }
     #expect(plain.size == 3)
     #expect(plain.endpoints == ["http://127.0.0.1:2379"])
@@ -20,13 +19,11 @@ import Testing
     #expect(settings.endpoints == ["http://10.0.0.1:2379", "https://b:1"])
   }
 
-  @Test(
-    "mistakes end with 2 and the usage",
-    arguments: [
-      ["--size", "0"], ["--size=x"], ["--size=65"], ["--size"], ["--nosuch"], ["word"], ["--endpoints="],
-      ["--endpoints", "ftp://x:1"], ["--endpoints", "http://x:1/path"], ["---size=3"],
-    ])
-  func mistakes(words: [String]) throws {
+  @Test(arguments: [
+    ["--size", "0"], ["--size=x"], ["--size=65"], ["--size"], ["--nosuch"], ["word"], ["--endpoints="],
+    ["--endpoints", "ftp://x:1"], ["--endpoints", "http://x:1/path"], ["---size=3"],
+  ])
+  func `mistakes end with 2 and the usage`(words: [String]) throws {
     guard case .exit(2, "", let errors) = configure(ConfigInput(arguments: ["discovery-token"] + words)) else {
       throw Missing()
     }

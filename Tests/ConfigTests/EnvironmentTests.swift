@@ -4,8 +4,8 @@ import Testing
 @testable import Config
 
 @Suite struct EnvironmentTests {
-  @Test("each flag has its variable", arguments: MemberFlag.all.filter { $0.support == .full })
-  func each(flag: MemberFlag) throws {
+  @Test(arguments: MemberFlag.all.filter { $0.support == .full })
+  func `each flag has its variable`(flag: MemberFlag) throws {
     let text: String
     switch flag.flag.kind {
     case .bool(let path): text = String(!Settings.defaults[keyPath: path])
@@ -24,8 +24,7 @@ import Testing
     #expect(flag.variable == "ETCD_" + flag.name.uppercased().split(separator: "-").joined(separator: "_"))
   }
 
-  @Test("a variable is used and told")
-  func used() throws {
+  @Test func `a variable is used and told`() throws {
     let environment = ["PATH=/bin", "ETCD_NAME=m1", "ETCD_HEARTBEAT_INTERVAL=50", "ETCD_BCRYPT_COST=5"]
     let settings = try settings([], environment: environment)
     #expect(settings.name == "m1")
@@ -37,15 +36,13 @@ import Testing
         "recognized and used environment variable ETCD_NAME=m1"))
   }
 
-  @Test("an empty variable counts as not given; an unknown one is named")
-  func emptyAndUnknown() throws {
+  @Test func `an empty variable counts as not given; an unknown one is named`() throws {
     #expect(try settings([], environment: ["ETCD_NAME="]).name == "default")
     #expect(
       try notes([], environment: ["ETCD_FOO=1"]).contains("unrecognized environment variable ETCD_FOO=1"))
   }
 
-  @Test("flag and variable together are fatal, even where the variable is empty")
-  func conflict() throws {
+  @Test func `flag and variable together are fatal, even where the variable is empty`() throws {
     for variable in ["ETCD_NAME=a", "ETCD_NAME="] {
       let end = try ending(["--name", "b"], environment: [variable])
       #expect(end.code == 1)
@@ -56,8 +53,7 @@ import Testing
     }
   }
 
-  @Test("a bad value names the variable, after all variables were looked at")
-  func badValue() throws {
+  @Test func `a bad value names the variable, after all variables were looked at`() throws {
     let end = try ending(
       [], environment: ["ETCD_HEARTBEAT_INTERVAL=zz", "ETCD_ELECTION_TIMEOUT=yy", "ETCD_FOO=1"])
     #expect(
@@ -67,8 +63,7 @@ import Testing
       ])
   }
 
-  @Test("legacy flags have variables too")
-  func legacy() throws {
+  @Test func `legacy flags have variables too`() throws {
     #expect(
       try notes([], environment: ["ETCD_SNAPSHOT=true"]).contains(
         "flag \"-snapshot\" is no longer supported - ignoring."))

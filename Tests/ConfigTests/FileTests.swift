@@ -6,50 +6,48 @@ import Testing
 private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal "
 
 @Suite struct FileTests {
-  @Test(
-    "a value of the wrong kind is refused in the words of Go's decoder",
-    arguments: [
-      ("heartbeat-interval: zz", "string into Go struct field configYAML.heartbeat-interval of type uint"),
-      ("heartbeat-interval: 1.5", "number 1.5 into Go struct field configYAML.heartbeat-interval of type uint"),
-      ("heartbeat-interval: -5", "number -5 into Go struct field configYAML.heartbeat-interval of type uint"),
-      ("heartbeat-interval: true", "bool into Go struct field configYAML.heartbeat-interval of type uint"),
-      (
-        "grpc-keepalive-timeout: 5s",
-        "string into Go struct field configYAML.grpc-keepalive-timeout of type time.Duration"
-      ),
-      (
-        "auto-compaction-retention: 1",
-        "number into Go struct field configYAML.auto-compaction-retention of type string"
-      ),
-      ("name: [a]", "array into Go struct field configYAML.name of type string"),
-      ("name: {a: b}", "object into Go struct field configYAML.name of type string"),
-      ("name: on", "bool into Go struct field configYAML.name of type string"),
-      ("log-outputs: stderr", "string into Go struct field configYAML.log-outputs of type []string"),
-      (
-        "client-transport-security: 5",
-        "number into Go struct field configYAML.client-transport-security of type embed.securityConfig"
-      ),
-      (
-        "client-transport-security:\n  client-cert-auth: zz",
-        "string into Go struct field securityConfig.client-transport-security.client-cert-auth of type bool"
-      ),
-      (
-        "client-transport-security:\n  cert-file: 5",
-        "number into Go struct field securityConfig.client-transport-security.cert-file of type string"
-      ),
-      ("proxy-failure-wait: zz", "string into Go struct field configProxy.proxy-failure-wait of type uint"),
-      (
-        "max-concurrent-streams: 5000000000",
-        "number 5000000000 into Go struct field configYAML.max-concurrent-streams of type uint32"
-      ),
-      (
-        "quota-backend-bytes: 99999999999999999999",
-        "number 100000000000000000000 into Go struct field configYAML.quota-backend-bytes of type int64"
-      ),
-      ("foo", "string into Go value of type embed.configYAML"),
-      ("name: [a]\ncors: 5", "number into Go struct field configYAML.cors of type string"),
-    ])
-  func types(file: String, text: String) throws {
+  @Test(arguments: [
+    ("heartbeat-interval: zz", "string into Go struct field configYAML.heartbeat-interval of type uint"),
+    ("heartbeat-interval: 1.5", "number 1.5 into Go struct field configYAML.heartbeat-interval of type uint"),
+    ("heartbeat-interval: -5", "number -5 into Go struct field configYAML.heartbeat-interval of type uint"),
+    ("heartbeat-interval: true", "bool into Go struct field configYAML.heartbeat-interval of type uint"),
+    (
+      "grpc-keepalive-timeout: 5s",
+      "string into Go struct field configYAML.grpc-keepalive-timeout of type time.Duration"
+    ),
+    (
+      "auto-compaction-retention: 1",
+      "number into Go struct field configYAML.auto-compaction-retention of type string"
+    ),
+    ("name: [a]", "array into Go struct field configYAML.name of type string"),
+    ("name: {a: b}", "object into Go struct field configYAML.name of type string"),
+    ("name: on", "bool into Go struct field configYAML.name of type string"),
+    ("log-outputs: stderr", "string into Go struct field configYAML.log-outputs of type []string"),
+    (
+      "client-transport-security: 5",
+      "number into Go struct field configYAML.client-transport-security of type embed.securityConfig"
+    ),
+    (
+      "client-transport-security:\n  client-cert-auth: zz",
+      "string into Go struct field securityConfig.client-transport-security.client-cert-auth of type bool"
+    ),
+    (
+      "client-transport-security:\n  cert-file: 5",
+      "number into Go struct field securityConfig.client-transport-security.cert-file of type string"
+    ),
+    ("proxy-failure-wait: zz", "string into Go struct field configProxy.proxy-failure-wait of type uint"),
+    (
+      "max-concurrent-streams: 5000000000",
+      "number 5000000000 into Go struct field configYAML.max-concurrent-streams of type uint32"
+    ),
+    (
+      "quota-backend-bytes: 99999999999999999999",
+      "number 100000000000000000000 into Go struct field configYAML.quota-backend-bytes of type int64"
+    ),
+    ("foo", "string into Go value of type embed.configYAML"),
+    ("name: [a]\ncors: 5", "number into Go struct field configYAML.cors of type string"),
+  ])
+  func `a value of the wrong kind is refused in the words of Go's decoder`(file: String, text: String) throws {
     let end = try ending(["--config-file", "f.yml"], file: file)
     #expect(end.code == 1)
     #expect(
@@ -59,17 +57,15 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
       ])
   }
 
-  @Test(
-    "broken YAML is told with libyaml's words and Go's line numbers",
-    arguments: [
-      ("a: [b\n", "line 1: did not find expected ',' or ']'"),
-      ("name: a\n b: c\n", "line 2: mapping values are not allowed in this context"),
-      ("\tname: a\n", "found character that cannot start any token"),
-      ("{\"name\": 3", "line 1: did not find expected ',' or '}'"),
-      ("name: \"a", "found unexpected end of stream"),
-      ("name: *x\n", "unknown anchor 'x' referenced"),
-    ])
-  func syntax(file: String, text: String) throws {
+  @Test(arguments: [
+    ("a: [b\n", "line 1: did not find expected ',' or ']'"),
+    ("name: a\n b: c\n", "line 2: mapping values are not allowed in this context"),
+    ("\tname: a\n", "found character that cannot start any token"),
+    ("{\"name\": 3", "line 1: did not find expected ',' or '}'"),
+    ("name: \"a", "found unexpected end of stream"),
+    ("name: *x\n", "unknown anchor 'x' referenced"),
+  ])
+  func `broken YAML is told with libyaml's words and Go's line numbers`(file: String, text: String) throws {
     let end = try ending(["--config-file", "f.yml"], file: file)
     #expect(
       end.lines.last
@@ -77,28 +73,25 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     )
   }
 
-  @Test(
-    "bad URLs and choices are told as the original tells them",
-    arguments: [
-      (
-        "listen-client-urls: foo",
-        "unexpected error setting up listen-client-urls: URL scheme must be http, https, unix, or unixs: foo"
-      ),
-      (
-        "advertise-client-urls: foo",
-        "unexpected error setting up advertise-peer-urls: URL scheme must be http, https, unix, or unixs: foo"
-      ),
-      ("proxy: zz", "I | unexpected error setting up proxyFlag: invalid value"),
-      ("discovery-fallback: foo", "I | unexpected error setting up discovery-fallback flag: invalid value"),
-    ])
-  func choices(file: String, text: String) throws {
+  @Test(arguments: [
+    (
+      "listen-client-urls: foo",
+      "unexpected error setting up listen-client-urls: URL scheme must be http, https, unix, or unixs: foo"
+    ),
+    (
+      "advertise-client-urls: foo",
+      "unexpected error setting up advertise-peer-urls: URL scheme must be http, https, unix, or unixs: foo"
+    ),
+    ("proxy: zz", "I | unexpected error setting up proxyFlag: invalid value"),
+    ("discovery-fallback: foo", "I | unexpected error setting up discovery-fallback flag: invalid value"),
+  ])
+  func `bad URLs and choices are told as the original tells them`(file: String, text: String) throws {
     let end = try ending(["--config-file", "f.yml"], file: file)
     #expect(end.code == 1)
     #expect(end.lines == [text])
   }
 
-  @Test("keys match whatever their case, null keeps the default, the last of equal keys counts")
-  func keys() throws {
+  @Test func `keys match whatever their case, null keeps the default, the last of equal keys counts`() throws {
     let read = try settings(
       ["--config-file", "f"],
       file: "NAME: a\nname: b\nheartbeat-interval: null\ndata-dir:\nPre-Vote: no\nbackend-batch-limit: 1e3\n")
@@ -111,16 +104,14 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(read.enableGateway)
   }
 
-  @Test("JSON is YAML; an empty file leaves every default")
-  func json() throws {
+  @Test func `JSON is YAML; an empty file leaves every default`() throws {
     #expect(try settings(["--config-file", "f"], file: "{\"name\":\"x\",\"max-wals\":3}").maxWALs == 3)
     #expect(try settings(["--config-file", "f"], file: "").name == "default")
     #expect(try settings(["--config-file", "f"], file: "log-outputs: []").logOutputs == ["default"])
     #expect(try settings(["--config-file", "f"], file: "# nothing\n").name == "default")
   }
 
-  @Test("with a file, flags and variables are ignored, and each is named")
-  func fileWins() throws {
+  @Test func `with a file, flags and variables are ignored, and each is named`() throws {
     let said = try notes(
       ["--config-file", "f", "--name", "x"], environment: ["ETCD_NAME=y", "ETCD_MAX_WALS=7"],
       file: "name: z")
@@ -132,8 +123,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(read.origin(of: "config-file") == .environment("ETCD_CONFIG_FILE"))
   }
 
-  @Test("unknown keys and TLS keys at the top are named in a warning")
-  func strangers() throws {
+  @Test func `unknown keys and TLS keys at the top are named in a warning`() throws {
     let said = try notes(
       ["--config-file", "f"],
       file: "foo: 1\ncert-file: a\nconfig-file: b\nclient-transport-security:\n  bar: 2\n")
@@ -147,8 +137,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
       said.contains("unknown key \"bar\" under client-transport-security in the configuration file is ignored"))
   }
 
-  @Test("both TLS maps reach their files")
-  func tls() throws {
+  @Test func `both TLS maps reach their files`() throws {
     let read = try settings(
       ["--config-file", "f"],
       file: """
@@ -170,8 +159,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(peers.peerTLS.isAutomatic)
   }
 
-  @Test("a file with every key of etcd's own sample loads")
-  func sample() throws {
+  @Test func `a file with every key of etcd's own sample loads`() throws {
     let read = try settings(["--config-file", "etcd.conf.yml"], file: upstreamKeys)
     #expect(read.logFormat == .zap)
     #expect(read.logLevel == .debug)
@@ -182,8 +170,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(read.initialCluster == "default=http://localhost:2380")
   }
 
-  @Test("merging maps cannot grow without bound")
-  func bomb() throws {
+  @Test func `merging maps cannot grow without bound`() throws {
     var file = "a0: &a0 {x: 1, y: 2}\n"
     for step in 1...30 { file += "a\(step): &a\(step) {<<: *a\(step - 1), <<: *a\(step - 1)}\n" }
     #expect(try ending(["--config-file", "f"], file: file).errors.contains("has more than 10000 keys"))

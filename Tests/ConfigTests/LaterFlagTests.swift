@@ -6,13 +6,11 @@ import Testing
 /// Flags of etcd 3.5 and 3.6.
 @Suite struct LaterFlagTests {
   /// The command of the static pod that `kubeadm` writes, for 3.5 and for 3.6.
-  @Test(
-    "the command line that kubeadm writes for etcd starts as it is",
-    arguments: [
-      ["--experimental-initial-corrupt-check=true", "--experimental-watch-progress-notify-interval=5s"],
-      ["--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"],
-    ])
-  func kubeadm(versioned: [String]) throws {
+  @Test(arguments: [
+    ["--experimental-initial-corrupt-check=true", "--experimental-watch-progress-notify-interval=5s"],
+    ["--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"],
+  ])
+  func `the command line that kubeadm writes for etcd starts as it is`(versioned: [String]) throws {
     let words =
       [
         "--advertise-client-urls=https://192.168.1.10:2379", "--cert-file=/etc/kubernetes/pki/etcd/server.crt",
@@ -34,23 +32,21 @@ import Testing
   }
 
   /// As etcd 3.6.14: etcdmain/help.go. `Tests/Conformance/operations/flags.py` compares with the program itself for 3.5.
-  @Test(
-    "flags that are new in 3.6 have its defaults",
-    arguments: [
-      "memory-mlock=false", "feature-gates=", "discovery-token=", "discovery-endpoints=",
-      "discovery-dial-timeout=2s",
-      "discovery-request-timeout=5s", "discovery-keepalive-time=2s", "discovery-keepalive-timeout=6s",
-      "discovery-insecure-transport=true", "discovery-insecure-skip-tls-verify=false", "discovery-cert=",
-      "discovery-key=", "discovery-cacert=", "discovery-user=", "discovery-password=", "log-format=json",
-      "warning-unary-request-duration=300ms", "enable-distributed-tracing=false",
-      "distributed-tracing-address=localhost:4317", "distributed-tracing-service-name=etcd",
-      "distributed-tracing-instance-id=", "distributed-tracing-sampling-rate=0", "corrupt-check-time=0s",
-      "compact-hash-check-time=1m", "peer-skip-client-san-verification=false",
-      "watch-progress-notify-interval=10m",
-      "warning-apply-duration=100ms", "bootstrap-defrag-threshold-megabytes=0", "max-learners=1",
-      "downgrade-check-time=5s", "snapshot-catchup-entries=5000",
-    ])
-  func new(flag text: String) throws {
+  @Test(arguments: [
+    "memory-mlock=false", "feature-gates=", "discovery-token=", "discovery-endpoints=",
+    "discovery-dial-timeout=2s",
+    "discovery-request-timeout=5s", "discovery-keepalive-time=2s", "discovery-keepalive-timeout=6s",
+    "discovery-insecure-transport=true", "discovery-insecure-skip-tls-verify=false", "discovery-cert=",
+    "discovery-key=", "discovery-cacert=", "discovery-user=", "discovery-password=", "log-format=json",
+    "warning-unary-request-duration=300ms", "enable-distributed-tracing=false",
+    "distributed-tracing-address=localhost:4317", "distributed-tracing-service-name=etcd",
+    "distributed-tracing-instance-id=", "distributed-tracing-sampling-rate=0", "corrupt-check-time=0s",
+    "compact-hash-check-time=1m", "peer-skip-client-san-verification=false",
+    "watch-progress-notify-interval=10m",
+    "warning-apply-duration=100ms", "bootstrap-defrag-threshold-megabytes=0", "max-learners=1",
+    "downgrade-check-time=5s", "snapshot-catchup-entries=5000",
+  ])
+  func `flags that are new in 3.6 have its defaults`(flag text: String) throws {
     let parts = text.split(separator: "=", omittingEmptySubsequences: false).map(String.init)
     let flag = try #require(MemberFlag.named(parts[0]))
     var read = Settings.defaults
@@ -58,8 +54,8 @@ import Testing
     #expect(flag.flag.text(of: read) == flag.flag.text(of: .defaults))
   }
 
-  @Test("a flag that lost its prefix works by both names, everywhere", arguments: MemberFlag.all)
-  func secondName(flag: MemberFlag) throws {
+  @Test(arguments: MemberFlag.all)
+  func `a flag that lost its prefix works by both names, everywhere`(flag: MemberFlag) throws {
     guard let name = flag.nameSince36 else { return }
     if case .unsupported = flag.support { return }
     let text: String
@@ -81,16 +77,14 @@ import Testing
     }
   }
 
-  @Test("of two names in variables or a file, the one of 3.6 counts")
-  func bothNames() throws {
+  @Test func `of two names in variables or a file, the one of 3.6 counts`() throws {
     let environment = ["ETCD_CORRUPT_CHECK_TIME=2s", "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=1s"]
     #expect(try settings([], environment: environment).corruptCheckTime == .seconds(2))
     let file = "corrupt-check-time: 2000000000\nexperimental-corrupt-check-time: 1000000000\n"
     #expect(try settings(["--config-file=f"], file: file).corruptCheckTime == .seconds(2))
   }
 
-  @Test("ports for HTTP alone are other ports than those for gRPC, and need a member")
-  func httpPorts() throws {
+  @Test func `ports for HTTP alone are other ports than those for gRPC, and need a member`() throws {
     let words = ["--listen-client-http-urls=http://127.0.0.1:2382"]
     #expect(try settings(words).listenClientHTTPURLs.map(\.authority) == ["127.0.0.1:2382"])
     #expect(try ending(words + ["--proxy=on"]).errors.contains("cannot be used with --proxy"))
@@ -100,16 +94,14 @@ import Testing
     #expect(try ending(words + shared).errors.contains("on the same url http://127.0.0.1:2382"))
   }
 
-  @Test("a log format selects the logger that has it")
-  func logFormat() throws {
+  @Test func `a log format selects the logger that has it`() throws {
     #expect(try settings(["--log-format=console"]).logFormat == .zap)
     #expect(try settings(["--log-format=json", "--logger=capnslog"]).logFormat == .capnslog)
     let end = try ending(["--log-format=console", "--logger=capnslog"])
     #expect(end.errors.contains("--log-format=console needs --logger=zap"))
   }
 
-  @Test("a feature gate switches the setting that it stands for")
-  func gates() throws {
+  @Test func `a feature gate switches the setting that it stands for`() throws {
     let read = try settings(["--feature-gates", "LeaseCheckpoint=true, LeaseCheckpointPersist=1"])
     #expect(read.leaseCheckpoint && read.leaseCheckpointPersist && !read.initialCorruptCheck)
     #expect(read.origin(of: "experimental-enable-lease-checkpoint") == .derived("--feature-gates"))
@@ -120,47 +112,44 @@ import Testing
     _ = try settings(["--feature-gates=AllAlpha=false,CompactHashCheck=false,AllBeta=true"])
   }
 
-  @Test(
-    "a feature gate that is unknown, malformed or not there is refused by name",
-    arguments: [
-      ("Nosuch=true", "unrecognized feature gate: Nosuch"),
-      ("InitialCorruptCheck", "missing bool value for InitialCorruptCheck"),
-      (
-        "InitialCorruptCheck=yes",
-        "invalid value of InitialCorruptCheck=yes, err: strconv.ParseBool: parsing \"yes\": invalid syntax"
-      ),
-      (
-        "TxnModeWriteWithSharedBuffer=false",
-        "feature gate TxnModeWriteWithSharedBuffer cannot be false: the member does not have it"
-      ),
-      (
-        "AllBeta=false",
-        "feature gate TxnModeWriteWithSharedBuffer cannot be false: the member does not have it"
-      ),
-    ])
-  func refusedGates(text: String, reason: String) throws {
+  @Test(arguments: [
+    ("Nosuch=true", "unrecognized feature gate: Nosuch"),
+    ("InitialCorruptCheck", "missing bool value for InitialCorruptCheck"),
+    (
+      "InitialCorruptCheck=yes",
+      "invalid value of InitialCorruptCheck=yes, err: strconv.ParseBool: parsing \"yes\": invalid syntax"
+    ),
+    (
+      "TxnModeWriteWithSharedBuffer=false",
+      "feature gate TxnModeWriteWithSharedBuffer cannot be false: the member does not have it"
+    ),
+    (
+      "AllBeta=false",
+      "feature gate TxnModeWriteWithSharedBuffer cannot be false: the member does not have it"
+    ),
+  ])
+  func `a feature gate that is unknown, malformed or not there is refused by name`(text: String, reason: String)
+    throws
+  {
     let end = try ending(["--feature-gates=\(text)"])
     #expect(end.code == 2)
     #expect(end.errors.hasPrefix("invalid value \(goQuoted(text)) for flag -feature-gates: \(reason)\nUsage:"))
   }
 
-  @Test("a gate makes the member call others from the address that it advertises")
-  func localAddress() throws {
+  @Test func `a gate makes the member call others from the address that it advertises`() throws {
     let urls = "http://localhost:1,http://127.0.0.1:2,http://10.0.0.7:2380,http://h:3"
     let words = ["--initial-advertise-peer-urls=\(urls)"]
     #expect(try settings(words).peerSource == nil)
     #expect(try settings(words + ["--feature-gates=SetMemberLocalAddr=true"]).peerSource == "10.0.0.7")
   }
 
-  @Test("a gate and its flag exclude each other")
-  func gateAndFlag() throws {
+  @Test func `a gate and its flag exclude each other`() throws {
     let end = try ending(["--feature-gates=InitialCorruptCheck=true", "--initial-corrupt-check"])
     #expect(end.code == 1)
     #expect(end.errors.contains("cannot specify both flags: --experimental-initial-corrupt-check="))
   }
 
-  @Test("old log files are rotated by lumberjack's settings, and mistakes in them are named")
-  func logRotation() throws {
+  @Test func `old log files are rotated by lumberjack's settings, and mistakes in them are named`() throws {
     let words = ["--log-outputs=/var/log/etcd.log", "--enable-log-rotation"]
     let read = try settings(words)
     #expect(read.logFormat == .zap)
@@ -186,8 +175,7 @@ import Testing
     #expect(try ending(["--enable-log-rotation", "--log-outputs=a,b"]).errors.contains(single))
   }
 
-  @Test("a later stage of v2's deprecation switches the v2 API off, and excludes --enable-v2")
-  func v2Deprecation() throws {
+  @Test func `a later stage of v2's deprecation switches the v2 API off, and excludes --enable-v2`() throws {
     #expect(try settings([]).enableV2)
     let read = try settings(["--v2-deprecation=write-only"])
     #expect(!read.enableV2 && read.v2Stage.refusesKeys)
@@ -197,16 +185,14 @@ import Testing
     #expect(try ending(["--v2-deprecation=soon"]).code == 2)
   }
 
-  @Test("links to other members may be silent for five seconds at least")
-  func peerTimeouts() throws {
+  @Test func `links to other members may be silent for five seconds at least`() throws {
     let words = ["--raft-read-timeout=1s", "--raft-write-timeout=20s"]
     let read = try settings(words)
     #expect(read.peerReadTimeout == .seconds(5) && read.peerWriteTimeout == .seconds(20))
     #expect(try notes(words).contains("raft-read-timeout increased to minimum value: 5s"))
   }
 
-  @Test("a certificate for outgoing connections needs its key")
-  func outgoingPairs() throws {
+  @Test func `a certificate for outgoing connections needs its key`() throws {
     for side in ["client", "peer-client"] {
       let end = try ending(["--\(side)-cert-file=a.pem"])
       #expect(end.code == 1)
@@ -216,8 +202,9 @@ import Testing
     }
   }
 
-  @Test("several names may be allowed, in flags and in a file, where 3.4 has a text and 3.5 a list")
-  func allowedNames() throws {
+  @Test func `several names may be allowed, in flags and in a file, where 3.4 has a text and 3.5 a list`()
+    throws
+  {
     #expect(try settings(["--peer-cert-allowed-cn=a,b"]).peerTLS.allowedCommonNames == ["a", "b"])
     for value in ["a,b", "[a, b]"] {
       let file = "peer-transport-security:\n  allowed-cn: \(value)\n  allowed-hostname:\n"
@@ -229,16 +216,14 @@ import Testing
 
   private let registry = ["--discovery-token=t", "--discovery-endpoints=http://b:2379,http://a:2379"]
 
-  @Test("a token in another cluster replaces --initial-cluster")
-  func registrySettings() throws {
+  @Test func `a token in another cluster replaces --initial-cluster`() throws {
     let read = try settings(registry)
     #expect(read.initialCluster.isEmpty && read.usesToken)
     #expect(read.registry.endpoints == ["http://b:2379", "http://a:2379"])
     #expect(read.registry.requestTimeout == .seconds(5) && read.registry.isInsecure)
   }
 
-  @Test("the settings of a token stand in the file as in 3.6")
-  func registryFile() throws {
+  @Test func `the settings of a token stand in the file as in 3.6`() throws {
     let file = """
       discovery-config:
         token: t
@@ -260,23 +245,21 @@ import Testing
     #expect(try notes(["--config-file=f"], file: file).contains { $0.contains("\"client.other\"") })
   }
 
-  @Test(
-    "settings of a token that contradict each other are refused",
-    arguments: [
-      (["--discovery-token=t"], "both --discovery-token and --discovery-endpoints must be set"),
-      (["--discovery-endpoints=http://a:1"], "both --discovery-token and --discovery-endpoints must be set"),
-      (["--discovery-token=t", "--discovery-endpoints=http://a:1,"], "must not contain empty endpoints"),
-      (["--discovery-token=a/../b", "--discovery-endpoints=http://a:1"], "cannot be used"),
-      (
-        ["--discovery-token=t", "--discovery-proxy=p"],
-        "both v2 discovery settings (discovery, discovery-proxy)"
-      ),
-      (
-        ["--discovery-token=t", "--discovery-endpoints=http://a:1", "--initial-cluster=a=http://a:1"],
-        "\"discovery-endpoints\" or \"discovery-srv\""
-      ),
-    ])
-  func refusedRegistry(words: [String], reason: String) throws {
+  @Test(arguments: [
+    (["--discovery-token=t"], "both --discovery-token and --discovery-endpoints must be set"),
+    (["--discovery-endpoints=http://a:1"], "both --discovery-token and --discovery-endpoints must be set"),
+    (["--discovery-token=t", "--discovery-endpoints=http://a:1,"], "must not contain empty endpoints"),
+    (["--discovery-token=a/../b", "--discovery-endpoints=http://a:1"], "cannot be used"),
+    (
+      ["--discovery-token=t", "--discovery-proxy=p"],
+      "both v2 discovery settings (discovery, discovery-proxy)"
+    ),
+    (
+      ["--discovery-token=t", "--discovery-endpoints=http://a:1", "--initial-cluster=a=http://a:1"],
+      "\"discovery-endpoints\" or \"discovery-srv\""
+    ),
+  ])
+  func `settings of a token that contradict each other are refused`(words: [String], reason: String) throws {
     let end = try ending(words)
     #expect(end.code == 1)
     #expect(end.errors.contains(reason), "\(end.errors)")

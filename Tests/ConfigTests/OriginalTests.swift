@@ -17,7 +17,6 @@ struct OriginalTests {
   }
 
   @Test(
-    "mistakes on the command line",
     arguments: [
       ["--nosuch"], ["--nosuch=1"], ["-="], ["---x"], ["foo"], ["--name", "a", "foo"], ["-"],
       ["--name"],
@@ -59,10 +58,9 @@ struct OriginalTests {
       ],
       ["-v", "--snapshot", "--nosuch"],
     ] as [[String]])
-  func arguments(words: [String]) throws { try compare(Mistake(arguments: words)) }
+  func `mistakes on the command line`(words: [String]) throws { try compare(Mistake(arguments: words)) }
 
   @Test(
-    "mistakes in variables",
     arguments: [
       ["ETCD_HEARTBEAT_INTERVAL=zz"], ["ETCD_LISTEN_CLIENT_URLS=foo"], ["ETCD_PRE_VOTE=x"],
       ["ETCD_PROXY=x"], ["ETCD_HEARTBEAT_INTERVAL=0"],
@@ -70,46 +68,43 @@ struct OriginalTests {
       ["ETCD_MAX_CONCURRENT_STREAMS=z"], ["ETCD_CONFIG_FILE=nofile"],
       ["ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:3"],
     ] as [[String]])
-  func variables(environment: [String]) throws { try compare(Mistake(environment: environment)) }
+  func `mistakes in variables`(environment: [String]) throws { try compare(Mistake(environment: environment)) }
 
-  @Test("flag and variable together", arguments: ["ETCD_NAME=a", "ETCD_NAME="])
-  func conflict(variable: String) throws {
+  @Test(arguments: ["ETCD_NAME=a", "ETCD_NAME="])
+  func `flag and variable together`(variable: String) throws {
     try compare(Mistake(arguments: ["--name=b"], environment: [variable]))
   }
 
-  @Test(
-    "mistakes in a file",
-    arguments: [
-      "heartbeat-interval: zz", "heartbeat-interval: 1.5", "heartbeat-interval: -5", "heartbeat-interval: [1]",
-      "heartbeat-interval: 1e30", "heartbeat-interval: 0", "heartbeat-interval: 0b11\nelection-timeout: 1",
-      "heartbeat-interval: '5'",
-      "grpc-keepalive-timeout: 5s", "grpc-keepalive-timeout: 1.5", "auto-compaction-retention: 1", "name: [a]",
-      "name: {a: b}", "name: 1.50", "name: 2001-01-01T", "name: on", "name: .5", "log-outputs: stderr",
-      "log-outputs: [1]",
-      "log-outputs: [a.log]", "client-transport-security: 5",
-      "client-transport-security: [a]",
-      "client-transport-security:\n  client-cert-auth: zz", "client-transport-security:\n  cert-file: 5",
-      "peer-transport-security:\n  auto-tls: 1", "proxy-failure-wait: zz", "proxy: zz", "proxy: 5",
-      "discovery-fallback: foo", "initial-cluster-state: foo", "cipher-suites: a", "cipher-suites: [a]",
-      "max-concurrent-streams: 5000000000", "quota-backend-bytes: 99999999999999999999", "pre-vote: 1",
-      "listen-client-urls: foo", "listen-peer-urls: foo", "advertise-client-urls: foo",
-      "listen-metrics-urls: foo",
-      "initial-advertise-peer-urls: foo", "a: [b\n", "name: a\n b: c\n", "\tname: a\n", "{\"name\": 3",
-      "{\"name\": 3}",
-      "name: \"a", "name: *x\n", "foo\n", "5\n", "name: 'a\nb: c\n", "a:\n  b\n c: d\n", "%YAML 9\n---\na: b\n",
-      "name: [a\nfoo: b\n",
-      "name: !!str 5\nheartbeat-interval: 0", "name: !!int a", "name: a: b", "- a\n- b: c\n d",
-      "cors: 5\nname: [a]", "Name: [a]", "NAME: [a]",
-      "listen-client-urls: http://example.com:1", "discovery: http://x\ninitial-cluster: a=http://b:1",
-      "auto-compaction-mode: foo", "logger: foo", "log-level: 5", "election-timeout: 60000", "a: &a [*a]",
-      "name: |\n  a\n b", "name: @a", "name: `a", "\"name: a", "? a\n: b\n: c", "name: [}",
-    ])
-  func files(file: String) throws {
+  @Test(arguments: [
+    "heartbeat-interval: zz", "heartbeat-interval: 1.5", "heartbeat-interval: -5", "heartbeat-interval: [1]",
+    "heartbeat-interval: 1e30", "heartbeat-interval: 0", "heartbeat-interval: 0b11\nelection-timeout: 1",
+    "heartbeat-interval: '5'",
+    "grpc-keepalive-timeout: 5s", "grpc-keepalive-timeout: 1.5", "auto-compaction-retention: 1", "name: [a]",
+    "name: {a: b}", "name: 1.50", "name: 2001-01-01T", "name: on", "name: .5", "log-outputs: stderr",
+    "log-outputs: [1]",
+    "log-outputs: [a.log]", "client-transport-security: 5",
+    "client-transport-security: [a]",
+    "client-transport-security:\n  client-cert-auth: zz", "client-transport-security:\n  cert-file: 5",
+    "peer-transport-security:\n  auto-tls: 1", "proxy-failure-wait: zz", "proxy: zz", "proxy: 5",
+    "discovery-fallback: foo", "initial-cluster-state: foo", "cipher-suites: a", "cipher-suites: [a]",
+    "max-concurrent-streams: 5000000000", "quota-backend-bytes: 99999999999999999999", "pre-vote: 1",
+    "listen-client-urls: foo", "listen-peer-urls: foo", "advertise-client-urls: foo",
+    "listen-metrics-urls: foo",
+    "initial-advertise-peer-urls: foo", "a: [b\n", "name: a\n b: c\n", "\tname: a\n", "{\"name\": 3",
+    "{\"name\": 3}",
+    "name: \"a", "name: *x\n", "foo\n", "5\n", "name: 'a\nb: c\n", "a:\n  b\n c: d\n", "%YAML 9\n---\na: b\n",
+    "name: [a\nfoo: b\n",
+    "name: !!str 5\nheartbeat-interval: 0", "name: !!int a", "name: a: b", "- a\n- b: c\n d",
+    "cors: 5\nname: [a]", "Name: [a]", "NAME: [a]",
+    "listen-client-urls: http://example.com:1", "discovery: http://x\ninitial-cluster: a=http://b:1",
+    "auto-compaction-mode: foo", "logger: foo", "log-level: 5", "election-timeout: 60000", "a: &a [*a]",
+    "name: |\n  a\n b", "name: @a", "name: `a", "\"name: a", "? a\n: b\n: c", "name: [}",
+  ])
+  func `mistakes in a file`(file: String) throws {
     try compare(Mistake(arguments: ["--config-file", "f.yml"], file: file))
   }
 
-  @Test("the shipped sample file decodes in the original too")
-  func sample() throws {
+  @Test func `the shipped sample file decodes in the original too`() throws {
     let file = SampleFile.text.replacing("heartbeat-interval: 100", with: "heartbeat-interval: 0")
     try compare(Mistake(arguments: ["--config-file", "f.yml"], file: file))
   }

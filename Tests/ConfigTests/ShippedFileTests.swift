@@ -14,18 +14,15 @@ import Testing
   }
 
   /// `ETCD_REWRITE_GOLDENS=1 swift test --filter ShippedFileTests` writes it anew.
-  @Test(
-    "sample file and page of flags are those that the table makes",
-    arguments: [("configs/etcd.conf.yml", SampleFile.text), ("docs/flags.md", ReferencePage.text)])
-  func isCurrent(name: String, made: String) throws {
+  @Test(arguments: [("configs/etcd.conf.yml", SampleFile.text), ("docs/flags.md", ReferencePage.text)])
+  func `sample file and page of flags are those that the table makes`(name: String, made: String) throws {
     if ProcessInfo.processInfo.environment["ETCD_REWRITE_GOLDENS"] == "1" {
       try Data(made.utf8).write(to: Self.root.appending(path: name))
     }
     #expect(try text(name) == made)
   }
 
-  @Test("the sample file loads and changes nothing")
-  func loads() throws {
+  @Test func `the sample file loads and changes nothing`() throws {
     let file = try text("configs/etcd.conf.yml")
     let read = try settings(["--config-file", "f"], file: file)
     for flag in MemberFlag.all where flag.group != .startup && flag.name != "data-dir" {
@@ -37,8 +34,7 @@ import Testing
       })
   }
 
-  @Test("every flag that a file may hold stands in the sample file")
-  func isComplete() throws {
+  @Test func `every flag that a file may hold stands in the sample file`() throws {
     let lines = try text("configs/etcd.conf.yml").split(separator: "\n")
     for flag in MemberFlag.all where flag.file != .none {
       let key =
@@ -51,8 +47,7 @@ import Testing
     }
   }
 
-  @Test("the variables file names variables that exist, and a member starts with them")
-  func variables() throws {
+  @Test func `the variables file names variables that exist, and a member starts with them`() throws {
     let lines = try text("configs/etcd.env").split(separator: "\n").map(String.init)
     let set = lines.filter { !$0.hasPrefix("#") }
     #expect(!set.isEmpty)
@@ -66,8 +61,7 @@ import Testing
     }
   }
 
-  @Test("the three members' files load, name each other and agree")
-  func threeMembers() throws {
+  @Test func `the three members' files load, name each other and agree`() throws {
     for name in ["m1", "m2", "m3"] {
       let read = try settings(["--config-file", "f"], file: try text("configs/cluster/\(name).yml"))
       #expect(read.name == name)
@@ -78,8 +72,7 @@ import Testing
     }
   }
 
-  @Test("the certificate requests are JSON with the profiles of the guide")
-  func requests() throws {
+  @Test func `the certificate requests are JSON with the profiles of the guide`() throws {
     func json(_ name: String) throws -> [String: Any] {
       let data = Data(try text("configs/pki/\(name)").utf8)
       return try #require(try JSONSerialization.jsonObject(with: data) as? [String: Any])

@@ -8,8 +8,7 @@ import Testing
   /// 2027-01-15 08:00:00
   private let now: Int64 = 1_800_000_000
 
-  @Test("warnings come 30, 7 and 1 day before the end")
-  func urgency() {
+  @Test func `warnings come 30, 7 and 1 day before the end`() {
     let expected: [(days: Int64, CertificateFacts.Urgency?)] = [
       (31, nil), (29, .month), (8, .month), (7, .week), (2, .week), (1, .day), (0, .day), (-1, .ended),
     ]
@@ -19,8 +18,7 @@ import Testing
     }
   }
 
-  @Test("a certificate that is made for a day is not reported all day")
-  func shortLived() {
+  @Test func `a certificate that is made for a day is not reported all day`() {
     var certificate = CertificateFacts(.server, subject: "", start: now, end: now + day)
     #expect(certificate.urgency(at: now + 3_600) == nil)
     #expect(certificate.urgency(at: now + 17 * 3_600) == .month)
@@ -28,8 +26,7 @@ import Testing
     #expect(certificate.urgency(at: .min) == nil)
   }
 
-  @Test("the text names certificate, time and file")
-  func text() {
+  @Test func `the text names certificate, time and file`() {
     var certificate = CertificateFacts(.server, subject: "CN=m1", end: now + 12 * day, file: "/pki/m1.crt")
     #expect(
       certificate.finding(member: "m1", at: now)?.line
@@ -42,8 +39,7 @@ import Testing
     #expect(finding?.text == "the peer CA certificate CN=m1 ended on 2027-01-15")
   }
 
-  @Test("a cluster's findings use each member's own clock")
-  func cluster() {
+  @Test func `a cluster's findings use each member's own clock`() {
     var cluster = healthyCluster()
     let end = 1_800_000_000 + 3 * day
     cluster.members[1].facts?.certificates = [CertificateFacts(.peer, subject: "CN=m2", end: end)]

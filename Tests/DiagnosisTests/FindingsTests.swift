@@ -4,15 +4,13 @@ import Testing
 @testable import Diagnosis
 
 @Suite struct FindingsTests {
-  @Test("a healthy cluster has no findings, and says so in one line")
-  func healthy() {
+  @Test func `a healthy cluster has no findings, and says so in one line`() {
     let cluster = healthyCluster()
     #expect(cluster.lines == [])
     #expect(cluster.summary == "3 members, leader m1, revision 9000")
   }
 
-  @Test("a member that is down is named, and so is what one more failure would do")
-  func memberDown() {
+  @Test func `a member that is down is named, and so is what one more failure would do`() {
     var cluster = healthyCluster()
     cluster.stop(2)
     #expect(
@@ -27,15 +25,13 @@ import Testing
       ])
   }
 
-  @Test("of five members one may be down without danger")
-  func spareMember() {
+  @Test func `of five members one may be down without danger`() {
     var cluster = healthyCluster(members: 5)
     cluster.stop(4)
     #expect(cluster.lines == ["problem m5: does not reply: connection refused"])
   }
 
-  @Test("a lost quorum comes first, and is not also reported as a missing leader")
-  func noQuorum() {
+  @Test func `a lost quorum comes first, and is not also reported as a missing leader`() {
     var cluster = healthyCluster()
     cluster.stop(0)
     cluster.stop(1)
@@ -46,8 +42,7 @@ import Testing
     #expect(cluster.findings().map(\.subject) == [.quorum, .reachability, .reachability])
   }
 
-  @Test("a member that was added and never started can be removed again")
-  func neverStarted() {
+  @Test func `a member that was added and never started can be removed again`() {
     var cluster = healthyCluster(members: 4)
     cluster.stop(3)
     cluster.members[3].name = ""
@@ -58,16 +53,14 @@ import Testing
     #expect(cluster.lines == ["warning 4: was added with http://10.0.0.4:2380 but has never started"])
   }
 
-  @Test("a member without a leader, though the others have one, is cut off")
-  func cutOff() {
+  @Test func `a member without a leader, though the others have one, is cut off`() {
     var cluster = healthyCluster()
     cluster.members[1].facts?.leader = .none
     #expect(cluster.findings().map(\.subject) == [.leader])
     #expect(cluster.findings()[0].member == "m2")
   }
 
-  @Test("frequent elections are blamed on a slow disk if there is one")
-  func elections() {
+  @Test func `frequent elections are blamed on a slow disk if there is one`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.leaderChanges = 40
     #expect(cluster.findings()[0].remedy[0].text.contains("network"))
@@ -76,8 +69,7 @@ import Testing
     #expect(cluster.lines[1].contains("its slowest syncs take 700 ms, and usually 1.0 ms"))
   }
 
-  @Test("an alarm is reported once, not once for every member that knows it")
-  func alarm() {
+  @Test func `an alarm is reported once, not once for every member that knows it`() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {
       cluster.members[index].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(2))]
@@ -86,8 +78,7 @@ import Testing
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 space recover"])
   }
 
-  @Test("the member whose data differs from the majority's is to be replaced")
-  func hashes() {
+  @Test func `the member whose data differs from the majority's is to be replaced`() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {
       cluster.members[index].hash = ClusterFacts.KeyHash()
@@ -107,8 +98,7 @@ import Testing
     #expect(cluster.lines == ["problem : the members hold different data at revision 0: m1 0, m2 1"])
   }
 
-  @Test("a store near its quota, and one that is mostly empty, each get the command that helps")
-  func store() {
+  @Test func `a store near its quota, and one that is mostly empty, each get the command that helps`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.store?.sizeBytes = 1_700_000_000
     #expect(cluster.lines[0].hasPrefix("warning m1: its store takes 85 % of the quota of 2.0 GB"))
@@ -116,8 +106,7 @@ import Testing
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 defrag"])
   }
 
-  @Test("a disk that is nearly full is a warning, one that stops writes a problem")
-  func disk() {
+  @Test func `a disk that is nearly full is a warning, one that stops writes a problem`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.disk?.freeBytes = 200_000_000
     #expect(cluster.lines[0].hasPrefix("warning m1: 200 MB are free on the disk of /var/lib/etcd"))
@@ -125,8 +114,7 @@ import Testing
     #expect(cluster.lines[0].hasPrefix("problem m1: 1.0 MB are free on the disk of /var/lib/etcd. It refuses"))
   }
 
-  @Test("the clock that differs from the others' is named; of two nobody knows which")
-  func clocks() {
+  @Test func `the clock that differs from the others' is named; of two nobody knows which`() {
     var cluster = healthyCluster()
     // All are ahead of the asking program, whose own clock is wrong.
     for index in cluster.members.indices { cluster.members[index].clockOffset = .seconds(100) }
@@ -140,16 +128,14 @@ import Testing
     #expect(cluster.lines == [])
   }
 
-  @Test("settings that differ name the value that most members have")
-  func settings() {
+  @Test func `settings that differ name the value that most members have`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.settings["heartbeat-interval"] = "500"
     #expect(cluster.lines == ["warning : --heartbeat-interval differs: 100 (m2 and m3), 500 (m1)"])
     #expect(cluster.findings()[0].remedy[0].text == "restart m1 with --heartbeat-interval=100")
   }
 
-  @Test("different patch versions are a note, different minor versions a warning")
-  func versions() {
+  @Test func `different patch versions are a note, different minor versions a warning`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.version = "3.4.46"
     #expect(cluster.lines == ["note : the members have different versions: 3.4.45 (m2 and m3), 3.4.46 (m1)"])
@@ -157,8 +143,7 @@ import Testing
     #expect(cluster.findings()[0].severity == .warning)
   }
 
-  @Test("a learner is to be promoted once it is level")
-  func learner() {
+  @Test func `a learner is to be promoted once it is level`() {
     var cluster = healthyCluster(members: 4)
     cluster.members[3].isLearner = true
     cluster.members[3].facts?.isLearner = true
@@ -169,15 +154,13 @@ import Testing
     #expect(cluster.summary == "3 members and 1 learner, leader m1, revision 9000")
   }
 
-  @Test("a voter that is far behind is named")
-  func lag() {
+  @Test func `a voter that is far behind is named`() {
     var cluster = healthyCluster()
     cluster.members[1].facts?.appliedIndex = 100
     #expect(cluster.lines[0].hasPrefix("warning m2: is 9900 entries behind"))
   }
 
-  @Test("members that tell little, as those of Go etcd, cause no findings by that")
-  func littleKnown() {
+  @Test func `members that tell little, as those of Go etcd, cause no findings by that`() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {
       cluster.members[index].facts = MemberFacts()

@@ -4,8 +4,7 @@ import Testing
 @testable import Diagnosis
 
 @Suite struct JSONTests {
-  @Test("what a member says is the same after a way through JSON")
-  func roundTrip() throws {
+  @Test func `what a member says is the same after a way through JSON`() throws {
     var facts = try #require(healthyCluster().members[0].facts)
     facts.alarms = [AlarmFacts("CORRUPT", of: MemberID(.max))]
     facts.certificates = [CertificateFacts(.clientCA, subject: "CN=\"a\"", start: 5, end: 7, file: "/a")]
@@ -16,8 +15,7 @@ import Testing
     #expect(ClusterFacts.Member(json: try JSONValue(parsing: member.json.serialized())) == member)
   }
 
-  @Test("fields of another type are ignored, so that later versions may change them")
-  func otherTypes() throws {
+  @Test func `fields of another type are ignored, so that later versions may change them`() throws {
     let text =
       #"{"name":7,"id":"zz","term":-1,"clockSeconds":1e300,"settings":[],"store":3,"version":"4.0.0","new":{}}"#
     var expected = MemberFacts()
@@ -26,8 +24,7 @@ import Testing
     #expect(MemberFacts(json: .array([])) == nil)
   }
 
-  @Test("a cluster's JSON holds its findings")
-  func cluster() throws {
+  @Test func `a cluster's JSON holds its findings`() throws {
     var cluster = healthyCluster()
     cluster.members[0].facts?.settings["pre-vote"] = "false"
     let finding = try #require(cluster.json["findings"]?.array?.first)
@@ -35,8 +32,7 @@ import Testing
     #expect(finding["remedy"]?.array?.first?["text"]?.string == "restart m1 with --pre-vote=true")
   }
 
-  @Test("words in commands are quoted where a shell needs it")
-  func quoting() {
+  @Test func `words in commands are quoted where a shell needs it`() {
     var call = EtcdctlCall()
     call.endpoints = ["http://[::1]:2379"]
     call.flags = ["--cacert=/my files/it's"]

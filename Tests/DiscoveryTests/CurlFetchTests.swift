@@ -78,8 +78,7 @@ private final class Ear {
 }
 
 @Suite(.serialized) struct CurlFetchTests {
-  @Test("status, index and body; two questions on one connection; a form")
-  func two() throws {
+  @Test func `status, index and body; two questions on one connection; a form`() throws {
     let service = ScriptedService()
     let heard = Ear()
     service.serve(
@@ -103,8 +102,7 @@ private final class Ear {
     #expect(second.hasSuffix("\r\n\r\nvalue=a%3Db"))
   }
 
-  @Test("a redirection takes the method and the form along")
-  func redirection() throws {
+  @Test func `a redirection takes the method and the form along`() throws {
     let service = ScriptedService()
     let heard = Ear()
     service.serve(
@@ -123,8 +121,7 @@ private final class Ear {
     #expect(second.hasSuffix("value=1"))
   }
 
-  @Test("an answer beyond its bound is none")
-  func tooLarge() throws {
+  @Test func `an answer beyond its bound is none`() throws {
     let service = ScriptedService()
     let heard = Ear()
     let size = Limits.Discovery.replyBytes + 1
@@ -137,8 +134,7 @@ private final class Ear {
     #expect(text.contains("larger than 1048576 bytes"))
   }
 
-  @Test("a service that keeps silent is given up after its time")
-  func slow() throws {
+  @Test func `a service that keeps silent is given up after its time`() throws {
     let service = ScriptedService()
     service.serve([""], Mailbox<String>())
     let fetch = try CurlFetch(proxy: "")
@@ -149,8 +145,7 @@ private final class Ear {
     #expect(text.contains("timed out") || text.contains("imeout"))
   }
 
-  @Test("a wait without end can be ended from another thread")
-  func cancelled() throws {
+  @Test func `a wait without end can be ended from another thread`() throws {
     let service = ScriptedService()
     let heard = Ear()
     service.serve([""], heard.box)
@@ -166,8 +161,7 @@ private final class Ear {
     #expect(cancellation.isCancelled)
   }
 
-  @Test("the environment's proxies do not count, the one that is named does")
-  func proxies() throws {
+  @Test func `the environment's proxies do not count, the one that is named does`() throws {
     setenv("http_proxy", "http://127.0.0.1:1", 1)
     defer { unsetenv("http_proxy") }
     let service = ScriptedService()
@@ -191,8 +185,7 @@ private final class Ear {
     #expect(passed.next().hasPrefix("GET http://nowhere.invalid/t HTTP/1.1\r\n"))
   }
 
-  @Test("nobody there; no such scheme")
-  func refused() throws {
+  @Test func `nobody there; no such scheme`() throws {
     let fetch = try CurlFetch(proxy: "")
     for url in ["http://127.0.0.1:1/t", "file:///etc/passwd"] {
       let question = FetchRequest(method: "GET", url: url, body: nil, timeout: .seconds(20))

@@ -39,8 +39,7 @@ struct DNSMessageBuilder {
 }
 
 @Suite struct DNSResponseTests {
-  @Test("records of the queried name in any case, with the shortest time to live")
-  func plain() throws {
+  @Test func `records of the queried name in any case, with the shortest time to live`() throws {
     var message = DNSMessageBuilder(question: "_S._tcp.Test")
     message.service("_s._TCP.test", "N1.test", port: 7, priority: 3, weight: 9, ttl: 90)
     message.service("_s._tcp.test", "n2.test", ttl: 30)
@@ -55,8 +54,9 @@ struct DNSMessageBuilder {
           ], seconds: 30))
   }
 
-  @Test("aliases are followed inside the response; the last one is returned if its records are missing")
-  func aliases() throws {
+  @Test func `aliases are followed inside the response; the last one is returned if its records are missing`()
+    throws
+  {
     var message = DNSMessageBuilder(question: "a.test")
     message.alias("a.test", "b.test", ttl: 5)
     message.alias("b.test", "c.test")
@@ -68,16 +68,14 @@ struct DNSMessageBuilder {
     #expect(found.map(\.target) == ["n.test"])
   }
 
-  @Test("aliases in a circle end")
-  func circle() {
+  @Test func `aliases in a circle end`() {
     var message = DNSMessageBuilder(question: "a.test")
     message.alias("a.test", "b.test")
     message.alias("b.test", "a.test")
     #expect(throws: DNSFailure.malformed("more than 8 aliases")) { try DNSResponse(parsing: message.bytes) }
   }
 
-  @Test("names may be compressed; a pointer to itself or beyond the end is refused")
-  func pointers() throws {
+  @Test func `names may be compressed; a pointer to itself or beyond the end is refused`() throws {
     var message = DNSMessageBuilder(question: "s.test")
     message.add(owner: [0xC0, 12], kind: 33, data: [0, 0, 0, 0, 0, 1, 1, 0x6E, 0xC0, 14])
     guard case .services(let found, _) = try DNSResponse(parsing: message.bytes).content else {
@@ -91,8 +89,7 @@ struct DNSMessageBuilder {
     }
   }
 
-  @Test("response codes without records")
-  func codes() {
+  @Test func `response codes without records`() {
     #expect(throws: DNSFailure.noSuchHost) {
       try DNSResponse(parsing: DNSMessageBuilder(question: "a", code: 3).bytes)
     }
@@ -105,8 +102,7 @@ struct DNSMessageBuilder {
     #expect(throws: DNSFailure.noRecords) { try DNSResponse(parsing: refusal.bytes) }
   }
 
-  @Test("truncated responses, queries and names that no host can have are refused")
-  func malformed() {
+  @Test func `truncated responses, queries and names that no host can have are refused`() {
     let bad: [(DNSMessageBuilder, String)] = [
       (DNSMessageBuilder(question: "a", flags: 0x83), "it is truncated"),
       (DNSMessageBuilder(question: "a", flags: 0x01), "it is a query"),
@@ -129,8 +125,7 @@ struct DNSMessageBuilder {
     }
   }
 
-  @Test("a response cut anywhere is refused; one with changed bytes never traps")
-  func damage() throws {
+  @Test func `a response cut anywhere is refused; one with changed bytes never traps`() throws {
     var message = DNSMessageBuilder(question: "_etcd-server._tcp.example.test")
     message.alias("_etcd-server._tcp.example.test", "b.test")
     message.add(owner: [0xC0, 12], kind: 46, data: [1, 2, 3])

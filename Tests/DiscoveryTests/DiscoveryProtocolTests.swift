@@ -56,8 +56,7 @@ private struct Talk {
 }
 
 @Suite struct DiscoveryProtocolTests {
-  @Test("registrations are told from other keys")
-  func registrations() {
+  @Test func `registrations are told from other keys`() {
     #expect(DiscoveryToken.ofRegistration("/_etcd/registry/tok/d1") == "tok")
     for key in [
       "/_etcd/registry/tok", "/_etcd/registry/tok/", "/_etcd/registry/tok/_config", "/_etcd/registry/tok/..",
@@ -66,8 +65,7 @@ private struct Talk {
     ] { #expect(DiscoveryToken.ofRegistration(key) == nil, "\(key)") }
   }
 
-  @Test("a member asks, registers, waits for itself, asks again, waits for the others")
-  func order() throws {
+  @Test func `a member asks, registers, waits for itself, asks again, waits for the others`() throws {
     var talk = try Talk()
     #expect(talk.asked == "GET /tok/_config/size")
     talk.size("3")
@@ -85,8 +83,7 @@ private struct Talk {
     #expect(talk.step == .found("na=http://127.0.0.1:10,nd1=http://127.0.0.1:11,nb=http://127.0.0.1:25"))
   }
 
-  @Test("reads have five seconds, waits as long as they take")
-  func timeouts() throws {
+  @Test func `reads have five seconds, waits as long as they take`() throws {
     var talk = try Talk()
     guard case .ask(let first) = talk.step else { return #expect(Bool(false)) }
     #expect(first.timeout == .seconds(5))
@@ -97,8 +94,7 @@ private struct Talk {
     #expect(wait.timeout == nil)
   }
 
-  @Test("what is no new registration is passed over, and the wait goes on behind it")
-  func otherEvents() throws {
+  @Test func `what is no new registration is passed over, and the wait goes on behind it`() throws {
     var talk = try Talk(.observer)
     talk.size("2")
     talk.directory([("a", 10)], index: 20)
@@ -112,8 +108,7 @@ private struct Talk {
     #expect(talk.step == .found("na=http://127.0.0.1:10,nb=http://127.0.0.1:30"))
   }
 
-  @Test("an event from before the wait would be asked for without end")
-  func backwards() throws {
+  @Test func `an event from before the wait would be asked for without end`() throws {
     var talk = try Talk(.observer)
     talk.size("2")
     talk.directory([], index: 20)
@@ -121,8 +116,7 @@ private struct Talk {
     #expect(talk.step == .failed(.badEndpoint("an event with index 20, but 21 was expected")))
   }
 
-  @Test("a cluster is full when others have all places; its members are found all the same")
-  func full() throws {
+  @Test func `a cluster is full when others have all places; its members are found all the same`() throws {
     var talk = try Talk()
     talk.size("2")
     talk.directory([("c", 12), ("a", 10), ("b", 11)])
@@ -133,8 +127,7 @@ private struct Talk {
     #expect(observer.step == .found("na=http://127.0.0.1:10,nb=http://127.0.0.1:11"))
   }
 
-  @Test("the last place may be the own one; a place beyond the size is none")
-  func lastPlace() throws {
+  @Test func `the last place may be the own one; a place beyond the size is none`() throws {
     for (created, isIn) in [(UInt64(11), true), (12, false)] {
       var talk = try Talk()
       talk.size("2")
@@ -147,25 +140,21 @@ private struct Talk {
     }
   }
 
-  @Test(
-    "sizes from 1 to the bound",
-    arguments: ["x", "0", "-1", "9999", "", " 3", "65", "3.0", "99999999999999999999", "+3"])
-  func badSizes(value: String) throws {
+  @Test(arguments: ["x", "0", "-1", "9999", "", " 3", "65", "3.0", "99999999999999999999", "+3"])
+  func `sizes from 1 to the bound`(value: String) throws {
     var talk = try Talk()
     talk.size(value)
     #expect(talk.step == .failed(.badSize(value)))
     #expect("\(DiscoveryFailure.badSize(value))".hasPrefix("discovery: size key is bad"))
   }
 
-  @Test("the bound itself is a size")
-  func greatest() throws {
+  @Test func `the bound itself is a size`() throws {
     var talk = try Talk()
     talk.size("\(Limits.Discovery.members)")
     #expect(talk.asked == "GET /tok")
   }
 
-  @Test("an id that is there already")
-  func duplicateID() throws {
+  @Test func `an id that is there already`() throws {
     var talk = try Talk()
     talk.size("3")
     talk.directory([("d1", 10)])
@@ -174,8 +163,7 @@ private struct Talk {
     #expect(talk.step == .failed(.duplicateID))
   }
 
-  @Test("one name twice, and a registration that is no list of URLs")
-  func badRegistrations() throws {
+  @Test func `one name twice, and a registration that is no list of URLs`() throws {
     var talk = try Talk(.observer)
     talk.size("2")
     let two = { (a: String, b: String) in
@@ -189,27 +177,23 @@ private struct Talk {
     guard case .failed(.invalidURL) = talk.step else { return #expect(Bool(false), "\(talk.step)") }
   }
 
-  @Test("a token that was never made, in the words of 3.4")
-  func noToken() throws {
+  @Test func `a token that was never made, in the words of 3.4`() throws {
     var talk = try Talk()
     talk.answer(404, #"{"errorCode":100,"message":"Key not found","cause":"/_etcd/registry/tok","index":12}"#)
     #expect(talk.step == .failed(.refused("100: Key not found (/_etcd/registry/tok) [12]")))
   }
 
-  @Test(
-    "what is no discovery service",
-    arguments: [
-      (404, "404 page not found"), (200, "<html>"), (200, ""), (200, "[]"), (200, #"{"node":7}"#), (404, "{}"),
-      (301, ""), (200, #"{"node":{"key":5}}"#),
-    ])
-  func foreign(status: Int, body: String) throws {
+  @Test(arguments: [
+    (404, "404 page not found"), (200, "<html>"), (200, ""), (200, "[]"), (200, #"{"node":7}"#), (404, "{}"),
+    (301, ""), (200, #"{"node":{"key":5}}"#),
+  ])
+  func `what is no discovery service`(status: Int, body: String) throws {
     var talk = try Talk()
     talk.answer(status, body)
     guard case .failed(.badEndpoint) = talk.step else { return #expect(Bool(false), "\(talk.step)") }
   }
 
-  @Test("silence: 2 s, 4 s ... 256 s, and 256 s from then on")
-  func backOff() throws {
+  @Test func `silence: 2 s, 4 s ... 256 s, and 256 s from then on`() throws {
     var talk = try Talk()
     var pauses: [Double] = []
     for _ in 0..<10 {
@@ -221,8 +205,7 @@ private struct Talk {
     #expect(pauses == [2, 4, 8, 16, 32, 64, 128, 256, 256, 256])
   }
 
-  @Test("a service without a leader, and a broken wait, are asked again from the start")
-  func again() throws {
+  @Test func `a service without a leader, and a broken wait, are asked again from the start`() throws {
     var talk = try Talk(.observer)
     talk.answer(503, "no leader")
     #expect(talk.step == .rest(.seconds(2)))
@@ -243,8 +226,7 @@ private struct Talk {
     #expect(talk.step == .rest(.seconds(16)))
   }
 
-  @Test("a registration is made once, also when it was not answered")
-  func oneShot() throws {
+  @Test func `a registration is made once, also when it was not answered`() throws {
     var talk = try Talk()
     talk.size("2")
     talk.directory([])
@@ -252,8 +234,7 @@ private struct Talk {
     #expect(talk.step == .failed(.refused("reset")))
   }
 
-  @Test("a broken wait for the own registration is begun again; no second registration")
-  func ownAgain() throws {
+  @Test func `a broken wait for the own registration is begun again; no second registration`() throws {
     var talk = try Talk()
     talk.size("1")
     talk.directory([])
@@ -272,8 +253,7 @@ private struct Talk {
     #expect(talk.step == .found("nd1=http://127.0.0.1:11"))
   }
 
-  @Test("indexes at the end of their range do no harm")
-  func hugeIndexes() throws {
+  @Test func `indexes at the end of their range do no harm`() throws {
     var talk = try Talk(.observer)
     talk.size("2")
     talk.directory([("a", 10)], index: .max)
@@ -284,27 +264,23 @@ private struct Talk {
 }
 
 @Suite struct DiscoveryURLTests {
-  @Test(
-    "service and path",
-    arguments: [
-      ("https://discovery.etcd.io/3e86b5", "https://discovery.etcd.io", "/3e86b5"),
-      ("http://10.0.0.1:2379/v2/keys/some/dir/", "http://10.0.0.1:2379", "/v2/keys/some/dir"),
-      ("http://u:p@h//a//b?x#y", "http://u:p@h", "/a/b"), ("HTTP://h/t", "http://h", "/t"),
-    ])
-  func parts(text: String, service: String, path: String) throws {
+  @Test(arguments: [
+    ("https://discovery.etcd.io/3e86b5", "https://discovery.etcd.io", "/3e86b5"),
+    ("http://10.0.0.1:2379/v2/keys/some/dir/", "http://10.0.0.1:2379", "/v2/keys/some/dir"),
+    ("http://u:p@h//a//b?x#y", "http://u:p@h", "/a/b"), ("HTTP://h/t", "http://h", "/t"),
+  ])
+  func `service and path`(text: String, service: String, path: String) throws {
     let url = try DiscoveryURL(parsing: text)
     #expect(url.service == service)
     #expect(url.path == path)
     #expect(url.text == text)
   }
 
-  @Test(
-    "what names no token",
-    arguments: [
-      "", "h/t", "ftp://h/t", "http://", "http:///t", "http://h", "http://h/", "http://h/a b", "http://h/../x",
-      "http://h/\n",
-    ])
-  func refused(text: String) {
+  @Test(arguments: [
+    "", "h/t", "ftp://h/t", "http://", "http:///t", "http://h", "http://h/", "http://h/a b", "http://h/../x",
+    "http://h/\n",
+  ])
+  func `what names no token`(text: String) {
     #expect { try DiscoveryURL(parsing: text) } throws: { "\($0)".hasPrefix("discovery: invalid URL (") }
   }
 }

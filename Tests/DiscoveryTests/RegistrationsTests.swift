@@ -10,16 +10,14 @@ import Wire
     KeyValue(key: key.bytes, createRevision: created, value: value.bytes)
   }
 
-  @Test("the keys of a token are those of etcd 3.6")
-  func keys() {
+  @Test func `the keys of a token are those of etcd 3.6`() {
     let members = Registrations(token: "tok")
     #expect(members.sizeKey == "/_etcd/registry/tok/_config/size")
     #expect(members.memberKey(MemberID(0xd1)) == "/_etcd/registry/tok/members/d1")
     #expect(Registrations(token: "/a//b/").memberPrefix == "/_etcd/registry/a/b/members")
   }
 
-  @Test("the members are those that registered first, in this order")
-  func order() throws {
+  @Test func `the members are those that registered first, in this order`() throws {
     var members = Registrations(token: "t")
     for (id, created) in [("c", 9), ("a", 7), ("b", 8)] as [(String, Int64)] {
       let problem = members.add(
@@ -32,8 +30,7 @@ import Wire
       !members.isFull(size: 2, without: MemberID(0xb)) && !members.isFull(size: 4, without: MemberID(0xd)))
   }
 
-  @Test("pairs that are no registrations do not count, and mistakes in them are named")
-  func mistakes() throws {
+  @Test func `pairs that are no registrations do not count, and mistakes in them are named`() throws {
     var members = Registrations(token: "t")
     #expect(
       members.add(pair("k", "no peers", created: 1)) == "invalid peer info returned from discovery service")

@@ -18,23 +18,22 @@ import Testing
     return try SRVEndpoints([(names[0], secure), (names[1], plain)])
   }
 
-  @Test("both services count, the shorter life for both")
-  func both() throws {
+  @Test func `both services count, the shorter life for both`() throws {
     let all = try found(services(["a"], 300), services(["b"], 60))
     #expect(all.endpoints.map(\.url) == ["https://a:2379", "http://b:2379"])
     #expect(all.endpoints.allSatisfy { $0.priority == 1 && $0.weight == 2 })
     #expect(all.timeToLive == .seconds(60) && all.partialFailure == nil)
   }
 
-  @Test(
-    "no life is shorter than a second or longer than an hour",
-    arguments: [(0, 1), (7, 7), (604_800, 3600)] as [(Int64, Int64)])
-  func bounds(_ seconds: Int64, _ expected: Int64) throws {
+  @Test(arguments: [(0, 1), (7, 7), (604_800, 3600)] as [(Int64, Int64)])
+  func `no life is shorter than a second or longer than an hour`(_ seconds: Int64, _ expected: Int64) throws {
     #expect(try found(services(["a"], seconds), .failure(.noSuchHost)).timeToLive == .seconds(expected))
   }
 
-  @Test("a service that does not exist is no silence; one that nobody answers for is, and is asked again soon")
-  func half() throws {
+  @Test
+  func `a service that does not exist is no silence; one that nobody answers for is, and is asked again soon`()
+    throws
+  {
     let one = try found(.failure(.noSuchHost), services(["b"], 300))
     #expect(one.partialFailure == nil && one.timeToLive == .seconds(300))
     let refused = try found(.failure(.refused), services(["b"], 300))
@@ -45,8 +44,7 @@ import Testing
         && half.timeToLive == Limits.Discovery.failedRecordTime)
   }
 
-  @Test("without records of either kind there is nothing, for now or for good")
-  func none() {
+  @Test func `without records of either kind there is nothing, for now or for good`() {
     #expect(
       throws: SRVFailure.noRecords(
         "dns lookup errors: lookup _etcd-client-ssl._tcp.x.test: no such host and lookup _etcd-client._tcp.x.test: no such host"

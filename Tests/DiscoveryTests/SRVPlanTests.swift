@@ -36,8 +36,7 @@ import Testing
     SRVPlan(memberName: name, own: own, mustContainOwn: !isProxy)
   }
 
-  @Test("the own record is found by address, the others get numbers")
-  func names() throws {
+  @Test func `the own record is found by address, the others get numbers`() throws {
     let records = [record("n1.test"), record("n2.test"), record("n3.test")]
     let secure = answers(secure: .success(records), plain: .failure(.noSuchHost))
     #expect(
@@ -48,8 +47,7 @@ import Testing
         == ["0=https://n1.test:2380", "1=https://n2.test:2380", "s1=https://n3.test:2380"])
   }
 
-  @Test("http alone, and both together")
-  func schemes() throws {
+  @Test func `http alone, and both together`() throws {
     let plain = answers(secure: .failure(.noSuchHost), plain: .success([record("n1.test"), record("n2.test")]))
     #expect(
       try plan(own("http://n1.test:2380")).entries(plain, .silent, addresses: addresses)
@@ -61,8 +59,7 @@ import Testing
         == ["0=https://n3.test:2380", "s1=http://n1.test:2380"])
   }
 
-  @Test("a target that does not resolve stops everything, by its name")
-  func unresolvable() throws {
+  @Test func `a target that does not resolve stops everything, by its name`() throws {
     let records = answers(
       secure: .failure(.noRecords), plain: .success([record("n1.test"), record("gone.test")]))
     #expect { try plan(own("http://n1.test:2380")).entries(records, .silent, addresses: addresses) } throws: {
@@ -71,8 +68,7 @@ import Testing
     }
   }
 
-  @Test("a refusal for one service is an answer, whichever it is; for both it may pass")
-  func refused() throws {
+  @Test func `a refusal for one service is an answer, whichever it is; for both it may pass`() throws {
     let plain = answers(secure: .failure(.refused), plain: .success([record("n1.test")]))
     #expect(
       try plan(own("http://n1.test:2380")).entries(plain, .silent, addresses: addresses)
@@ -87,16 +83,14 @@ import Testing
     }
   }
 
-  @Test("a name server that keeps silent about one service does not halve the cluster")
-  func half() throws {
+  @Test func `a name server that keeps silent about one service does not halve the cluster`() throws {
     let records = answers(secure: .failure(.temporary("slow")), plain: .success([record("n1.test")]))
     #expect { try plan(own("http://n1.test:2380")).entries(records, .silent, addresses: addresses) } throws: {
       if case .temporary? = $0 as? SRVFailure { true } else { false }
     }
   }
 
-  @Test("without records there is nothing to wait for")
-  func none() throws {
+  @Test func `without records there is nothing to wait for`() throws {
     let records = answers(secure: .failure(.noSuchHost), plain: .failure(.noSuchHost))
     #expect(
       throws: SRVFailure.noRecords(
@@ -105,8 +99,7 @@ import Testing
     ) { try plan(own("http://n1.test:2380")).entries(records, .silent, addresses: addresses) }
   }
 
-  @Test("a member must stand among the records, a proxy need not")
-  func notAmong() throws {
+  @Test func `a member must stand among the records, a proxy need not`() throws {
     let records = answers(
       secure: .failure(.noSuchHost), plain: .success([record("n1.test"), record("n2.test")]))
     let stranger = try own("http://10.0.0.9:2380")
@@ -118,8 +111,7 @@ import Testing
         == ["0=http://n1.test:2380", "1=http://n2.test:2380"])
   }
 
-  @Test("a record under the other scheme is not the own one")
-  func mismatch() throws {
+  @Test func `a record under the other scheme is not the own one`() throws {
     let records = answers(secure: .success([record("n1.test")]), plain: .failure(.noSuchHost))
     #expect(
       throws: SRVFailure.invalid(
@@ -128,8 +120,7 @@ import Testing
     ) { try plan(own("http://n1.test:2380")).entries(records, .silent, addresses: addresses) }
   }
 
-  @Test("a member called like a number does not give its name away")
-  func numberedName() throws {
+  @Test func `a member called like a number does not give its name away`() throws {
     let records = answers(
       secure: .failure(.noSuchHost), plain: .success([record("n2.test"), record("n3.test"), record("n1.test")]))
     #expect(
@@ -137,8 +128,7 @@ import Testing
         == ["0=http://n2.test:2380", "2=http://n3.test:2380", "1=http://n1.test:2380"])
   }
 
-  @Test("names by scheme and suffix")
-  func serviceNames() {
+  @Test func `names by scheme and suffix`() {
     #expect(
       SRVName.both("etcd-server", suffix: "blue", domain: "d.test").map(\.text)
         == ["_etcd-server-ssl-blue._tcp.d.test", "_etcd-server-blue._tcp.d.test"])

@@ -39,16 +39,14 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
 }
 
 @Suite struct SRVWatcherTests {
-  @Test("records are asked for again when their life is over, and each answer is told")
-  func follows() {
+  @Test func `records are asked for again when their life is over, and each answer is told`() {
     let resolver = FalseResolver(records("a", 5), records("b", 5), records("c", 3_600_000))
     let follower = resolver.follow()
     #expect(resolver.first(3) == [records("a", 5), records("b", 5), records("c", 3_600_000)])
     withExtendedLifetime(follower) {}
   }
 
-  @Test("as long as they live nobody is asked")
-  func waits() {
+  @Test func `as long as they live nobody is asked`() {
     let resolver = FalseResolver(records("a", 3_600_000))
     let follower = resolver.follow()
     _ = resolver.first(1)
@@ -57,8 +55,7 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
     withExtendedLifetime(follower) {}
   }
 
-  @Test("a watcher that is dropped looks nothing up any more")
-  func stops() {
+  @Test func `a watcher that is dropped looks nothing up any more`() {
     let resolver = FalseResolver(records("a", 2))
     var follower: SRVWatcher? = resolver.follow()
     _ = resolver.first(2)
@@ -72,8 +69,9 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
     #expect(resolver.looks.takeAll().isEmpty)
   }
 
-  @Test("after failures it is asked soon, then less and less often, and the life counts again after an answer")
-  func pauses() {
+  @Test
+  func `after failures it is asked soon, then less and less often, and the life counts again after an answer`()
+  {
     var pauses = RetryPauses()
     let failure = SRVWatcher.LookupResult.failure(.temporary("slow"))
     let seconds = (0..<6).map { _ in pauses.next(after: failure) }

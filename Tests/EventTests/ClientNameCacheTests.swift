@@ -23,8 +23,7 @@ import Testing
     }
   }
 
-  @Test("simultaneous checks of one name share a look-up")
-  func sharedLookup() {
+  @Test func `simultaneous checks of one name share a look-up`() {
     let lookups = Lookups()
     let verdicts = (0..<50).map { lookups.check("node", $0 == 7 ? "10.0.0.9" : "10.0.0.1") }
     #expect(lookups.started.count == 1)
@@ -33,8 +32,7 @@ import Testing
     #expect(verdicts.enumerated().allSatisfy { $0.element() == ($0.offset != 7) })
   }
 
-  @Test("results are cached, good or bad")
-  func resultsCached() {
+  @Test func `results are cached, good or bad`() {
     let lookups = Lookups()
     let first = lookups.check("node", "10.0.0.1")
     lookups.started[0].finish(["10.0.0.1"])
@@ -50,8 +48,7 @@ import Testing
     #expect(lookups.started.count == 2)
   }
 
-  @Test("names of an address serve for all its ports")
-  func namesOfAnyPort() {
+  @Test func `names of an address serve for all its ports`() {
     let lookups = Lookups()
     var verdicts: [Bool] = []
     for port in 1...3 as ClosedRange<UInt16> {
@@ -64,8 +61,7 @@ import Testing
     #expect(verdicts == [true, true, true])
   }
 
-  @Test("the cache does not grow beyond its bound")
-  func boundedCache() {
+  @Test func `the cache does not grow beyond its bound`() {
     let lookups = Lookups()
     for number in 0...Limits.Resolver.cachedNames {
       _ = lookups.check("node\(number)", "10.0.0.1")

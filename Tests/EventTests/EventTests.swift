@@ -51,8 +51,7 @@ final class TemporaryDirectory {
 }
 
 @Suite struct EventTests {
-  @Test("timers fire in order, again and again, and not after cancel")
-  func timers() {
+  @Test func `timers fire in order, again and again, and not after cancel`() {
     let loop = EventLoop()
     var fired: [String] = []
     let late = Timer(loop) { fired.append("late") }
@@ -71,8 +70,7 @@ final class TemporaryDirectory {
     #expect(!early.isRunning && again.isRunning)
   }
 
-  @Test("the end of a turn comes once after its callbacks and posted work")
-  func endOfTurn() {
+  @Test func `the end of a turn comes once after its callbacks and posted work`() {
     let loop = EventLoop()
     var log: [String] = []
     loop.onTurnEnd = { log.append("end") }
@@ -84,8 +82,7 @@ final class TemporaryDirectory {
     #expect(log == ["posted", "end", "next", "end"])
   }
 
-  @Test("time stands still within a turn")
-  func timeOfTurn() {
+  @Test func `time stands still within a turn`() {
     let loop = EventLoop()
     loop.turn(waits: false)
     let first = loop.now
@@ -95,8 +92,7 @@ final class TemporaryDirectory {
     #expect(loop.now > first)
   }
 
-  @Test("a letter from another thread wakes the loop")
-  func wakeFromThread() {
+  @Test func `a letter from another thread wakes the loop`() {
     let loop = EventLoop()
     let wake = Wake()
     let box = Mailbox<Int>(onFirst: { wake.signal() })
@@ -112,8 +108,7 @@ final class TemporaryDirectory {
     _ = watch
   }
 
-  @Test("a signal is heard on the loop")
-  func signalOnLoop() {
+  @Test func `a signal is heard on the loop`() {
     let loop = EventLoop()
     var heard = 0
     let watch = SignalWatch(loop, SIGUSR2) { heard += 1 }
@@ -123,8 +118,8 @@ final class TemporaryDirectory {
     _ = watch
   }
 
-  @Test("bytes go both ways over every kind of socket", arguments: ["127.0.0.1", "::1", "unix"])
-  func bytesGoBothWays(
+  @Test(arguments: ["127.0.0.1", "::1", "unix"])
+  func `bytes go both ways over every kind of socket`(
     kind: String
   ) throws {
     let directory = TemporaryDirectory()
@@ -163,8 +158,7 @@ final class TemporaryDirectory {
     if kind == "unix" { #expect(access(wanted.host, F_OK) == -1) }
   }
 
-  @Test("a peer that does not read holds its sender up, and releases it")
-  func backPressure() throws {
+  @Test func `a peer that does not read holds its sender up, and releases it`() throws {
     let loop = EventLoop()
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     var reader: Peer?
@@ -191,8 +185,7 @@ final class TemporaryDirectory {
     _ = connector
   }
 
-  @Test("nobody listening and nobody answering are told apart")
-  func refusalAndTimeout() throws {
+  @Test func `nobody listening and nobody answering are told apart`() throws {
     let loop = EventLoop()
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let address = listener.address
@@ -211,8 +204,7 @@ final class TemporaryDirectory {
     _ = (refused, none)
   }
 
-  @Test("the second address is tried when the first refuses")
-  func secondAddress() throws {
+  @Test func `the second address is tried when the first refuses`() throws {
     let loop = EventLoop()
     let closed = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let open = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
@@ -226,16 +218,14 @@ final class TemporaryDirectory {
     _ = connector
   }
 
-  @Test("a port in use is refused in Go's words")
-  func portInUse() throws {
+  @Test func `a port in use is refused in Go's words`() throws {
     let loop = EventLoop()
     let first = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let error = #expect(throws: EventError.self) { try Listener(loop, first.address) }
     #expect(error?.description == "listen tcp \(first.address): bind: address already in use")
   }
 
-  @Test("a port in use is shared if both listeners want that")
-  func sharedPort() throws {
+  @Test func `a port in use is shared if both listeners want that`() throws {
     let loop = EventLoop()
     let first = try Listener(loop, .ip([127, 0, 0, 1], port: 0), reusesPort: true)
     #expect(throws: EventError.self) { try Listener(loop, first.address) }
@@ -243,8 +233,7 @@ final class TemporaryDirectory {
     #expect(try Listener(loop, first.address, reusesPort: true).address == first.address)
   }
 
-  @Test("a connection comes from the given address")
-  func sourceAddress() throws {
+  @Test func `a connection comes from the given address`() throws {
     let loop = EventLoop()
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     var client: SocketAddress?
@@ -257,8 +246,7 @@ final class TemporaryDirectory {
     _ = connector
   }
 
-  @Test("at the limit connections wait until one ends")
-  func connectionLimit() throws {
+  @Test func `at the limit connections wait until one ends`() throws {
     let loop = EventLoop()
     let budget = ConnectionBudget(limit: 1)
     let listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0), budget: budget)
@@ -281,8 +269,7 @@ final class TemporaryDirectory {
     _ = connectors
   }
 
-  @Test("names are looked up off the loop, literals at once")
-  func lookupOffLoop() {
+  @Test func `names are looked up off the loop, literals at once`() {
     let loop = EventLoop()
     let resolver = Resolver(loop)
     var answers: [String: Result<[SocketAddress], Resolver.Failure>] = [:]
@@ -298,8 +285,7 @@ final class TemporaryDirectory {
     }
   }
 
-  @Test("a host that was asked for a moment ago is not asked for again, nor while that is open")
-  func cachedHost() {
+  @Test func `a host that was asked for a moment ago is not asked for again, nor while that is open`() {
     func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
     var cache = AddressCache<String>()
     let (a, b) = (
@@ -320,8 +306,7 @@ final class TemporaryDirectory {
     #expect(cache.entries.count <= Limits.Resolver.cachedHosts)
   }
 
-  @Test("while no name server answers the last good addresses hold for a day")
-  func staleAddresses() {
+  @Test func `while no name server answers the last good addresses hold for a day`() {
     func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
     var cache = AddressCache<String>()
     let a = AddressCache<String>.Host(name: "a", port: 1)
@@ -339,8 +324,7 @@ final class TemporaryDirectory {
     #expect(silence(100_020) == "silence")
   }
 
-  @Test("all who ask for a host at once get its addresses, from one answer")
-  func oneLookupForAll() {
+  @Test func `all who ask for a host at once get its addresses, from one answer`() {
     let loop = EventLoop()
     let resolver = Resolver(loop)
     var answers: [[SocketAddress]] = []
@@ -355,8 +339,7 @@ final class TemporaryDirectory {
     #expect(resolver.lookupCount == 1)
   }
 
-  @Test("addresses are written as Go writes them")
-  func addressTexts() {
+  @Test func `addresses are written as Go writes them`() {
     #expect(SocketAddress(literal: "[::1]", port: 2379)?.description == "[::1]:2379")
     #expect(SocketAddress(literal: "10.0.0.1", port: 1)?.description == "10.0.0.1:1")
     #expect(SocketAddress(literal: "", port: 1)?.description == "[::]:1")

@@ -9,8 +9,8 @@ import Testing
   private static let corpus = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .deletingLastPathComponent().appendingPathComponent("Fuzz/corpus")
 
-  @Test("every input of the corpus goes through its target", arguments: FuzzTarget.all.map(\.name))
-  func replay(name: String) throws {
+  @Test(arguments: FuzzTarget.all.map(\.name))
+  func `every input of the corpus goes through its target`(name: String) throws {
     let target = try #require(FuzzTarget.named(name))
     let directory = Self.corpus.appendingPathComponent(name)
     let files = try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted()
@@ -22,9 +22,8 @@ import Testing
     }
   }
 
-  @Test(
-    "a few hundred seeded changes of the seeds go through each target", arguments: FuzzTarget.all.map(\.name))
-  func mutations(name: String) throws {
+  @Test(arguments: FuzzTarget.all.map(\.name))
+  func `a few hundred seeded changes of the seeds go through each target`(name: String) throws {
     let target = try #require(FuzzTarget.named(name))
     print("fuzz: \(name), seed 1")
     var mutator = Mutator(seed: 1, longest: target.longest)
@@ -32,8 +31,7 @@ import Testing
     for _ in 0..<300 { mutator.next(from: seeds).withUnsafeBytes(target.run) }
   }
 
-  @Test("the corpus holds a directory for each target, and stays small")
-  func corpusIsTidy() throws {
+  @Test func `the corpus holds a directory for each target, and stays small`() throws {
     let names = try FileManager.default.contentsOfDirectory(atPath: Self.corpus.path).filter {
       !$0.hasPrefix(".")
     }

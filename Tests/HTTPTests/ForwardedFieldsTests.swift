@@ -25,8 +25,7 @@ import Testing
     return out
   }
 
-  @Test("what speaks of one connection stays behind, also what Connection names")
-  func hopByHop() {
+  @Test func `what speaks of one connection stays behind, also what Connection names`() {
     let headers = list([
       ("host", "h"), ("connection", "X-Hop, keep-alive"), ("x-hop", "1"), ("keep-alive", "5"),
       ("te", "trailers"),
@@ -42,28 +41,24 @@ import Testing
       ])
   }
 
-  @Test("Connection cannot take away what the request means")
-  func named() {
+  @Test func `connection cannot take away what the request means`() {
     let headers = list([("connection", "content-length, host"), ("content-length", "7")])
     #expect(shown(passedOn(headers, client: "")) == ["content-length: 7"])
   }
 
-  @Test("clients are told in a row, the last one behind")
-  func clients() {
+  @Test func `clients are told in a row, the last one behind`() {
     let headers = list([("x-forwarded-for", "1.1.1.1"), ("x-forwarded-for", "2.2.2.2")])
     #expect(
       shown(passedOn(headers, client: "::1")) == ["x-forwarded-for: 1.1.1.1, 2.2.2.2, ::1"])
     #expect(shown(passedOn(HeaderList(), client: "")) == [])
   }
 
-  @Test("gRPC keeps its TE")
-  func trailers() {
+  @Test func `gRPC keeps its TE`() {
     #expect(
       shown(passedOn(list([("te", "trailers")]), client: "", keepsTE: true)) == ["te: trailers"])
   }
 
-  @Test("a reply's word on browsers is the proxy's to say; the rest of it passes")
-  func reply() {
+  @Test func `a reply's word on browsers is the proxy's to say; the rest of it passes`() {
     let headers = list([
       ("access-control-allow-origin", "*"), ("access-control-allow-methods", "GET"),
       ("access-control-allow-headers", "a"), ("access-control-max-age", "1"), ("connection", "close"),

@@ -4,8 +4,7 @@ import Testing
 @testable import HTTP
 
 @Suite struct GRPCTests {
-  @Test("messages are found wherever the body is cut")
-  func cutBody() throws {
+  @Test func `messages are found wherever the body is cut`() throws {
     let body: Bytes = [0, 0, 0, 0, 3, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 9]
     for first in 0...body.count {
       for second in first...body.count {
@@ -21,14 +20,12 @@ import Testing
     }
   }
 
-  @Test(
-    "messages that are refused, in grpc-go's words",
-    arguments: [
-      ([0, 0, 0x21, 0x92, 0x08] as Bytes, 8, "grpc: received message larger than max (2200072 vs. 2097152)"),
-      ([1, 0, 0, 0, 1], 13, "grpc: compressed flag set with identity or empty encoding"),
-      ([2, 0, 0, 0, 1], 13, "grpc: received unexpected payload format 2"),
-    ])
-  func messagesRefused(head: Bytes, code: Int, text: String) {
+  @Test(arguments: [
+    ([0, 0, 0x21, 0x92, 0x08] as Bytes, 8, "grpc: received message larger than max (2200072 vs. 2097152)"),
+    ([1, 0, 0, 0, 1], 13, "grpc: compressed flag set with identity or empty encoding"),
+    ([2, 0, 0, 0, 1], 13, "grpc: received unexpected payload format 2"),
+  ])
+  func `messages that are refused, in grpc-go's words`(head: Bytes, code: Int, text: String) {
     for cut in 1...5 {
       var deframer = GRPCDeframer(limit: 2_097_152)
       #expect(throws: GRPC.Fault(code: code, message: text)) {
@@ -39,8 +36,7 @@ import Testing
     }
   }
 
-  @Test("timeouts are read and written as grpc-go does")
-  func timeouts() {
+  @Test func `timeouts are read and written as grpc-go does`() {
     func read(_ text: String) -> Int64? { text.bytes.withUnsafeBytes { GRPC.timeout($0)?.nanoseconds } }
     #expect(read("5S") == 5_000_000_000)
     #expect(read("100m") == 100_000_000)
@@ -54,16 +50,14 @@ import Testing
     #expect(GRPC.timeoutText(.seconds(100_000_000)) == "1666667M")
   }
 
-  @Test("encodings are refused by name")
-  func encodings() {
+  @Test func `encodings are refused by name`() {
     #expect(GRPC.fault(forEncodingIn: ["grpc-encoding": "identity"]) == nil)
     #expect(
       GRPC.fault(forEncodingIn: ["grpc-encoding": "snappy"])
         == GRPC.Fault(code: 12, message: "grpc: Decompressor is not installed for grpc-encoding \"snappy\""))
   }
 
-  @Test("percent-encoding goes both ways")
-  func percentEncoding() {
+  @Test func `percent-encoding goes both ways`() {
     #expect(String(utf8: PercentEncoding.grpcMessage("a b%é")) == "a b%25%C3%A9")
     #expect(String(utf8: PercentEncoding.lenientlyDecoded("100% a%2".bytes)) == "100% a%2")
     #expect(PercentEncoding.decoded("a%2".bytes) == nil)

@@ -47,8 +47,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     return all
   }
 
-  @Test("a stream that a GOAWAY does not name is not begun, also in the same read", arguments: Cause.allCases)
-  func streamAfterGoAway(cause: Cause) throws {
+  @Test(arguments: Cause.allCases)
+  func `a stream that a GOAWAY does not name is not begun, also in the same read`(cause: Cause) throws {
     let bench = Bench(.http2)
     bench.recorder.answer = { _ in }
     _ = bench.feed(greeting + request(1))
@@ -72,10 +72,8 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(bench.recorder.exchanges.count == count)
   }
 
-  @Test(
-    "a stream that a GOAWAY names is answered, then the connection ends",
-    arguments: [Cause.frames, .resets, .windowUpdates, .pings, .end])
-  func streamBeforeGoAway(cause: Cause) throws {
+  @Test(arguments: [Cause.frames, .resets, .windowUpdates, .pings, .end])
+  func `a stream that a GOAWAY names is answered, then the connection ends`(cause: Cause) throws {
     let bench = Bench(.http2)
     bench.recorder.answer = { _ in }
     _ = bench.feed(greeting + frame(1, 4, 1, postFields))
@@ -93,8 +91,7 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(bench.connection.wantsClose && bench.connection.leavesInput)
   }
 
-  @Test("a watch does not keep a connection that was sent away")
-  func watchAfterGoAway() {
+  @Test func `a watch does not keep a connection that was sent away`() {
     let bench = Bench(.http2)
     bench.recorder.answer = { $0.sendHeaders(200) }
     _ = bench.feed(greeting + request(1) + provocation(.frames))
@@ -104,8 +101,7 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("clients of gRPC may measure the bandwidth in every round trip")
-  func bandwidthPings() {
+  @Test func `clients of gRPC may measure the bandwidth in every round trip`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     for number in 0..<(5 * Limits.HTTP2.idleFrameBurst) {
@@ -116,8 +112,7 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(!bench.connection.wantsClose && bench.recorder.exchanges.count == 5 * Limits.HTTP2.idleFrameBurst)
   }
 
-  @Test("pings that answer nothing are a flood, also where they may come at any time")
-  func pingFlood() {
+  @Test func `pings that answer nothing are a flood, also where they may come at any time`() {
     let bench = Bench()
     bench.connection.context.pingPolicy = PingPolicy(minTime: .zero, permitWithoutStream: true)
     let free = ServerConnection(bench.connection.context, now: start)
@@ -132,8 +127,7 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(count <= Limits.HTTP2.idleFrameBurst + 2)
   }
 
-  @Test("streams over the limit are refused and not begun")
-  func streamLimit() {
+  @Test func `streams over the limit are refused and not begun`() {
     let bench = Bench()
     bench.connection.context.maxConcurrentStreams = 2
     let few = ServerConnection(bench.connection.context, start: .http2, now: start)
@@ -145,8 +139,7 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     #expect(refusal?.stream == 5 && refusal?.payload == [0, 0, 0, 7])
   }
 
-  @Test("a client knows which of its calls a lost connection cannot have carried")
-  func unprocessedCalls() throws {
+  @Test func `a client knows which of its calls a lost connection cannot have carried`() throws {
     let pair = Pair { $0.maxConcurrentStreams = 1 }
     pair.recorder.answer = { _ in }
     pair.run()

@@ -49,17 +49,14 @@ private struct Greeted {
 }
 
 @Suite struct H2FieldTests {
-  @Test(
-    "an authority is any visible text, a whole URL too",
-    arguments: ["http://127.0.0.1:2379", "unix://sock:0", "h:2379", "u@h", "a|b{}\"<>", "[::1]:1", ""])
-  func authorityVisibleText(authority: String) {
+  @Test(arguments: ["http://127.0.0.1:2379", "unix://sock:0", "h:2379", "u@h", "a|b{}\"<>", "[::1]:1", ""])
+  func `an authority is any visible text, a whole URL too`(authority: String) {
     let greeted = Greeted()
     #expect(greeted.resets(frame(1, 5, 1, block(get.with(":authority", authority)))) == [])
     #expect(greeted.events == ["began GET /", "ended"])
   }
 
-  @Test("the handler sees a URL's authority as it was sent")
-  func handlerSeesURLAuthority() {
+  @Test func `the handler sees a URL's authority as it was sent`() {
     let greeted = Greeted()
     var seen: [String] = []
     greeted.bench.recorder.began = { seen.append(String(utf8: $0.authority)) }
@@ -111,8 +108,8 @@ private struct Greeted {
       ("length '\($0)'", get + [("content-length", $0)])
     } + [("two lengths", get + [("content-length", "0"), ("content-length", "0")])]
 
-  @Test("a malformed head is reset unheard, and the connection lives on", arguments: malformed.indices)
-  func malformedHeadResetUnheard(index: Int) {
+  @Test(arguments: malformed.indices)
+  func `a malformed head is reset unheard, and the connection lives on`(index: Int) {
     let (name, fields) = Self.malformed[index]
     #expect(Greeted().resets(frame(1, 5, 1, block(fields))) == ["1: 1"], "\(name)")
     // Whether a body follows makes no difference to a head, except to a length that is only unfulfilled.
@@ -122,8 +119,7 @@ private struct Greeted {
     Greeted().expectMalformed(frame(1, 5, 1, block(fields)))
   }
 
-  @Test("a head within the rules is heard")
-  func headWithinRulesHeard() {
+  @Test func `a head within the rules is heard`() {
     let good: [Fields] = [
       get.with(":path", "/a?b=%20#"), get.with(":scheme", "https"), get.with(":method", "M-SEARCH"),
       get.with(":method", "OPTIONS").with(":path", "*"), Array(get.reversed()),
@@ -139,16 +135,14 @@ private struct Greeted {
     }
   }
 
-  @Test("a field is judged wherever its block is cut")
-  func cutBlock() {
+  @Test func `a field is judged wherever its block is cut`() {
     let bytes = block(get + [("x-late", "v"), ("upgrade", "h2c"), ("x-later", "w")])
     for cut in 0...bytes.count {
       Greeted().expectMalformed(frame(1, 1, 1, Bytes(bytes[..<cut])) + frame(9, 4, 1, Bytes(bytes[cut...])))
     }
   }
 
-  @Test("what a malformed head added to the dynamic table stands for the next one")
-  func tableAfterMalformedHead() {
+  @Test func `what a malformed head added to the dynamic table stands for the next one`() {
     let greeted = Greeted()
     // `x-a: b` with indexing behind a forbidden field; index 62 is the newest entry.
     let indexed: Bytes = [0x40, 3, 0x78, 0x2D, 0x61, 1, 0x62]
@@ -159,8 +153,7 @@ private struct Greeted {
     #expect(value == "b")
   }
 
-  @Test("a body is as long as announced, or the request is malformed")
-  func announcedLength() {
+  @Test func `a body is as long as announced, or the request is malformed`() {
     func head(_ length: String) -> Bytes { frame(1, 4, 1, block(post + [("content-length", length)])) }
     func data(_ text: String, end: Bool = false) -> Bytes { frame(0, end ? 1 : 0, 1, text.bytes) }
     for body in [data("hello", end: true), data("he") + data("llo") + data("", end: true)] {
@@ -185,8 +178,7 @@ private struct Greeted {
       head("5") + data("hell") + short, heard: ["began POST /", "body hell", "cancelled"])
   }
 
-  @Test("bytes of a malformed body are given back to the connection's window")
-  func windowAfterMalformedBody() {
+  @Test func `bytes of a malformed body are given back to the connection's window`() {
     let greeted = Greeted()
     let piece = Bytes(repeating: 0x61, count: 16_000)
     var id: UInt32 = 1
@@ -209,15 +201,14 @@ private struct Greeted {
     ("length", [("content-length", "3")]),
   ]
 
-  @Test("malformed trailers cancel what had begun", arguments: trailers.indices)
-  func malformedTrailers(index: Int) {
+  @Test(arguments: trailers.indices)
+  func `malformed trailers cancel what had begun`(index: Int) {
     Greeted().expectMalformed(
       frame(1, 4, 1, block(post)) + frame(0, 0, 1, "abc".bytes) + frame(1, 5, 1, block(Self.trailers[index].1)),
       heard: ["began POST /", "body abc", "cancelled"])
   }
 
-  @Test("trailers end the stream, or are malformed")
-  func trailersEndStream() {
+  @Test func `trailers end the stream, or are malformed`() {
     let open = frame(1, 4, 1, block(post)) + frame(0, 0, 1, "abc".bytes)
     let greeted = Greeted()
     #expect(greeted.resets(open + frame(1, 5, 1, block([("x", "y")]))) == [])
@@ -226,8 +217,7 @@ private struct Greeted {
       open + frame(1, 4, 1, block([("x", "y")])), heard: ["began POST /", "body abc", "cancelled"])
   }
 
-  @Test("a flood of malformed requests is cut off")
-  func malformedFlood() {
+  @Test func `a flood of malformed requests is cut off`() {
     let greeted = Greeted()
     var id: UInt32 = 1
     while !greeted.bench.connection.wantsClose, id < 20_000 {
@@ -238,8 +228,7 @@ private struct Greeted {
     #expect(greeted.events == [])
   }
 
-  @Test("a malformed reply still fails its call")
-  func malformedReplyStillFails() throws {
+  @Test func `a malformed reply still fails its call`() throws {
     for fields: Fields in [[(":status", "200"), ("connection", "close")], [("x", "y")]] {
       let client = ClientConnection(.http2, now: start)
       let caller = Caller()

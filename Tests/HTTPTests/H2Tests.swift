@@ -102,8 +102,7 @@ extension Bench {
 }
 
 @Suite struct H2Tests {
-  @Test("the preface is recognised wherever it is cut, and a lookalike is HTTP/1")
-  func cutPreface() {
+  @Test func `the preface is recognised wherever it is cut, and a lookalike is HTTP/1`() {
     let input = preface + frame(4, 0, 0) + frame(1, 5, 1, getFields)
     for cut in 0..<input.count {
       let bench = Bench()
@@ -118,8 +117,7 @@ extension Bench {
     #expect(bench.answer(to: "PRI * HTTP/1.1\r\nHost: h\r\n\r\n").hasPrefix("HTTP/1.1 200 OK"))
   }
 
-  @Test("header fields for stream 0 end the connection, also beside an open stream")
-  func headerFieldsStream0() {
+  @Test func `header fields for stream 0 end the connection, also beside an open stream`() {
     for begun in [frame(1, 4, 1, getFields), []] {
       let bench = Bench()
       let out = frames(bench.feed(preface + frame(4, 0, 0) + begun + frame(1, 5, 0, getFields)))
@@ -129,16 +127,15 @@ extension Bench {
     }
   }
 
-  @Test("the first frame holds our settings")
-  func firstFrame() {
+  @Test func `the first frame holds our settings`() {
     let settings = frames(Bench(.http2).feed([])) + frames(Bench(.http2).feed(preface + frame(4, 0, 0)))
     let payload = settings.first { $0.type == 4 && $0.flags == 0 }?.payload ?? []
     // INITIAL_WINDOW_SIZE 262144, MAX_HEADER_LIST_SIZE 65536, MAX_CONCURRENT_STREAMS 100000.
     #expect(hex(payload) == "000400040000" + "000600010000" + "0003000186a0")
   }
 
-  @Test("a unary gRPC call goes through, in pieces of any size", arguments: [1, 7, 100_000])
-  func unaryCall(piece: Int)
+  @Test(arguments: [1, 7, 100_000])
+  func `a unary gRPC call goes through, in pieces of any size`(piece: Int)
     throws
   {
     let pair = Pair()
@@ -162,8 +159,7 @@ extension Bench {
     #expect(pair.server.activeCount == 0 && pair.client.activeCount == 0)
   }
 
-  @Test("an error is trailers only, its text encoded")
-  func errorTrailers() throws {
+  @Test func `an error is trailers only, its text encoded`() throws {
     let pair = Pair()
     pair.recorder.began = { $0.replyError(8, "zu groß: 50%\n") }
     let call = try pair.open(.grpc("/s/m", authority: "h"))
@@ -173,8 +169,7 @@ extension Bench {
     #expect(call.grpcStatus == GRPC.Fault(code: 8, message: "zu groß: 50%\n"))
   }
 
-  @Test("messages stream both ways at once")
-  func messagesStreamBothWays() throws {
+  @Test func `messages stream both ways at once`() throws {
     let pair = Pair()
     pair.recorder.began = { $0.startGRPC() }
     pair.recorder.answer = { $0.finishGRPC() }
@@ -191,8 +186,7 @@ extension Bench {
     #expect(pair.caller.events == ["began 200", "ended"])
   }
 
-  @Test("a large body passes the windows, and a handler that does not consume stops only itself")
-  func largeBodyPassesWindows() throws {
+  @Test func `a large body passes the windows, and a handler that does not consume stops only itself`() throws {
     let pair = Pair()
     pair.recorder.consumes = false
     let slow = try pair.open(Request("POST", "/slow", authority: "h", body: .streamed))
@@ -210,8 +204,7 @@ extension Bench {
     #expect(slow.status == 200)
   }
 
-  @Test("a reply nobody takes stops its producer, then lets it go on")
-  func unreadReply() throws {
+  @Test func `a reply nobody takes stops its producer, then lets it go on`() throws {
     let pair = Pair()
     pair.caller.consumes = false
     pair.recorder.answer = { exchange in
@@ -245,8 +238,7 @@ extension Bench {
     #expect(pair.caller.events == ["began 200", "ended"])
   }
 
-  @Test("a call that is given up cancels its exchange, and the other way round")
-  func cancelledCall() throws {
+  @Test func `a call that is given up cancels its exchange, and the other way round`() throws {
     let pair = Pair()
     pair.recorder.answer = { _ in }
     let call = try pair.open(Request("GET", "/", authority: "h"))
@@ -264,8 +256,7 @@ extension Bench {
     #expect(pair.recorder.events.last == "ended")
   }
 
-  @Test("a lost connection ends everything on both sides")
-  func lostConnectionEndsEverything() throws {
+  @Test func `a lost connection ends everything on both sides`() throws {
     let pair = Pair()
     pair.recorder.answer = { _ in }
     for path in ["/1", "/2"] { _ = try pair.open(Request("GET", path, authority: "h")) }
@@ -277,8 +268,7 @@ extension Bench {
     #expect(pair.client.open(Request("GET", "/", authority: "h"), pair.caller) == nil)
   }
 
-  @Test("a drained server answers what is open and takes no more")
-  func drainedServer() throws {
+  @Test func `a drained server answers what is open and takes no more`() throws {
     let pair = Pair()
     pair.recorder.answer = { _ in }
     let call = try pair.open(Request("GET", "/", authority: "h"))
@@ -295,8 +285,7 @@ extension Bench {
     #expect(pair.server.wantsClose && pair.client.wantsClose)
   }
 
-  @Test("calls over the stream limit wait their turn")
-  func waitingCalls() throws {
+  @Test func `calls over the stream limit wait their turn`() throws {
     let pair = Pair { $0.maxConcurrentStreams = 2 }
     pair.recorder.answer = { _ in }
     pair.run()
@@ -308,8 +297,7 @@ extension Bench {
     #expect(pair.recorder.exchanges.count == 3)
   }
 
-  @Test("HEAD, 204 and an early answer over HTTP/2")
-  func repliesWithoutBody() throws {
+  @Test func `HEAD, 204 and an early answer over HTTP/2`() throws {
     let pair = Pair()
     let head = try pair.open(Request("HEAD", "/", authority: "h"))
     pair.run()
@@ -322,8 +310,7 @@ extension Bench {
     #expect(pair.server.activeCount == 0 && pair.client.activeCount == 0)
   }
 
-  @Test("too many pings are sent away in grpc's words")
-  func tooManyPings() {
+  @Test func `too many pings are sent away in grpc's words`() {
     let bench = Bench(.http2)
     _ = bench.feed(preface + frame(4, 0, 0))
     var out = Bytes()
@@ -337,8 +324,7 @@ extension Bench {
     #expect(frames(out).filter { $0.type == 6 && $0.flags == 1 }.count >= 3)
   }
 
-  @Test("pings in order are answered for ever")
-  func allowedPings() {
+  @Test func `pings in order are answered for ever`() {
     var policy = PingPolicy(minTime: .seconds(5))
     func ping(_ second: Int64) -> Bool { policy.accepts(at: start + .seconds(second), hasStreams: true) }
     #expect((0..<100).allSatisfy { ping($0 * 5) })
@@ -348,8 +334,7 @@ extension Bench {
     #expect(!ping(498))
   }
 
-  @Test("a silent client is pinged, and left when it stays silent")
-  func silentClientPinged() {
+  @Test func `a silent client is pinged, and left when it stays silent`() {
     let pair = Pair { $0.keepalive = Keepalive(interval: .seconds(100), timeout: .seconds(20)) }
     pair.run()
     pair.server.tick(at: start + .seconds(99))
@@ -362,13 +347,11 @@ extension Bench {
     #expect(pair.server.wantsClose)
   }
 
-  @Test(
-    "a flood of frames that do nothing is cut off",
-    arguments: [
-      ("empty data", frame(1, 4, 1, getFields) + frame(0, 0, 1)),
-      ("settings", frame(4, 0, 0)), ("priority", frame(2, 0, 1, [0, 0, 0, 0, 16])),
-    ])
-  func idleFrameFlood(name: String, sample: Bytes) {
+  @Test(arguments: [
+    ("empty data", frame(1, 4, 1, getFields) + frame(0, 0, 1)),
+    ("settings", frame(4, 0, 0)), ("priority", frame(2, 0, 1, [0, 0, 0, 0, 16])),
+  ])
+  func `a flood of frames that do nothing is cut off`(name: String, sample: Bytes) {
     let bench = Bench(.http2)
     _ = bench.feed(preface + frame(4, 0, 0))
     let repeated = name == "empty data" ? frame(0, 0, 1) : sample
@@ -382,8 +365,7 @@ extension Bench {
     #expect(rounds < 2 * Limits.HTTP2.idleFrameBurst + 10)
   }
 
-  @Test("a server may ping its client as often as it answers")
-  func pingsOfServer() throws {
+  @Test func `a server may ping its client as often as it answers`() throws {
     let pair = Pair()
     pair.recorder.answer = { _ in }
     _ = try #require(pair.client.open(Request("GET", "/", authority: "h"), pair.caller))
@@ -395,8 +377,7 @@ extension Bench {
     #expect(!pair.client.wantsClose && pair.client.isAvailable)
   }
 
-  @Test("rapid resets are cut off")
-  func rapidResetsCutOff() {
+  @Test func `rapid resets are cut off`() {
     let bench = Bench(.http2)
     bench.recorder.answer = { _ in }
     _ = bench.feed(preface + frame(4, 0, 0))
@@ -409,8 +390,7 @@ extension Bench {
     #expect(bench.connection.activeCount == 0 || bench.connection.wantsClose)
   }
 
-  @Test("endless CONTINUATION is cut off")
-  func endlessCONTINUATIONCutOff() {
+  @Test func `endless CONTINUATION is cut off`() {
     let bench = Bench(.http2)
     _ = bench.feed(preface + frame(4, 0, 0) + frame(1, 1, 1, getFields))
     for _ in 0..<20 { _ = bench.feed(frame(9, 0, 1, [0x00, 1, 0x61, 1, 0x62])) }
@@ -418,8 +398,7 @@ extension Bench {
     #expect(bench.recorder.events == [])
   }
 
-  @Test("a header list over the limit gets 431 and no handler")
-  func largeHeaderList() throws {
+  @Test func `a header list over the limit gets 431 and no handler`() throws {
     let pair = Pair()
     var headers = HeaderList()
     for index in 0..<70 { headers.add("x-\(index)", String(repeating: "v", count: 1000)) }
@@ -429,16 +408,14 @@ extension Bench {
     #expect(pair.recorder.events == [])
   }
 
-  @Test("garbage after the preface ends the connection with GOAWAY")
-  func garbageAfterPreface() {
+  @Test func `garbage after the preface ends the connection with GOAWAY`() {
     let bench = Bench(.http2)
     let out = bench.feed(preface + Bytes(repeating: 0xFF, count: 100))
     #expect(frames(out).contains { $0.type == 7 })
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("a finished exchange's object serves the next request, unless it is still held")
-  func reusedExchange() throws {
+  @Test func `a finished exchange's object serves the next request, unless it is still held`() throws {
     let pair = Pair()
     pair.recorder.began = { _ in }
     _ = try pair.open(Request("GET", "/1", authority: "h"))
@@ -457,8 +434,8 @@ extension Bench {
 }
 
 @Suite struct HTTP1ClientTests {
-  @Test("calls follow each other on one connection", arguments: [1, 3, 100_000])
-  func successiveCalls(piece: Int) throws {
+  @Test(arguments: [1, 3, 100_000])
+  func `calls follow each other on one connection`(piece: Int) throws {
     let pair = Pair(.http1)
     pair.piece = piece
     pair.recorder.answer = { exchange in
@@ -479,8 +456,7 @@ extension Bench {
     #expect(second.status == 200 && pair.client.isAvailable)
   }
 
-  @Test("a body that ends with the connection is complete then; a counted one is not")
-  func bodyUntilClose() throws {
+  @Test func `a body that ends with the connection is complete then; a counted one is not`() throws {
     for (head, event) in [
       ("HTTP/1.0 200 OK\r\n\r\nabc", "ended"),
       ("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nabc", "failed connectionLost"),
@@ -494,8 +470,7 @@ extension Bench {
     }
   }
 
-  @Test("interim replies are skipped, nonsense is refused")
-  func interimRepliesSkipped() throws {
+  @Test func `interim replies are skipped, nonsense is refused`() throws {
     let pair = Pair(.http1)
     let call = try pair.open(Request("GET", "/", authority: "h"))
     "HTTP/1.1 100 Continue\r\nA: b\r\n\r\nHTTP/1.1 204 No Content\r\nX: y\r\n\r\n".bytes.withUnsafeBytes {

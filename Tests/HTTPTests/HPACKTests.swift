@@ -23,19 +23,17 @@ import Testing
       timeout: result.timeout.map { String(utf8: $0) })
   }
 
-  @Test(
-    "requests of the standard's examples, as they are and in Huffman's code",
-    arguments: [
-      [
-        "828684410f7777772e6578616d706c652e636f6d", "828684be58086e6f2d6361636865",
-        "828785bf400a637573746f6d2d6b65790c637573746f6d2d76616c7565",
-      ],
-      [
-        "828684418cf1e3c2e5f23a6ba0ab90f4ff", "828684be5886a8eb10649cbf",
-        "828785bf408825a849e95ba97d7f8925a849e95bb8e8b4bf",
-      ],
-    ])
-  func exampleRequests(blocks: [String]) throws {
+  @Test(arguments: [
+    [
+      "828684410f7777772e6578616d706c652e636f6d", "828684be58086e6f2d6361636865",
+      "828785bf400a637573746f6d2d6b65790c637573746f6d2d76616c7565",
+    ],
+    [
+      "828684418cf1e3c2e5f23a6ba0ab90f4ff", "828684be5886a8eb10649cbf",
+      "828785bf408825a849e95ba97d7f8925a849e95bb8e8b4bf",
+    ],
+  ])
+  func `requests of the standard's examples, as they are and in Huffman's code`(blocks: [String]) throws {
     var decoder = HPACKDecoder()
     // Each is repeated: the second time it is recognised.
     for _ in 0..<2 {
@@ -50,8 +48,7 @@ import Testing
     }
   }
 
-  @Test("replies of the standard's examples displace each other's fields")
-  func exampleReplies() throws {
+  @Test func `replies of the standard's examples displace each other's fields`() throws {
     // The table has 256 bytes, which the first block says.
     let blocks = [
       "3fe101" + "4803333032580770726976617465611d4d6f6e2c203231204f637420323031332032303a31333a323120474d54"
@@ -74,8 +71,7 @@ import Testing
       ])
   }
 
-  @Test("what the encoder writes comes back, whatever was sent before")
-  func roundTrip() throws {
+  @Test func `what the encoder writes comes back, whatever was sent before`() throws {
     var random = SystemRandomNumberGenerator()
     var encoder = HPACKEncoder()
     var decoder = HPACKDecoder()
@@ -112,8 +108,7 @@ import Testing
     [0x40, 12] + "grpc-timeout".bytes + [UInt8(value.utf8.count)] + value.bytes
   }
 
-  @Test("a repeated block keeps its own timeout, and two timeouts stay two")
-  func repeatedBlockKeepsTimeout() throws {
+  @Test func `a repeated block keeps its own timeout, and two timeouts stay two`() throws {
     var decoder = HPACKDecoder()
     let first = [0x88, 0x40, 1] + "a".bytes + [1] + "b".bytes
     #expect(
@@ -131,17 +126,15 @@ import Testing
     #expect(single == Decoded(pseudo: ["200"], fields: ["a: b"], timeout: "7S"))
   }
 
-  @Test(
-    "malformed blocks are refused",
-    arguments: [
-      ("80", "index 0"), ("be", "an entry that the table does not have"),
-      ("ffffffffffff7f", "an endless number"),
-      ("0085", "a name that is cut"), ("0001610a", "a value that is cut"),
-      ("883fe11f", "a new size after a field"),
-      ("3fe2ff03", "a table larger than allowed"), ("00016181ff", "padding of a whole byte"),
-      ("00016184ffffffff", "Huffman's sign for the end"), ("0001618100", "padding with zeros"),
-    ])
-  func malformedBlocksRefused(block: String, what: String) throws {
+  @Test(arguments: [
+    ("80", "index 0"), ("be", "an entry that the table does not have"),
+    ("ffffffffffff7f", "an endless number"),
+    ("0085", "a name that is cut"), ("0001610a", "a value that is cut"),
+    ("883fe11f", "a new size after a field"),
+    ("3fe2ff03", "a table larger than allowed"), ("00016181ff", "padding of a whole byte"),
+    ("00016184ffffffff", "Huffman's sign for the end"), ("0001618100", "padding with zeros"),
+  ])
+  func `malformed blocks are refused`(block: String, what: String) throws {
     let input = try #require(bytes(hex: block))
     #expect(throws: HPACK.Failure.self, "\(what)") {
       var decoder = HPACKDecoder()
@@ -151,8 +144,7 @@ import Testing
 }
 
 @Suite struct LiveStreamsTests {
-  @Test("streams are found while others come and go")
-  func liveStreams() {
+  @Test func `streams are found while others come and go`() {
     var streams = LiveStreams()
     var wanted: [Int32: MessageStream] = [:]
     var random = SystemRandomNumberGenerator()

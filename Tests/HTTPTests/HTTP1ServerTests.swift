@@ -6,8 +6,7 @@ import Testing
 private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 2\r\n\r\nok"
 
 @Suite struct HTTP1ServerTests {
-  @Test("a request is understood wherever its bytes are cut")
-  func cutRequest() {
+  @Test func `a request is understood wherever its bytes are cut`() {
     let input =
       "POST /v2/keys/a?wait=true HTTP/1.1\r\nHost: h:1\r\nX-Long:  some value \r\nContent-Length: 5\r\n\r\nhello"
       + "PUT /b HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3;x=y\r\nabc\r\n2\r\nde\r\n0\r\nT: 1\r\n\r\n"
@@ -21,8 +20,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     }
   }
 
-  @Test("names are found in lower case, values are trimmed, the target is split")
-  func parsedHead() {
+  @Test func `names are found in lower case, values are trimmed, the target is split`() {
     let bench = Bench()
     bench.recorder.began = { exchange in
       #expect(exchange.headers["x-long"] == "some value")
@@ -39,8 +37,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.recorder.events.count == 2)
   }
 
-  @Test("pipelined requests are answered in order, also when the first answer comes late")
-  func pipelinedOrder() {
+  @Test func `pipelined requests are answered in order, also when the first answer comes late`() {
     let bench = Bench()
     bench.recorder.answer = { _ in }
     let one = "GET /1 HTTP/1.1\r\nHost: h\r\n\r\n"
@@ -54,36 +51,34 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.take() == "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
   }
 
-  @Test(
-    "what could be read in two ways is refused",
-    arguments: [
-      ("GET / HTTP/1.1\r\n\r\n", "400 Bad Request: missing required Host header"),
-      ("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "400 Bad Request: too many Host headers"),
-      ("GET / HTTP/1.1\r\nHost: a b\r\n\r\n", "400 Bad Request: malformed Host header"),
-      ("GET / HTTP/1.1\r\nHost : h\r\n\r\n", "400 Bad Request: invalid header name"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nA: 1\r\n folded\r\n\r\n", "400 Bad Request"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nA: \u{1}\r\n\r\n", "400 Bad Request: invalid header value"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nA: b\rc\r\n\r\n", "400 Bad Request: invalid header value"),
-      ("GET  / HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
-      ("GET /a b HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
-      ("GET a HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
-      ("G@T / HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
-      ("GET / HTTP/1.1x\r\nHost: h\r\n\r\n", "400 Bad Request"),
-      ("GET / HTTP/2.0\r\nHost: h\r\n\r\n", "505 HTTP Version Not Supported: unsupported protocol version"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\na", "400 Bad Request"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 1, 1\r\n\r\na", "400 Bad Request"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: +1\r\n\r\na", "400 Bad Request"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 0x1\r\n\r\na", "400 Bad Request"),
-      ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 99999999999999999999\r\n\r\na", "400 Bad Request"),
-      (
-        "GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-        "400 Bad Request"
-      ),
-      ("GET / HTTP/1.0\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "400 Bad Request"),
-      ("POST / HTTP/1.1\r\nHost: h\r\nExpect: wonders\r\n\r\n", "417 Expectation Failed"),
-      ("\u{16}\u{3}\u{1}\r\n\r\n", "400 Bad Request"), ("\u{16}\u{3}\u{1}", "400 Bad Request"),
-    ])
-  func ambiguousRequests(input: String, text: String) {
+  @Test(arguments: [
+    ("GET / HTTP/1.1\r\n\r\n", "400 Bad Request: missing required Host header"),
+    ("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "400 Bad Request: too many Host headers"),
+    ("GET / HTTP/1.1\r\nHost: a b\r\n\r\n", "400 Bad Request: malformed Host header"),
+    ("GET / HTTP/1.1\r\nHost : h\r\n\r\n", "400 Bad Request: invalid header name"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nA: 1\r\n folded\r\n\r\n", "400 Bad Request"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nA: \u{1}\r\n\r\n", "400 Bad Request: invalid header value"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nA: b\rc\r\n\r\n", "400 Bad Request: invalid header value"),
+    ("GET  / HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
+    ("GET /a b HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
+    ("GET a HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
+    ("G@T / HTTP/1.1\r\nHost: h\r\n\r\n", "400 Bad Request"),
+    ("GET / HTTP/1.1x\r\nHost: h\r\n\r\n", "400 Bad Request"),
+    ("GET / HTTP/2.0\r\nHost: h\r\n\r\n", "505 HTTP Version Not Supported: unsupported protocol version"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\na", "400 Bad Request"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 1, 1\r\n\r\na", "400 Bad Request"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: +1\r\n\r\na", "400 Bad Request"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 0x1\r\n\r\na", "400 Bad Request"),
+    ("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 99999999999999999999\r\n\r\na", "400 Bad Request"),
+    (
+      "GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+      "400 Bad Request"
+    ),
+    ("GET / HTTP/1.0\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "400 Bad Request"),
+    ("POST / HTTP/1.1\r\nHost: h\r\nExpect: wonders\r\n\r\n", "417 Expectation Failed"),
+    ("\u{16}\u{3}\u{1}\r\n\r\n", "400 Bad Request"), ("\u{16}\u{3}\u{1}", "400 Bad Request"),
+  ])
+  func `what could be read in two ways is refused`(input: String, text: String) {
     let bench = Bench(.http1)
     let expected =
       "HTTP/1.1 \(text)\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n\(text)"
@@ -92,20 +87,17 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.recorder.events == [])
   }
 
-  @Test("a transfer encoding other than chunked is not implemented")
-  func unknownEncoding() {
+  @Test func `a transfer encoding other than chunked is not implemented`() {
     let out = Bench().answer(to: "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip, chunked\r\n\r\n")
     #expect(out.hasPrefix("HTTP/1.1 501 Not Implemented\r\n"))
     #expect(out.hasSuffix("Unsupported transfer encoding"))
   }
 
-  @Test(
-    "a broken chunk ends the connection",
-    arguments: [
-      "x\r\n", "-1\r\n", "+1\r\n", "1 2\r\n", "0x1\r\n", "1\r\nab", "1\r\naX\r", "fffffffffffffffff\r\n",
-      "1;\u{1}\r\n", "1\n",
-    ])
-  func brokenChunkEndsConnection(chunk: String) {
+  @Test(arguments: [
+    "x\r\n", "-1\r\n", "+1\r\n", "1 2\r\n", "0x1\r\n", "1\r\nab", "1\r\naX\r", "fffffffffffffffff\r\n",
+    "1;\u{1}\r\n", "1\n",
+  ])
+  func `a broken chunk ends the connection`(chunk: String) {
     let bench = Bench()
     let out = bench.answer(
       to: "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n\(chunk)\r\n\r\n")
@@ -114,8 +106,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("a head beyond the limit is refused, whether it ends or not")
-  func headBeyondLimitRefused() {
+  @Test func `a head beyond the limit is refused, whether it ends or not`() {
     for end in ["", "\r\n\r\n"] {
       let bench = Bench()
       let out = bench.answer(
@@ -124,8 +115,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     }
   }
 
-  @Test("streamed replies are chunked, with trailers, and counted where a length is given")
-  func streamedRepliesChunked() {
+  @Test func `streamed replies are chunked, with trailers, and counted where a length is given`() {
     let bench = Bench()
     bench.recorder.answer = { exchange in
       exchange.sendHeaders(200, ["x-etcd-index": "7", "content-type": "application/json"])
@@ -149,8 +139,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     )
   }
 
-  @Test("HEAD, 204 and 304 have no body")
-  func repliesWithoutBody() {
+  @Test func `HEAD, 204 and 304 have no body`() {
     let bench = Bench()
     #expect(
       bench.answer(to: "HEAD / HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -159,8 +148,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n") == "HTTP/1.1 204 No Content\r\n\r\n")
   }
 
-  @Test("HTTP/1.0 closes unless asked to stay, and streams until the end")
-  func http10Closes() {
+  @Test func `HTTP/1.0 closes unless asked to stay, and streams until the end`() {
     let bench = Bench()
     #expect(
       bench.answer(to: "GET / HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n")
@@ -176,8 +164,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("an expected body is asked for once, and not when the answer is already there")
-  func expectedBodyAsked() {
+  @Test func `an expected body is asked for once, and not when the answer is already there`() {
     let head = "POST / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"
     let bench = Bench()
     #expect(bench.answer(to: head) == "HTTP/1.1 100 Continue\r\n\r\n")
@@ -189,8 +176,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(refusing.connection.wantsClose)
   }
 
-  @Test("connection close is honoured, and a drained connection says it")
-  func connectionCloseHonoured() {
+  @Test func `connection close is honoured, and a drained connection says it`() {
     let bench = Bench()
     let out = bench.answer(to: "GET / HTTP/1.1\r\nHost: h\r\nConnection: x, Close\r\n\r\n")
     #expect(out.contains("\r\nConnection: close\r\n"))
@@ -205,8 +191,8 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(other.connection.wantsClose)
   }
 
-  @Test("a client that has just connected gets one reply after a drain", arguments: ["", "GET / HT"])
-  func firstRequestAfterDrain(
+  @Test(arguments: ["", "GET / HT"])
+  func `a client that has just connected gets one reply after a drain`(
     part: String
   ) {
     let bench = Bench()
@@ -222,8 +208,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(silent.connection.wantsClose)
   }
 
-  @Test("a body nobody reads stops the socket, a reply nobody reads stops its producer")
-  func backPressure() {
+  @Test func `a body nobody reads stops the socket, a reply nobody reads stops its producer`() {
     let bench = Bench()
     bench.recorder.consumes = false
     _ = bench.answer(to: "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 900000\r\n\r\n")
@@ -247,8 +232,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(writer.recorder.events.last == "drained")
   }
 
-  @Test("an unread body is skipped up to a bound")
-  func skippedBody() {
+  @Test func `an unread body is skipped up to a bound`() {
     let bench = Bench()
     bench.recorder.began = { $0.respond(400) }
     _ = bench.answer(
@@ -259,8 +243,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("a lost connection cancels what was open, once")
-  func lostConnection() {
+  @Test func `a lost connection cancels what was open, once`() {
     let bench = Bench()
     bench.recorder.answer = { _ in }
     _ = bench.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -271,8 +254,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.connection.output.isEmpty)
   }
 
-  @Test("a slow head runs out of time, an idle connection does not")
-  func slowHead() {
+  @Test func `a slow head runs out of time, an idle connection does not`() {
     let bench = Bench()
     _ = bench.answer(to: "GET / HT")
     bench.connection.tick(at: start + .seconds(9))
@@ -286,15 +268,13 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(!idle.connection.wantsClose)
   }
 
-  @Test("dates are as Go writes them")
-  func dates() {
+  @Test func `dates are as Go writes them`() {
     #expect(HTTPDate.text(unixSeconds: 1_136_214_245) == "Mon, 02 Jan 2006 15:04:05 GMT")
     #expect(HTTPDate.text(unixSeconds: 951_782_400) == "Tue, 29 Feb 2000 00:00:00 GMT")
     #expect(HTTPDate.text(unixSeconds: 0) == "Thu, 01 Jan 1970 00:00:00 GMT")
   }
 
-  @Test("who has sent its last still gets its replies, in order")
-  func repliesAfterEndOfInput() {
+  @Test func `who has sent its last still gets its replies, in order`() {
     let bench = Bench()
     bench.recorder.answer = { _ in }
     #expect(bench.answer(to: "GET /1 HTTP/1.1\r\nHost: h\r\n\r\nGET /2 HTTP/1.1\r\nHost: h\r\n\r\n") == "")
@@ -306,8 +286,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(bench.take().hasSuffix("\r\n\r\n2") && bench.connection.wantsClose)
   }
 
-  @Test("a request that was cut by the client's end is cancelled, and so is one that may wait for ever")
-  func cancelledByEndOfInput() {
+  @Test func `a request that was cut by the client's end is cancelled, and so is one that may wait for ever`() {
     for input in ["POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhal", "GET / HTTP/1.1\r\nHo"] {
       let bench = Bench()
       _ = bench.answer(to: input)
@@ -323,8 +302,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(waiting.recorder.events.last == "cancelled" && waiting.connection.wantsClose)
   }
 
-  @Test("a long head is read until it is known to be too long")
-  func longHead() {
+  @Test func `a long head is read until it is known to be too long`() {
     let bench = Bench()
     var rest = "GET / HTTP/1.1\r\nHost: h\r\nA: ".bytes + Bytes(repeating: 0x78, count: 80_000)
     var out = ""
@@ -336,8 +314,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(out.hasPrefix("HTTP/1.1 431 ") && bench.connection.leavesInput)
   }
 
-  @Test("HTTP/1.0 knows no interim reply, and who refuses a body says that the connection ends")
-  func refusedBody() {
+  @Test func `HTTP/1.0 knows no interim reply, and who refuses a body says that the connection ends`() {
     let old = Bench()
     #expect(old.answer(to: "POST / HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n") == "")
     #expect(old.answer(to: "hi").hasPrefix("HTTP/1.0 200 OK\r\n"))
@@ -348,8 +325,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
     #expect(said.contains("\r\nConnection: close\r\n") && refusing.connection.leavesInput)
   }
 
-  @Test("a pipelined request that begins while the last reply leaves asks for another turn")
-  func requestDuringFlush() {
+  @Test func `a pipelined request that begins while the last reply leaves asks for another turn`() {
     let bench = Bench()
     bench.recorder.answer = { _ in }
     _ = bench.answer(to: "GET /1 HTTP/1.1\r\nHost: h\r\n\r\nGET /2 HTTP/1.1\r\nHost: h\r\n\r\n")

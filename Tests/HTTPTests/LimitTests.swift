@@ -40,8 +40,7 @@ private func goAway(_ output: Bytes) -> String? {
 }
 
 @Suite struct TimeLimitTests {
-  @Test("a client that never begins is left")
-  func silentClient() {
+  @Test func `a client that never begins is left`() {
     for start in [ServerConnection.Start.sniff, .http1, .http2] {
       let bench = Bench(start)
       _ = bench.tick(9)
@@ -51,8 +50,7 @@ private func goAway(_ output: Bytes) -> String? {
     }
   }
 
-  @Test("a block of fields that begins must end, also a later one")
-  func lateBlock() {
+  @Test func `a block of fields that begins must end, also a later one`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting + frame(1, 5, 1, getFields))
     #expect(bench.feed(frame(1, 1, 3, getFields), at: at(100)).isEmpty)
@@ -62,8 +60,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("a later head under HTTP/1 must end too, and is told")
-  func lateHead() {
+  @Test func `a later head under HTTP/1 must end too, and is told`() {
     let bench = Bench()
     _ = bench.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
     _ = bench.feed("GET / HT".bytes, at: at(100))
@@ -72,8 +69,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("a body under HTTP/1 must come, a slow one may take its time")
-  func lateHTTP1Body() {
+  @Test func `a body under HTTP/1 must come, a slow one may take its time`() {
     let bench = Bench()
     let head = "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 1000000\r\n\r\n"
     _ = bench.feed(head.bytes + Bytes(repeating: 1, count: 10 * 1024), at: at(0))
@@ -83,8 +79,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.recorder.events.last == "cancelled")
   }
 
-  @Test("a body under HTTP/2 must come")
-  func lateHTTP2Body() {
+  @Test func `a body under HTTP/2 must come`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting + frame(1, 4, 1, postFields) + frame(0, 0, 1, [1, 2, 3]))
     _ = bench.tick(29)
@@ -94,8 +89,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(frames(said).contains { $0.type == 1 && $0.stream == 1 })
   }
 
-  @Test("connections without a request are closed after a while, one with a request never")
-  func connectionsWithoutRequestClosed() {
+  @Test func `connections without a request are closed after a while, one with a request never`() {
     let one = Bench()
     _ = one.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
     _ = one.tick(599)
@@ -117,8 +111,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(!watching.connection.wantsClose)
   }
 
-  @Test("a connection without new requests forgets the heads that it kept, a busy one does not")
-  func idleConnectionForgetsHeads() {
+  @Test func `a connection without new requests forgets the heads that it kept, a busy one does not`() {
     let bench = Bench(.http2)
     var wasKnown: [Bool] = []
     bench.recorder.began = {
@@ -135,8 +128,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(wasKnown == [false, true, true, false, true])
   }
 
-  @Test("a reply that nobody takes for minutes is ended, not what shares its connection")
-  func stalledReader() {
+  @Test func `a reply that nobody takes for minutes is ended, not what shares its connection`() {
     let bench = Bench(.http2)
     bench.recorder.answer = { $0.respond(200, body: Bytes(repeating: 7, count: 200_000)) }
     _ = bench.feed(greeting + frame(1, 5, 1, getFields))
@@ -152,8 +144,7 @@ private func goAway(_ output: Bytes) -> String? {
 }
 
 @Suite struct FloodTests {
-  @Test("resets by the peer, and resets that it provokes")
-  func resetsPeer() {
+  @Test func `resets by the peer, and resets that it provokes`() {
     let reset = Bench(.http2)
     reset.recorder.answer = { _ in }
     _ = reset.feed(greeting)
@@ -174,20 +165,17 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(second.rounds <= Limits.HTTP2.resetBurst + 2 && goAway(second.said)?.hasPrefix("11 ") == true)
   }
 
-  @Test("CONTINUATION frames")
-  func continuationFrames() {
+  @Test func `CONTINUATION frames`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting + frame(1, 1, 1, getFields))
     let (rounds, said) = bench.flood(100) { _ in frame(9, 0, 1, [0x00, 1, 0x61, 1, 0x62]) }
     #expect(rounds <= Limits.HTTP2.continuationFrames + 1 && goAway(said) == "11 too_many_frames")
   }
 
-  @Test(
-    "frames that do nothing",
-    arguments: [
-      frame(0, 0, 1), frame(0, 8, 1, [3, 0, 0, 0]), frame(4, 0, 0), frame(2, 0, 1, [0, 0, 0, 0, 9]),
-    ])
-  func idleFrames(one: Bytes) {
+  @Test(arguments: [
+    frame(0, 0, 1), frame(0, 8, 1, [3, 0, 0, 0]), frame(4, 0, 0), frame(2, 0, 1, [0, 0, 0, 0, 9]),
+  ])
+  func `frames that do nothing`(one: Bytes) {
     let bench = Bench(.http2)
     bench.recorder.answer = { _ in }
     _ = bench.feed(greeting + frame(1, 4, 1, postFields))
@@ -196,8 +184,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(rounds <= 2 * (Limits.HTTP2.idleFrameBurst + 1) && goAway(said) == "11 too_many_frames")
   }
 
-  @Test("acknowledgements nobody reads")
-  func acknowledgementsNobodyReads() {
+  @Test func `acknowledgements nobody reads`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     let many = Bytes((0..<1_500).flatMap { _ in frame(4, 0, 0) })
@@ -205,8 +192,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(bench.connection.wantsClose && goAway(bench.taken()) == "11 too_many_frames")
   }
 
-  @Test("a client may widen the window of each stream that it opens")
-  func widenedWindows() {
+  @Test func `a client may widen the window of each stream that it opens`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     for number in 0..<7_000 {
@@ -217,8 +203,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(!bench.connection.wantsClose)
   }
 
-  @Test("WINDOW_UPDATE frames, but not those that answer data")
-  func windowUpdates() {
+  @Test func `WINDOW_UPDATE frames, but not those that answer data`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     let (rounds, said) = bench.flood(20_000) { _ in frame(8, 0, 0, [0, 0, 0, 1]) }
@@ -235,8 +220,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(!reader.connection.wantsClose)
   }
 
-  @Test("heads that are too large")
-  func largeHeads() {
+  @Test func `heads that are too large`() {
     let bench = Bench(.http2)
     // An entry of 4,000 bytes in the table, then named over and over: a small frame, a huge list.
     let value = Bytes(repeating: 0x76, count: 4_000)
@@ -254,8 +238,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(other.connection.wantsClose && goAway(last) == "11 head_too_large")
   }
 
-  @Test("pipelined requests whose replies are not taken")
-  func unreadPipeline() {
+  @Test func `pipelined requests whose replies are not taken`() {
     let bench = Bench()
     let page = Bytes(repeating: 0x61, count: 100_000)
     bench.recorder.answer = { $0.respond(200, body: page) }
@@ -269,8 +252,7 @@ private func goAway(_ output: Bytes) -> String? {
 }
 
 @Suite struct TurnTests {
-  @Test("a read that begins very many requests is dealt with over several turns")
-  func readBeginsManyRequests() {
+  @Test func `a read that begins very many requests is dealt with over several turns`() {
     let bench = Bench(.http2)
     bench.connection.turn.isLimited = true
     _ = bench.feed(greeting)
@@ -289,8 +271,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(frames(said).filter { $0.type == 0 && $0.flags == 1 }.count == 800)
   }
 
-  @Test("messages on one stream share turns too, however the bytes were cut")
-  func messagesShareTurns() {
+  @Test func `messages on one stream share turns too, however the bytes were cut`() {
     for cut in [100_000, 1_000] {
       let bench = Bench(.http2)
       bench.connection.turn.isLimited = true
@@ -320,8 +301,7 @@ private func goAway(_ output: Bytes) -> String? {
     }
   }
 
-  @Test("pipelined requests share turns too, and a large body needs none")
-  func pipelinedRequestsShareTurns() {
+  @Test func `pipelined requests share turns too, and a large body needs none`() {
     let bench = Bench()
     bench.connection.turn.isLimited = true
     let many = String(repeating: "GET / HTTP/1.1\r\nHost: h\r\n\r\n", count: 1_500)
@@ -359,8 +339,7 @@ private func goAway(_ output: Bytes) -> String? {
     return bench
   }
 
-  @Test("one reply may be large, many may not")
-  func largeReplies() {
+  @Test func `one reply may be large, many may not`() {
     let large = bench(streams: 1)
     large.recorder.exchanges[0].respond(
       200, body: Bytes(repeating: 1, count: Limits.Connection.droppedCallBytes + 10))
@@ -378,8 +357,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(many.connection.heldBytes <= Limits.Connection.droppedCallBytes + 1024 * 1024 + 81 * 1024)
   }
 
-  @Test("a hundred readers that take nothing do not hold up one that reads on the same connection")
-  func hundredReadersTakeNothing() {
+  @Test func `a hundred readers that take nothing do not hold up one that reads on the same connection`() {
     let crowd = bench(streams: 102)
     let exchanges = crowd.recorder.exchanges
     for exchange in exchanges { exchange.sendHeaders(200) }
@@ -413,8 +391,7 @@ private func goAway(_ output: Bytes) -> String? {
     for _ in 0..<times { exchange.send(piece) }
   }
 
-  @Test("the books are even when everything is over")
-  func budgetReturnsToZero() {
+  @Test func `the books are even when everything is over`() {
     let budget = ByteBudget()
     do {
       let crowd = bench(budget, streams: 20)
@@ -429,8 +406,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(budget.used == 0)
   }
 
-  @Test("when all hold too much the one that holds most is dropped")
-  func greediestIsDropped() {
+  @Test func `when all hold too much the one that holds most is dropped`() {
     let budget = ByteBudget(tight: 2_000_000, limit: 3_000_000)
     let small = bench(budget, streams: 2)
     let greedy = bench(budget, streams: 20)
@@ -448,8 +424,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(budget.used < 1_000_000 && budget.dropped == 1)
   }
 
-  @Test("while bytes are tight replies may add little, under both versions")
-  func tightBudget() {
+  @Test func `while bytes are tight replies may add little, under both versions`() {
     let budget = ByteBudget(tight: 1_000_000, limit: 100_000_000)
     let other = bench(budget, streams: 1)
     other.recorder.exchanges[0].respond(200, body: Bytes(repeating: 1, count: 1_000_000))
@@ -491,8 +466,7 @@ private func goAway(_ output: Bytes) -> String? {
     return frames(crowd.feed(all, at: now)).contains { $0.type == 8 && $0.stream == stream }
   }
 
-  @Test("large requests get reservations up to the limit, and lose them when they stall")
-  func largeRequestsGetReservations() {
+  @Test func `large requests get reservations up to the limit, and lose them when they stall`() {
     let size = 2 * 1024 * 1024
     let capacity = Limits.Connection.largeRequestBytes / size
     let crowd = uploads(capacity + 3, size: size)
@@ -516,8 +490,7 @@ private func goAway(_ output: Bytes) -> String? {
     )
   }
 
-  @Test("a small request passes any number of large ones that wait")
-  func smallRequestPasses() {
+  @Test func `a small request passes any number of large ones that wait`() {
     let crowd = uploads(90, size: 2 * 1024 * 1024)
     for number in 0..<90 { _ = fillWindow(crowd, number) }
     crowd.recorder.tookBody = nil
@@ -533,8 +506,7 @@ private func goAway(_ output: Bytes) -> String? {
     }
   }
 
-  @Test("open requests with long heads are too much at some point")
-  func manyLongHeads() {
+  @Test func `open requests with long heads are too much at some point`() {
     let crowd = bench(streams: 0)
     // An entry of 4,000 bytes in the table, then named again and again: a small frame, a head just below the bound.
     let entry: Bytes = [0x40, 1, 0x78, 0x7F, 0xA1, 0x1E] + Bytes(repeating: 0x76, count: 4_000)
@@ -547,8 +519,7 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(crowd.connection.heldBytes < Limits.Connection.droppedCallBytes + 2 * 1024 * 1024)
   }
 
-  @Test("of requests that never end the slowest go, and the others stay")
-  func slowestRequestsEnd() {
+  @Test func `of requests that never end the slowest go, and the others stay`() {
     let crowd = bench(streams: 0)
     for number in 0..<300 {
       let id = UInt32(2 * number + 1)

@@ -59,8 +59,7 @@ import Testing
     }
   }
 
-  @Test("damaged requests of either version end in good order")
-  func damagedRequests() throws {
+  @Test func `damaged requests of either version end in good order`() throws {
     var random = SeededRandom(seed: 1)
     let inputs = Self.requests + [try Self.conversation()]
     for round in 0..<4000 {
@@ -75,8 +74,7 @@ import Testing
     }
   }
 
-  @Test("damaged replies end every call once")
-  func damagedReplies() throws {
+  @Test func `damaged replies end every call once`() throws {
     var random = SeededRandom(seed: 2)
     for round in 0..<3000 {
       let caller = Caller()
@@ -91,8 +89,7 @@ import Testing
     }
   }
 
-  @Test("a head already says whether a body follows")
-  func headTellsOfBody() throws {
+  @Test func `a head already says whether a body follows`() throws {
     for version in [ClientConnection.Version.http1, .http2] {
       let pair = Pair(version)
       var seen: [Bool] = []

@@ -8,8 +8,7 @@ extension RequestTarget {
 }
 
 @Suite struct URLTests {
-  @Test("targets are split and decoded")
-  func targets() throws {
+  @Test func `targets are split and decoded`() throws {
     let target = try #require(RequestTarget("/v2/keys/a%20b%2Fc?wait=true&q=1+2%26&empty&wait=no".bytes))
     #expect(target.text == "/v2/keys/a b/c" && String(utf8: target.rawPath) == "/v2/keys/a%20b%2Fc")
     #expect(target.query["wait"] == "true" && target.query.values("wait") == ["true", "no"])
@@ -18,8 +17,7 @@ extension RequestTarget {
     #expect(RequestTarget("/a?".bytes)?.query.fields.isEmpty == true)
   }
 
-  @Test("malformed fields of a query are left out and told")
-  func malformedQuery() {
+  @Test func `malformed fields of a query are left out and told`() {
     let query = Query("a=1&b=%zz&c;d=2&e=3".bytes)
     #expect(query.fields.map(\.name) == ["a", "e"] && !query.isWellFormed)
     #expect(Query("a==b".bytes)["a"] == "=b" && Query([]).isWellFormed)

@@ -45,8 +45,7 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
 }
 
 @Suite struct WebSocketTests {
-  @Test("frames are understood wherever their bytes are cut")
-  func cutFrames() {
+  @Test func `frames are understood wherever their bytes are cut`() {
     let long = Bytes(repeating: 0x78, count: 300)
     let input =
       masked(0x81, "one".bytes) + masked(0x01, "tw".bytes) + masked(0x89, "p".bytes) + masked(0x80, "o".bytes)
@@ -60,14 +59,12 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
     #expect(events(input, piece: .max) == expected)
   }
 
-  @Test("a frame of any length is lent in pieces")
-  func longFrame() {
+  @Test func `a frame of any length is lent in pieces`() {
     let large = Bytes(repeating: 0x61, count: 70_000)
     #expect(events(masked(0x82, large), piece: 1000) == ["data " + String(utf8: large), "end"])
   }
 
   @Test(
-    "what the rules forbid is refused",
     arguments: [
       [0x81, 0x00],  // not masked
       [0xc1, 0x80, 0, 0, 0, 0],  // a reserved bit
@@ -82,12 +79,11 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
       [0x88, 0x81, 0, 0, 0, 0, 3], [0x88, 0x82, 0, 0, 0, 0, 3, 0xed],  // no code, a code that may not travel
       [0x88, 0x83, 0, 0, 0, 0, 3, 0xe8, 0xff],  // a reason that is no text
     ] as [Bytes])
-  func violations(frame: Bytes) {
+  func `what the rules forbid is refused`(frame: Bytes) {
     for piece in [1, 3, 100] { #expect(events(frame, piece: piece).last == "violation") }
   }
 
-  @Test("a handshake is answered with the key's digest, and then the bytes pass through")
-  func acceptedHandshake() {
+  @Test func `a handshake is answered with the key's digest, and then the bytes pass through`() {
     // The key and its answer are those of RFC 6455, 1.3.
     let head =
       "GET /chat HTTP/1.1\r\nHost: h\r\nUpgrade: WebSocket\r\nConnection: keep-alive, Upgrade\r\n"
@@ -110,8 +106,7 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
     #expect(bench.connection.wantsClose)
   }
 
-  @Test("an answer from within the bytes that asked for it ends the connection")
-  func replyDuringInput() {
+  @Test func `an answer from within the bytes that asked for it ends the connection`() {
     let bench = Bench(.http1)
     bench.recorder.began = { #expect($0.upgrade(HeaderList())) }
     _ = bench.answer(to: "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -124,15 +119,13 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
     #expect(handler.events == ["began GET /"])
   }
 
-  @Test(
-    "handshakes that are not whole are refused",
-    arguments: [
-      ("GET", "", "13", 400), ("GET", "Sec-WebSocket-Key: short\r\n", "13", 400),
-      ("GET", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", "8", 400),
-      ("PUT", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", "13", 405),
-      ("GET", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nContent-Length: 1\r\n", "13", 400),
-    ])
-  func refusedHandshakes(method: String, key: String, version: String, status: Int) {
+  @Test(arguments: [
+    ("GET", "", "13", 400), ("GET", "Sec-WebSocket-Key: short\r\n", "13", 400),
+    ("GET", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", "8", 400),
+    ("PUT", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", "13", 405),
+    ("GET", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nContent-Length: 1\r\n", "13", 400),
+  ])
+  func `handshakes that are not whole are refused`(method: String, key: String, version: String, status: Int) {
     let bench = Bench(.http1)
     var found: Int?
     bench.recorder.began = { exchange in
@@ -144,8 +137,7 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
     #expect(found == status)
   }
 
-  @Test("a reply encoded in place has its length, under both versions")
-  func replyEncodedInPlace() {
+  @Test func `a reply encoded in place has its length, under both versions`() {
     let bench = Bench()
     bench.recorder.answer = { exchange in
       exchange.respond(200, ["content-type": "text/plain"]) { $0.append("in place" as StaticString) }
@@ -155,8 +147,7 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
         == "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 8\r\n\r\nin place")
   }
 
-  @Test("an encoder that fails has said nothing")
-  func failingEncoder() {
+  @Test func `an encoder that fails has said nothing`() {
     struct Failure: Error {}
     let bench = Bench()
     bench.recorder.answer = { exchange in

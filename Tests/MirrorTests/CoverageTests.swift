@@ -5,8 +5,7 @@ import Testing
 @testable import Mirror
 
 @Suite struct CoverageTests {
-  @Test("overlapping and touching ranges are one")
-  func merges() {
+  @Test func `overlapping and touching ranges are one`() {
     let coverage = Coverage([
       KeyRange("c".bytes, "e".bytes), KeyRange("a".bytes, "c".bytes), KeyRange("x".bytes, []),
     ])
@@ -18,8 +17,7 @@ import Testing
     #expect(!coverage.contains("e".bytes, []))
   }
 
-  @Test("no range means all keys")
-  func allKeys() {
+  @Test func `no range means all keys`() {
     #expect(Coverage([]).isEverything)
     #expect(Coverage([.everything]).isEverything)
     #expect(Coverage([.everything]).contains("a".bytes, [0]))

@@ -1,6 +1,6 @@
 import Base
-import StateMachine
 import MemoryStore
+import StateMachine
 import Storage
 import Testing
 import Wire
@@ -8,8 +8,7 @@ import Wire
 @testable import Mirror
 
 @Suite struct MirrorTests {
-  @Test("the mirror replies with the bytes of a member")
-  func sameBytes() {
+  @Test func `the mirror replies with the bytes of a member`() {
     let cluster = MirroredStore()
     var random = SeededRandom(seed: 7)
     func change() {
@@ -40,8 +39,7 @@ import Wire
     }
   }
 
-  @Test("a read needs a confirmation that began after it")
-  func confirms() {
+  @Test func `a read needs a confirmation that began after it`() {
     let cluster = MirroredStore()
     cluster.run()
     cluster.advance(.seconds(2))
@@ -55,8 +53,7 @@ import Wire
     #expect(first.outcome == .current)
   }
 
-  @Test("many reads share one confirmation")
-  func sharesConfirmation() {
+  @Test func `many reads share one confirmation`() {
     let cluster = MirroredStore()
     cluster.run()
     cluster.advance(.milliseconds(500))
@@ -70,8 +67,7 @@ import Wire
     #expect(cluster.confirmations - before <= 2)
   }
 
-  @Test("few reads do not wait and many cost little")
-  func paces() {
+  @Test func `few reads do not wait and many cost little`() {
     let cluster = MirroredStore()
     for _ in 0..<2 {
       cluster.run()
@@ -99,8 +95,7 @@ import Wire
     #expect(cluster.confirmations - before == 100)
   }
 
-  @Test("a revision is applied when all ranges have passed it")
-  func wholeRevisions() {
+  @Test func `a revision is applied when all ranges have passed it`() {
     let cluster = MirroredStore([KeyRange("a".bytes, "b".bytes), KeyRange("x".bytes, "y".bytes)])
     cluster.run()
     cluster.hidesProgress = true
@@ -116,8 +111,7 @@ import Wire
     #expect(cluster.mirror.store.currentRevision == both && cluster.mirror.store.keyCount == 2)
   }
 
-  @Test("a restart continues with the stored copy")
-  func restarts() {
+  @Test func `a restart continues with the stored copy`() {
     let cluster = MirroredStore()
     for number in 0..<200 { cluster.put("k\(number)") }
     cluster.run()
@@ -136,8 +130,8 @@ import Wire
   }
 
   /// Kills the proxy at any moment: within a copy, a compaction or a commit.
-  @Test("what is on disk is always a state of the cluster", arguments: 1...100)
-  func crashes(seed: UInt64) {
+  @Test(arguments: 1...100)
+  func `what is on disk is always a state of the cluster`(seed: UInt64) {
     var random = SeededRandom(seed: seed)
     let cluster = MirroredStore { $0.historyTime = .zero }
     cluster.commits = .onDemand
@@ -162,8 +156,7 @@ import Wire
     #expect(replies.mirror == replies.member)
   }
 
-  @Test("an unfinished copy is not used")
-  func unfinishedCopy() {
+  @Test func `an unfinished copy is not used`() {
     let backend = MemoryStore()
     let half = Store(backend: backend, leases: NoLeases())
     half.beginCopy(at: 9)
@@ -174,8 +167,7 @@ import Wire
     #expect(cluster.mirror.state == .loading && cluster.mirror.store.keyCount == 0)
   }
 
-  @Test("a compaction during a cut loads everything anew")
-  func compactedDuringCut() {
+  @Test func `a compaction during a cut loads everything anew`() {
     let cluster = MirroredStore()
     cluster.put("a")
     cluster.run()
@@ -196,8 +188,7 @@ import Wire
     #expect(cluster.mirror.state == .following)
   }
 
-  @Test("the history ends after its time")
-  func historyEnds() {
+  @Test func `the history ends after its time`() {
     let cluster = MirroredStore { $0.historyTime = .seconds(60) }
     for _ in 0..<5 { cluster.put("a") }
     cluster.run()
@@ -219,8 +210,7 @@ import Wire
         == cluster.replies(RangeRequest(key: "a".bytes)).member)
   }
 
-  @Test("a mirror that is too large stops once")
-  func tooLarge() {
+  @Test func `a mirror that is too large stops once`() {
     let cluster = MirroredStore { $0.maxBytes = 40_000 }
     cluster.put("a")
     cluster.run()
@@ -236,8 +226,8 @@ import Wire
       cluster.mirror.access(to: RangeRequest(key: "a".bytes, serializable: true), now: cluster.now) == .passOn)
   }
 
-  @Test("an outage is bridged as configured", arguments: [TimeSpan.zero, .seconds(60), .always])
-  func outage(outageStaleness: TimeSpan) {
+  @Test(arguments: [TimeSpan.zero, .seconds(60), .always])
+  func `an outage is bridged as configured`(outageStaleness: TimeSpan) {
     let cluster = MirroredStore {
       $0.maxStaleness = .seconds(10)
       $0.outageStaleness = outageStaleness
@@ -262,8 +252,7 @@ import Wire
     #expect(access(false, after: .zero) == .afterConfirmation(revision: 0))
   }
 
-  @Test("a cluster that was restored from a backup is loaded anew")
-  func restored() {
+  @Test func `a cluster that was restored from a backup is loaded anew`() {
     let cluster = MirroredStore()
     for _ in 0..<5 { cluster.put("a") }
     cluster.run()

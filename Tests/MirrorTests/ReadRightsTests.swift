@@ -12,8 +12,8 @@ import Wire
   }
 
   /// A cluster whose rights change at random, members that reply late or never, and clients that read all the time.
-  @Test("nobody reads a second after a right was taken away", arguments: 1...50)
-  func revoked(seed: UInt64) {
+  @Test(arguments: 1...50)
+  func `nobody reads a second after a right was taken away`(seed: UInt64) {
     var random = SeededRandom(seed: seed)
     let rights = ReadRights()
     rights.remembers = random.below(2) == 0
@@ -60,8 +60,7 @@ import Wire
     #expect(reads > 100)
   }
 
-  @Test("without authentication one probe serves everybody")
-  func oneProbe() {
+  @Test func `without authentication one probe serves everybody`() {
     let rights = ReadRights()
     var now = Instant(nanoseconds: 0)
     let caller = Caller { _ in }

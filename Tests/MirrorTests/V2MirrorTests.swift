@@ -127,8 +127,8 @@ private final class V2Cluster {
 @Suite struct V2MirrorTests {
   private static let expiry: Int64 = 2_000_000_000_123_456_789
 
-  @Test("the mirror replies with the bytes of a member", arguments: 1...30)
-  func sameBytes(seed: UInt64) {
+  @Test(arguments: 1...30)
+  func `the mirror replies with the bytes of a member`(seed: UInt64) {
     let cluster = V2Cluster()
     var random = SeededRandom(seed: seed)
     var answered = 0
@@ -160,8 +160,7 @@ private final class V2Cluster {
     #expect(answered > 50, "\(answered)")
   }
 
-  @Test("a change without an event is noticed")
-  func noEvent() throws {
+  @Test func `a change without an event is noticed`() throws {
     let cluster = V2Cluster()
     _ = try cluster.store.set("/1/a", value: "1", lifetime: V2Lifetime(expiry: Self.expiry))
     cluster.run()
@@ -172,8 +171,7 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") == cluster.memberReads("/1/a") && cluster.loads == 2)
   }
 
-  @Test("hidden keys and other trees are not the mirror's")
-  func hiddenKeys() {
+  @Test func `hidden keys and other trees are not the mirror's`() {
     let cluster = V2Cluster()
     cluster.run()
     for path in ["/1/_a", "/1/a/_b/c", "/2/users", "/0/members", "/"] {
@@ -182,8 +180,7 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") != nil)
   }
 
-  @Test("watchers get the events of a member")
-  func sameEvents() throws {
+  @Test func `watchers get the events of a member`() throws {
     let cluster = V2Cluster()
     _ = try cluster.store.set("/1/a/b", value: "0")
     cluster.run()
@@ -216,8 +213,7 @@ private final class V2Cluster {
     #expect(pairs[0].0.flatMap { heard[$0]?.count } == 3)
   }
 
-  @Test("a watcher ends if a cut may have hidden events")
-  func cutWatcher() throws {
+  @Test func `a watcher ends if a cut may have hidden events`() throws {
     let cluster = V2Cluster()
     _ = try cluster.store.set("/1/a", value: "0")
     cluster.run()
@@ -238,8 +234,7 @@ private final class V2Cluster {
     #expect(cluster.mirror.access(to: request, now: cluster.now) != .passOn)
   }
 
-  @Test("a silent watch is replaced")
-  func silentWatch() throws {
+  @Test func `a silent watch is replaced`() throws {
     let cluster = V2Cluster()
     cluster.run()
     cluster.isSilent = true
@@ -251,8 +246,7 @@ private final class V2Cluster {
     #expect(cluster.watches == 2)
   }
 
-  @Test("a late event makes the mirror current without a load")
-  func lateEvent() throws {
+  @Test func `a late event makes the mirror current without a load`() throws {
     let cluster = V2Cluster()
     cluster.run()
     cluster.isSilent = true
@@ -263,8 +257,7 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") == cluster.memberReads("/1/a") && cluster.loads == 1)
   }
 
-  @Test("many reads share one confirmation")
-  func sharesConfirmation() throws {
+  @Test func `many reads share one confirmation`() throws {
     let cluster = V2Cluster()
     cluster.run()
     let before = cluster.confirmations
@@ -276,8 +269,8 @@ private final class V2Cluster {
     #expect(cluster.confirmations - before <= 2)
   }
 
-  @Test("an outage is bridged as configured", arguments: [true, false])
-  func outage(isAllowed: Bool) throws {
+  @Test(arguments: [true, false])
+  func `an outage is bridged as configured`(isAllowed: Bool) throws {
     let cluster = V2Cluster { $0.outageStaleness = isAllowed ? .seconds(60) : .zero }
     _ = try cluster.store.set("/1/a", value: "1")
     cluster.run()
@@ -300,8 +293,7 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") == cluster.memberReads("/1/a"))
   }
 
-  @Test("another cluster is not mixed with the first")
-  func otherCluster() throws {
+  @Test func `another cluster is not mixed with the first`() throws {
     let cluster = V2Cluster()
     for _ in 0..<5 { _ = try cluster.store.set("/1/old", value: "1") }
     cluster.run()

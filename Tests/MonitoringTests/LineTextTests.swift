@@ -11,8 +11,7 @@ import Wire
   private let old = SemanticVersion(major: 3, minor: 0)
   private let new = SemanticVersion(major: 3, minor: 4)
 
-  @Test("Each change of the cluster's version is told once, in both forms")
-  func versions() {
+  @Test func `each change of the cluster's version is told once, in both forms`() {
     for (format, expected) in [
       (
         LogFormat.capnslog,
@@ -40,8 +39,7 @@ import Wire
     }
   }
 
-  @Test("Changes of members and of users have etcd's words")
-  func changes() {
+  @Test func `changes of members and of users have etcd's words`() {
     let sink = KeptLines(.capnslog)
     let lines = MembershipLog(Log(sink, package: ""), member: MemberID(1), cluster: ClusterID(2))
     let record = MemberRecord(id: MemberID(0xAB), peerURLs: ["http://a:1", "http://a:2"])

@@ -5,8 +5,7 @@ import Testing
 @testable import Monitoring
 
 @Suite struct RecentSyncsTests {
-  @Test("A slow sync is remembered for five to ten minutes")
-  func window() {
+  @Test func `a slow sync is remembered for five to ten minutes`() {
     let start = Instant(nanoseconds: 0)
     var all = TimeCounts()
     var recent = RecentSyncs(now: start)

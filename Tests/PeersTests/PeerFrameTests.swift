@@ -39,8 +39,7 @@ import Wire
     return message
   }
 
-  @Test("a sign of life is one byte on the append stream, a whole heartbeat on the other")
-  func heartbeats() {
+  @Test func `a sign of life is one byte on the append stream, a whole heartbeat on the other`() {
     var output = ByteWriter()
     PeerStreamEncoder(.append).encodeHeartbeat(to: &output)
     #expect(output.withUnsafeBytes { Bytes($0) } == [0])
@@ -53,16 +52,16 @@ import Wire
     #expect(hex(output.withUnsafeBytes { Bytes($0) }) == golden)
   }
 
-  @Test("an append that only moves the commit index is seventeen bytes, as captured from Go")
-  func commitOnly() {
+  @Test func `an append that only moves the commit index is seventeen bytes, as captured from Go`() {
     let first = Self.append(index: 10, entries: 2)
     let second = Self.append(index: 12, entries: 0)
     let bytes = Self.encoded(.append, [first, second])
     #expect(hex(bytes.suffix(17)) == "0100000000000000000000000000000007")
   }
 
-  @Test("what goes on is sent without its head, what does not is sent whole, and both are read back")
-  func roundTrip() throws {
+  @Test func `what goes on is sent without its head, what does not is sent whole, and both are read back`()
+    throws
+  {
     let messages = [
       Self.append(index: 3, entries: 1), Self.append(index: 4, entries: 3), Self.append(index: 7, entries: 0),
       Self.append(index: 4, entries: 2, term: 6), Self.append(index: 6, entries: 1, term: 6),
@@ -73,8 +72,7 @@ import Wire
     }
   }
 
-  @Test("a frame longer than any may be, and an unknown kind of frame, end the stream")
-  func damage() {
+  @Test func `a frame longer than any may be, and an unknown kind of frame, end the stream`() {
     #expect(throws: PeerFrameError.self) { try Self.decoded(.append, [9]) }
     #expect(throws: PeerFrameError.self) { try Self.decoded(.message, Bytes(repeating: 0xFF, count: 8)) }
     #expect(throws: PeerFrameError.self) {
@@ -85,8 +83,7 @@ import Wire
     }
   }
 
-  @Test("an index at its end is read on; whether it can be is not for the stream to say")
-  func lastIndex() throws {
+  @Test func `an index at its end is read on; whether it can be is not for the stream to say`() throws {
     let messages = [Self.append(index: .max - 1, entries: 0)]
     var bytes = Self.encoded(.append, messages)
     // One entry behind the head that was sent, three times.
@@ -96,8 +93,7 @@ import Wire
     #expect(try Self.decoded(.append, bytes).map(\.index) == [.max - 1, .max - 1, .max, 0])
   }
 
-  @Test("messages of one stream are read in any pieces")
-  func messageStream() throws {
+  @Test func `messages of one stream are read in any pieces`() throws {
     var vote = RaftMessage(type: .vote, to: 1, from: 2, term: 4)
     vote.index = 9
     let messages = [vote, RaftMessage(type: .heartbeatResp, to: 1, from: 2, term: 4)]

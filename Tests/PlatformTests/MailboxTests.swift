@@ -11,8 +11,7 @@ private final class Count: Sendable {
 }
 
 @Suite struct MailboxTests {
-  @Test("letters are taken in the order they were posted, all at once")
-  func order() {
+  @Test func `letters are taken in the order they were posted, all at once`() {
     let box = Mailbox<Int>()
     #expect(box.takeAll() == [])
     for message in 1...5 { box.post(message) }
@@ -20,8 +19,7 @@ private final class Count: Sendable {
     #expect(box.takeAll() == [])
   }
 
-  @Test("the first letter of an empty box wakes, further ones do not")
-  func waking() {
+  @Test func `the first letter of an empty box wakes, further ones do not`() {
     let wakes = Count()
     let box = Mailbox<Int> { wakes.up() }
     box.post(1)
@@ -33,8 +31,7 @@ private final class Count: Sendable {
     #expect(wakes.total == 1)
   }
 
-  @Test("letters of several threads all arrive, those of one thread in their order")
-  func threads() {
+  @Test func `letters of several threads all arrive, those of one thread in their order`() {
     let box = Mailbox<(sender: Int, number: Int)>()
     let (senders, messages) = (4, 2_000)
     let threads = (0..<senders).map { sender in
@@ -54,8 +51,7 @@ private final class Count: Sendable {
     #expect(box.takeAll().isEmpty)
   }
 
-  @Test("a waiting thread hears of a letter and of the end, and takes what was left")
-  func closing() {
+  @Test func `a waiting thread hears of a letter and of the end, and takes what was left`() {
     let box = Mailbox<Int>()
     let heard = Mailbox<[Int]>()
     let thread = Thread(name: "reader") {

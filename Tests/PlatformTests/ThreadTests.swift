@@ -4,16 +4,14 @@ import Platform
 import Testing
 
 @Suite struct ThreadTests {
-  @Test("counts of many threads add up")
-  func counts() {
+  @Test func `counts of many threads add up`() {
     let count = AtomicCount()
     let threads = (0..<4).map { _ in Thread(name: "count") { for _ in 0..<10_000 { count.add(1) } } }
     for thread in threads { thread.join() }
     #expect(count.value == 40_000)
   }
 
-  @Test("the kernel tells how long a thread has waited for a processor")
-  func runQueue() throws {
+  @Test func `the kernel tells how long a thread has waited for a processor`() throws {
     let queue = RunQueue()
     let before = try #require(queue.waitedTime)
     // More threads than processors: each has to wait for the others.
@@ -28,8 +26,7 @@ import Testing
     #expect((queue.waitedTime ?? .zero) - before >= .milliseconds(1))
   }
 
-  @Test("a container's limit counts, not the machine's processors")
-  func containerLimit() {
+  @Test func `a container's limit counts, not the machine's processors`() {
     func limit(_ groups: String, _ files: [String: String]) -> Int? {
       ProcessorLimit.of(groups: groups) { files[$0] ?? "" }
     }

@@ -4,8 +4,7 @@ import Testing
 @Suite struct ModuleTests {
   private static let libraries = Project.modules.filter { !$0.isProgram }
 
-  @Test("imports point one way: Common, Discovery, Member, Proxy")
-  func arrows() throws {
+  @Test func `imports point one way: Common, Discovery, Member, Proxy`() throws {
     let order: [Substring] = ["Common", "Discovery", "Member", "Proxy"]
     var places: [String: Int] = [:]
     for module in Self.libraries {
@@ -21,18 +20,15 @@ import Testing
     }
   }
 
-  @Test(
-    "a module does not import what it must not know",
-    arguments: [
-      ("Base", ["Platform"]), ("Services", ["Raft", "Replica"]), ("API", ["Raft", "Peers", "Bootstrap"]),
-      ("Peers", ["API"]),
-    ])
-  func borders(module: String, others: [String]) {
+  @Test(arguments: [
+    ("Base", ["Platform"]), ("Services", ["Raft", "Replica"]), ("API", ["Raft", "Peers", "Bootstrap"]),
+    ("Peers", ["API"]),
+  ])
+  func `a module does not import what it must not know`(module: String, others: [String]) {
     #expect(Set(Project.files(of: module).flatMap(Project.imports)).intersection(others) == [])
   }
 
-  @Test("no module has more than 8,000 lines, and Server no more than 5,000")
-  func sizes() {
+  @Test func `no module has more than 8,000 lines, and Server no more than 5,000`() {
     for module in Project.modules {
       let count = Project.files(of: module.name).filter { !$0.isGenerated }.map {
         $0.text.utf8.count { $0 == 0x0A }
@@ -41,37 +37,33 @@ import Testing
     }
   }
 
-  @Test("only its own folder names the library of the store")
-  func store() {
+  @Test func `only its own folder names the library of the store`() {
     let naming = Project.files.filter { $0.path.hasPrefix("Sources/") && $0.holds("LMDB") }.map(\.path)
     #expect(!naming.isEmpty && naming.filter { !$0.hasPrefix("Sources/Member/Storage/LMDB/") } == [])
   }
 
-  @Test("ARCHITECTURE.md names the folder of every module")
-  func table() throws {
+  @Test func `ARCHITECTURE.md names the folder of every module`() throws {
     let page = try #require(Project.files.first { $0.path == "ARCHITECTURE.md" })
     for module in Self.libraries {
       #expect(page.holds("[\(module.name)](Sources/\(module.path))"), "\(module.name)")
     }
   }
 
-  @Test(
-    "a C library is imported by one module",
-    arguments: [
-      ("CLibevent", ["Sources/Common/Event/"]),
-      ("COpenSSL", ["Sources/Common/TLS/", "Sources/Member/Storage/"]), ("CLibcurl", ["Sources/Common/Fetch/"]),
-      ("CLMDB", ["Sources/Member/Storage/LMDB/"]), ("CLibyaml", ["Sources/Common/Config/"]),
-      ("CCrypt", ["Sources/Member/API/Auth/"]), ("CZlib", ["Sources/Common/Compression/"]),
-    ])
-  func systemLibraries(library: String, folders: [String]) {
+  @Test(arguments: [
+    ("CLibevent", ["Sources/Common/Event/"]),
+    ("COpenSSL", ["Sources/Common/TLS/", "Sources/Member/Storage/"]), ("CLibcurl", ["Sources/Common/Fetch/"]),
+    ("CLMDB", ["Sources/Member/Storage/LMDB/"]), ("CLibyaml", ["Sources/Common/Config/"]),
+    ("CCrypt", ["Sources/Member/API/Auth/"]), ("CZlib", ["Sources/Common/Compression/"]),
+  ])
+  func `a C library is imported by one module`(library: String, folders: [String]) {
     for file in Project.sources
     where file.lines.contains(where: { Project.code($0).hasSuffix("import \(library)") }) {
       #expect(folders.contains { file.path.hasPrefix($0) }, "\(file.path) imports \(library)")
     }
   }
 
-  @Test("pure modules use no clock, no random numbers and no I/O", arguments: Project.pure.sorted())
-  func purity(module: String) {
+  @Test(arguments: Project.pure.sorted())
+  func `pure modules use no clock, no random numbers and no I/O`(module: String) {
     let words = [
       "clock_gettime", "gettimeofday", "cshim_monotonic_now", "cshim_realtime_now", "ContinuousClock",
       "SystemRandomNumberGenerator", ".random(in:", ".randomElement()", ".shuffled()", "getenv(", "fopen(",
@@ -83,10 +75,10 @@ import Testing
     #expect(!files.flatMap(Project.imports).contains("Platform"))
   }
 
-  @Test(
-    "the first file of every module says what it is for, what it may import and never does",
-    arguments: libraries.map(\.name))
-  func page(module: String) throws {
+  @Test(arguments: libraries.map(\.name))
+  func `the first file of every module says what it is for, what it may import and never does`(module: String)
+    throws
+  {
     let files = Project.files(of: module)
     let page = try #require(files.first { $0.name == "\(module).swift" }, "no \(module).swift")
     let start = page.lines.firstIndex { $0.hasPrefix("// \(module): ") }
@@ -95,8 +87,7 @@ import Testing
     #expect(comment.count >= 3, "the comment of \(module) is \(comment.count) lines long")
   }
 
-  @Test("every limit is used")
-  func limits() throws {
+  @Test func `every limit is used`() throws {
     let files = Project.files(of: "Base").filter { $0.name.hasPrefix("Limits+") }
     #expect(!files.isEmpty)
     let pattern = try Regex<(Substring, Substring)>(
@@ -111,8 +102,7 @@ import Testing
     }
   }
 
-  @Test("every limit has a comment with its reason")
-  func reasons() {
+  @Test func `every limit has a comment with its reason`() {
     for file in Project.files(of: "Base") where file.name.hasPrefix("Limits") {
       let lines = file.lines
       for (number, line) in lines.enumerated() where number > 0 && line.contains("static let ") {

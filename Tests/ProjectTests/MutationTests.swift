@@ -3,8 +3,7 @@ import Testing
 
 /// `make mutants` applies these patches, but takes long. So each change of the sources shows here whether they still fit.
 @Suite struct MutationTests {
-  @Test("every mutation of the simulator fits the sources")
-  func fits() {
+  @Test func `every mutation of the simulator fits the sources`() {
     let patches = Project.files.filter {
       $0.path.hasPrefix("Tests/Simulate/Mutations/") && $0.path.hasSuffix(".patch")
     }

@@ -2,8 +2,7 @@ import Foundation
 import Testing
 
 @Suite struct PageTests {
-  @Test("every relative link in a page leads to a file, and to a heading that is there")
-  func links() throws {
+  @Test func `every relative link in a page leads to a file, and to a heading that is there`() throws {
     let pattern = try Regex<(Substring, Substring, Substring?)>(
       "\\]\\(([^)#\\s]*)(?:#([^)]*))?\\)", as: (Substring, Substring, Substring?).self)
     let pages = Project.files.filter { $0.path.hasSuffix(".md") }
@@ -25,8 +24,7 @@ import Testing
     }
   }
 
-  @Test("every alert names its section in docs/alerts.md")
-  func alerts() throws {
+  @Test func `every alert names its section in docs/alerts.md`() throws {
     let text = try #require(Project.files.first { $0.path == "configs/prometheus/alerts.yml" }).text
     let page = try #require(Project.files.first { $0.path == "docs/alerts.md" }).text
     let headings = Self.headings(page)
@@ -48,8 +46,7 @@ import Testing
       })
   }
 
-  @Test("pages name the versions that the programs tell")
-  func versions() throws {
+  @Test func `pages name the versions that the programs tell`() throws {
     let source = try #require(Project.files.first { $0.path == "Sources/Common/Base/Base.swift" }).text
     func version(_ name: String) throws -> String {
       let line = try #require(source.split(separator: "\n").first { $0.contains("let \(name) = ") })
@@ -68,8 +65,7 @@ import Testing
     #expect(try version("etcdClusterVersion") == version("etcdAPIVersion") + ".0")
   }
 
-  @Test("no file names a path of the computer it was written on")
-  func paths() {
+  @Test func `no file names a path of the computer it was written on`() {
     // Split, so that this file passes the test.
     let patterns = ["/wo" + "rk/", "/tmp/" + "w/", "/ho" + "me/[a-z]", "/ro" + "ot/", "/Us" + "ers/"]
     for file in Project.files {
@@ -80,8 +76,7 @@ import Testing
     }
   }
 
-  @Test("files end with one line feed, sources contain no tabs")
-  func tidiness() {
+  @Test func `files end with one line feed, sources contain no tabs`() {
     for file in Project.swift {
       #expect(file.text.hasSuffix("\n") && !file.text.hasSuffix("\n\n"), "\(file.path)")
       let hasTab = file.path.hasPrefix("Sources/") && file.holds("\t")

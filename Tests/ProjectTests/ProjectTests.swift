@@ -85,29 +85,25 @@ enum Project {
 }
 
 @Suite struct ProjectTests {
-  @Test("the sources of every module are found")
-  func found() {
+  @Test func `the sources of every module are found`() {
     #expect(Project.sources.count > 200 && Project.modules.count > 30)
     for module in Project.modules {
       #expect(!Project.files(of: module.name).isEmpty, "no files of \(module.name)")
     }
   }
 
-  @Test("no file is longer than seven hundred lines")
-  func length() {
+  @Test func `no file is longer than seven hundred lines`() {
     for file in Project.sources where !file.isGenerated {
       #expect(file.lines.count <= 700, "\(file.path) has \(file.lines.count) lines")
     }
   }
 
-  @Test("Foundation is imported by the tools only")
-  func foundation() {
+  @Test func `Foundation is imported by the tools only`() {
     let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
     #expect(Project.places(others, ["Foundation"]) { $0.contains("import Foundation") } == [])
   }
 
-  @Test("no comment marks unfinished work")
-  func markers() {
+  @Test func `no comment marks unfinished work`() {
     // Split, so that this file passes the test.
     let words = ["TO" + "DO", "FIX" + "ME", "X" + "XX", "HA" + "CK"]
     let pattern = "\\b(" + words.joined(separator: "|") + ")\\b"
@@ -119,8 +115,7 @@ enum Project {
     }
   }
 
-  @Test("names and comments use the field's own words")
-  func vocabulary() {
+  @Test func `names and comments use the field's own words`() {
     let replacements = [
       "roster": "membership", "contender": "waiter", "tether": "unowned reference",
       " dice": "random number generator",
@@ -137,8 +132,14 @@ enum Project {
     }
   }
 
-  @Test("nothing is public: modules are for this package only")
-  func access() {
+  @Test func `tests are named by a sentence, in one style`() {
+    for file in Project.swift where file.holds("@Test") {
+      let count = file.lines.count { $0.drop { $0 == " " }.hasPrefix("@Test") }
+      #expect(file.lines.count { $0.contains("func `") } >= count, "\(file.path)")
+    }
+  }
+
+  @Test func `nothing is public: modules are for this package only`() {
     let words = try? Regex(
       "^\\s*(public|open)\\s+(var|let|func|struct|class|enum|protocol|init|final|static|extension)")
     #expect(words != nil)
@@ -147,23 +148,20 @@ enum Project {
         == [])
   }
 
-  @Test("no forced try and no forced cast")
-  func forced() {
+  @Test func `no forced try and no forced cast`() {
     let found = Project.places(Project.sources, ["try" + "!", " as" + "! "]) {
       $0.contains("try" + "!") || $0.contains(" as" + "! ")
     }
     #expect(found == [])
   }
 
-  @Test("no async code in the member: it has one loop")
-  func async() {
+  @Test func `no async code in the member: it has one loop`() {
     let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
     #expect(
       Project.places(others, [" async ", "await "]) { $0.contains(" async ") || $0.contains("await ") } == [])
   }
 
-  @Test("unchecked sendability has a comment with its reason")
-  func unchecked() {
+  @Test func `unchecked sendability has a comment with its reason`() {
     for file in Project.sources {
       let lines = file.lines
       for (number, line) in lines.enumerated()

@@ -23,8 +23,7 @@ import Testing
   }
 
   /// Most classes have fewer than fifteen.
-  @Test("a class with more than twenty stored properties gives its reason")
-  func storedProperties() {
+  @Test func `a class with more than twenty stored properties gives its reason`() {
     for file in Project.sources where !file.isGenerated && file.holds("class ") {
       var name: Substring?
       var count = 0
@@ -43,8 +42,7 @@ import Testing
     }
   }
 
-  @Test("no property of a member is filled in later and unwrapped by force")
-  func unwrapped() {
+  @Test func `no property of a member is filled in later and unwrapped by force`() {
     let files = Project.sources.filter { $0.path.hasPrefix("Sources/Member/") }
     #expect(
       Project.places(files, ["!\n"]) { $0.hasSuffix("!") && $0.contains("var ") && !$0.contains("=") } == [])
@@ -62,8 +60,7 @@ import Testing
   }
 
   /// The module's own type would hide the other one without a word from the compiler.
-  @Test("no module names a type like one of a module that it imports")
-  func names() {
+  @Test func `no module names a type like one of a module that it imports`() {
     var visible: [Substring: Set<Substring>] = [:]
     var declared: [String: [(name: Substring, path: String)]] = [:]
     var imports: [String: Set<Substring>] = [:]

@@ -51,8 +51,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
 }
 
 @Suite struct DirectorTests {
-  @Test("without a list nothing can be forwarded, and the list is fetched again within a second")
-  func unknown() {
+  @Test func `without a list nothing can be forwarded, and the list is fetched again within a second`() {
     var director = director([])
     #expect(director.pick() == nil)
     #expect(words(director.fetchFailed("refused", at: at(0))).count == 1)
@@ -64,8 +63,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(words(director.fetchFailed("another", at: at(2_001))).count == 1)
   }
 
-  @Test("a list is kept for the next start when it is new, and only then")
-  func saves() {
+  @Test func `a list is kept for the next start when it is new, and only then`() {
     var director = director([])
     let first = director.membersFetched(clients: [a], peers: [peerA, peerB], cluster: 7, at: at(0))
     #expect(first.contains(.save([peerA, peerB])))
@@ -74,8 +72,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.peers == [peerA, peerB])
   }
 
-  @Test("a failed fetch leaves the endpoints as they are")
-  func lastKnownGood() {
+  @Test func `a failed fetch leaves the endpoints as they are`() {
     var director = director()
     _ = director.fetchFailed("all peers refused", at: at(30_000))
     #expect(director.available.count == 3)
@@ -85,8 +82,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.available.count == 3)
   }
 
-  @Test("peers that DNS names are tried when no known peer answers, and not before")
-  func seeds() {
+  @Test func `peers that DNS names are tried when no known peer answers, and not before`() {
     var director = director()
     let (seedA, seedB) = (url("http://10.0.1.1:2380"), url("http://10.0.1.2:2380"))
     // New records start a fetch from the known peers.
@@ -111,10 +107,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.available == [b])
   }
 
-  @Test(
-    "after an endpoint fails the list is fetched at once, then at growing intervals"
-  )
-  func replacement() {
+  @Test func `after an endpoint fails the list is fetched at once, then at growing intervals`() {
     var director = director([a, b])
     guard let id = director.id(of: a) else {
       Issue.record("no endpoint")
@@ -136,8 +129,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(pauses == [1, 2, 4, 8, 16, 30, 30])
   }
 
-  @Test("during constant failures the list is fetched once a second")
-  func bounded() {
+  @Test func `during constant failures the list is fetched once a second`() {
     var director = director([a])
     guard let id = director.id(of: a) else {
       Issue.record("no endpoint")
@@ -155,8 +147,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(fetches == 10)
   }
 
-  @Test("endpoints that stay keep their state, the others are removed")
-  func replaces() {
+  @Test func `endpoints that stay keep their state, the others are removed`() {
     var director = director([a, b])
     guard let failed = director.id(of: a), let gone = director.id(of: b) else {
       Issue.record("no endpoint")
@@ -168,8 +159,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.available == [c])
   }
 
-  @Test("requests go to the endpoint with the fewest open ones, and equal endpoints take turns")
-  func leastOutstanding() {
+  @Test func `requests go to the endpoint with the fewest open ones, and equal endpoints take turns`() {
     var director = director()
     var seen: [EndpointURL: Int] = [:]
     for _ in 0..<30 { if let url = director.destination() { seen[url, default: 0] += 1 } }
@@ -188,8 +178,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.openRequests == 0)
   }
 
-  @Test("an endpoint that was tried is not tried again for the same request")
-  func tried() {
+  @Test func `an endpoint that was tried is not tried again for the same request`() {
     var director = director([a, b])
     guard let first = director.id(of: a), let second = director.id(of: b) else {
       Issue.record("no endpoint")
@@ -202,8 +191,8 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.pick(without: [first, second]) == nil)
   }
 
-  @Test("when all endpoints have failed they are tried all the same, and used again as soon as they answer")
-  func lastResort() {
+  @Test
+  func `when all endpoints have failed they are tried all the same, and used again as soon as they answer`() {
     var director = director([a, b])
     guard let first = director.id(of: a), let second = director.id(of: b) else {
       Issue.record("no endpoint")
@@ -220,10 +209,10 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.available == [a] && director.probes(in: director.tick(at: at(4))).contains(a))
   }
 
-  @Test(
-    "an endpoint that failed is not used until it answers, and is probed at growing intervals up to the failure wait"
-  )
-  func failure() {
+  @Test
+  func
+    `an endpoint that failed is not used until it answers, and is probed at growing intervals up to the failure wait`()
+  {
     var director = director([a], wait: 1_000)
     let firstProbe = director.tick(at: at(0))
     #expect(director.probes(in: firstProbe) == [a])
@@ -251,8 +240,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.available == [a])
   }
 
-  @Test("a failure wait shorter than the first pause holds")
-  func shortWait() {
+  @Test func `a failure wait shorter than the first pause holds`() {
     var director = director([a], wait: 20)
     _ = director.tick(at: at(0))
     guard let id = director.id(of: a) else {
@@ -263,8 +251,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.nextDeadline == at(20))
   }
 
-  @Test("an unhealthy endpoint is used only when no healthy one is left")
-  func unhealthy() {
+  @Test func `an unhealthy endpoint is used only when no healthy one is left`() {
     var director = director([a, b])
     _ = director.tick(at: at(0))
     guard let sick = director.id(of: a), let well = director.id(of: b) else {
@@ -284,8 +271,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(words(director.probed(sick, .healthy, "", at: at(1_003))).count == 1)
   }
 
-  @Test("a probe without a reply is a failure like any other")
-  func silentProbe() {
+  @Test func `a probe without a reply is a failure like any other`() {
     var director = director([a])
     _ = director.tick(at: at(0))
     guard let id = director.id(of: a) else {
@@ -301,8 +287,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.probes(in: director.tick(at: at(2_100))) == [a])
   }
 
-  @Test("an endpoint with a late reply is probed at once, but not over and over")
-  func suspicion() {
+  @Test func `an endpoint with a late reply is probed at once, but not over and over`() {
     var director = director([a])
     _ = director.tick(at: at(0))
     guard let id = director.id(of: a) else {
@@ -321,8 +306,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.probes(in: director.tick(at: at(2_500))) == [a])
   }
 
-  @Test("one probe of an endpoint at a time")
-  func oneProbe() {
+  @Test func `one probe of an endpoint at a time`() {
     var director = director([a])
     #expect(director.probes(in: director.tick(at: at(0))) == [a])
     #expect(director.probes(in: director.tick(at: at(20_000))) == [])
@@ -337,16 +321,14 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.available == [a])
   }
 
-  @Test("another cluster at the same addresses is followed, and logged")
-  func otherCluster() {
+  @Test func `another cluster at the same addresses is followed, and logged`() {
     var director = director([a])
     let effects = director.membersFetched(clients: [b], peers: [peerB], cluster: 8, at: at(1))
     #expect(words(effects).contains { $0.contains("now belong to cluster 8, and to 7 before") })
     #expect(director.available == [b])
   }
 
-  @Test("with nearest first, requests go to near endpoints, and to far ones when those have failed")
-  func nearest() {
+  @Test func `with nearest first, requests go to near endpoints, and to far ones when those have failed`() {
     var rules = Director.Rules(failureWait: .seconds(5), refreshInterval: .seconds(30))
     rules.preference = EndpointPreference(prefersNearest: true)
     var director = Director(rules, peers: [peerA])
@@ -375,9 +357,11 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     return director
   }
 
-  @Test(
-    "an endpoint is connected from a probe's reply until its connection ends, and an outage is reported once")
-  func connected() throws {
+  @Test
+  func
+    `an endpoint is connected from a probe's reply until its connection ends, and an outage is reported once`()
+    throws
+  {
     var director = standing()
     let id = try #require(director.endpoint(at: a))
     #expect(director.pick(amongConnected: true) == nil)
@@ -389,8 +373,9 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.probed(id, .unreachable, "refused", at: at(3)).count == 1)
   }
 
-  @Test("calls end at a member after two seconds without a leader, counted from when another one serves")
-  func endsCalls() throws {
+  @Test func `calls end at a member after two seconds without a leader, counted from when another one serves`()
+    throws
+  {
     var director = standing()
     let (stuck, other) = (try #require(director.endpoint(at: a)), try #require(director.endpoint(at: b)))
     func ends(_ milliseconds: Int64) -> Bool {

@@ -24,8 +24,7 @@ extension [DiscoveredEndpoints.Effect] {
 }
 
 @Suite struct DiscoveredEndpointsTests {
-  @Test("a start waits for every check, and uses what passed")
-  func start() {
+  @Test func `a start waits for every check, and uses what passed`() {
     var state = DiscoveredEndpoints(acceptsInsecure: false)
     let (a, b, c) = (secure("a"), secure("b"), secure("c"))
     #expect(state.resolved(answer(a, b, c)).actions == [.check(a), .check(b), .check(c)])
@@ -39,8 +38,7 @@ extension [DiscoveredEndpoints.Effect] {
     #expect(!state.hasBad)
   }
 
-  @Test("a start without a good endpoint fails")
-  func refused() {
+  @Test func `a start without a good endpoint fails`() {
     var state = DiscoveredEndpoints(acceptsInsecure: false)
     let a = secure("a")
     #expect(state.resolved(answer(a, plain("b"))).actions == [.check(a)])
@@ -56,16 +54,14 @@ extension [DiscoveredEndpoints.Effect] {
     #expect(none.resolved(.failure(.noRecords("no such host"))).actions == [])
   }
 
-  @Test("insecure records are used without a check if they are accepted")
-  func insecure() {
+  @Test func `insecure records are used without a check if they are accepted`() {
     var state = DiscoveredEndpoints(acceptsInsecure: true)
     #expect(state.resolved(answer(secure("a"), plain("b"))).actions == [.use([secure("a"), plain("b")])])
     #expect(state.resolved(answer(secure("a"), plain("b"))) == [])
     #expect(state.resolved(answer(plain("c"))).actions == [.use([plain("c")])])
   }
 
-  @Test("while DNS fails or is empty the last good endpoints stay, which is logged once")
-  func kept() {
+  @Test func `while DNS fails or is empty the last good endpoints stay, which is logged once`() {
     var state = DiscoveredEndpoints(acceptsInsecure: true)
     _ = state.resolved(answer(plain("a"), plain("b")))
     let silent = state.resolved(.failure(.temporary("slow")))
@@ -84,8 +80,7 @@ extension [DiscoveredEndpoints.Effect] {
         ])
   }
 
-  @Test("new endpoints are used as they pass, and the former ones until then")
-  func moves() {
+  @Test func `new endpoints are used as they pass, and the former ones until then`() {
     var state = DiscoveredEndpoints(acceptsInsecure: false)
     let (a, b, c) = (secure("a"), secure("b"), secure("c"))
     _ = state.resolved(answer(a))
@@ -102,16 +97,14 @@ extension [DiscoveredEndpoints.Effect] {
     #expect(state.resolved(answer(b, c)).actions == [.check(b), .check(c)])
   }
 
-  @Test("a changed priority is used without another check")
-  func priority() {
+  @Test func `a changed priority is used without another check`() {
     var state = DiscoveredEndpoints(acceptsInsecure: false)
     _ = state.resolved(answer(secure("a")))
     _ = state.checked(secure("a"), nil)
     #expect(state.resolved(answer(secure("a", priority: 5))).actions == [.use([secure("a", priority: 5)])])
   }
 
-  @Test("an endpoint that leaves during its check is not used")
-  func left() {
+  @Test func `an endpoint that leaves during its check is not used`() {
     var state = DiscoveredEndpoints(acceptsInsecure: false)
     _ = state.resolved(answer(secure("a")))
     _ = state.checked(secure("a"), nil)

@@ -14,16 +14,13 @@ import Testing
     return counts
   }
 
-  @Test("without weights endpoints take turns")
-  func turns() {
+  @Test func `without weights endpoints take turns`() {
     var choice = EndpointChoice([endpoint("a"), endpoint("b"), endpoint("c")])
     #expect(picks(&choice, 30) == ["a": 10, "b": 10, "c": 10])
   }
 
-  @Test(
-    "a later priority serves only when no earlier one does, with weights or without",
-    arguments: [0, 5] as [UInt16])
-  func priorities(weight: UInt16) {
+  @Test(arguments: [0, 5] as [UInt16])
+  func `a later priority serves only when no earlier one does, with weights or without`(weight: UInt16) {
     var choice = EndpointChoice([
       endpoint("late", priority: 20, weight: weight), endpoint("early", priority: 10, weight: weight),
     ])
@@ -36,16 +33,14 @@ import Testing
     #expect(picks(&choice, 20) == ["early": 20])
   }
 
-  @Test("connections are shared by weight, and endpoints without one are chosen rarely")
-  func weights() {
+  @Test func `connections are shared by weight, and endpoints without one are chosen rarely`() {
     var choice = EndpointChoice([endpoint("a", weight: 70), endpoint("b", weight: 30), endpoint("rare")])
     let counts = picks(&choice, 20_000)
     let (a, b, rare) = (counts["a"] ?? 0, counts["b"] ?? 0, counts["rare"] ?? 0)
     #expect((13_200...14_400).contains(a) && (5_400...6_500).contains(b) && (100...320).contains(rare))
   }
 
-  @Test("the nearest endpoints serve, and another one only when they have failed")
-  func nearest() {
+  @Test func `the nearest endpoints serve, and another one only when they have failed`() {
     var choice = EndpointChoice([endpoint("far"), endpoint("near"), endpoint("next")], prefersNearest: true)
     #expect(picks(&choice, 30) == ["far": 10, "near": 10, "next": 10])
     choice.measured("far:2379", .milliseconds(40))
@@ -59,8 +54,7 @@ import Testing
     #expect(picks(&choice, 3) == ["far": 3])
   }
 
-  @Test("a failed endpoint is not chosen, and reported once")
-  func failures() {
+  @Test func `a failed endpoint is not chosen, and reported once`() {
     var choice = EndpointChoice([endpoint("a"), endpoint("b")])
     let first = choice.failed("a:2379")
     let second = choice.failed("a:2379")
@@ -71,8 +65,7 @@ import Testing
     #expect(choice.inactive.map(\.host) == ["a", "b"] && !choice.hasActive)
   }
 
-  @Test("when all have failed a connection tries each once, by priority")
-  func lastResort() {
+  @Test func `when all have failed a connection tries each once, by priority`() {
     let (early, late, other) = (endpoint("early", priority: 1), endpoint("late", priority: 2), endpoint("b"))
     var choice = EndpointChoice([late, early])
     _ = choice.failed("early:2379")
@@ -88,8 +81,7 @@ import Testing
     #expect(good == other && rest == early)
   }
 
-  @Test("endpoints that stay in a new list keep their state")
-  func replacing() {
+  @Test func `endpoints that stay in a new list keep their state`() {
     var choice = EndpointChoice([endpoint("a"), endpoint("b")])
     _ = choice.failed("a:2379")
     choice.replace(with: [endpoint("a"), endpoint("c"), endpoint("c")])

@@ -14,8 +14,7 @@ import Testing
     return counts
   }
 
-  @Test("endpoints take turns, and those that cannot serve are left out")
-  func turns() {
+  @Test func `endpoints take turns, and those that cannot serve are left out`() {
     var preference = EndpointPreference()
     let facts = EndpointPreference.Facts()
     #expect(choices(&preference, 30, [facts, facts, facts]) == [10, 10, 10])
@@ -23,8 +22,7 @@ import Testing
     #expect(preference.choose(among: 2) { _ in nil } == nil)
   }
 
-  @Test("weights are shares of requests, and of open requests")
-  func weights() {
+  @Test func `weights are shares of requests, and of open requests`() {
     var preference = EndpointPreference(weights: ["a:1": 5])
     var facts = ["a:1", "b:1"].map { preference.facts(of: $0) }
     #expect(facts.map(\.weight) == [5, 1])
@@ -37,8 +35,7 @@ import Testing
     #expect(choices(&preference, 50, facts) == [0, 50])
   }
 
-  @Test("the nearest come first, whatever their weights and load")
-  func nearest() {
+  @Test func `the nearest come first, whatever their weights and load`() {
     var preference = EndpointPreference(prefersNearest: true, weights: ["far:1": 100])
     var facts = ["far:1", "near:1"].map { preference.facts(of: $0) }
     facts[0].measured(.milliseconds(40))

@@ -10,8 +10,7 @@ import Wire
 
 /// The gRPC proxy as its command line makes it, and a member, on one event loop.
 @Suite struct GRPCProxyCommandTests {
-  @Test("two proxies that name each other as endpoints notice it, and say so")
-  func circle() throws {
+  @Test func `two proxies that name each other as endpoints notice it, and say so`() throws {
     let setup = GRPCProxies()
     defer { withExtendedLifetime(setup) {} }
     let loop = setup.loop
@@ -40,8 +39,10 @@ import Wire
     }
   }
 
-  @Test("it serves gRPC and its own pages, and with --forward-pages and --readonly what an HTTP proxy does")
-  func pages() throws {
+  @Test
+  func `it serves gRPC and its own pages, and with --forward-pages and --readonly what an HTTP proxy does`()
+    throws
+  {
     let ok = "HTTP/1.1 200 OK"
     #expect(try replies([]) == ["HTTP/1.1 404 Not Found", "HTTP/1.1 404 Not Found", ok])
     #expect(try replies(["--forward-pages"]) == [ok, ok, ok])
@@ -57,10 +58,8 @@ import Wire
     return (client, members)
   }
 
-  @Test(
-    "a reply names the member that answered, also an error",
-    arguments: ["/etcdserverpb.KV/Range", "/etcdserverpb.Maintenance/Status"], [nil, RPCStatus.noLeader])
-  func namesMember(path: String, refusal: RPCStatus?) throws {
+  @Test(arguments: ["/etcdserverpb.KV/Range", "/etcdserverpb.Maintenance/Status"], [nil, RPCStatus.noLeader])
+  func `a reply names the member that answered, also an error`(path: String, refusal: RPCStatus?) throws {
     let setup = GRPCProxies()
     let (_, members) = try connected(setup)
     for member in members { member.refusal = { $0 == path ? refusal : nil } }
@@ -70,8 +69,7 @@ import Wire
     #expect(names.sorted() == ["10.0.0.1:2379", "10.0.0.2:2379"])
   }
 
-  @Test("behind another proxy a reply names the member, not that proxy")
-  func namesMemberBehindProxy() throws {
+  @Test func `behind another proxy a reply names the member, not that proxy`() throws {
     let setup = GRPCProxies()
     _ = try setup.members(1)
     try setup.start(at: "10.0.0.8:2379", ["--endpoints", "10.0.0.1:2379"])
@@ -80,10 +78,9 @@ import Wire
     #expect(call.headers?.values("x-etcd-member") == ["10.0.0.1:2379"])
   }
 
-  @Test(
-    "when a member dies with a call, a read goes to the other one and a write does not",
-    arguments: [true, false])
-  func lostCall(isRead: Bool) throws {
+  @Test(arguments: [true, false])
+  func `when a member dies with a call, a read goes to the other one and a write does not`(isRead: Bool) throws
+  {
     let setup = GRPCProxies()
     let (client, members) = try connected(setup)
     for member in members { member.holdsCalls = true }
@@ -100,8 +97,7 @@ import Wire
     #expect(members.flatMap(\.requests).count == (isRead ? 2 : 1))
   }
 
-  @Test("a write that a member refuses for its full disk goes to the other one")
-  func fullDisk() throws {
+  @Test func `a write that a member refuses for its full disk goes to the other one`() throws {
     let setup = GRPCProxies()
     defer { withExtendedLifetime(setup) {} }
     let (client, members) = try connected(setup)

@@ -11,8 +11,7 @@ import Wire
     RequestOp(request: .requestPut(PutRequest(key: key.bytes, value: value.bytes)))
   }
 
-  @Test("single keys, ranges and ranges without an end have their leasing keys")
-  func keyFormat() {
+  @Test func `single keys, ranges and ranges without an end have their leasing keys`() {
     #expect(keys.of(Key("k")) == "lz/k".bytes)
     #expect(keys.of(KeyRange("a".bytes, "b".bytes)) == KeyRange("lz/a".bytes, "lz/b".bytes))
     #expect(keys.of(KeyRange("a".bytes, [0])) == KeyRange("lz/a".bytes, "lz0".bytes))
@@ -20,8 +19,7 @@ import Wire
     #expect(keys.owned(by: "l".bytes) == nil)
   }
 
-  @Test("a free key is written in one transaction, which asks an owner if there is one")
-  func single() throws {
+  @Test func `a free key is written in one transaction, which asks an owner if there is one`() throws {
     let store = LeasingStore()
     let write = GuardedWrite(.put(PutRequest(key: "k".bytes, value: "1".bytes)), keys)
     let plan = write.transaction(listed: 0) { _ in .free }
@@ -42,8 +40,7 @@ import Wire
     #expect(leasingKey.value == LeasingKeys.revoke && leasingKey.lease == 5)
   }
 
-  @Test("the owner writes as long as its leasing key exists")
-  func owned() throws {
+  @Test func `the owner writes as long as its leasing key exists`() throws {
     let store = LeasingStore()
     store.grant(5)
     let born = try #require(store.apply(keys.acquisition(of: Key("k"), lease: 5))?.header?.revision)
@@ -60,8 +57,7 @@ import Wire
     #expect(store.pairs[Key("k")]?.version == 1)
   }
 
-  @Test("the owners of more keys than fit into a transaction are listed before")
-  func many() throws {
+  @Test func `the owners of more keys than fit into a transaction are listed before`() throws {
     let count = Limits.Leasing.txnOperations - 1
     func operations(_ part: String) -> [RequestOp] { (0..<count).map { put("\(part)\($0)", "v") } }
     let compare = Compare(result: .equal, target: .create, key: "x".bytes, targetUnion: .createRevision(0))
@@ -90,8 +86,7 @@ import Wire
     #expect(small.operationCost == Limits.Leasing.txnOperations && small.success.count == count)
   }
 
-  @Test("a range is not deleted if a key in it gets an owner after the list")
-  func ranges() throws {
+  @Test func `a range is not deleted if a key in it gets an owner after the list`() throws {
     let store = LeasingStore()
     store.grant(5)
     let write = GuardedWrite(.delete(DeleteRangeRequest(key: "a".bytes, rangeEnd: "z".bytes)), keys)
@@ -109,8 +104,7 @@ import Wire
     #expect(store.pairs[Key("k")] == nil)
   }
 
-  @Test("a write that deletes leasing keys directly asks their owners too")
-  func leasingKeys() {
+  @Test func `a write that deletes leasing keys directly asks their owners too`() {
     func taken(_ key: Bytes, _ end: Bytes) -> [KeyRange] {
       GuardedWrite(.delete(DeleteRangeRequest(key: key, rangeEnd: end)), keys).leasingKeys
     }
@@ -123,8 +117,7 @@ import Wire
     #expect(taken("lz/c".bytes, "lz/d".bytes) == [KeyRange("lz/c".bytes, "lz/d".bytes)])
   }
 
-  @Test("writes of nested transactions count if their branch ran")
-  func inner() {
+  @Test func `writes of nested transactions count if their branch ran`() {
     let innermost = TxnRequest(success: [put("x", "1")], failure: [put("y", "1")])
     let compare = Compare(result: .equal, target: .create, key: "x".bytes, targetUnion: .createRevision(0))
     let txn = TxnRequest(
@@ -144,8 +137,7 @@ import Wire
     #expect(changed == ["y".bytes, "z".bytes])
   }
 
-  @Test("a transaction that reads only owned keys needs no member")
-  func local() throws {
+  @Test func `a transaction that reads only owned keys needs no member`() throws {
     let pair = KeyValue(key: "k".bytes, createRevision: 3, modRevision: 5, version: 2, value: "v".bytes)
     func content(_ key: Key) -> KeyValue?? {
       key == Key("k") ? .some(pair) : key == Key("none") ? .some(nil) : nil
@@ -180,8 +172,7 @@ import Wire
     #expect(txn.reply(header, content) == nil)
   }
 
-  @Test("a read is answered as a member would")
-  func filters() {
+  @Test func `a read is answered as a member would`() {
     let pair = KeyValue(key: "k".bytes, createRevision: 3, modRevision: 5, version: 2, value: "v".bytes)
     func kvs(_ request: RangeRequest) -> [KeyValue] { request.reply(pair, nil).kvs }
     #expect(kvs(RangeRequest(key: "k".bytes)) == [pair])

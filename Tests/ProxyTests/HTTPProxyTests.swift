@@ -65,15 +65,13 @@ import Wire
     }
   }
 
-  @Test("requests are spread over the members that a peer names")
-  func spreads() throws {
+  @Test func `requests are spread over the members that a peer names`() throws {
     let setup = try Setup()
     for _ in 0..<4 { #expect(setup.send("GET", "/v2/keys/a").contains("from http://")) }
     #expect(setup.members.map(\.requests.count) == [2, 2])
   }
 
-  @Test("a read whose member fails goes to the other one, a write is not sent twice")
-  func retries() throws {
+  @Test func `a read whose member fails goes to the other one, a write is not sent twice`() throws {
     let setup = try Setup()
     setup.members[0].resetsRequests = true
     for _ in 0..<4 { #expect(setup.send("GET", "/v2/keys/a").hasPrefix("HTTP/1.1 200")) }
@@ -84,8 +82,8 @@ import Wire
     #expect(setup.members.reduce(0) { $0 + $1.requests.count } == reads[0] + reads[1] + 1)
   }
 
-  @Test("a reply names the member that answered, over HTTP/1.1 and gRPC", arguments: [false, true])
-  func namesMember(sharesCalls: Bool) throws {
+  @Test(arguments: [false, true])
+  func `a reply names the member that answered, over HTTP/1.1 and gRPC`(sharesCalls: Bool) throws {
     var features = ProxyFeatures()
     features.sharesCalls = sharesCalls
     let setup = try Setup(features, memberName: "infra-1")
@@ -95,17 +93,14 @@ import Wire
     #expect(!setup.send("GET", "/metrics").contains("X-Etcd-Member"))
   }
 
-  @Test(
-    "host and port stand for a name that is missing or unfit for a header field",
-    arguments: ["", #"a\r\nX-Other: b"#])
-  func unfitName(name: String) throws {
+  @Test(arguments: ["", #"a\r\nX-Other: b"#])
+  func `host and port stand for a name that is missing or unfit for a header field`(name: String) throws {
     let reply = try Setup(memberName: name).send("GET", "/v2/keys/a")
     #expect(
       reply.contains("X-Etcd-Member: \(reply.suffix("10.0.0.1:2379".count))\r\n") && !reply.contains("X-Other"))
   }
 
-  @Test("a readonly proxy refuses a write, and no member receives it")
-  func readonly() throws {
+  @Test func `a readonly proxy refuses a write, and no member receives it`() throws {
     var features = ProxyFeatures()
     features.isReadOnly = true
     let setup = try Setup(features)
@@ -115,10 +110,11 @@ import Wire
     #expect(setup.send("GET", "/metrics").contains("etcd_proxy_readonly_refused_total 1"))
   }
 
-  @Test(
-    "with a name space, keys get its prefix over gRPC and in JSON, and a readonly proxy passes reading transactions"
-  )
-  func combines() throws {
+  @Test
+  func
+    `with a name space, keys get its prefix over gRPC and in JSON, and a readonly proxy passes reading transactions`()
+    throws
+  {
     var features = ProxyFeatures()
     features.isReadOnly = true
     features.namespace = "n/"
@@ -145,8 +141,7 @@ import Wire
     #expect(setup.send("GET", "/v2/keys/a").contains("from http://"))
   }
 
-  @Test("a drain ends when the last connection has ended")
-  func drains() throws {
+  @Test func `a drain ends when the last connection has ended`() throws {
     let setup = try Setup()
     #expect(setup.send("GET", "/v2/keys/a").hasPrefix("HTTP/1.1 200"))
     var isDone = false

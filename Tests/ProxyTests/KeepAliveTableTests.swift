@@ -7,8 +7,7 @@ import Testing
   private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }
   private func renewal(_ ttl: Int64) -> KeepAliveTable.Renewal { .init(lease: 7, ttl: ttl) }
 
-  @Test("renewals sent at once cost one call, and each gets the reply")
-  func together() {
+  @Test func `renewals sent at once cost one call, and each gets the reply`() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.request(7, by: 2, at: at(0)) == .wait)
@@ -17,8 +16,9 @@ import Testing
     #expect(table.renewed(renewal(9)) == [])
   }
 
-  @Test("the leader's renewals go to the member; the others get what is left, for a third of the lease's time")
-  func leading() {
+  @Test
+  func `the leader's renewals go to the member; the others get what is left, for a third of the lease's time`()
+  {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.renewed(renewal(9)) == [1])
@@ -34,16 +34,14 @@ import Testing
     #expect(table.request(7, by: 2, at: at(6.1)) == .send)
   }
 
-  @Test("no client is told zero seconds: each renewal of a short lease goes to the member")
-  func short() {
+  @Test func `no client is told zero seconds: each renewal of a short lease goes to the member`() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.renewed(renewal(1)) == [1])
     #expect(table.request(7, by: 2, at: at(0.1)) == .send)
   }
 
-  @Test("when the leader leaves, the next renewal goes to the member")
-  func leaving() {
+  @Test func `when the leader leaves, the next renewal goes to the member`() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.renewed(renewal(9)) == [1])
@@ -59,8 +57,7 @@ import Testing
     #expect(table.leaseCount == 0)
   }
 
-  @Test("replies about expired leases, and replies from before an invalidation, are not shared")
-  func gone() {
+  @Test func `replies about expired leases, and replies from before an invalidation, are not shared`() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.renewed(renewal(0)) == [1])
@@ -75,8 +72,7 @@ import Testing
     #expect(table.request(7, by: 3, at: at(1)) == .send)
   }
 
-  @Test("when the member's stream fails, each waiting stream is told once and nothing stays behind")
-  func failing() {
+  @Test func `when the member's stream fails, each waiting stream is told once and nothing stays behind`() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.request(7, by: 2, at: at(0)) == .wait)

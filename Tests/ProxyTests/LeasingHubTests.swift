@@ -33,8 +33,7 @@ import Wire
     _ = try call(client, EtcdRPC.put, PutRequest(key: "k".bytes, value: value.bytes))
   }
 
-  @Test("the first read acquires a key, and later ones need no member")
-  func acquires() throws {
+  @Test func `the first read acquires a key, and later ones need no member`() throws {
     #expect(try read() == "1")
     #expect(member.store.pairs[Key("lz/k")]?.lease == 1)
     let before = member.kvCalls
@@ -44,8 +43,7 @@ import Wire
     #expect(member.kvCalls == before)
   }
 
-  @Test("the owner's write is one call, and it knows the new value")
-  func ownWrite() throws {
+  @Test func `the owner's write is one call, and it knows the new value`() throws {
     _ = try read()
     let before = member.kvCalls
     try write("2", through: owner)
@@ -53,8 +51,7 @@ import Wire
     #expect(member.value("k") == "2" && member.value("lz/k") == "" && member.kvCalls == before + 1)
   }
 
-  @Test("a write through another proxy happens only after the owner has given the key back")
-  func revokes() throws {
+  @Test func `a write through another proxy happens only after the owner has given the key back`() throws {
     _ = try read()
     let before = member.store.changes.count
     try write("2", through: other)
@@ -66,10 +63,10 @@ import Wire
     #expect(setup.shows("leasing_revoked_total 1"))
   }
 
-  @Test(
-    "the deletion of a range asks for all its owned keys, in as many transactions as the member wants",
-    arguments: [128, 3])
-  func deletesRange(txnOperations: Int) throws {
+  @Test(arguments: [128, 3])
+  func `the deletion of a range asks for all its owned keys, in as many transactions as the member wants`(
+    txnOperations: Int
+  ) throws {
     let keys = (0..<6).map { "r/\($0)" }
     for key in keys {
       member.put(key, "1")
@@ -81,16 +78,14 @@ import Wire
     for key in keys { #expect(try read(key) == nil) }
   }
 
-  @Test("the owner notices a write that bypassed the protocol")
-  func bypass() throws {
+  @Test func `the owner notices a write that bypassed the protocol`() throws {
     _ = try read()
     member.put("k", "2")
     #expect(run(setup.loop) { (try? read()) == "2" })
     #expect(member.value("lz/k") == "")
   }
 
-  @Test("when its lease is gone the proxy owns nothing, and begins another session")
-  func leaseGone() throws {
+  @Test func `when its lease is gone the proxy owns nothing, and begins another session`() throws {
     _ = try read()
     member.expire(1)
     #expect(setup.shows("leasing_keys 0"))
@@ -99,8 +94,10 @@ import Wire
     #expect(run(setup.loop) { member.leases == [2, 3] })
   }
 
-  @Test("without the watch of the leasing keys a proxy revokes its lease, and begins again with a new watch")
-  func watchLost() throws {
+  @Test
+  func `without the watch of the leasing keys a proxy revokes its lease, and begins again with a new watch`()
+    throws
+  {
     _ = try read()
     member.cancelWatches()
     #expect(run(setup.loop) { member.leases.isEmpty })
@@ -108,8 +105,7 @@ import Wire
     #expect(run(setup.loop) { member.leases.count == 2 })
   }
 
-  @Test("a proxy that stops gives its keys back")
-  func leaves() throws {
+  @Test func `a proxy that stops gives its keys back`() throws {
     _ = try read()
     setup.commands[0].engine.drain {}
     #expect(run(setup.loop) { member.leases == [2] })

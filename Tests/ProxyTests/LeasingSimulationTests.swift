@@ -8,8 +8,8 @@ import Wire
 /// Three proxies share one store. The network delivers in any order, and sometimes loses a reply. Every read that a proxy answers itself must
 /// match the store at that moment.
 @Suite struct LeasingSimulationTests {
-  @Test("an owner's reads are never stale", arguments: 1...300)
-  func neverStale(seed: Int) {
+  @Test(arguments: 1...300)
+  func `an owner's reads are never stale`(seed: Int) {
     let world = World(seed: UInt64(seed))
     for _ in 0..<2_000 { world.step() }
     #expect(world.stale == [])

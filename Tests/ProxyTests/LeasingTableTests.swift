@@ -42,8 +42,7 @@ import Wire
     return table.end(ticket, .committed([change], revision: revision), at: now)
   }
 
-  @Test("owned keys are read without a member, but only during a session")
-  func answers() {
+  @Test func `owned keys are read without a member, but only during a session`() {
     var table = owner()
     #expect(read(&table) == .reply(pair("a", 4), asOf: 10))
     #expect(table.end() == [.unwatch(k)])
@@ -52,8 +51,8 @@ import Wire
     #expect(read(&table) == .acquire)
   }
 
-  @Test("while a key is being acquired, members answer its other reads; leasing keys are never acquired")
-  func acquiring() {
+  @Test func `while a key is being acquired, members answer its other reads; leasing keys are never acquired`()
+  {
     var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
     table.begin(session: 5)
     #expect(read(&table) == .acquire)
@@ -65,8 +64,7 @@ import Wire
     #expect(table.read(k, at: now + Limits.Leasing.revokedKeyTime).0 == .acquire)
   }
 
-  @Test("a key that others claim before the reply to its acquisition is not kept")
-  func overtaken() {
+  @Test func `a key that others claim before the reply to its acquisition is not kept`() {
     for isDeletion in [false, true] {
       var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
       table.begin(session: 5)
@@ -81,8 +79,7 @@ import Wire
     }
   }
 
-  @Test("a reply from an earlier session acquires nothing")
-  func earlier() {
+  @Test func `a reply from an earlier session acquires nothing`() {
     var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
     table.begin(session: 5)
     #expect(read(&table) == .acquire)
@@ -92,8 +89,7 @@ import Wire
     #expect(read(&table) == .acquire)
   }
 
-  @Test("a key is not read from during a write, and holds its result afterwards")
-  func writing() {
+  @Test func `a key is not read from during a write, and holds its result afterwards`() {
     var table = owner()
     let ticket = table.begin(put("b"))
     #expect(ticket == [k: 10])
@@ -107,8 +103,7 @@ import Wire
     #expect(read(&table) == .reply(left, asOf: 12))
   }
 
-  @Test("an event that comes before the reply belongs to the write only if the revisions match")
-  func earlyEvent() {
+  @Test func `an event that comes before the reply belongs to the write only if the revisions match`() {
     var table = owner()
     var ticket = table.begin(put("b"))
     table.changed(k, pair("b", 12, version: 2), at: 12)
@@ -122,8 +117,7 @@ import Wire
     #expect(read(&table) == .fetch(born: 10))
   }
 
-  @Test("after two writes at once the key is read again")
-  func ambiguous() {
+  @Test func `after two writes at once the key is read again`() {
     var table = owner()
     let first = table.begin(put("b"))
     let second = table.begin(put("b"))
@@ -140,8 +134,7 @@ import Wire
     #expect(read(&table) == .reply(pair("b", 13, version: 3), asOf: 13))
   }
 
-  @Test("a write of unknown outcome gives the key back")
-  func unknown() {
+  @Test func `a write of unknown outcome gives the key back`() {
     var table = owner()
     let ticket = table.begin(put("b"))
     #expect(table.end(ticket, .unknown, at: now) == [.unwatch(k), .giveBack(k, born: 10)])
@@ -153,15 +146,13 @@ import Wire
     #expect(table.read(k, at: now + Limits.Leasing.revokedKeyTime).0 == .acquire)
   }
 
-  @Test("a key that gets a lease is given back, since the end of the lease would go unnoticed")
-  func leases() {
+  @Test func `a key that gets a lease is given back, since the end of the lease would go unnoticed`() {
     var table = owner()
     #expect(put(&table, "b", at: 12, lease: 9) == [.unwatch(k), .giveBack(k, born: 10)])
     #expect(read(&table) == .pass)
   }
 
-  @Test("a key is given back when its owner is asked for it, and only then")
-  func revoking() {
+  @Test func `a key is given back when its owner is asked for it, and only then`() {
     var table = owner()
     #expect(table.revoked(k, born: 9, lease: 4, at: now) == [])
     #expect(read(&table) == .reply(pair("a", 4), asOf: 10))
@@ -172,8 +163,7 @@ import Wire
     #expect(table.revoked(Key("r"), born: 11, lease: 4, at: now) == [])
   }
 
-  @Test("a key whose leasing key is deleted is no longer owned")
-  func deleting() {
+  @Test func `a key whose leasing key is deleted is no longer owned`() {
     var table = owner()
     #expect(table.deleted(k, at: 9) == [.freed(k, at: 9)])
     #expect(table.standing(of: k) == .owned(born: 10))
@@ -187,8 +177,7 @@ import Wire
       table.end(ticket, .committed([all], revision: 13), at: now) == [.unwatch(k), .freed(k, at: 13)])
   }
 
-  @Test("after a write that bypassed the protocol the key is read again")
-  func bypassed() {
+  @Test func `after a write that bypassed the protocol the key is read again`() {
     var table = owner()
     table.changed(k, pair("z", 15, version: 2), at: 15)
     #expect(read(&table) == .fetch(born: 10))
@@ -202,8 +191,7 @@ import Wire
     #expect(read(&table) == .fetch(born: 10))
   }
 
-  @Test("deleting a range counts as a write of every owned key in it")
-  func ranges() {
+  @Test func `deleting a range counts as a write of every owned key in it`() {
     var table = owner()
     let ticket = table.begin(delete("j".bytes, "l".bytes))
     #expect(ticket == [k: 10])
@@ -214,8 +202,7 @@ import Wire
     #expect(table.begin(delete("l".bytes, "ly".bytes)) == [:])
   }
 
-  @Test("keys and bytes are bounded, and the least used keys are given back first")
-  func bounds() {
+  @Test func `keys and bytes are bounded, and the least used keys are given back first`() {
     var table = LeasingTable(LeasingKeys(prefix: "lz/".bytes))
     table.begin(session: 5)
     for number in 0..<Limits.Leasing.keys {

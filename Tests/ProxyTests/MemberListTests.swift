@@ -11,10 +11,11 @@ import Testing
      {"id":3,"peerURLs":["http://10.0.0.3:2380"]}]
     """
 
-  @Test(
-    "the list has the URLs of all members, sorted and without duplicates, also of members that have not started"
-  )
-  func list() throws {
+  @Test
+  func
+    `the list has the URLs of all members, sorted and without duplicates, also of members that have not started`()
+    throws
+  {
     let list = try MemberList(body: body.bytes, clusterHeader: "cdf818194e3a8c32")
     #expect(list.clientURLs.map(\.text) == ["http://10.0.0.1:2379", "http://10.0.0.2:2379"])
     #expect(
@@ -22,8 +23,7 @@ import Testing
     #expect(list.clusterID == 0xcdf8_1819_4e3a_8c32)
   }
 
-  @Test("the proxy's own address is left out in any form, unless there is no other")
-  func own() throws {
+  @Test func `the proxy's own address is left out in any form, unless there is no other`() throws {
     func others(_ advertised: [String], _ own: String) throws -> [String] {
       let list = advertised.map { "\"\($0)\"" }.joined(separator: ",")
       let body = "[{\"id\":1,\"peerURLs\":[],\"clientURLs\":[\(list)]}]"
@@ -44,13 +44,12 @@ import Testing
   }
 
   @Test(
-    "answers that are no list are refused, with the reason",
     arguments: [
       ("[]", "1", "empty"), ("{}", "1", "no list"), ("<html>", "1", "no list"),
       ("[{}]", nil, "X-Etcd-Cluster-ID"),
       ("[{}]", "xyz", "X-Etcd-Cluster-ID"),
     ] as [(String, String?, String)])
-  func refused(body: String, header: String?, word: String) {
+  func `answers that are no list are refused, with the reason`(body: String, header: String?, word: String) {
     #expect(
       performing: { try MemberList(body: body.bytes, clusterHeader: header) },
       throws: { "\($0)".contains(word) })
@@ -70,8 +69,7 @@ import Testing
     fclose(stream)
   }
 
-  @Test("the file is written in the original's form and mode, and can be read again")
-  func roundTrip() throws {
+  @Test func `the file is written in the original's form and mode, and can be read again`() throws {
     let file = ClusterFile(dataDirectory: scratch() + "/deep/data")
     try file.prepare()
     #expect(try file.read() == nil)
@@ -90,10 +88,8 @@ import Testing
     #expect(facts.st_mode & 0o777 == 0o700)
   }
 
-  @Test(
-    "a damaged file stops the start, and says how to go on",
-    arguments: ["", "{", "[]", "{\"PeerURLs\":[]}", "{\"PeerURLs\":[\"x\"]}"])
-  func damaged(text: String) throws {
+  @Test(arguments: ["", "{", "[]", "{\"PeerURLs\":[]}", "{\"PeerURLs\":[\"x\"]}"])
+  func `a damaged file stops the start, and says how to go on`(text: String) throws {
     let file = ClusterFile(dataDirectory: scratch())
     try file.prepare()
     put(text, in: file)

@@ -4,8 +4,7 @@ import Testing
 @testable import Downstream
 
 @Suite struct MetricsSumTests {
-  @Test("counts of all threads are added, those of the process are not")
-  func sums() {
+  @Test func `counts of all threads are added, those of the process are not`() {
     let head = "# HELP a_total Some.\n# TYPE a_total counter\n"
     let process = "# HELP process_open_fds Open.\n# TYPE process_open_fds gauge\nprocess_open_fds 12\n"
     let first = head + "a_total{code=\"200\"} 3\na_total{code=\"404\"} 1\n" + process

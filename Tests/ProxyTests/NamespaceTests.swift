@@ -8,8 +8,7 @@ import Wire
 @Suite struct NamespaceTests {
   private let space = Namespace("ns/".bytes)
 
-  @Test("ranges keep to the name space, also those without an end")
-  func ranges() {
+  @Test func `ranges keep to the name space, also those without an end`() {
     #expect(space.into("a".bytes, []) == ("ns/a".bytes, []))
     #expect(space.into("a".bytes, "b".bytes) == ("ns/a".bytes, "ns/b".bytes))
     #expect(space.into([0], [0]) == ("ns/\0".bytes, "ns0".bytes))
@@ -27,8 +26,7 @@ import Wire
     return try Reply(decoding: reply.encoded().withUnsafeBytes { bytes in try rewrite(bytes) })
   }
 
-  @Test("transactions are changed to their depth")
-  func transactions() throws {
+  @Test func `transactions are changed to their depth`() throws {
     var inner = TxnRequest()
     inner.success = [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: "d".bytes, rangeEnd: [0])))]
     var txn = TxnRequest()
@@ -64,8 +62,7 @@ import Wire
     #expect(put.prevKv?.key == "p".bytes && deleted.prevKvs[0].key == "d".bytes)
   }
 
-  @Test("Locks, elections and the keys of leases belong to the name space too")
-  func others() throws {
+  @Test func `locks, elections and the keys of leases belong to the name space too`() throws {
     #expect(try there("/v3lockpb.Lock/Lock", LockRequest(name: "m".bytes)).name == "ns/m".bytes)
     #expect(try upstream("/v3lockpb.Lock/Lock", LockResponse(key: "ns/m/1".bytes)).key == "m/1".bytes)
     #expect(try there("/v3lockpb.Lock/Unlock", UnlockRequest(key: "m/1".bytes)).key == "ns/m/1".bytes)
@@ -82,8 +79,7 @@ import Wire
     #expect(watched.events[0].kv?.key == "w".bytes && watched.events[0].prevKv?.key == "w".bytes)
   }
 
-  @Test("without a name space messages pass as they are")
-  func none() throws {
+  @Test func `without a name space messages pass as they are`() throws {
     let method = try #require(Wire.Method.at("/etcdserverpb.KV/Put"))
     let rewriting = Namespace([]).rewriting(of: method)
     #expect(rewriting.request == nil && rewriting.reply == nil)

@@ -4,8 +4,7 @@ import Testing
 @testable import Upstream
 
 @Suite struct PageSupportProbeTests {
-  @Test("only a member's version page shows that a connection answers requests that are no gRPC")
-  func page() {
+  @Test func `only a member's version page shows that a connection answers requests that are no gRPC`() {
     #expect(
       ConnectionPool.isVersionPage(status: 200, #"{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}"#.bytes))
     #expect(

@@ -6,8 +6,7 @@ import Testing
 @testable import Upstream
 
 @Suite struct PassedFieldsTests {
-  @Test("a proxy recognises its own mark among those of other proxies")
-  func via() {
+  @Test func `a proxy recognises its own mark among those of other proxies`() {
     let (mark, other) = (ViaMark(), ViaMark())
     var fields: HeaderList = ["via": "1.0 fred"]
     #expect(!mark.isIn(fields) && !mark.isIn(HeaderList()))
@@ -18,8 +17,7 @@ import Testing
     #expect(mark.isIn(joined) && other.isIn(joined) && !ViaMark().isIn(joined))
   }
 
-  @Test("a request without credentials does not get the rights of the proxy's certificate")
-  func nobody() {
+  @Test func `a request without credentials does not get the rights of the proxy's certificate`() {
     func disclaimed(_ fields: HeaderList, _ target: String?) -> HeaderList {
       var fields = fields
       CertificateName.disclaim(&fields, target: target?.bytes)
@@ -38,8 +36,7 @@ import Testing
     #expect(disclaimed(HeaderList(), nil).contains("grpcgateway-accept"))
   }
 
-  @Test("a token is recognised in any of its fields, and those fields are passed on")
-  func callers() {
+  @Test func `a token is recognised in any of its fields, and those fields are passed on`() {
     for name in ["token", "authorization", "token-bin", "authorization-bin"] {
       let fields: HeaderList = ["user-agent": "x", name: "abc", "hasleader": "true"]
       #expect(fields.namesCaller, "\(name)")

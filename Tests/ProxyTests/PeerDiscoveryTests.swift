@@ -5,8 +5,7 @@ import Testing
 @testable import Upstream
 
 @Suite struct PeerDiscoveryTests {
-  @Test("a peer with records of both kinds is called by https")
-  func urls() {
+  @Test func `a peer with records of both kinds is called by https`() {
     func endpoint(_ host: String, _ isSecure: Bool) -> SRVEndpoints.Endpoint {
       SRVEndpoints.Endpoint(isSecure: isSecure, host: host, port: 2380)
     }

@@ -18,8 +18,7 @@ import Testing
     return cache
   }
 
-  @Test("a reply is kept only while its range is watched")
-  func tracking() {
+  @Test func `a reply is kept only while its range is watched`() {
     var cache = RangeCache()
     cache.keep([1], to: Key("q"), single("k"), revision: 10, at: now)
     #expect(cache.reply(to: Key("q"), at: now) == nil)
@@ -34,8 +33,7 @@ import Testing
     #expect(cache.reply(to: Key("q"), at: now) == nil)
   }
 
-  @Test("a reply of a member that lags behind is not kept")
-  func lagging() {
+  @Test func `a reply of a member that lags behind is not kept`() {
     var cache = tracked(single("k"))
     cache.keep([1], to: Key("q"), single("k"), revision: 9, at: now)
     #expect(cache.reply(to: Key("q"), at: now) == nil)
@@ -51,8 +49,7 @@ import Testing
     #expect(cache.reply(to: Key("q"), at: now) == nil)
   }
 
-  @Test("a write removes the replies that it outdates, and no others")
-  func writes() {
+  @Test func `a write removes the replies that it outdates, and no others`() {
     let ranges = [single("a"), single("b"), span("a", "b"), span("b", "c"), span("a", "\0")]
     func fresh() -> RangeCache {
       var cache = RangeCache()
@@ -79,8 +76,7 @@ import Testing
     #expect(kept(&cache) == [0, 1, 2, 3, 4])
   }
 
-  @Test("replies expire, and none is older than the floor")
-  func time() {
+  @Test func `replies expire, and none is older than the floor`() {
     var cache = tracked(single("k"))
     cache.keep([1], to: Key("q"), single("k"), revision: 12, at: now)
     #expect(cache.reply(to: Key("q"), at: now, floor: 12) == [1])
@@ -90,8 +86,7 @@ import Testing
     #expect(cache.reply(to: Key("q"), at: now) == nil && cache.rangeCount == 1)
   }
 
-  @Test("ranges and replies are bounded, and the least used go first")
-  func bounds() {
+  @Test func `ranges and replies are bounded, and the least used go first`() {
     var cache = RangeCache()
     for number in 0..<Limits.GRPCProxy.cachedRanges { _ = cache.missed(single("\(number)")) }
     _ = cache.missed(single("0"))

@@ -4,8 +4,7 @@ import Testing
 import Wire
 
 @Suite struct ReadOnlyRulesTests {
-  @Test("of all calls only those that read pass")
-  func calls() {
+  @Test func `of all calls only those that read pass`() {
     let passing = Wire.Method.all.filter { ReadOnlyRules.verdict(call: $0.path) == .pass }.map(\.name)
     #expect(
       Set(passing) == [
@@ -18,8 +17,7 @@ import Wire
     #expect(ReadOnlyRules.verdict(call: "/v3/kv/range") == .refuse)
   }
 
-  @Test("the gateway's paths have the verdict of their calls, with either prefix, but not with escapes")
-  func gateway() {
+  @Test func `the gateway's paths have the verdict of their calls, with either prefix, but not with escapes`() {
     #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/range") == .pass)
     #expect(ReadOnlyRules.verdict(gateway: "/v3beta/kv/range") == .pass)
     #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/lease/leases") == .pass)
@@ -34,8 +32,7 @@ import Wire
 
   private func operation(_ request: RequestOp.Request?) -> RequestOp { RequestOp(request: request) }
 
-  @Test("a transaction passes only if both branches read, nested ones included")
-  func transactions() {
+  @Test func `a transaction passes only if both branches read, nested ones included`() {
     let read = operation(.requestRange(RangeRequest()))
     let write = operation(.requestPut(PutRequest()))
     let delete = operation(.requestDeleteRange(DeleteRangeRequest()))
@@ -59,35 +56,33 @@ import Wire
     #expect(!ReadOnlyRules.onlyReads(TxnRequest(success: [operation(nil)])))
   }
 
-  @Test(
-    "pages that only read pass, however they are written",
-    arguments: [
-      "/v2/keys", "/v2/keys/", "/v2/keys/a/b?recursive=true", "/v2/keys/%61", "/v2/%6beys/a", "/v2/keys/..a",
-      "/v2/members", "/v2/stats/self", "/version", "/health?serializable=true", "/v2/config/local/proxy",
-      "/", "/console/api.js", "/console/space", "/diagnosis/cluster",
-    ])
-  func reading(_ target: String) { #expect(ReadOnlyRules.isReading(page: target.bytes)) }
+  @Test(arguments: [
+    "/v2/keys", "/v2/keys/", "/v2/keys/a/b?recursive=true", "/v2/keys/%61", "/v2/%6beys/a", "/v2/keys/..a",
+    "/v2/members", "/v2/stats/self", "/version", "/health?serializable=true", "/v2/config/local/proxy",
+    "/", "/console/api.js", "/console/space", "/diagnosis/cluster",
+  ])
+  func `pages that only read pass, however they are written`(_ target: String) {
+    #expect(ReadOnlyRules.isReading(page: target.bytes))
+  }
 
-  @Test(
-    "pages that write or cost, and those that nobody knows, do not",
-    arguments: [
-      "/new", "/new?size=3", "/%6eew", "//new", "/v2/keys/../../new", "/v2/keys/%2e%2e/%2e%2e/new",
-      "/v2/keysnew",
-      "/v2/keys/%zz", "/debug/pprof/profile?seconds=30", "/debug/vars", "/config/local/log", "",
-      "/v3/kv/put",
-      "/0123456789abcdef0123456789abcdef", "*",
-    ])
-  func writing(_ target: String) { #expect(!ReadOnlyRules.isReading(page: target.bytes)) }
+  @Test(arguments: [
+    "/new", "/new?size=3", "/%6eew", "//new", "/v2/keys/../../new", "/v2/keys/%2e%2e/%2e%2e/new",
+    "/v2/keysnew",
+    "/v2/keys/%zz", "/debug/pprof/profile?seconds=30", "/debug/vars", "/config/local/log", "",
+    "/v3/kv/put",
+    "/0123456789abcdef0123456789abcdef", "*",
+  ])
+  func `pages that write or cost, and those that nobody knows, do not`(_ target: String) {
+    #expect(!ReadOnlyRules.isReading(page: target.bytes))
+  }
 
-  @Test("a request that makes a token is not sent twice")
-  func tokens() {
+  @Test func `a request that makes a token is not sent twice`() {
     #expect(["/new", "/new?size=3", "/%6eew"].allSatisfy { ReadOnlyRules.isWriting(page: $0.bytes) })
     #expect(
       ["/", "/newer", "/v2/keys/new", "/version"].allSatisfy { !ReadOnlyRules.isWriting(page: $0.bytes) })
   }
 
-  @Test("only unary calls that read are sent twice")
-  func safe() {
+  @Test func `only unary calls that read are sent twice`() {
     #expect(ReadOnlyRules.isSafe(call: "/etcdserverpb.KV/Range"))
     #expect(!ReadOnlyRules.isSafe(call: "/etcdserverpb.Watch/Watch"))
     #expect(!ReadOnlyRules.isSafe(call: "/etcdserverpb.KV/Txn"))

@@ -5,8 +5,8 @@ import Wire
 @testable import Proxy
 
 @Suite struct StreamTests {
-  @Test("a message that is too long is found wherever its frame is split", arguments: 1...7)
-  func gauge(piece: Int) {
+  @Test(arguments: 1...7)
+  func `a message that is too long is found wherever its frame is split`(piece: Int) {
     func passes(_ length: UInt32, limit: Int) -> Bool {
       var body: Bytes = [0, 0, 0, 0, 1, 0xFF, 0]
       withUnsafeBytes(of: length.bigEndian) { body += $0 }
@@ -21,8 +21,7 @@ import Wire
     #expect(!passes(101, limit: 100))
   }
 
-  @Test("the revision is read from a reply's first bytes as soon as they have arrived")
-  func header() {
+  @Test func `the revision is read from a reply's first bytes as soon as they have arrived`() {
     let header = ResponseHeader(clusterID: 1 << 63, memberID: 2, revision: 77, raftTerm: 9)
     let reply = RangeResponse(header: header, count: 3).encoded()
     let whole = 2 + Int(reply[1])
@@ -31,8 +30,7 @@ import Wire
     #expect(ReplyHeader.revision(in: [0x10, 1]) == 0)
   }
 
-  @Test("each selection of events is encoded, and split into fragments between events")
-  func delivery() throws {
+  @Test func `each selection of events is encoded, and split into fragments between events`() throws {
     var reply = WatchResponse()
     reply.events = (1...4).map { number in
       KVEvent(
@@ -56,8 +54,7 @@ import Wire
     #expect(full.fragments(limit: 1).count == 4)
   }
 
-  @Test("an entry of a proxy is read as clientv3 writes it")
-  func registration() {
+  @Test func `an entry of a proxy is read as clientv3 writes it`() {
     let text = #"{"Op":0,"Addr":"127.0.0.1:23790","Metadata":"{\"name\":\"box\"}"}"#
     #expect(Registration.proxy(text.bytes) == Registration.Proxy(address: "127.0.0.1:23790", name: "box"))
     #expect(Registration.proxy(#"{"Op":0,"Addr":"x:1"}"#.bytes)?.name == "")

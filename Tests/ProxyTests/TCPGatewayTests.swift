@@ -51,8 +51,9 @@ import Transport
     return (gateway, try #require(gateway.endpoints.ownAddresses.first))
   }
 
-  @Test("bytes pass both ways, past an endpoint that cannot be reached, and each end passes by itself")
-  func copies() throws {
+  @Test func `bytes pass both ways, past an endpoint that cannot be reached, and each end passes by itself`()
+    throws
+  {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
     let server = try EchoServer(loop)
@@ -69,8 +70,9 @@ import Transport
     #expect(run(loop) { clients.allSatisfy(\.didEnd) && gateway.connectionCount == 0 })
   }
 
-  @Test("a member learns the client's address before its first bytes, if the gateway is to tell it")
-  func tellsAddress() throws {
+  @Test func `a member learns the client's address before its first bytes, if the gateway is to tell it`()
+    throws
+  {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
     let server = try EchoServer(loop)
@@ -85,8 +87,9 @@ import Transport
     withExtendedLifetime(gateway) {}
   }
 
-  @Test("a client is turned away when no endpoint can be reached, and the gateway never calls itself")
-  func refuses() throws {
+  @Test func `a client is turned away when no endpoint can be reached, and the gateway never calls itself`()
+    throws
+  {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
     let (gateway, address) = try gateway(loop, [.init(host: "127.0.0.1", port: 1)])

@@ -51,8 +51,7 @@ import Wire
     return zip(fakes, before).map { $0.requests.count - $1 }
   }
 
-  @Test("calls go to the connected members in turn, and to the other one when a member is gone")
-  func turns() throws {
+  @Test func `calls go to the connected members in turn, and to the other one when a member is gone`() throws {
     install(fakes)
     #expect(isConnected([true, true]))
     #expect(try spread(of: 4) == [2, 2])
@@ -61,15 +60,15 @@ import Wire
     #expect(try spread(of: 4) == [0, 4])
   }
 
-  @Test("a call that waits for a member fails when none can be reached")
-  func unreachable() {
+  @Test func `a call that waits for a member fails when none can be reached`() {
     fakes[0].close()
     install([fakes[0]])
     #expect(performing: { try spread(of: 1) }, throws: { ($0 as? RPCFailure)?.status.code == .unavailable })
   }
 
-  @Test("a member without a leader gets no calls, and loses its open ones, while another one serves")
-  func leaderless() throws {
+  @Test func `a member without a leader gets no calls, and loses its open ones, while another one serves`()
+    throws
+  {
     install([fakes[0]])
     fakes[0].holdsCalls = true
     var failure: RPCFailure?
@@ -88,8 +87,7 @@ import Wire
     #expect(try spread(of: 4) == [2, 2])
   }
 
-  @Test("other members get the new calls, and those under way go on")
-  func replaced() throws {
+  @Test func `other members get the new calls, and those under way go on`() throws {
     install([fakes[0]])
     fakes[0].holdsCalls = true
     var result: Result<RangeResponse, RPCFailure>?
@@ -103,8 +101,7 @@ import Wire
     #expect(try result?.get().count == 7)
   }
 
-  @Test("a client of one member calls no other one")
-  func onlyMember() throws {
+  @Test func `a client of one member calls no other one`() throws {
     install(fakes)
     let pinned = Client(OwnCalls(members, client.settings, lane: .mirror, onlyMember: members.pools[1].id))
     for _ in 0..<3 { _ = try call(pinned, EtcdRPC.rangeOnce, RangeRequest()) }

@@ -17,8 +17,7 @@ import Testing
     return (table, id)
   }
 
-  @Test("watchers of one range share a watch, and a later one is confirmed at once")
-  func sharing() {
+  @Test func `watchers of one range share a watch, and a later one is confirmed at once`() {
     var (table, first) = begun()
     let (second, effects) = table.add(key, start: 0, wantsProgress: false)
     #expect(effects == [.created(second, revision: 10)])
@@ -30,8 +29,7 @@ import Testing
     #expect(gone == [] && last == [.close(1)])
   }
 
-  @Test("a watcher that joins before the watch is created waits for it")
-  func joiningEarly() {
+  @Test func `a watcher that joins before the watch is created waits for it`() {
     var table = WatchTable()
     let (first, _) = table.add(key, start: 0, wantsProgress: false)
     let (second, effects) = table.add(key, start: 0, wantsProgress: false)
@@ -40,8 +38,7 @@ import Testing
     #expect(created == [.created(first, revision: 4), .created(second, revision: 4)])
   }
 
-  @Test("a watcher that starts later skips earlier events")
-  func laterStart() {
+  @Test func `a watcher that starts later skips earlier events`() {
     var (table, first) = begun()
     let (second, effects) = table.add(key, start: 15, wantsProgress: false)
     #expect(effects == [.created(second, revision: 10)])
@@ -54,8 +51,7 @@ import Testing
       ])
   }
 
-  @Test("a watch of the past is separate until it has caught up")
-  func history() {
+  @Test func `a watch of the past is separate until it has caught up`() {
     var (table, first) = begun()
     _ = table.events(1, at: [12])
     let (second, effects) = table.add(key, start: 3, wantsProgress: false)
@@ -71,8 +67,7 @@ import Testing
     #expect(table.events(1, at: [14]) == [.deliver(first, first: 0), .deliver(second, first: 0)])
   }
 
-  @Test("a watcher that is ahead receives no event twice after a merge")
-  func mergingAhead() {
+  @Test func `a watcher that is ahead receives no event twice after a merge`() {
     var (table, first) = begun()
     let (second, _) = table.add(key, start: 3, wantsProgress: false)
     _ = table.created(2, at: 10)
@@ -81,8 +76,7 @@ import Testing
     #expect(table.events(1, at: [12]) == [.deliver(first, first: 0), .deliver(second, first: 0)])
   }
 
-  @Test("a paused watcher goes on where it stood")
-  func pausing() {
+  @Test func `a paused watcher goes on where it stood`() {
     var (table, first) = begun()
     let (second, _) = table.add(key, start: 0, wantsProgress: false)
     _ = table.events(1, at: [11])
@@ -99,8 +93,7 @@ import Testing
     #expect(table.remove(second) == [.close(2)])
   }
 
-  @Test("after a break each watch is created again where it stood")
-  func losing() {
+  @Test func `after a break each watch is created again where it stood`() {
     var (table, first) = begun()
     _ = table.events(1, at: [20])
     let wanting = WatchTable.Range(keys: key.keys, requiresLeader: true)
@@ -117,8 +110,7 @@ import Testing
     #expect(table.watchers(requiresLeader: true).count == 1)
   }
 
-  @Test("when a watch ends its watchers end too, except those that miss no event")
-  func ending() {
+  @Test func `when a watch ends its watchers end too, except those that miss no event`() {
     var table = WatchTable()
     let (first, _) = table.add(key, start: 3, wantsProgress: false)
     #expect(table.ended(1, compacted: 0) == [.refused(first)])
@@ -130,8 +122,7 @@ import Testing
     #expect(table.events(3, at: [41]) == [.deliver(new, first: 0)])
   }
 
-  @Test("progress notices go to watchers that want them, and let watches merge")
-  func progress() {
+  @Test func `progress notices go to watchers that want them, and let watches merge`() {
     var table = WatchTable()
     let (first, _) = table.add(key, start: 0, wantsProgress: true)
     _ = table.created(1, at: 10)

@@ -5,10 +5,8 @@ import Wire
 @testable import Raft
 
 @Suite struct ConfigChangeScriptTests {
-  @Test(
-    "the Go core's scripts about changes of members hold here, unchanged",
-    GoScripts.installed, arguments: GoScripts.paths(in: "confchange/testdata"))
-  func script(path: String) {
+  @Test(GoScripts.installed, arguments: GoScripts.paths(in: "confchange/testdata"))
+  func `the Go core's scripts about changes of members hold here, unchanged`(path: String) {
     var tracker = Tracker(inflightMessages: 10)
     var lastIndex: UInt64 = 0
     GoScripts.run(path) { step in
@@ -35,8 +33,7 @@ import Wire
     }
   }
 
-  @Test("a stored state of members is rebuilt, joint or not")
-  func restore() throws {
+  @Test func `a stored state of members is rebuilt, joint or not`() throws {
     let states = [
       ConfState(voters: [1, 2, 3]),
       ConfState(voters: [1, 2, 3], learners: [4, 5]),

@@ -16,10 +16,10 @@ private final class CountingSink: LogSink {
 }
 
 @Suite struct ElectionLogTests {
-  @Test(
-    "without a quorum the first elections are logged, and again after there was a leader",
-    arguments: [true, false])
-  func repeated(preVotes: Bool) throws {
+  @Test(arguments: [true, false])
+  func `without a quorum the first elections are logged, and again after there was a leader`(preVotes: Bool)
+    throws
+  {
     let sink = CountingSink()
     var node = makeNode(1, voters: [1, 2, 3]) {
       $0.preVotes = preVotes

@@ -7,10 +7,8 @@ import Wire
 @testable import Raft
 
 @Suite struct InteractionScriptTests {
-  @Test(
-    "the Go core's scripts about whole clusters hold here, unchanged, down to the log lines",
-    GoScripts.installed, arguments: GoScripts.paths(in: "testdata"))
-  func script(path: String) {
+  @Test(GoScripts.installed, arguments: GoScripts.paths(in: "testdata"))
+  func `the Go core's scripts about whole clusters hold here, unchanged, down to the log lines`(path: String) {
     let stage = Stage()
     GoScripts.run(path) { stage.handle($0) }
   }

@@ -23,8 +23,7 @@ import Wire
     return ticks
   }
 
-  @Test("the others stand in turn, once the votes of all may be had")
-  func othersStandTurn() throws {
+  @Test func `the others stand in turn, once the votes of all may be had`() throws {
     for seed in 1...40 as ClosedRange<UInt64> {
       var first = try follower(1, seed: seed)
       var second = try follower(3, seed: seed)
@@ -39,8 +38,7 @@ import Wire
     #expect((10...19).contains(ticksUntilCampaign(&late)), "never later than by chance")
   }
 
-  @Test("a word from the leader takes it back")
-  func wordLeaderTakes() throws {
+  @Test func `a word from the leader takes it back`() throws {
     var seen: Set<Int> = []
     for seed in 1...60 as ClosedRange<UInt64> {
       var node = try follower(1, seed: seed)
@@ -52,8 +50,7 @@ import Wire
     #expect(seen.count >= 8 && seen.max() ?? 0 > 13)
   }
 
-  @Test("a learner and a member without a leader do not stand because of it")
-  func learnerMemberWithout() throws {
+  @Test func `a learner and a member without a leader do not stand because of it`() throws {
     var learner = makeNode(4, learners: [4])
     try learner.step(RaftMessage(type: .heartbeat, to: 4, from: 2, term: 1))
     learner.leaderIsGone()

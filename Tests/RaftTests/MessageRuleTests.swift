@@ -18,9 +18,8 @@ import Wire
     } catch { return error }
   }
 
-  @Test(
-    "a term that no cluster comes to is refused, and a later one is not", arguments: RaftMessage.answeredKinds)
-  func terms(kind: MessageType) {
+  @Test(arguments: RaftMessage.answeredKinds)
+  func `a term that no cluster comes to is refused, and a later one is not`(kind: MessageType) {
     for term in [1 << 33, 1 << 62, .max - 1, .max] as [UInt64] {
       var node = makeNode(terms: [1])
       #expect(refusal(&node, RaftMessage(type: kind, to: 1, from: 2, term: term)) == .malformed)
@@ -30,8 +29,7 @@ import Wire
     #expect(refusal(&node, RaftMessage(type: kind, to: 1, from: 2, term: 1 << 20)) == nil)
   }
 
-  @Test("what has no term of its own does not come with one, and all else has one")
-  func missingTerms() {
+  @Test func `what has no term of its own does not come with one, and all else has one`() {
     var node = makeNode()
     let entry = Entry(data: [1])
     let all = [
@@ -43,8 +41,7 @@ import Wire
     for message in all { #expect(refusal(&node, message) == .malformed, "\(message.type.name)") }
   }
 
-  @Test("entries that the log could not be read with are refused, proposed and appended")
-  func entries() {
+  @Test func `entries that the log could not be read with are refused, proposed and appended`() {
     var node = makeNode()
     let long = Bytes(repeating: 0, count: Limits.Raft.entryBytes + 1)
     let bad = [
@@ -60,8 +57,7 @@ import Wire
     #expect(throws: RaftError.entryTooLarge) { try node.propose(long) }
   }
 
-  @Test("a commit index beyond the log's end is reported, and what the log holds stays in use")
-  func commitBeyondTheEnd() {
+  @Test func `a commit index beyond the log's end is reported, and what the log holds stays in use`() {
     var node = makeNode(terms: [1, 1])
     #expect(refusal(&node, RaftMessage(type: .heartbeat, to: 1, from: 2, term: 1, commit: 3)) == .logCutShort)
     #expect(
@@ -71,8 +67,7 @@ import Wire
     #expect(node.committedIndex == 2)
   }
 
-  @Test("a leader knows everybody of its term, and who decides alone knows everybody")
-  func strangers() {
+  @Test func `a leader knows everybody of its term, and who decides alone knows everybody`() {
     var leader = makeNode()
     leader.win(2)
     #expect(refusal(&leader, RaftMessage(type: .heartbeat, to: 1, from: 9, term: leader.term)) == .unknownPeer)
@@ -84,8 +79,7 @@ import Wire
     #expect(alone.term == 1)
   }
 
-  @Test("a snapshot that no cluster comes to is refused")
-  func snapshots() {
+  @Test func `a snapshot that no cluster comes to is refused`() {
     func message(_ index: UInt64, _ term: UInt64, _ state: ConfState) -> RaftMessage {
       let metadata = SnapshotMetadata(confState: state, index: index, term: term)
       return RaftMessage(type: .snap, to: 1, from: 2, term: 3, snapshot: RaftSnapshot(metadata: metadata))

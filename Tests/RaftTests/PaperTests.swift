@@ -82,8 +82,8 @@ private func append(
 }
 
 @Suite struct ElectionTests {
-  @Test("whoever hears of a higher term follows in it (5.1)", arguments: [Role.follower, .candidate, .leader])
-  func higherTerm(role: Role) throws {
+  @Test(arguments: [Role.follower, .candidate, .leader])
+  func `whoever hears of a higher term follows in it (5.1)`(role: Role) throws {
     var node = makeNode()
     if role != .follower { node.campaign() }
     if role == .leader { node.win(2) }
@@ -92,8 +92,7 @@ private func append(
     #expect(node.role == .follower && node.hardState.term == 9 && node.lead == 2)
   }
 
-  @Test("messages of an old term change nothing (5.1)")
-  func oldTerm() throws {
+  @Test func `messages of an old term change nothing (5.1)`() throws {
     var node = makeNode(terms: [1], term: 3)
     try node.step(append(term: 2, previous: (1, 1), [2]))
     #expect(node.lastIndex == 1 && node.lead == 0)
@@ -101,8 +100,7 @@ private func append(
     #expect(sent1.isEmpty)
   }
 
-  @Test("a member that hears nothing campaigns within once and twice the election timeout (5.2)")
-  func timeout() {
+  @Test func `a member that hears nothing campaigns within once and twice the election timeout (5.2)`() {
     var seen: Set<Int> = []
     for seed in 1...60 as ClosedRange<UInt64> {
       var node = makeNode { $0.random = SeededRandom(seed: seed) }
@@ -121,7 +119,6 @@ private func append(
   }
 
   @Test(
-    "a candidate wins with a majority and loses with one against it (5.2)",
     arguments: [
       ([1], [:], Role.leader),
       ([1, 2, 3], [2: true], .leader), ([1, 2, 3], [2: false, 3: false], .follower),
@@ -129,7 +126,9 @@ private func append(
       ([1, 2, 3, 4, 5], [2: true, 3: true], .leader), ([1, 2, 3, 4, 5], [2: true, 3: false], .candidate),
       ([1, 2, 3, 4, 5], [2: false, 3: false, 4: false], .follower),
     ] as [([UInt64], [UInt64: Bool], Role)])
-  func tally(voters: [UInt64], votes: [UInt64: Bool], outcome: Role) throws {
+  func `a candidate wins with a majority and loses with one against it (5.2)`(
+    voters: [UInt64], votes: [UInt64: Bool], outcome: Role
+  ) throws {
     var node = makeNode(voters: voters)
     node.campaign()
     for (id, granted) in votes {
@@ -138,8 +137,7 @@ private func append(
     #expect(node.role == outcome)
   }
 
-  @Test("one vote a term, and the same answer when asked again (5.2)")
-  func oneVote() throws {
+  @Test func `one vote a term, and the same answer when asked again (5.2)`() throws {
     var node = makeNode()
     try node.step(RaftMessage(type: .vote, to: 1, from: 2, term: 1))
     try node.step(RaftMessage(type: .vote, to: 1, from: 3, term: 1))
@@ -150,21 +148,21 @@ private func append(
   }
 
   @Test(
-    "a vote only for a log that is at least as new (5.4.1)",
     arguments: [
       ([1], 1, 1, false), ([1], 1, 2, false), ([1, 1], 1, 1, true), ([1], 2, 1, false),
       ([1], 2, 2, false), ([1, 1], 2, 1, false), ([2], 1, 1, true), ([2], 1, 2, true),
       ([2, 1], 1, 1, true),
     ] as [([UInt64], UInt64, UInt64, Bool)])
-  func upToDate(own: [UInt64], logTerm: UInt64, index: UInt64, rejected: Bool) throws {
+  func `a vote only for a log that is at least as new (5.4.1)`(
+    own: [UInt64], logTerm: UInt64, index: UInt64, rejected: Bool
+  ) throws {
     var node = makeNode(terms: own, term: 2)
     try node.step(RaftMessage(type: .vote, to: 1, from: 2, term: 3, logTerm: logTerm, index: index))
     let sent4 = node.takeMessages()
     #expect(sent4.map(\.reject) == [rejected])
   }
 
-  @Test("a learner votes when asked, and does not campaign")
-  func learner() throws {
+  @Test func `a learner votes when asked, and does not campaign`() throws {
     var node = makeNode(4, learners: [4])
     for _ in 0..<50 { node.tick() }
     #expect(node.role == .follower)
@@ -173,8 +171,7 @@ private func append(
     #expect(sent5.map(\.reject) == [false])
   }
 
-  @Test("asked ahead of an election, neither term nor vote changes on either side (thesis 9.6)")
-  func preVote() throws {
+  @Test func `asked ahead of an election, neither term nor vote changes on either side (thesis 9.6)`() throws {
     var candidate = makeNode(terms: [1]) { $0.preVotes = true }
     candidate.campaign()
     let requests = candidate.takeMessages()
@@ -189,8 +186,7 @@ private func append(
     #expect(candidate.role == .candidate && candidate.hardState.term == 2)
   }
 
-  @Test("a member that came back from a partition does not unseat a leader that is heard (6)")
-  func lease() throws {
+  @Test func `a member that came back from a partition does not unseat a leader that is heard (6)`() throws {
     for preVotes in [false, true] {
       var node = makeNode(terms: [1]) {
         $0.checksQuorum = true
@@ -212,8 +208,8 @@ private func append(
     }
   }
 
-  @Test("a leader that hears of no quorum for an election timeout steps down; one that does stays")
-  func checkQuorum() throws {
+  @Test func `a leader that hears of no quorum for an election timeout steps down; one that does stays`() throws
+  {
     var lonely = makeNode { $0.checksQuorum = true }
     lonely.win(2)
     var heard = lonely
@@ -225,16 +221,14 @@ private func append(
     #expect(lonely.role == .follower && heard.role == .leader)
   }
 
-  @Test("a stale leader is told the newer term, so that it steps down")
-  func staleLeader() throws {
+  @Test func `a stale leader is told the newer term, so that it steps down`() throws {
     var node = makeNode(term: 5) { $0.checksQuorum = true }
     try node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: 3))
     let sent8 = node.takeMessages()
     #expect(sent8 == [RaftMessage(type: .appResp, to: 2, from: 1, term: 5)])
   }
 
-  @Test("no campaign while a change of members is committed and not applied")
-  func pendingChange() throws {
+  @Test func `no campaign while a change of members is committed and not applied`() throws {
     var node = makeNode(terms: [1])
     let change = ConfChange(type: .addNode, nodeID: 4)
     try node.step(
@@ -250,8 +244,7 @@ private func append(
     #expect(node.role == .candidate)
   }
 
-  @Test("no campaign before a received snapshot is installed")
-  func pendingSnapshot() throws {
+  @Test func `no campaign before a received snapshot is installed`() throws {
     var node = makeNode(writing: .behind)
     let metadata = SnapshotMetadata(confState: ConfState(voters: [1, 2, 3]), index: 9, term: 2)
     try node.step(
@@ -267,8 +260,7 @@ private func append(
     #expect(node.role == .candidate)
   }
 
-  @Test("messages for another member, of local kinds and from strangers are refused")
-  func refused() {
+  @Test func `messages for another member, of local kinds and from strangers are refused`() {
     var node = makeNode()
     #expect(throws: RaftError.notForMe) { try node.step(RaftMessage(type: .app, to: 2, from: 3, term: 9)) }
     #expect(throws: RaftError.localMessage) { try node.step(RaftMessage(type: .hup, to: 1, from: 2)) }
@@ -278,8 +270,7 @@ private func append(
     #expect(node.hardState == HardState())
   }
 
-  @Test("messages that no member sends are refused before they change anything")
-  func malformed() {
+  @Test func `messages that no member sends are refused before they change anything`() {
     var node = makeNode()
     let nobody = RaftMessage(type: .heartbeat, to: 1, from: 0, term: 4)
     var gap = append(term: 4, previous: (0, 0), [1, 1])
@@ -295,8 +286,7 @@ private func append(
     #expect(node.progress[1].match == 0 && node.committedIndex == 0)
   }
 
-  @Test("an append behind a place the log does not reach is refused, even with term 0")
-  func beyondTheEnd() throws {
+  @Test func `an append behind a place the log does not reach is refused, even with term 0`() throws {
     var node = makeNode(terms: [1])
     try node.step(append(term: 1, previous: (7, 0), [1]))
     let answers = node.takeMessages()
@@ -306,7 +296,6 @@ private func append(
 
 @Suite struct LogReplicationTests {
   @Test(
-    "a follower cuts off what contradicts the leader and appends the rest (5.3, figure 7)",
     arguments: [
       ([1, 1, 1, 4, 4, 5, 5, 6, 6], "lacks the last"),
       ([1, 1, 1, 4], "lacks many"),
@@ -315,7 +304,9 @@ private func append(
       ([1, 1, 1, 4, 4, 4, 4], "lacks and has"),
       ([1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], "went its own way"),
     ] as [([UInt64], String)])
-  func figure7(own: [UInt64], what: String) throws {
+  func `a follower cuts off what contradicts the leader and appends the rest (5.3, figure 7)`(
+    own: [UInt64], what: String
+  ) throws {
     let leaderTerms: [UInt64] = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6]
     var leader = makeNode(terms: leaderTerms, term: 7)
     var follower = makeNode(2, terms: own, term: 7)
@@ -335,10 +326,11 @@ private func append(
   }
 
   @Test(
-    "an append is refused where the logs differ before it, with a hint of where they may agree (5.3)",
     arguments: [((1, 1), false), ((2, 2), false), ((1, 2), true), ((3, 3), true)]
       as [((index: UInt64, term: UInt64), Bool)])
-  func check(previous: (index: UInt64, term: UInt64), rejected: Bool) throws {
+  func `an append is refused where the logs differ before it, with a hint of where they may agree (5.3)`(
+    previous: (index: UInt64, term: UInt64), rejected: Bool
+  ) throws {
     var node = makeNode(terms: [1, 2], term: 2)
     try node.step(append(term: 2, previous: previous, []))
     let answers = node.takeMessages()
@@ -348,27 +340,24 @@ private func append(
     }
   }
 
-  @Test("a late repetition of an earlier append cuts nothing off")
-  func lateRepetition() throws {
+  @Test func `a late repetition of an earlier append cuts nothing off`() throws {
     var node = makeNode(terms: [1, 1])
     try node.step(append(term: 1, previous: (2, 1), [1, 1, 1]))
     try node.step(append(term: 1, previous: (2, 1), [1]))
     #expect(node.lastIndex == 5)
   }
 
-  @Test(
-    "the commit index follows the leader's, but not beyond what the append covers (5.3)",
-    arguments: [(1, 1), (2, 2), (3, 3), (4, 3)] as [(UInt64, UInt64)])
-  func commit(told: UInt64, expected: UInt64) throws {
+  @Test(arguments: [(1, 1), (2, 2), (3, 3), (4, 3)] as [(UInt64, UInt64)])
+  func `the commit index follows the leader's, but not beyond what the append covers (5.3)`(
+    told: UInt64, expected: UInt64
+  ) throws {
     var node = makeNode(terms: [1, 1])
     try node.step(append(term: 1, previous: (2, 1), [1], commit: told))
     #expect(node.committedIndex == expected)
   }
 
-  @Test(
-    "entries commit once a majority has them",
-    arguments: [(1, []), (3, [2]), (5, [2, 3]), (5, [4, 5])] as [(UInt64, [UInt64])])
-  func majority(size: UInt64, acknowledging: [UInt64]) throws {
+  @Test(arguments: [(1, []), (3, [2]), (5, [2, 3]), (5, [4, 5])] as [(UInt64, [UInt64])])
+  func `entries commit once a majority has them`(size: UInt64, acknowledging: [UInt64]) throws {
     var node = makeNode(voters: Array(1...size))
     let voters = Array((2...max(2, size)).prefix(Int(size / 2)))
     node.campaign()
@@ -384,8 +373,7 @@ private func append(
     #expect(node.committedIndex == 2)
   }
 
-  @Test("a leader commits by counting only entries of its own term (5.4.2, figure 8)")
-  func ownTerm() throws {
+  @Test func `a leader commits by counting only entries of its own term (5.4.2, figure 8)`() throws {
     var node = makeNode(terms: [1, 2], term: 2)
     node.win(2)
     #expect(node.hardState.term == 3 && node.lastIndex == 3)
@@ -395,8 +383,7 @@ private func append(
     #expect(node.committedIndex == 3)
   }
 
-  @Test("a learner is fed and does not count")
-  func learner() throws {
+  @Test func `a learner is fed and does not count`() throws {
     var node = makeNode(voters: [1, 2], learners: [3])
     node.win(2)
     try node.propose("x".bytes)
@@ -408,8 +395,7 @@ private func append(
     #expect(node.committedIndex == 2)
   }
 
-  @Test("the window of unacknowledged appends is bounded, and opens with each acknowledgement")
-  func window() throws {
+  @Test func `the window of unacknowledged appends is bounded, and opens with each acknowledgement`() throws {
     var node = makeNode(voters: [1, 2]) { $0.maxInflightMessages = 3 }
     node.win(2)
     try node.step(RaftMessage(type: .appResp, to: 1, from: 2, term: 1, index: 1))
@@ -425,8 +411,7 @@ private func append(
     #expect(node.progress[1].inflights.count <= 3)
   }
 
-  @Test("a full window moves on by one when only heartbeats are answered")
-  func windowAndHeartbeats() throws {
+  @Test func `a full window moves on by one when only heartbeats are answered`() throws {
     var node = makeNode(voters: [1, 2]) { $0.maxInflightMessages = 2 }
     node.win(2)
     try node.step(RaftMessage(type: .appResp, to: 1, from: 2, term: 1, index: 1))
@@ -437,8 +422,7 @@ private func append(
     #expect(sent11.flatMap(\.entries).map(\.index) == [4, 5])
   }
 
-  @Test("messages are cut by size, with at least one entry each")
-  func messageSize() throws {
+  @Test func `messages are cut by size, with at least one entry each`() throws {
     var node = makeNode(voters: [1, 2]) { $0.maxMessageBytes = 40 }
     node.win(2)
     for _ in 0..<3 { try node.propose(Bytes(repeating: 7, count: 100)) }
@@ -448,8 +432,9 @@ private func append(
     #expect(sent.map(\.entries.count) == [1, 1, 1])
   }
 
-  @Test("proposals are refused beyond the limit of uncommitted bytes, but one of any size passes alone")
-  func uncommitted() throws {
+  @Test func `proposals are refused beyond the limit of uncommitted bytes, but one of any size passes alone`()
+    throws
+  {
     var node = makeNode(voters: [1, 2]) { $0.maxUncommittedBytes = 10 }
     node.win(2)
     try node.propose(Bytes(repeating: 1, count: 50))
@@ -460,8 +445,7 @@ private func append(
     try node.propose([1])
   }
 
-  @Test("a member that fell behind the log gets a snapshot, once, and follows after it")
-  func snapshot() throws {
+  @Test func `a member that fell behind the log gets a snapshot, once, and follows after it`() throws {
     let store = MemoryLog()
     store.append((1...10).map { Entry(term: 1, index: $0) }[...])
     let confState = ConfState(voters: [1, 2, 3])
@@ -487,8 +471,7 @@ private func append(
     #expect(node.progress[2].state == .replicate)
   }
 
-  @Test("leadership goes to a member once it is up to date; meanwhile proposals are refused")
-  func transfer() throws {
+  @Test func `leadership goes to a member once it is up to date; meanwhile proposals are refused`() throws {
     var node = makeNode()
     node.win(2)
     node.transferLeadership(to: 3)
@@ -505,8 +488,7 @@ private func append(
     #expect(node.leadTransferee == 0)
   }
 
-  @Test("a follower passes a wish for another leader on, with the chosen one's id")
-  func transferForwarded() throws {
+  @Test func `a follower passes a wish for another leader on, with the chosen one's id`() throws {
     var node = makeNode()
     try node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: 1))
     _ = node.takeMessages()

@@ -4,10 +4,8 @@ import Testing
 @testable import Raft
 
 @Suite struct QuorumScriptTests {
-  @Test(
-    "the Go core's scripts about quorums hold here, unchanged",
-    GoScripts.installed, arguments: GoScripts.paths(in: "quorum/testdata"))
-  func script(path: String) {
+  @Test(GoScripts.installed, arguments: GoScripts.paths(in: "quorum/testdata"))
+  func `the Go core's scripts about quorums hold here, unchanged`(path: String) {
     GoScripts.run(path) { step in
       let joint = step["cfgj"] != nil
       let ids = (step["cfg"] ?? []).compactMap { UInt64($0) }

@@ -38,7 +38,6 @@ import Wire
   }
 
   @Test(
-    "a probe skips whole terms, on the leader's side and on the follower's",
     arguments: [
       // The follower has a long tail of an earlier term, or of a later one.
       (log((1, 5), (3, 100)), log((1, 5), (2, 100)), 2),
@@ -50,28 +49,27 @@ import Wire
       (log((2, 100)), log((1, 100)), 2),
       (log((1, 100)), [], 2),
     ] as [([UInt64], [UInt64], Int)])
-  func skipsTerms(leader: [UInt64], follower: [UInt64], expected: Int) throws {
+  func `a probe skips whole terms, on the leader's side and on the follower's`(
+    leader: [UInt64], follower: [UInt64], expected: Int
+  ) throws {
     #expect(try roundTrips(leader: leader, follower: follower) == expected)
   }
 
-  @Test("a follower of 3.4, which sends its last index and no term, is probed entry by entry")
-  func followerWithoutTerm() throws {
+  @Test func `a follower of 3.4, which sends its last index and no term, is probed entry by entry`() throws {
     let count = try roundTrips(leader: Self.log((1, 5), (3, 20)), follower: Self.log((1, 5), (2, 20))) {
       ($0.logTerm, $0.rejectHint) = (0, 25)
     }
     #expect(count == 21)
   }
 
-  @Test("a leader of 3.4, which reads no term, gains from the hint")
-  func leaderWithoutTerm() throws {
+  @Test func `a leader of 3.4, which reads no term, gains from the hint`() throws {
     let count = try roundTrips(leader: Self.log((1, 5), (2, 20)), follower: Self.log((1, 5), (3, 20))) {
       $0.logTerm = 0
     }
     #expect(count == 2)
   }
 
-  @Test("a hint beyond the leader's log only steps back by one entry")
-  func wildHint() throws {
+  @Test func `a hint beyond the leader's log only steps back by one entry`() throws {
     let count = try roundTrips(leader: Self.log((1, 5), (3, 4)), follower: Self.log((1, 5), (2, 4))) {
       ($0.logTerm, $0.rejectHint) = (.max, .max)
     }

@@ -26,8 +26,7 @@ import Testing
     ----
     """
 
-  @Test("a transcript falls into commands, arguments, input and expected output")
-  func parse() throws {
+  @Test func `a transcript falls into commands, arguments, input and expected output`() throws {
     let steps = try #require(Transcript.parse(Self.script))
     #expect(steps.map(\.command) == ["add", "show", "silent"])
     #expect(steps[0].number == 3)
@@ -41,8 +40,7 @@ import Testing
     #expect(steps[0].line == 2)
   }
 
-  @Test("the first step whose outcome differs is told, and nothing behind it runs")
-  func difference() throws {
+  @Test func `the first step whose outcome differs is told, and nothing behind it runs`() throws {
     let steps = try #require(Transcript.parse(Self.script))
     var seen: [String] = []
     let difference = Transcript.run(steps) { step in

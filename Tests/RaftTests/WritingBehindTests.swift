@@ -5,8 +5,7 @@ import Wire
 @testable import Raft
 
 @Suite struct WritingBehindTests {
-  @Test("a lone voter commits only what is durable, while further writes are under way")
-  func alone() throws {
+  @Test func `a lone voter commits only what is durable, while further writes are under way`() throws {
     var node = makeNode(voters: [1], writing: .behind)
     node.campaign()
     #expect(node.isLeader)
@@ -26,8 +25,7 @@ import Wire
     #expect(ready2?.committed.map(\.index) == [2, 3])
   }
 
-  @Test("a read on a lone voter waits until it knows what its predecessors committed")
-  func readAlone() throws {
+  @Test func `a read on a lone voter waits until it knows what its predecessors committed`() throws {
     // Entry 2 was acknowledged before the crash. The commit index on disk is older.
     var node = makeNode(voters: [1], terms: [1, 1], commit: 1, writing: .behind)
     node.campaign()
@@ -39,8 +37,7 @@ import Wire
     #expect(ready3?.readStates == [ReadState(index: 3, context: "r".bytes)])
   }
 
-  @Test("an acknowledgement leaves when its entries are durable, not before")
-  func acknowledgement() throws {
+  @Test func `an acknowledgement leaves when its entries are durable, not before`() throws {
     var node = makeNode(writing: .behind)
     try node.step(
       RaftMessage(type: .app, to: 1, from: 2, term: 1, entries: [Entry(term: 1, index: 1)]))
@@ -56,8 +53,7 @@ import Wire
     #expect(ready5?.messages.map(\.index) == [1, 1])
   }
 
-  @Test("a vote leaves when it is durable, and so does the request for one")
-  func vote() throws {
+  @Test func `a vote leaves when it is durable, and so does the request for one`() throws {
     var voter = makeNode(writing: .behind)
     try voter.step(RaftMessage(type: .vote, to: 1, from: 2, term: 1))
     let ready = try voter.nextReady()
@@ -76,8 +72,9 @@ import Wire
     #expect(ready7?.messages.map(\.type) == [.vote, .vote])
   }
 
-  @Test("a leader sends entries while it writes them, and counts itself only when they are written")
-  func leader() throws {
+  @Test func `a leader sends entries while it writes them, and counts itself only when they are written`()
+    throws
+  {
     var node = makeNode(writing: .behind)
     node.win(2)
     _ = node.takeMessages()
@@ -99,8 +96,7 @@ import Wire
     #expect(ready9?.committed.map(\.index) == [2])
   }
 
-  @Test("a write that was overtaken by another leader's entries does not pass for theirs")
-  func overtaken() throws {
+  @Test func `a write that was overtaken by another leader's entries does not pass for theirs`() throws {
     var node = makeNode(writing: .behind)
     try node.step(
       RaftMessage(
@@ -122,8 +118,7 @@ import Wire
     #expect(ready11?.committed.map(\.term) == [1, 2])
   }
 
-  @Test("a snapshot is installed before anything behind it is given out")
-  func snapshot() throws {
+  @Test func `a snapshot is installed before anything behind it is given out`() throws {
     var node = makeNode(writing: .behind)
     let metadata = SnapshotMetadata(confState: ConfState(voters: [1, 2, 3]), index: 9, term: 2)
     try node.step(
@@ -143,8 +138,7 @@ import Wire
     #expect(ready12?.committed.map(\.index) == [10])
   }
 
-  @Test("a new cluster's first write holds the members and the whole state")
-  func bootstrap() throws {
+  @Test func `a new cluster's first write holds the members and the whole state`() throws {
     var config = Node.Config(id: 1, random: SeededRandom(seed: 1))
     config.writing = .behind
     var node = Node(config, store: MemoryLog())
@@ -169,8 +163,9 @@ import Wire
     return node
   }
 
-  @Test("a read is answered once a quorum has confirmed the leader, and takes the older ones with it")
-  func quorum() throws {
+  @Test func `a read is answered once a quorum has confirmed the leader, and takes the older ones with it`()
+    throws
+  {
     var node = try leader()
     try node.readIndex("a".bytes)
     try node.step(
@@ -188,8 +183,9 @@ import Wire
     #expect(answer.messages.contains { $0.type == .readIndexResp && $0.to == 3 && $0.index == 1 })
   }
 
-  @Test("late confirmations of an answered read do not confirm a repetition under the same context")
-  func repeatedContext() throws {
+  @Test func `late confirmations of an answered read do not confirm a repetition under the same context`()
+    throws
+  {
     var node = try leader()
     try node.readIndex("same".bytes)
     let first = node.takeMessages().last?.context
@@ -202,8 +198,7 @@ import Wire
     #expect(ready15?.readStates.isEmpty == true)
   }
 
-  @Test("a new leader answers no read before it has committed an entry of its term")
-  func early() throws {
+  @Test func `a new leader answers no read before it has committed an entry of its term`() throws {
     var node = makeNode(terms: [1], term: 1)
     node.win(2)
     try node.readIndex("a".bytes)
@@ -217,8 +212,7 @@ import Wire
     #expect(ready17?.readStates == [ReadState(index: 2, context: "a".bytes)])
   }
 
-  @Test("with a lease the leader answers at once")
-  func lease() throws {
+  @Test func `with a lease the leader answers at once`() throws {
     var node = try leader {
       $0.checksQuorum = true
       $0.reads = .leaseBased
@@ -228,8 +222,7 @@ import Wire
     #expect(ready18?.readStates == [ReadState(index: 1, context: "a".bytes)])
   }
 
-  @Test("waiting reads are bounded, and forgotten with the office")
-  func bound() throws {
+  @Test func `waiting reads are bounded, and forgotten with the office`() throws {
     var node = try leader()
     for _ in 0..<Limits.Raft.pendingReads { try node.readIndex([1]) }
     #expect(throws: RaftError.tooManyReads) { try node.readIndex([1]) }
@@ -237,8 +230,7 @@ import Wire
     #expect(node.reads.count == 0)
   }
 
-  @Test("a follower passes reads on and hands the answer out under the reader's context")
-  func forwarded() throws {
+  @Test func `a follower passes reads on and hands the answer out under the reader's context`() throws {
     var node = makeNode()
     try node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: 1))
     _ = node.takeMessages()

@@ -10,8 +10,7 @@ import Testing
     proposals.add(id, RecordingCaller(), deadline: at(deadline))
   }
 
-  @Test("a waiting caller is found once, by number")
-  func removal() {
+  @Test func `a waiting caller is found once, by number`() {
     var proposals = Proposals()
     add(&proposals, 1, deadline: 5)
     add(&proposals, 2, deadline: 5)
@@ -20,8 +19,7 @@ import Testing
     #expect(proposals.count == 1)
   }
 
-  @Test("the earliest proposals expire first, and only those that still wait")
-  func expiry() {
+  @Test func `the earliest proposals expire first, and only those that still wait`() {
     var proposals = Proposals()
     for id in 1...6 { add(&proposals, UInt64(id), deadline: Int64(id)) }
     _ = proposals.remove(1)
@@ -33,8 +31,7 @@ import Testing
     #expect(proposals.count == 0 && proposals.queueLength == 0)
   }
 
-  @Test("when entries are applied in order, nothing is left in the queue")
-  func order() {
+  @Test func `when entries are applied in order, nothing is left in the queue`() {
     var proposals = Proposals()
     for id in 1...50_000 {
       add(&proposals, UInt64(id), deadline: 9)
@@ -43,8 +40,7 @@ import Testing
     #expect(proposals.count == 100 && proposals.queueLength == 100)
   }
 
-  @Test("a proposal that is never applied does not hold the memory of those behind it")
-  func lostProposal() {
+  @Test func `a proposal that is never applied does not hold the memory of those behind it`() {
     var proposals = Proposals()
     for id in 1...100_000 {
       add(&proposals, UInt64(id), deadline: 9)
@@ -55,8 +51,7 @@ import Testing
     #expect(proposals.removeExpired(now: at(9)).count == 1)
   }
 
-  @Test("proposals that a lost leader was sent fail soon, held ones do not")
-  func orphans() {
+  @Test func `proposals that a lost leader was sent fail soon, held ones do not`() {
     var proposals = Proposals()
     for id in 1...4 { add(&proposals, UInt64(id), deadline: 7) }
     _ = proposals.remove(1)
@@ -69,8 +64,7 @@ import Testing
     #expect(proposals.removeOrphans(now: at(9)).isEmpty && proposals.count == 2)
   }
 
-  @Test("the next leader's first entry hastens it, and a second loss does not delay it")
-  func hastenedOrphans() {
+  @Test func `the next leader's first entry hastens it, and a second loss does not delay it`() {
     var proposals = Proposals()
     add(&proposals, 1, deadline: 7)
     proposals.orphan(until: at(3)) { _ in false }

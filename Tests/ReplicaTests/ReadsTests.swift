@@ -12,8 +12,7 @@ import Testing
     return reads
   }
 
-  @Test("a read waits no longer than its time, however often its index is requested again")
-  func late() {
+  @Test func `a read waits no longer than its time, however often its index is requested again`() {
     var reads = reads(since: 1, 4)
     reads.beginRequest()
     reads.add(RecordingCaller(), now: at(6))
@@ -26,15 +25,13 @@ import Testing
     #expect(!reads.isRequested && reads.index == nil && reads.count == 1)
   }
 
-  @Test("a read fails in time also where no index could be requested")
-  func unrequested() {
+  @Test func `a read fails in time also where no index could be requested`() {
     var reads = reads(since: 1)
     #expect(reads.removeLate(now: at(9), after: .seconds(5)).count == 1)
     #expect(reads.isEmpty)
   }
 
-  @Test("only the reply to the last request counts")
-  func staleReply() {
+  @Test func `only the reply to the last request counts`() {
     var reads = reads(since: 1)
     reads.beginRequest()
     let first = reads.nextContext(now: at(1))
@@ -49,8 +46,7 @@ import Testing
     #expect(ready.count == 1 && reads.isEmpty)
   }
 
-  @Test("many reads wait for others, while these come and not for long")
-  func gathering() {
+  @Test func `many reads wait for others, while these come and not for long`() {
     let pause = Limits.Replica.gatheringPause
     var reads = Reads(firstContext: 7)
     var now = at(1)
@@ -75,8 +71,7 @@ import Testing
     #expect(now - began < Limits.Replica.gatheringTime + pause)
   }
 
-  @Test("a reply that comes after its reads have failed does not answer later reads")
-  func lateReply() {
+  @Test func `a reply that comes after its reads have failed does not answer later reads`() {
     var reads = reads(since: 1)
     reads.beginRequest()
     let context = reads.nextContext(now: at(1))

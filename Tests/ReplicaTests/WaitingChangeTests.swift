@@ -90,8 +90,7 @@ private final class LoneReplica {
 }
 
 @Suite struct WaitingChangeTests {
-  @Test("changes of members that come together are applied one after another")
-  func changesMembersCome() throws {
+  @Test func `changes of members that come together are applied one after another`() throws {
     let lone = LoneReplica()
     #expect(lone.replica.isLeader)
     // A cluster has one learner at a time, so each change needs the one before it.
@@ -102,8 +101,7 @@ private final class LoneReplica {
     #expect(callers.allSatisfy { $0.results.count == 1 && $0.failures.isEmpty })
   }
 
-  @Test("a change of members waits for a leader")
-  func changeMembersWaits() throws {
+  @Test func `a change of members waits for a leader`() throws {
     let lone = LoneReplica(isLeading: false)
     #expect(!lone.replica.isLeader)
     let caller = try lone.addLearner(2)

@@ -13,8 +13,7 @@ import Wire
     return batch
   }
 
-  @Test("a password that a Go member wrote as clear text is hashed in backups")
-  func hashed() throws {
+  @Test func `a password that a Go member wrote as clear text is hashed in backups`() throws {
     var user = AuthUserAddRequest(name: "alice")
     user.password = "secret"
     var added = batch(.authUserAdd(user))
@@ -33,8 +32,7 @@ import Wire
     #expect(added.entries == once)
   }
 
-  @Test("other requests stay as they are")
-  func others() {
+  @Test func `other requests stay as they are`() {
     let before = batch(.put(PutRequest(key: [0xE2, 0x44, 0xFA, 0x44], value: "v".bytes)))
     var after = before
     ClearPasswords.hash(in: &after, cost: 4)

@@ -13,8 +13,8 @@ import Testing
     return space.isShort ? "writes are refused" : "writes are taken"
   }
 
-  @Test("the log gives up its next file first, then writes end, and go on when there is twice the reserve")
-  func order() {
+  @Test
+  func `the log gives up its next file first, then writes end, and go on when there is twice the reserve`() {
     var space = DiskSpace()
     let steps = [0, -1, -1, 0, 2 * Self.reserve, -1].map { Self.look(&space, Self.reserve + $0) }
     #expect(
@@ -24,8 +24,7 @@ import Testing
       ])
   }
 
-  @Test("a log that waits ends writes at once, whatever the store's disk has free")
-  func waitingLog() {
+  @Test func `a log that waits ends writes at once, whatever the store's disk has free`() {
     var space = DiskSpace()
     space.log = .full
     let waiting = Self.look(&space, .max)
@@ -34,8 +33,7 @@ import Testing
     #expect([waiting, after] == ["writes are refused", "writes are taken"])
   }
 
-  @Test("a commit that waits counts as a full disk, as under a quota")
-  func waitingStore() {
+  @Test func `a commit that waits counts as a full disk, as under a quota`() {
     var space = DiskSpace()
     space.isStoreFull = true
     let steps = [Self.look(&space, .max), Self.look(&space, .max)]

@@ -6,8 +6,7 @@ import Wire
 @testable import StateMachine
 
 @Suite struct AlarmTests {
-  @Test("alarms are kept as keys and come back")
-  func alarmsKeptKeys() {
+  @Test func `alarms are kept as keys and come back`() {
     let backend = MemoryBackend()
     let alarms = Alarms(backend: backend)
     let member = MemberID(0xd01f_a0eb_dd07_c5a4)
@@ -26,8 +25,7 @@ import Wire
     #expect(backend.pairs(.alarm).count == 1)
   }
 
-  @Test("an alarm of no kind by nobody has no row")
-  func alarmNoKind() {
+  @Test func `an alarm of no kind by nobody has no row`() {
     let backend = MemoryBackend()
     let alarms = Alarms(backend: backend)
     #expect(alarms.activate(.none, by: .none) == AlarmMember())
@@ -42,14 +40,12 @@ import Wire
     RequestOp(request: .requestPut(PutRequest(key: [1], value: Bytes(repeating: 0, count: size))))
   }
 
-  @Test("a put costs its bytes and an overhead")
-  func putCostsBytes() {
+  @Test func `a put costs its bytes and an overhead`() {
     #expect(Quota.cost(PutRequest(key: [1, 2], value: [1, 2, 3])) == 261)
     #expect(Quota.leaseCost == 64)
   }
 
-  @Test("a transaction costs its dearer branch, nested puts included")
-  func transactionCostsDearer() {
+  @Test func `a transaction costs its dearer branch, nested puts included`() {
     let nested = RequestOp(request: .requestTxn(TxnRequest(success: [put(10)], failure: [put(20), put(1)])))
     let txn = TxnRequest(success: [put(100)], failure: [nested, put(0), RequestOp()])
     #expect(Quota.cost(txn) == 277 + 258 + 257)
@@ -57,16 +53,14 @@ import Wire
     #expect(Quota.cost(TxnRequest(success: [RequestOp(request: .requestRange(RangeRequest()))])) == 0)
   }
 
-  @Test("zero means 2 GiB, and a negative quota none")
-  func zeroMeansTwo() {
+  @Test func `zero means 2 GiB, and a negative quota none`() {
     #expect(Quota(quotaBackendBytes: 0).limitBytes == 2_147_483_648)
     #expect(Quota(quotaBackendBytes: -1).limitBytes == nil)
     #expect(Quota(quotaBackendBytes: -1).admits(cost: .max, sizeBytes: .max))
     #expect(!Quota(quotaBackendBytes: -1).isNearlyFull(sizeBytes: .max))
   }
 
-  @Test("what reaches the quota is refused, what costs nothing passes")
-  func reachesQuotaRefused() {
+  @Test func `what reaches the quota is refused, what costs nothing passes`() {
     let quota = Quota(quotaBackendBytes: 1_000)
     #expect(quota.admits(cost: 99, sizeBytes: 900))
     #expect(!quota.admits(cost: 100, sizeBytes: 900))

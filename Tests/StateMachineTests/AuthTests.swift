@@ -72,8 +72,7 @@ private final class Replica {
     .put(PutRequest(key: key.bytes, value: "v".bytes, lease: lease, prevKv: prevKv))
   }
 
-  @Test("rows are those of etcd: names as keys, options always there, the revision in big-endian")
-  func rows() {
+  @Test func `rows are those of etcd: names as keys, options always there, the revision in big-endian`() {
     let replica = Replica()
     #expect(replica.backend.get(.auth, "authRevision".bytes) == [0, 0, 0, 0, 0, 0, 0, 1])
     replica.prepare()
@@ -85,8 +84,7 @@ private final class Replica {
     #expect(replica.backend.get(.authRoles, "r".bytes)?.isEmpty == false)
   }
 
-  @Test("a hash that came with the request is stored, whatever the password says")
-  func readyHash() {
+  @Test func `a hash that came with the request is stored, whatever the password says`() {
     let replica = Replica()
     // Members of 3.5 send it in base64, earlier ones of ours as it is.
     for (name, sent) in [("u", "JDJhJDA0"), ("v", "$2a$04")] {
@@ -96,8 +94,7 @@ private final class Replica {
     }
   }
 
-  @Test("the entry's user is judged by the rights at that moment")
-  func judged() {
+  @Test func `the entry's user is judged by the rights at that moment`() {
     let replica = Replica()
     replica.prepare()
     #expect(replica.refusal(put("a")) == .userEmpty)
@@ -117,8 +114,7 @@ private final class Replica {
     #expect(replica.refusal(.authUserList(AuthUserListRequest())) == .userNotFound)
   }
 
-  @Test("nothing is allowed by a full store: the user is judged all the same")
-  func underAlarm() {
+  @Test func `nothing is allowed by a full store: the user is judged all the same`() {
     let replica = Replica()
     replica.prepare()
     replica.apply(.alarm(AlarmRequest(action: .activate, memberID: 1, alarm: .nospace)))
@@ -126,8 +122,7 @@ private final class Replica {
     #expect(replica.refusal(.deleteRange(DeleteRangeRequest(key: "a".bytes))) == .userEmpty)
   }
 
-  @Test("nested operations are judged, their previous values and leases too")
-  func nested() {
+  @Test func `nested operations are judged, their previous values and leases too`() {
     let replica = Replica()
     replica.prepare()
     replica.become("root")
@@ -151,8 +146,8 @@ private final class Replica {
     #expect(replica.refusal(.leaseRevoke(LeaseRevokeRequest(id: 9))) == nil)
   }
 
-  @Test("a token is the proposer's letters and the entry's number, good until user or authentication go")
-  func tokens() {
+  @Test func `a token is the proposer's letters and the entry's number, good until user or authentication go`()
+  {
     let replica = Replica()
     replica.prepare()
     func signIn() -> String? {
@@ -182,8 +177,7 @@ private final class Replica {
         == .authNotEnabled)
   }
 
-  @Test("everything is there again after a start, but the tokens")
-  func restart() {
+  @Test func `everything is there again after a start, but the tokens`() {
     let replica = Replica()
     replica.prepare()
     let revision = replica.stateMachine.auth.revision
@@ -195,16 +189,14 @@ private final class Replica {
     #expect(replica.refusal(put("c")) == .permissionDenied)
   }
 
-  @Test("names that only look alike are two")
-  func spellings() {
+  @Test func `names that only look alike are two`() {
     let replica = Replica()
     #expect(replica.refusal(.authUserAdd(AuthUserAddRequest(name: "\u{e9}", password: "x"))) == nil)
     #expect(replica.refusal(.authUserAdd(AuthUserAddRequest(name: "e\u{301}", password: "x"))) == nil)
     #expect(replica.stateMachine.auth.users.count == 2)
   }
 
-  @Test("of a transaction on a member beside others of 3.4 the outermost ranges are passed over")
-  func passingOver() {
+  @Test func `of a transaction on a member beside others of 3.4 the outermost ranges are passed over`() {
     let replica = Replica()
     replica.prepare()
     replica.become("u")

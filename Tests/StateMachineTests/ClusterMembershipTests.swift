@@ -34,8 +34,7 @@ import Wire
     }
   }
 
-  @Test("SHA-1 matches its published vectors")
-  func shaMatchesPublished() {
+  @Test func `SHA-1 matches its published vectors`() {
     #expect(hex(SHA1.digest([])) == "da39a3ee5e6b4b0d3255bfef95601890afd80709")
     #expect(hex(SHA1.digest("abc".bytes)) == "a9993e364706816aba3e25717850c26c9cd0d89d")
     #expect(
@@ -45,8 +44,7 @@ import Wire
       hex(SHA1.digest(Bytes(repeating: 0x61, count: 10_000))) == "a080cbda64850abb7b7f67ee875ba068074ff6fe")
   }
 
-  @Test("IDs are those of Go")
-  func idsGo() {
+  @Test func `IDs are those of Go`() {
     func id(_ port: Int) -> MemberID {
       MemberRecord(name: "m", peerURLs: ["http://127.0.0.1:\(port)"], clusterToken: "tok-interop").id
     }
@@ -59,8 +57,7 @@ import Wire
     #expect(late.id.hex == "5aadb5c4aeaf1db5")
   }
 
-  @Test("records are written as Go writes them")
-  func recordsWrittenGo() throws {
+  @Test func `records are written as Go writes them`() throws {
     let first = MemberRecord(
       id: MemberID(7_585_732_241_447_472_124), peerURLs: ["http://127.0.0.1:42191"], name: "m1")
     #expect(
@@ -79,8 +76,7 @@ import Wire
     #expect(MemberRecord(json: #"{"id":5,"peerURLs":null}"#.bytes)?.peerURLs == [])
   }
 
-  @Test("members come back from a snapshot of Go")
-  func membersComeBack() throws {
+  @Test func `members come back from a snapshot of Go`() throws {
     try tree.recover(V2Golden.snapshot.bytes)
     try membership.recover()
     #expect(membership.ids.map(\.hex) == ["6945ef485cb44bfc", "9b179123b67580be", "ef682e59c713f921"])
@@ -90,8 +86,7 @@ import Wire
     #expect(membership.clientURLs.first == "http://127.0.0.1:42171")
   }
 
-  @Test("changes reach the tree, the buckets and the next start")
-  func changesReachTree() throws {
+  @Test func `changes reach the tree, the buckets and the next start`() throws {
     let one = member(0x10, "http://a", name: "one")
     let two = member(0x20, "http://b", isLearner: true)
     for it in [one, two] { try membership.apply(change(it.isLearner ? .addLearnerNode : .addNode, it)) }
@@ -111,8 +106,7 @@ import Wire
     #expect(again.members == membership.members && again.removed == membership.removed)
   }
 
-  @Test("changes are refused as Go refuses them")
-  func changesRefusedGo() throws {
+  @Test func `changes are refused as Go refuses them`() throws {
     for it in [member(1, "http://a"), member(2, "http://b", isLearner: true), member(3, "http://c")] {
       membership.add(it)
     }
@@ -135,8 +129,7 @@ import Wire
     #expect(MembershipError.tooManyLearners.text == "membership: too many learner members in cluster")
   }
 
-  @Test("new URLs do not promote a learner")
-  func newUrlsNot() throws {
+  @Test func `new URLs do not promote a learner`() throws {
     membership.add(member(2, "http://b", isLearner: true))
     try membership.apply(change(.updateNode, member(2, "http://new")))
     #expect(membership[MemberID(2)] == member(2, "http://new", isLearner: true))
@@ -144,8 +137,7 @@ import Wire
     #expect(membership[MemberID(2)]?.isLearner == true)
   }
 
-  @Test("members known before the log are no obstacle to it")
-  func membersKnownLog() throws {
+  @Test func `members known before the log are no obstacle to it`() throws {
     let one = member(1, "http://a", name: "one")
     membership.adopt([one], clusterID: ClusterID(9))
     #expect(membership.clusterID == ClusterID(9) && membership.ids == [MemberID(1)])
@@ -155,8 +147,7 @@ import Wire
     #expect(tree.index == 1)
   }
 
-  @Test("versions compare by number")
-  func versionsCompareNumber() {
+  @Test func `versions compare by number`() {
     #expect(SemanticVersion("3.4.23") == SemanticVersion(major: 3, minor: 4, patch: 23))
     #expect(SemanticVersion("3.4.23+swift")?.clusterVersion.text == "3.4.0")
     #expect(SemanticVersion(major: 3, minor: 10) > SemanticVersion(major: 3, minor: 9, patch: 99))
@@ -188,8 +179,7 @@ import Wire
     StrictReconfiguration(members: members) { !down.contains($0.rawValue) }
   }
 
-  @Test("adding needs a quorum of started and of connected")
-  func addingNeedsQuorum() {
+  @Test func `adding needs a quorum of started and of connected`() {
     func add(_ check: StrictReconfiguration, learner: Bool = false) -> ReconfigurationRefusal? {
       refusal { () throws(ReconfigurationRefusal) in try check.checkAdd(isLearner: learner) }
     }
@@ -206,8 +196,7 @@ import Wire
     #expect(add(strict(members(started: 3, learners: 1), down: [4])) == nil)
   }
 
-  @Test("removing keeps a quorum of active members")
-  func removingKeepsQuorum() {
+  @Test func `removing keeps a quorum of active members`() {
     func remove(_ check: StrictReconfiguration, _ id: UInt64, active: Bool = true) -> ReconfigurationRefusal? {
       refusal { () throws(ReconfigurationRefusal) in try check.checkRemove(MemberID(id), isActive: active) }
     }
@@ -220,8 +209,7 @@ import Wire
     #expect(remove(strict(members(started: 1)), 1) == .notEnoughStartedMembers)
   }
 
-  @Test("only a started learner is promoted")
-  func onlyStartedLearner() {
+  @Test func `only a started learner is promoted`() {
     func promote(_ check: StrictReconfiguration, _ id: UInt64) -> ReconfigurationRefusal? {
       refusal { () throws(ReconfigurationRefusal) in try check.checkPromote(MemberID(id)) }
     }

@@ -9,20 +9,18 @@ import Wire
 @Suite struct ClusterVersionPolicyTests {
   private func version(_ text: String) -> SemanticVersion? { SemanticVersion(text + ".0") }
 
-  @Test(
-    "the leader follows the lowest member, or the target",
-    arguments: [
-      // current, lowest, target, next
-      ("", "", "", "3.0"), ("", "3.4", "", "3.4"), ("", "3.5", "", "3.5"),
-      ("3.4", "3.5", "", "3.5"), ("3.0", "3.5", "", "3.5"), ("3.5", "3.5", "", ""), ("3.5", "", "", ""),
-      // A 3.4 with --next-cluster-version-compatible came in.
-      ("3.5", "3.4", "", "3.4"), ("3.5", "3.3", "", ""),
-      // A cluster of 3.6 stays one when a member of ours comes in, and goes down only when it is told to.
-      ("3.6", "3.5", "", ""), ("3.6", "3.5", "3.5", "3.5"), ("3.6", "3.4", "3.5", ""),
-      // Held.
-      ("3.4", "3.5", "3.4", ""), ("3.5", "3.5", "3.4", ""), ("3.5", "3.4", "3.4", "3.4"),
-    ])
-  func leaderFollowsLowest(
+  @Test(arguments: [
+    // current, lowest, target, next
+    ("", "", "", "3.0"), ("", "3.4", "", "3.4"), ("", "3.5", "", "3.5"),
+    ("3.4", "3.5", "", "3.5"), ("3.0", "3.5", "", "3.5"), ("3.5", "3.5", "", ""), ("3.5", "", "", ""),
+    // A 3.4 with --next-cluster-version-compatible came in.
+    ("3.5", "3.4", "", "3.4"), ("3.5", "3.3", "", ""),
+    // A cluster of 3.6 stays one when a member of ours comes in, and goes down only when it is told to.
+    ("3.6", "3.5", "", ""), ("3.6", "3.5", "3.5", "3.5"), ("3.6", "3.4", "3.5", ""),
+    // Held.
+    ("3.4", "3.5", "3.4", ""), ("3.5", "3.5", "3.4", ""), ("3.5", "3.4", "3.4", "3.4"),
+  ])
+  func `the leader follows the lowest member, or the target`(
     _ example: (current: String, lowest: String, target: String, next: String)
   ) {
     let policy = ClusterVersionPolicy(
@@ -31,8 +29,7 @@ import Wire
     #expect(policy.next(after: version(example.current)) == version(example.next))
   }
 
-  @Test("a downgrade ends when all members are of its target")
-  func downgradeEndsAll() throws {
+  @Test func `a downgrade ends when all members are of its target`() throws {
     let target = try #require(version("3.5"))
     let policy = ClusterVersionPolicy(own: target, lowest: target, target: target)
     let patched = try #require(SemanticVersion("3.5.30"))
@@ -71,8 +68,7 @@ import Wire
     return found
   }
 
-  @Test("entries of 3.6 set the version and the attributes, also when they come again after a crash")
-  func entriesSetVersion()
+  @Test func `entries of 3.6 set the version and the attributes, also when they come again after a crash`()
     throws
   {
     backend.consistentIndex = 9
@@ -85,8 +81,7 @@ import Wire
     #expect(found[MemberID(7)]?.name == "a" && found[MemberID(7)]?.clientURLs == ["http://a:2"])
   }
 
-  @Test("an announced downgrade is stored as Go stores it")
-  func announcedDowngradeStored() throws {
+  @Test func `an announced downgrade is stored as Go stores it`() throws {
     apply(.downgradeInfoSet(DowngradeInfoSetRequest(enabled: true, ver: "3.5.0")), index: 1)
     #expect(
       backend.get(.cluster, "downgrade".bytes) == #"{"target-version":"3.5.0","enabled":true}"#.bytes)
@@ -96,8 +91,7 @@ import Wire
     #expect(try restarted().downgradeTarget == nil)
   }
 
-  @Test("a held version survives a restart, and ends with the next version")
-  func heldVersionSurvives() throws {
+  @Test func `a held version survives a restart, and ends with the next version`() throws {
     _ = membership.applyToTree(
       V2Request(method: "PUT", path: MembershipPath.version, val: "3.4.0", quorum: true))
     #expect(membership.isHeld && membership.version?.text == "3.4.0")

@@ -6,8 +6,7 @@ import Wire
 
 @testable import StateMachine
 
-@Test("compactions of the past and the future are refused")
-func compactionsPastFuture() throws {
+@Test func `compactions of the past and the future are refused`() throws {
   let test = TestStore()
   test.put("a", "1")
   test.put("a", "2")
@@ -20,8 +19,7 @@ func compactionsPastFuture() throws {
   #expect(test.store.compactRevision == 2)
 }
 
-@Test("a compaction keeps the newest record of each key and a tombstone at its own revision")
-func compactionKeepsNewest() throws {
+@Test func `a compaction keeps the newest record of each key and a tombstone at its own revision`() throws {
   let test = TestStore()
   test.put("a", "1")  // 2
   test.put("b", "1")  // 3
@@ -43,8 +41,7 @@ func compactionKeepsNewest() throws {
   #expect(test.store.counters.compactedRows == 5)
 }
 
-@Test("compactions are done in slices, one after the other, and tell when they are done")
-func compactionsDoneSlices() throws {
+@Test func `compactions are done in slices, one after the other, and tell when they are done`() throws {
   let test = TestStore()
   for number in 0..<6_000 { test.put("key\(number % 3_000)", "\(number)") }
   test.put("last", "")
@@ -64,8 +61,7 @@ func compactionsDoneSlices() throws {
   test.store.index.checkStructure()
 }
 
-@Test("rows of several runs are removed in ascending order")
-func rowsSeveralRuns() {
+@Test func `rows of several runs are removed in ascending order`() {
   var work = CompactionWork()
   var random = SeededRandom(seed: 3)
   var all: [Int64] = []
@@ -82,8 +78,7 @@ func rowsSeveralRuns() {
   #expect(!work.isRemoving && work.pendingRows == 0)
 }
 
-@Test("a compaction waits while the backend has much to commit")
-func compactionWaitsWhile() throws {
+@Test func `a compaction waits while the backend has much to commit`() throws {
   let leases = TestLeases()
   let backend = MemoryStore(commits: .onDemand)
   let store = Store(backend: backend, leases: leases)
@@ -102,8 +97,7 @@ func compactionWaitsWhile() throws {
   #expect(store.compactSlice() == .working)
 }
 
-@Test("an unfinished compaction goes on after a restart")
-func unfinishedCompactionGoes() throws {
+@Test func `an unfinished compaction goes on after a restart`() throws {
   let test = TestStore()
   for number in 0..<3_000 { test.put("key\(number % 10)", "\(number)") }
   let all = RangeRequest(key: [0], rangeEnd: [0])
@@ -123,8 +117,7 @@ func unfinishedCompactionGoes() throws {
   #expect(try test.range(all) == before)
 }
 
-@Test("the revision does not go back when everything up to it was compacted")
-func revisionNotGo() throws {
+@Test func `the revision does not go back when everything up to it was compacted`() throws {
   let test = TestStore()
   test.put("a", "1")
   test.delete("a")
@@ -143,8 +136,7 @@ func revisionNotGo() throws {
   #expect(test.store.currentRevision == 5 && test.store.compactRevision == 5)
 }
 
-@Test("a crash at any point of a compaction brings no key back")
-func crashAnyPoint() throws {
+@Test func `a crash at any point of a compaction brings no key back`() throws {
   let original = TestStore()
   for number in 0..<300 {
     if number % 3 == 2 {
@@ -169,8 +161,7 @@ func crashAnyPoint() throws {
   }
 }
 
-@Test("random histories read the same after any compaction")
-func randomHistoriesRead() throws {
+@Test func `random histories read the same after any compaction`() throws {
   var random = SeededRandom(seed: 11)
   let whole = TestStore()
   let compacted = TestStore()

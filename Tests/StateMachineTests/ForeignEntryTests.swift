@@ -34,8 +34,7 @@ import Wire
     return stateMachine.apply(entry, now: Instant(nanoseconds: 0), needsReply: { _ in false })
   }
 
-  @Test("what cannot be read changes nothing")
-  func cannotReadChanges() {
+  @Test func `what cannot be read changes nothing`() {
     let before = tree.save()
     for type in [.normal, .confChange, .confChangeV2, .unrecognized(9)] as [EntryType] {
       let applied = apply(type, [0xFF, 0xFF, 1, 2])
@@ -48,8 +47,7 @@ import Wire
     #expect(tree.save() == before && stateMachine.store.currentRevision == 1)
   }
 
-  @Test("an alarm of no kind by nobody, which an earlier member took into its log, is applied")
-  func alarmNoKindNobody() {
+  @Test func `an alarm of no kind by nobody, which an earlier member took into its log, is applied`() {
     let request = InternalRaftRequest(
       body: .alarm(AlarmRequest(action: .activate)), header: RequestHeader(id: 1))
     guard case .alarm(let reply) = apply(.normal, request.encoded()).result else {
@@ -59,8 +57,7 @@ import Wire
     #expect(reply.alarms.isEmpty && backend.pairs(.alarm).isEmpty)
   }
 
-  @Test("members stay who can decide something, and each is itself")
-  func membersStayCan() throws {
+  @Test func `members stay who can decide something, and each is itself`() throws {
     #expect(apply(.confChange, change(.removeNode, 0).encoded()).change?.isAccepted == false)
     let other = MemberRecord(id: MemberID(9), peerURLs: ["http://127.0.0.1:9"])
     #expect(apply(.confChange, change(.addNode, 10, other).encoded()).change?.isAccepted == false)

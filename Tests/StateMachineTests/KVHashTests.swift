@@ -19,8 +19,7 @@ private func goldenStore() throws -> TestStore {
   return test
 }
 
-@Test("hashes are those of etcd")
-func hashesEtcd() throws {
+@Test func `hashes are those of etcd`() throws {
   #expect(try TestStore().hash() == 1_084_519_789)
   let test = try goldenStore()
   #expect(test.store.currentRevision == 8)
@@ -30,8 +29,7 @@ func hashesEtcd() throws {
   #expect(try test.hash() == 4_218_292_806)
 }
 
-@Test("hashes after a compaction are those of etcd, before and after its rows are gone")
-func hashesCompactionEtcd() throws {
+@Test func `hashes after a compaction are those of etcd, before and after its rows are gone`() throws {
   let test = try goldenStore()
   try test.store.compact(at: 6)
   for _ in 0..<2 {
@@ -45,8 +43,7 @@ func hashesCompactionEtcd() throws {
   #expect(try test.hash() == 1_100_338_470)
 }
 
-@Test("the hash before a compaction is that of its revision")
-func hashCompactionRevision() throws {
+@Test func `the hash before a compaction is that of its revision`() throws {
   let test = try goldenStore()
   try test.store.compact(at: 5)
   func hash(before compacted: Int64) throws(RPCStatus) -> UInt32 {
@@ -61,8 +58,7 @@ func hashCompactionRevision() throws {
   #expect(try hash(before: 5) == later)
 }
 
-@Test("tombstones at the compacted revision do not count, though we keep them and older members do not")
-func tombstonesCompactedRevision()
+@Test func `tombstones at the compacted revision do not count, though we keep them and older members do not`()
   throws
 {
   let test = try goldenStore()
@@ -76,8 +72,7 @@ func tombstonesCompactedRevision()
   #expect(try test.hash() == 3_221_892_700)
 }
 
-@Test("a hash is the same in slices, with writes between them, and after a restart")
-func hashSameSlices() throws {
+@Test func `a hash is the same in slices, with writes between them, and after a restart`() throws {
   var random = SeededRandom(seed: 5)
   let test = TestStore()
   for step in 0..<1_500 {
@@ -101,8 +96,7 @@ func hashSameSlices() throws {
   #expect(try test.hash(revision) == whole.hash)
 }
 
-@Test("a compaction between two slices begins the hash anew or ends it")
-func compactionBetweenTwo() throws {
+@Test func `a compaction between two slices begins the hash anew or ends it`() throws {
   let test = TestStore()
   for step in 0..<100 { test.put("k\(step % 10)", "\(step)") }
   let early = try HashComputation(store: test.store, revision: 50)

@@ -17,8 +17,8 @@ private func randomKey(_ random: inout SeededRandom, shape: Int) -> Bytes {
   }
 }
 
-@Test("the index agrees with a plain sorted model through thousands of changes", arguments: [0, 1, 2, 3])
-func indexAgreesPlain(shape: Int) {
+@Test(arguments: [0, 1, 2, 3])
+func `the index agrees with a plain sorted model through thousands of changes`(shape: Int) {
   var random = SeededRandom(seed: 0xE7CD + UInt64(shape))
   var index = KeyIndex()
   var model = KeyIndexModel()
@@ -78,8 +78,7 @@ private func compare(
       == (model.changes[Key(key)] ?? []).map(\.revision).filter { $0.main >= compacted })
 }
 
-@Test("a compaction cut into slices survives puts and deletes between them")
-func compactionCutInto() {
+@Test func `a compaction cut into slices survives puts and deletes between them`() {
   var random = SeededRandom(seed: 7)
   var index = KeyIndex()
   var model = KeyIndexModel()

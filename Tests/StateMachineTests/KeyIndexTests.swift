@@ -16,8 +16,7 @@ private func exampleIndex() -> KeyIndex {
   return index
 }
 
-@Test("a key's state follows its lives")
-func keyStateFollows() {
+@Test func `a key's state follows its lives`() {
   let index = exampleIndex()
   let key = "foo".bytes
   #expect(index.state(key, at: 0) == nil)
@@ -34,12 +33,11 @@ func keyStateFollows() {
 }
 
 @Test(
-  "a compaction drops what no later reader can reach and keeps a tombstone at its own revision",
   arguments: [
     (1, []), (2, [1]), (4, [1]), (5, [1, 2]), (6, [1, 2, 5]), (7, [1, 2, 5]), (8, [1, 2, 5, 6]),
     (10, [1, 2, 5, 6, 8]), (11, [1, 2, 5, 6, 8, 10]),
   ] as [(Int64, [Int64])])
-func compactionDropsNo(
+func `a compaction drops what no later reader can reach and keeps a tombstone at its own revision`(
   at: Int64, dropped: [Int64]
 ) {
   var index = exampleIndex()
@@ -50,16 +48,14 @@ func compactionDropsNo(
   index.checkStructure()
 }
 
-@Test("versions and created revisions survive a compaction")
-func versionsCreatedRevisions() {
+@Test func `versions and created revisions survive a compaction`() {
   var index = exampleIndex()
   _ = index.compactAll(at: 9)
   #expect(
     index.state("foo".bytes, at: 9) == KeyState(modified: Revision(main: 8), created: 6, version: 2))
 }
 
-@Test("a put after a tombstone begins a new life")
-func putTombstoneBegins() {
+@Test func `a put after a tombstone begins a new life`() {
   var index = exampleIndex()
   let outcome = index.put("foo".bytes, at: Revision(main: 12, sub: 3))
   #expect(outcome.created == 12 && outcome.version == 1 && outcome.previous == nil)
@@ -69,8 +65,7 @@ func putTombstoneBegins() {
   #expect(index.put("foo".bytes, at: Revision(main: 14)).wasLeased)
 }
 
-@Test("restored rows give the index that the changes gave")
-func restoredRowsGive() {
+@Test func `restored rows give the index that the changes gave`() {
   var index = KeyIndex()
   func restore(_ main: Int64, _ created: Int64, _ version: Int64, dead: Bool) {
     "foo".bytes.withUnsafeBytes {
@@ -88,8 +83,7 @@ func restoredRowsGive() {
   index.checkStructure()
 }
 
-@Test("a tombstone whose put was compacted is restored and goes with the next compaction")
-func tombstoneWhosePut() {
+@Test func `a tombstone whose put was compacted is restored and goes with the next compaction`() {
   var index = KeyIndex()
   "foo".bytes.withUnsafeBytes {
     index.restore($0, at: Revision(main: 5), created: 0, version: 0, isTombstone: true, isLeased: false)
@@ -101,8 +95,7 @@ func tombstoneWhosePut() {
   #expect(index.keyCount == 0)
 }
 
-@Test("ranges follow etcd's rules for their end")
-func rangesFollowEtcd() {
+@Test func `ranges follow etcd's rules for their end`() {
   var index = KeyIndex()
   for (offset, key) in ["a", "b", "ba", "c", "d"].enumerated() {
     _ = index.put(key.bytes, at: Revision(main: Int64(offset) + 2))
@@ -122,8 +115,7 @@ func rangesFollowEtcd() {
   #expect(index.liveKey(rank: 5) == nil)
 }
 
-@Test("keys with zeros, long prefixes and huge lengths keep their order")
-func keysZerosLong() {
+@Test func `keys with zeros, long prefixes and huge lengths keep their order`() {
   var index = KeyIndex()
   var keys: [Bytes] = [
     [0], [0, 0], [0, 0, 0], [255], [255, 255], "a".bytes, [97, 0], [97, 0, 0, 0, 0, 0, 0, 0, 0],

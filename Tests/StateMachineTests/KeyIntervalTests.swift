@@ -35,8 +35,8 @@ import Testing
     }
   }
 
-  @Test("a range is allowed exactly when each of its keys is", arguments: 0..<40)
-  func againstModel(seed: Int) {
+  @Test(arguments: 0..<40)
+  func `a range is allowed exactly when each of its keys is`(seed: Int) {
     var random = SeededRandom(seed: UInt64(seed))
     for _ in 0..<50 {
       let granted = (0..<random.below(7)).map { _ in Self.draw(&random) }
@@ -76,8 +76,7 @@ import Testing
     }
   }
 
-  @Test("ranges that touch are one")
-  func adjacent() {
+  @Test func `ranges that touch are one`() {
     let intervals = KeyIntervals(
       [("a", "b"), ("c", "d"), ("b", "c")].compactMap {
         KeyIntervals.Interval(key: $0.0.bytes, rangeEnd: $0.1.bytes)
@@ -87,16 +86,14 @@ import Testing
     #expect(!intervals.contains(key: "a".bytes, rangeEnd: [0]))
   }
 
-  @Test("a range that ends before it begins is judged by its first key, as the original does")
-  func turned() {
+  @Test func `a range that ends before it begins is judged by its first key, as the original does`() {
     let intervals = KeyIntervals([KeyIntervals.Interval(key: "f".bytes, rangeEnd: "h".bytes)].compactMap { $0 })
     #expect(intervals.contains(key: "g".bytes, rangeEnd: "a".bytes))
     #expect(intervals.contains(key: "f".bytes, rangeEnd: "f".bytes))
     #expect(!intervals.contains(key: "h".bytes, rangeEnd: "a".bytes))
   }
 
-  @Test("everything is held from the smallest key on without end")
-  func everything() {
+  @Test func `everything is held from the smallest key on without end`() {
     #expect(KeyIntervals([KeyIntervals.Interval(key: [0], rangeEnd: [0])].compactMap { $0 }).holdsEverything)
     #expect(
       !KeyIntervals([KeyIntervals.Interval(key: [0], rangeEnd: [0xFF])].compactMap { $0 }).holdsEverything)

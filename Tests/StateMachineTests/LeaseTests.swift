@@ -15,8 +15,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     return lessor
   }
 
-  @Test("granting checks ID and TTL and raises short ones")
-  func grantingChecksId() throws {
+  @Test func `granting checks ID and TTL and raises short ones`() throws {
     let lessor = lessor()
     #expect(try lessor.grant(LeaseID(1), ttl: 60, now: at(0)) == 60)
     for ttl in [-5, 0, 1, 2] as [Int64] {
@@ -28,8 +27,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(throws: LeaseError.notFound) { try lessor.grant(.none, ttl: 5, now: at(0)) }
   }
 
-  @Test("a lease is stored as Go stores it and comes back with its full time")
-  func leaseStoredGo() throws {
+  @Test func `a lease is stored as Go stores it and comes back with its full time`() throws {
     let id = LeaseID(0x7921_a207_b8a7_8b0a)
     _ = try lessor().grant(id, ttl: 600, now: at(0))
     let row = backend.pairs(.lease).first
@@ -43,8 +41,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(again.state(of: LeaseID(5), now: at(0)) == nil)
   }
 
-  @Test("revoking gives the keys in bytewise order and forgets the lease")
-  func revokingGivesKeys() throws {
+  @Test func `revoking gives the keys in bytewise order and forgets the lease`() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 10, now: at(0))
     for key in ["b", "a", "ab", "\u{1}", "a\u{0}"] { lessor.attach(LeaseID(1), key: Key(key)) }
@@ -57,8 +54,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(throws: LeaseError.notFound) { try lessor.renew(LeaseID(1), now: at(1)) }
   }
 
-  @Test("renewing puts the deadline off and an expired lease is refused")
-  func renewingPutsDeadline() throws {
+  @Test func `renewing puts the deadline off and an expired lease is refused`() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 10, now: at(0))
     #expect(try lessor.renew(LeaseID(1), now: at(9)) == .renewed(ttl: 10))
@@ -70,8 +66,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(throws: LeaseError.notPrimary) { try lessor.renew(LeaseID(1), now: at(1)) }
   }
 
-  @Test("only the primary expires")
-  func onlyPrimaryExpires() throws {
+  @Test func `only the primary expires`() throws {
     let lessor = lessor(primary: false)
     _ = try lessor.grant(LeaseID(1), ttl: 2, now: at(0))
     #expect(lessor.expiring(now: at(100)).isEmpty && lessor.nextExpiry == nil)
@@ -82,8 +77,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(lessor.expiring(now: at(200)).isEmpty)
   }
 
-  @Test("a revocation that gets lost is proposed again")
-  func revocationGetsLost() throws {
+  @Test func `a revocation that gets lost is proposed again`() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 2, now: at(0))
     #expect(lessor.expiring(now: at(2)) == [LeaseID(1)])
@@ -95,8 +89,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(lessor.nextExpiry == nil)
   }
 
-  @Test("a storm of leases is cut into slices")
-  func stormLeasesCut() throws {
+  @Test func `a storm of leases is cut into slices`() throws {
     let lessor = lessor()
     for id in 1...2_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 2, now: at(0)) }
     #expect(lessor.expiring(now: at(2)).count == 16, "sixteen at once")
@@ -118,8 +111,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(now > 3.4 && now < 3.7)
   }
 
-  @Test("a new leader spreads leases that would expire together")
-  func newLeaderSpreads() throws {
+  @Test func `a new leader spreads leases that would expire together`() throws {
     let lessor = lessor(primary: false)
     for id in 1...3_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 5, now: at(0)) }
     lessor.promote(now: at(10), extension: .seconds(1))
@@ -132,8 +124,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(perSecond.values.allSatisfy { $0 <= 1_000 })
   }
 
-  @Test("checkpoints carry the remaining time to the next leader")
-  func checkpointsCarryRemaining() throws {
+  @Test func `checkpoints carry the remaining time to the next leader`() throws {
     let options = LessorOptions(checkpoints: true, persistsCheckpoints: true)
     let first = lessor(options)
     _ = try first.grant(LeaseID(1), ttl: 1_000, now: at(0))
@@ -155,16 +146,14 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(second.state(of: LeaseID(1), now: at(401))?.remaining == 1_000)
   }
 
-  @Test("checkpoints stay in memory without the option")
-  func checkpointsStayMemory() throws {
+  @Test func `checkpoints stay in memory without the option`() throws {
     let lessor = lessor(LessorOptions(checkpoints: true))
     _ = try lessor.grant(LeaseID(1), ttl: 1_000, now: at(0))
     lessor.checkpoint(LeaseID(1), remainingTTL: 700, now: at(1))
     #expect(hex(backend.pairs(.lease)[0].value) == "080110e807")
   }
 
-  @Test("leases are listed by their deadline")
-  func leasesListedDeadline() throws {
+  @Test func `leases are listed by their deadline`() throws {
     let lessor = lessor()
     for (id, ttl) in [(3, 30), (1, 50), (2, 10)] as [(Int64, Int64)] {
       _ = try lessor.grant(LeaseID(id), ttl: ttl, now: at(0))
@@ -173,8 +162,8 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
   }
 
   /// Compares random grants, renewals, revokes, changes of leader and passing time with a simple table of deadlines.
-  @Test("every lease expires at its deadline and not before", arguments: 1...20)
-  func everyLeaseExpires(seed: Int) throws {
+  @Test(arguments: 1...20)
+  func `every lease expires at its deadline and not before`(seed: Int) throws {
     var random = SeededRandom(seed: UInt64(seed))
     let lessor = lessor()
     var deadlines: [LeaseID: Double] = [:]

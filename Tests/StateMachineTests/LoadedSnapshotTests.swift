@@ -42,8 +42,7 @@ import Wire
     }
   }
 
-  @Test("keys, leases, revision and compaction are the leader's afterwards")
-  func keysLeasesRevision() throws {
+  @Test func `keys, leases, revision and compaction are the leader's afterwards`() throws {
     let leader = Subject()
     leader.apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 7)))
     for number in 0..<500 { leader.put("k\(number)", "v\(number)", lease: number % 3 == 0 ? 7 : 0) }
@@ -70,8 +69,7 @@ import Wire
     #expect(arrived.store.keyCount == 0 && behind.content.count == 499)
   }
 
-  @Test("what is written afterwards goes to the store that arrived")
-  func writtenAfterwardsGoes() throws {
+  @Test func `what is written afterwards goes to the store that arrived`() throws {
     let leader = Subject()
     leader.put("a", "1")
     let behind = Subject()

@@ -25,15 +25,14 @@ import Wire
   /// The options of the tools that replay a log.
   private static let plain = StateMachine.Options(quota: Quota(quotaBackendBytes: -1), seed: 0)
 
-  @Test("every option has its variations here")
-  func isComplete() {
+  @Test func `every option has its variations here`() {
     let own = Mirror(reflecting: Self.plain).children.compactMap(\.label).filter { $0 != "lessor" }
     let ofLessor = Mirror(reflecting: Self.plain.lessor).children.compactMap(\.label).map { "lessor." + $0 }
     #expect((own + ofLessor).sorted() == Self.variations.keys.sorted())
   }
 
-  @Test("a log writes the same under each value of an option", arguments: variations.keys.sorted())
-  func writesAlike(option: String) throws {
+  @Test(arguments: variations.keys.sorted())
+  func `a log writes the same under each value of an option`(option: String) throws {
     for change in try #require(Self.variations[option]) {
       var options = Self.plain
       change(&options)
@@ -41,15 +40,13 @@ import Wire
     }
   }
 
-  @Test("a log writes the same when all options differ")
-  func allAtOnce() throws {
+  @Test func `a log writes the same when all options differ`() throws {
     var options = Self.plain
     for changes in Self.variations.values { changes[0](&options) }
     try expectAlike(options, varied: Set(Self.variations.keys))
   }
 
-  @Test("a replay that stores no checkpoints clears the one that a member has stored")
-  func staleCheckpoint() throws {
+  @Test func `a replay that stores no checkpoints clears the one that a member has stored`() throws {
     let backend = MemoryBackend()
     let member = Lessor(backend: backend, options: LessorOptions(persistsCheckpoints: true))
     let now = Instant(nanoseconds: 0)

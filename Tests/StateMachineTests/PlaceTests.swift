@@ -26,8 +26,8 @@ struct PlaceTests {
     backend.get(.meta, MetaKey.term.bytes).flatMap { $0.withUnsafeBytes(MetaKey.decode) }
   }
 
-  @Test("the store has the term of its last entry, and entries applied again do not bring back an older one")
-  func termOfLastEntry() {
+  @Test
+  func `the store has the term of its last entry, and entries applied again do not bring back an older one`() {
     let first = machine()
     apply(first, 1, term: 1)
     #expect(term == 1)
@@ -41,8 +41,7 @@ struct PlaceTests {
     #expect(term == 5)
   }
 
-  @Test("members are stored as Go writes them, unless the store is ahead of their entry")
-  func members() {
+  @Test func `members are stored as Go writes them, unless the store is ahead of their entry`() {
     let state = machine()
     apply(state, 7, term: 2)
     state.store(ConfState(voters: [1, 3], learners: [9]), at: 7)

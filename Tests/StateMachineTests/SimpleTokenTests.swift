@@ -6,8 +6,7 @@ import Testing
 @Suite struct SimpleTokenTests {
   private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
 
-  @Test("a token lives as long as it is used")
-  func life() {
+  @Test func `a token lives as long as it is used`() {
     var tokens = SimpleTokens(ttl: .seconds(10))
     tokens.assign("used.1", to: "a", now: at(0))
     tokens.assign("unused.2", to: "a", now: at(0))
@@ -22,8 +21,7 @@ import Testing
     #expect(tokens.count == 0)
   }
 
-  @Test("a user's tokens can be forgotten, the others' stay")
-  func forget() {
+  @Test func `a user's tokens can be forgotten, the others' stay`() {
     var tokens = SimpleTokens(ttl: .seconds(10))
     for (token, user) in [("x.1", "a"), ("x.2", "b"), ("x.3", "a")] {
       tokens.assign(token, to: user, now: at(0))
@@ -34,8 +32,7 @@ import Testing
     #expect(tokens.user(of: "x.2", now: at(1)) == nil)
   }
 
-  @Test("the number of tokens is bounded; the oldest goes first")
-  func bound() {
+  @Test func `the number of tokens is bounded; the oldest goes first`() {
     var tokens = SimpleTokens(ttl: .seconds(10))
     for number in 0...Limits.Auth.simpleTokens { tokens.assign("t.\(number)", to: "a", now: at(0)) }
     #expect(tokens.count == Limits.Auth.simpleTokens)
@@ -43,8 +40,7 @@ import Testing
     #expect(tokens.user(of: "t.1", now: at(1)) == "a")
   }
 
-  @Test("sweeps forget all that is over, some at a time")
-  func sweeps() {
+  @Test func `sweeps forget all that is over, some at a time`() {
     var tokens = SimpleTokens(ttl: .seconds(10))
     for number in 0..<5_000 { tokens.assign("t.\(number)", to: "a", now: at(0)) }
     tokens.expire(now: at(20))

@@ -32,11 +32,9 @@ import Wire
     return (try? SnapshotValidator.check(RaftSnapshot(data: data ?? tree.save()), reader)) != nil
   }
 
-  @Test("a member's own state is taken")
-  func memberOwnState() throws { #expect(try isTaken()) }
+  @Test func `a member's own state is taken`() throws { #expect(try isTaken()) }
 
-  @Test("a tree that cannot be read, or that names no members as it should, is refused")
-  func treeCannotRead() throws {
+  @Test func `a tree that cannot be read, or that names no members as it should, is refused`() throws {
     #expect(try !isTaken([]))
     #expect(try !isTaken("{}".bytes))
     let good = String(utf8: tree.save())
@@ -46,20 +44,17 @@ import Wire
       try !isTaken(good.replacing("\"CurrentIndex\":", with: "\"CurrentIndex\":9223372036854775807").bytes))
   }
 
-  @Test("rows that no member writes are refused")
-  func rowsNoMember() throws {
+  @Test func `rows that no member writes are refused`() throws {
     backend.put(.alarm, [0xFF], [])
     #expect(try !isTaken())
   }
 
-  @Test("a revision that nothing can follow is refused")
-  func revisionNothingCan() throws {
+  @Test func `a revision that nothing can follow is refused`() throws {
     add(.max, KeyValue(key: "a".bytes, createRevision: 2, modRevision: .max, version: 2))
     #expect(try !isTaken())
   }
 
-  @Test("a record that is none is refused")
-  func recordNoneRefused() throws {
+  @Test func `a record that is none is refused`() throws {
     backend.appendRow(Revision(main: 3), isTombstone: false, record: [0xFF, 0xFF])
     #expect(try !isTaken())
   }

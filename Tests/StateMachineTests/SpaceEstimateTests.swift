@@ -18,8 +18,7 @@ import Testing
     estimate.largest(10).first { $0.prefix == prefix.bytes }?.share ?? SpaceEstimate.Share()
   }
 
-  @Test("a small store is read whole")
-  func smallStoreRead() {
+  @Test func `a small store is read whole`() {
     let test = TestStore()
     for number in 0..<10 { test.put("/registry/pods/\(number)", String(repeating: "v", count: 100)) }
     test.put("plain", "v")
@@ -30,8 +29,7 @@ import Testing
     #expect(estimate.total.keys == 11 && estimate.total.oldBytes == 0)
   }
 
-  @Test("the history of one busy key is found among many quiet ones")
-  func historyBusyKey() {
+  @Test func `the history of one busy key is found among many quiet ones`() {
     let test = TestStore()
     for number in 0..<2_000 { test.put("/quiet/keys/\(number)", "v") }
     for _ in 0..<500 { test.put("/busy/key/a", String(repeating: "v", count: 1_000)) }
@@ -42,8 +40,7 @@ import Testing
     #expect((1_900...2_100).contains(estimate.total.keys))
   }
 
-  @Test("what a compaction removed is not counted")
-  func compactionRemovedNot() throws {
+  @Test func `what a compaction removed is not counted`() throws {
     let test = TestStore()
     for _ in 0..<50 { test.put("a/b/c", String(repeating: "v", count: 100)) }
     #expect(estimate(test.store, samples: 100).total.oldBytes > 4_000)
@@ -52,8 +49,7 @@ import Testing
     #expect(estimate(test.store, samples: 100).total.oldBytes == 0)
   }
 
-  @Test("an empty store, and one that shrinks meanwhile, are no problem")
-  func emptyStoreShrinks() {
+  @Test func `an empty store, and one that shrinks meanwhile, are no problem`() {
     let test = TestStore()
     #expect(estimate(test.store, samples: 100).total == SpaceEstimate.Share())
     for number in 0..<50 { test.put("k\(number)", "v") }

@@ -22,8 +22,7 @@ private func request(_ change: (inout RangeRequest) -> Void = { _ in }) -> Range
 
 private func keys(_ response: RangeResponse) -> [String] { response.kvs.map { String(utf8: $0.key) } }
 
-@Test("a limit cuts the answer but not the count")
-func limitCutsAnswer() throws {
+@Test func `a limit cuts the answer but not the count`() throws {
   let test = filled()
   let page = try test.range(request { $0.limit = 2 })
   #expect(keys(page) == ["k1", "k2"] && page.more && page.count == 3)
@@ -33,8 +32,7 @@ func limitCutsAnswer() throws {
   #expect(keys(past) == ["k1"] && past.more && past.count == 2 && past.header?.revision == 5)
 }
 
-@Test("a page reads no more rows than it answers")
-func pageReadsNo() throws {
+@Test func `a page reads no more rows than it answers`() throws {
   let test = TestStore()
   for number in 0..<500 { test.put("k\(number)", "v") }
   let page = try test.store.plan(request { $0.limit = 10 })
@@ -43,8 +41,7 @@ func pageReadsNo() throws {
   #expect(last.hits.count == 10 && last.count == 500 && last.more)
 }
 
-@Test("reads name a revision; too old and future ones are refused")
-func readsNameRevision() throws {
+@Test func `reads name a revision; too old and future ones are refused`() throws {
   let test = filled()
   #expect(try test.get("k1", at: 4)?.value == "c".bytes)
   #expect(try test.get("k1", at: 5)?.value == "d".bytes)
@@ -56,8 +53,7 @@ func readsNameRevision() throws {
   #expect(try test.get("k1", at: 4)?.value == "c".bytes)
 }
 
-@Test("counting and keys alone")
-func countingKeysAlone() throws {
+@Test func `counting and keys alone`() throws {
   let test = filled()
   let count = try test.range(request { ($0.countOnly, $0.limit) = (true, 1) })
   #expect(count.kvs.isEmpty && count.count == 3 && !count.more)
@@ -67,8 +63,7 @@ func countingKeysAlone() throws {
   #expect(blank.kvs.map(\.modRevision) == [5, 3, 4])
 }
 
-@Test("filters are inclusive, come after the count and before the limit")
-func filtersInclusiveCome() throws {
+@Test func `filters are inclusive, come after the count and before the limit`() throws {
   let test = filled()
   let new = try test.range(request { $0.minModRevision = 4 })
   #expect(keys(new) == ["k1", "k3"] && new.count == 3 && !new.more)
@@ -79,16 +74,14 @@ func filtersInclusiveCome() throws {
   #expect(keys(cut) == ["k1"] && cut.more && cut.count == 3)
 }
 
-@Test(
-  "ranges are sorted by what the request names",
-  arguments: [
-    (RangeRequest.SortTarget.key, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
-    (.version, ["k2", "k3", "k1"], ["k1", "k2", "k3"]),
-    (.create, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
-    (.mod, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
-    (.value, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
-  ])
-func rangesSortedRequest(
+@Test(arguments: [
+  (RangeRequest.SortTarget.key, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
+  (.version, ["k2", "k3", "k1"], ["k1", "k2", "k3"]),
+  (.create, ["k1", "k2", "k3"], ["k3", "k2", "k1"]),
+  (.mod, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
+  (.value, ["k2", "k3", "k1"], ["k1", "k3", "k2"]),
+])
+func `ranges are sorted by what the request names`(
   target: RangeRequest.SortTarget, ascending: [String], descending: [String]
 ) throws {
   let test = filled()
@@ -101,8 +94,7 @@ func rangesSortedRequest(
   #expect(keys(past) == ["k2"] && past.more && past.count == 2)
 }
 
-@Test("without an order the limit comes before the sorting")
-func withoutOrderLimit() throws {
+@Test func `without an order the limit comes before the sorting`() throws {
   // As etcd 3.4.23 replies: the first three keys by name, sorted by value, cut to two.
   let test = filled()
   test.put("k4", "0")
@@ -110,8 +102,7 @@ func withoutOrderLimit() throws {
   #expect(keys(page) == ["k2", "k3"] && page.more && page.count == 4)
 }
 
-@Test("unknown sort orders and targets are ignored")
-func unknownSortOrders() throws {
+@Test func `unknown sort orders and targets are ignored`() throws {
   let test = filled()
   #expect(keys(try test.range(request { $0.sortOrder = .init(rawValue: 9) })) == ["k1", "k2", "k3"])
   #expect(
@@ -119,8 +110,7 @@ func unknownSortOrders() throws {
       == ["k1", "k2", "k3"])
 }
 
-@Test("random ranges agree with filtering everything by hand")
-func randomRangesAgree() throws {
+@Test func `random ranges agree with filtering everything by hand`() throws {
   var random = SeededRandom(seed: 42)
   let test = TestStore()
   for step in 0..<600 {
@@ -169,8 +159,7 @@ private func sliced(
   return output.bytes
 }
 
-@Test("a range in slices gives what it would have given at once, whatever happens meanwhile")
-func rangeSlicesGives() throws {
+@Test func `a range in slices gives what it would have given at once, whatever happens meanwhile`() throws {
   var random = SeededRandom(seed: 9)
   let test = TestStore()
   for step in 0..<700 {
@@ -202,8 +191,7 @@ func rangeSlicesGives() throws {
   }
 }
 
-@Test("a compaction waits for a range in slices")
-func compactionWaitsRange() throws {
+@Test func `a compaction waits for a range in slices`() throws {
   let test = TestStore()
   for number in 0..<200 { test.put("k\(number)", "v") }
   let asked = request { $0.revision = 150 }
@@ -222,8 +210,7 @@ func compactionWaitsRange() throws {
   #expect(test.store.pinCount == 0 && test.store.compactSlice() == .working)
 }
 
-@Test("a range in slices ends as compacted when the compaction waits no longer")
-func rangeSlicesEnds() throws {
+@Test func `a range in slices ends as compacted when the compaction waits no longer`() throws {
   let test = TestStore()
   for number in 0..<200 { test.put("k\(number)", "v") }
   let work = try RangeComputation(
@@ -236,8 +223,7 @@ func rangeSlicesEnds() throws {
   #expect(refusal { () throws(RPCStatus) in _ = try work.measure(rows: 7) } == .compacted)
 }
 
-@Test("a compaction at the revision of a range, or before it, does not wait")
-func compactionRevisionRange() throws {
+@Test func `a compaction at the revision of a range, or before it, does not wait`() throws {
   let test = TestStore()
   for number in 0..<200 { test.put("k\(number)", "v") }
   let work = try RangeComputation(
@@ -251,8 +237,7 @@ func compactionRevisionRange() throws {
   #expect(try RangeResponse(decoding: output.bytes).kvs.count == 179)
 }
 
-@Test("a range of more bytes than a slice is not answered at once")
-func rangeMoreBytes() throws {
+@Test func `a range of more bytes than a slice is not answered at once`() throws {
   let test = TestStore()
   for number in 0..<10 { test.put("k\(number)", String(repeating: "v", count: 1_000)) }
   var output = ByteWriter()
@@ -265,8 +250,7 @@ func rangeMoreBytes() throws {
       RangeRequest(key: "k1".bytes), header: header, byteLimit: 10, to: &output))
 }
 
-@Test("values that are too many to sort by are refused")
-func valuesTooMany() throws {
+@Test func `values that are too many to sort by are refused`() throws {
   let test = TestStore()
   let large = String(repeating: "v", count: 9 * 1024 * 1024)
   for number in 0..<8 { test.put("k\(number)", large) }
@@ -275,8 +259,7 @@ func valuesTooMany() throws {
   #expect(error?.code == .resourceExhausted)
 }
 
-@Test("a sliced sort gives what sorting at once gives, and keeps equal things in order")
-func slicedSortGives() {
+@Test func `a sliced sort gives what sorting at once gives, and keeps equal things in order`() {
   var random = SeededRandom(seed: 4)
   for count in [0, 1, 255, 256, 257, 1_000, 5_000] {
     let input = (0..<count).map { (random.below(50), $0) }
@@ -287,8 +270,7 @@ func slicedSortGives() {
   }
 }
 
-@Test("a range is large when it reads many rows")
-func rangeLargeReads() {
+@Test func `a range is large when it reads many rows`() {
   let test = TestStore()
   for number in 0...Limits.Range.sliceRows { test.put("k\(number)", "v") }
   #expect(test.store.isLarge(request()))

@@ -6,16 +6,14 @@ import Wire
 
 @testable import StateMachine
 
-@Test("an empty store is at revision 1 and its first write makes 2")
-func emptyStoreRevision() throws {
+@Test func `an empty store is at revision 1 and its first write makes 2`() throws {
   let test = TestStore()
   #expect(test.store.currentRevision == 1 && test.store.compactRevision == -1)
   #expect(try test.range(RangeRequest(key: "a".bytes)).header?.revision == 1)
   #expect(test.put("a", "1") == 2)
 }
 
-@Test("a put keeps the created revision and counts the version until the key is deleted")
-func putKeepsCreated() throws {
+@Test func `a put keeps the created revision and counts the version until the key is deleted`() throws {
   let test = TestStore()
   test.put("foo", "bar")
   test.put("foo", "bar2")
@@ -31,8 +29,7 @@ func putKeepsCreated() throws {
   #expect(test.store.keyCount == 1)
 }
 
-@Test("rows have the bytes that etcd writes")
-func rowsBytesEtcd() {
+@Test func `rows have the bytes that etcd writes`() {
   let test = TestStore()
   test.put("foo", "bar")
   test.delete("foo")
@@ -49,8 +46,7 @@ func rowsBytesEtcd() {
     ])
 }
 
-@Test("a deletion of a range makes one revision and counts what it deleted")
-func deletionRangeMakes() throws {
+@Test func `a deletion of a range makes one revision and counts what it deleted`() throws {
   let test = TestStore()
   for key in ["a", "b", "c", "d"] { test.put(key, key) }
   test.changes = []
@@ -65,8 +61,7 @@ func deletionRangeMakes() throws {
   #expect(test.store.currentRevision == 7 && test.store.keyCount == 0)
 }
 
-@Test("changes carry what watchers are sent")
-func changesCarryWatchers() throws {
+@Test func `changes carry what watchers are sent`() throws {
   let test = TestStore()
   test.put("a", "1")
   test.put("a", "2")
@@ -88,8 +83,7 @@ func changesCarryWatchers() throws {
   #expect(again.map(\.revision) == test.changes.map(\.revision))
 }
 
-@Test("the previous record is the one just before a change, as long as it is there")
-func previousRecordJust() throws {
+@Test func `the previous record is the one just before a change, as long as it is there`() throws {
   let test = TestStore()
   test.put("a", "1")
   test.put("a", "2")
@@ -108,8 +102,7 @@ func previousRecordJust() throws {
   #expect(try previous(4) == "2".bytes)
 }
 
-@Test("a put returns the previous pair and keeps value or lease where asked")
-func putReturnsPrevious() throws {
+@Test func `a put returns the previous pair and keeps value or lease where asked`() throws {
   let test = TestStore()
   test.leases.known = [7]
   test.put("a", "1", lease: 7)
@@ -134,8 +127,7 @@ func putReturnsPrevious() throws {
   #expect(test.store.currentRevision == 4)
 }
 
-@Test("leases follow the newest record of a key, through a restart too")
-func leasesFollowNewest() {
+@Test func `leases follow the newest record of a key, through a restart too`() {
   let test = TestStore()
   test.leases.known = [7, 8]
   test.put("a", "1", lease: 7)
@@ -152,8 +144,7 @@ func leasesFollowNewest() {
   #expect(test.leases.attached == expected)
 }
 
-@Test("the end of a lease deletes its keys in order in one revision")
-func endLeaseDeletes() {
+@Test func `the end of a lease deletes its keys in order in one revision`() {
   let test = TestStore()
   test.leases.known = [7]
   for key in ["c", "a", "b"] { test.put(key, "1", lease: 7) }
@@ -166,8 +157,7 @@ func endLeaseDeletes() {
   #expect(test.store.delete(keys: [Key("a")], into: &test.changes) == 5)
 }
 
-@Test("a restart finds the same keys, revisions and versions")
-func restartFindsSame() throws {
+@Test func `a restart finds the same keys, revisions and versions`() throws {
   let test = TestStore()
   for step in 0..<50 { test.put("key\(step % 7)", "\(step)") }
   test.delete("key3")
@@ -179,8 +169,7 @@ func restartFindsSame() throws {
   #expect(test.put("key0", "x") == 53)
 }
 
-@Test("counters tell puts, deletes, ranges and transactions apart")
-func countersTellPuts() throws {
+@Test func `counters tell puts, deletes, ranges and transactions apart`() throws {
   let test = TestStore()
   test.put("a", "1")
   test.delete("a")

@@ -30,8 +30,7 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
 }
 
 @Suite struct TxnCostTests {
-  @Test("comparisons of very many keys are refused, those that end early are not")
-  func comparisonsVeryMany() throws {
+  @Test func `comparisons of very many keys are refused, those that end early are not`() throws {
     let store = filled(30_000).store
     let holds = compareAll(.version, .equal, 1)
     let endsEarly = compareAll(.version, .equal, 0)
@@ -48,8 +47,7 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
         == .requestTooLarge)
   }
 
-  @Test("a reply that would be too large is refused before anything is written")
-  func replyWouldToo() throws {
+  @Test func `a reply that would be too large is refused before anything is written`() throws {
     let large = filled(50, valueBytes: 1_000_000).store
     let rows = RequestOp(request: .requestPut(PutRequest(key: "x".bytes)))
     let fits = TxnRequest(success: [rows, range()])
@@ -64,8 +62,7 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
     try large.checkReply(of: delete, requestBytes: 1_572_864)
   }
 
-  @Test("what is written does not depend on the reply, which may turn out too large")
-  func writtenNotDepend() throws {
+  @Test func `what is written does not depend on the reply, which may turn out too large`() throws {
     let test = filled(10, valueBytes: 1_000)
     let other = filled(10, valueBytes: 1_000)
     let request = TxnRequest(success: [
@@ -88,8 +85,7 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
     #expect(result.deleted == 5 && result.previous.isEmpty && result.previousBytes > 2_000)
   }
 
-  @Test("a transaction that reads is answered in slices as it would be at once")
-  func transactionReadsAnswered() throws {
+  @Test func `a transaction that reads is answered in slices as it would be at once`() throws {
     let test = filled(300, valueBytes: 50)
     test.delete("k1000007")
     let small = RequestOp(request: .requestRange(RangeRequest(key: "k1000003".bytes)))

@@ -23,8 +23,7 @@ private func filled() -> TestStore {
   return test
 }
 
-@Test("comparisons look at version, revisions, value and lease")
-func comparisonsLookVersion() {
+@Test func `comparisons look at version, revisions, value and lease`() {
   let store = filled().store
   #expect(store.holds(compare("a", .version, .equal, .version(2))))
   #expect(store.holds(compare("a", .create, .less, .createRevision(3))))
@@ -39,8 +38,7 @@ func comparisonsLookVersion() {
   #expect(!store.holds(compare("a", .version, .equal, .modRevision(2))))
 }
 
-@Test("a missing key compares as zeros, but never by value")
-func missingKeyCompares() {
+@Test func `a missing key compares as zeros, but never by value`() {
   let store = filled().store
   #expect(store.holds(compare("x", .version, .equal, .version(0))))
   #expect(store.holds(compare("x", .mod, .less, .modRevision(1))))
@@ -48,8 +46,7 @@ func missingKeyCompares() {
   #expect(!store.holds(compare("x", .value, .notEqual, .value("1".bytes))))
 }
 
-@Test("a comparison of a range holds when every key does")
-func comparisonRangeHolds() {
+@Test func `a comparison of a range holds when every key does`() {
   let store = filled().store
   #expect(store.holds(compare("a", .create, .greater, .createRevision(1), end: "z".bytes)))
   #expect(!store.holds(compare("a", .version, .equal, .version(2), end: "z".bytes)))
@@ -57,8 +54,7 @@ func comparisonRangeHolds() {
   #expect(!store.holds(compare("x", .value, .equal, .value([]), end: [0])))
 }
 
-@Test("writes of a transaction share a revision and later operations see them")
-func writesTransactionShare() throws {
+@Test func `writes of a transaction share a revision and later operations see them`() throws {
   let test = filled()
   test.changes = []
   let response = try test.txn(
@@ -85,15 +81,13 @@ func writesTransactionShare() throws {
   #expect(rest.kvs.map(\.key) == ["c".bytes] && rest.count == 1)
 }
 
-@Test("a transaction without changes makes no revision")
-func transactionWithoutChanges() throws {
+@Test func `a transaction without changes makes no revision`() throws {
   let test = filled()
   let response = try test.txn(TxnRequest(success: [op(get: "a"), op(delete: "missing")]))
   #expect(response.header?.revision == 4 && test.store.currentRevision == 4)
 }
 
-@Test("nested branches are chosen before anything is written")
-func nestedBranchesChosen() throws {
+@Test func `nested branches are chosen before anything is written`() throws {
   let test = filled()
   let inner = TxnRequest(
     compare: [compare("n", .version, .equal, .version(0))], success: [op(put: "m", "then")],
@@ -108,8 +102,7 @@ func nestedBranchesChosen() throws {
   #expect(test.store.currentRevision == 5)
 }
 
-@Test("what may fail is checked on the chosen way before anything is applied")
-func mayFailChecked() throws {
+@Test func `what may fail is checked on the chosen way before anything is applied`() throws {
   let test = filled()
   let hash = try test.hash()
   func refused(_ operations: [RequestOp]) -> RPCStatus? {
@@ -133,8 +126,7 @@ func mayFailChecked() throws {
   try test.txn(TxnRequest(success: [put], failure: [op(get: "a", at: 1000)]))
 }
 
-@Test("in a mixed cluster a failing range on the top level does not stop the writes")
-func mixedClusterFailing() throws {
+@Test func `in a mixed cluster a failing range on the top level does not stop the writes`() throws {
   let rules = TxnRules(skipsTopLevelRanges: true, needsReply: true)
   let test = filled()
   let request = TxnRequest(success: [op(put: "x", "1"), op(get: "a", at: 1000)])
@@ -149,8 +141,7 @@ func mixedClusterFailing() throws {
       == .futureRevision)
 }
 
-@Test("whether ranges are run for an answer does not change the state")
-func whetherRangesRun() throws {
+@Test func `whether ranges are run for an answer does not change the state`() throws {
   let request = TxnRequest(success: [op(put: "x", "1"), op(get: "a"), op(delete: "b")])
   let asked = filled()
   let unasked = filled()
@@ -162,8 +153,7 @@ func whetherRangesRun() throws {
   #expect(asked.changes.map(\.record) == unasked.changes.map(\.record))
 }
 
-@Test("a deletion from a key on and a put behind it may share a transaction")
-func deletionKeyPut() throws {
+@Test func `a deletion from a key on and a put behind it may share a transaction`() throws {
   // As etcd 3.4.23 replies: deleted 2, then the key is created again at the same revision.
   let test = filled()
   let request = TxnRequest(success: [op(delete: "a", [0]), op(put: "b", "x")])
@@ -176,8 +166,7 @@ func deletionKeyPut() throws {
   #expect(try test.get("b")?.version == 1)
 }
 
-@Test("read-only transactions are told from writing ones")
-func readOnlyTransactions() {
+@Test func `read-only transactions are told from writing ones`() {
   #expect(TxnRequest(success: [op(get: "a")]).isReadOnly)
   #expect(TxnRequest().isReadOnly && TxnRequest().isSerializable)
   #expect(!TxnRequest(success: [op(get: "a")], failure: [op(put: "a", "")]).isReadOnly)
@@ -193,8 +182,7 @@ private func refused(_ request: TxnRequest, limit: Int = 128) -> RPCStatus? {
   refusal { () throws(RPCStatus) in try RequestChecks.check(request, operationLimit: limit) }
 }
 
-@Test("requests that break a rule by themselves are refused")
-func requestsBreakRule() {
+@Test func `requests that break a rule by themselves are refused`() {
   #expect(
     refusal { () throws(RPCStatus) in try RequestChecks.check(RangeRequest()) } == .keyNotProvided)
   #expect(
@@ -212,8 +200,7 @@ func requestsBreakRule() {
   #expect(refused(TxnRequest(success: [op(put: "", "1")])) == .keyNotProvided)
 }
 
-@Test("a transaction has at most so many operations, nested ones what is left over")
-func transactionMostMany() {
+@Test func `a transaction has at most so many operations, nested ones what is left over`() {
   func puts(_ count: Int) -> [RequestOp] { (0..<count).map { op(put: "k\($0)", "") } }
   #expect(refused(TxnRequest(success: puts(128))) == nil)
   #expect(refused(TxnRequest(success: puts(129))) == .tooManyOperations)
@@ -225,8 +212,7 @@ func transactionMostMany() {
   #expect(refused(TxnRequest(success: [op(txn: TxnRequest(success: puts(128)))])) == .tooManyOperations)
 }
 
-@Test("a key may be written once on each way")
-func keyMayWritten() {
+@Test func `a key may be written once on each way`() {
   #expect(refused(TxnRequest(success: [op(put: "a", "1"), op(put: "a", "2")])) == .duplicateKey)
   #expect(refused(TxnRequest(success: [op(put: "b", "1"), op(delete: "a", "c".bytes)])) == .duplicateKey)
   #expect(refused(TxnRequest(success: [op(put: "c", "1"), op(delete: "a", "c".bytes)])) == nil)

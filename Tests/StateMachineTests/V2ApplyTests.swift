@@ -30,8 +30,7 @@ import Wire
     }
   }
 
-  @Test("put chooses its action by its conditions")
-  func putChoosesAction() {
+  @Test func `put chooses its action by its conditions`() {
     #expect(put("/1/a", "x", exists: true) == "100")
     #expect(put("/1/a", "x", exists: false) == "create")
     #expect(put("/1/a", "x", exists: false) == "105")
@@ -42,8 +41,7 @@ import Wire
     #expect(put("/1/a", "z") == "set")
   }
 
-  @Test("the other methods are applied")
-  func otherMethodsApplied() {
+  @Test func `the other methods are applied`() {
     #expect(membership.applyToTree(V2Request(method: "FOO")) == .unknownMethod)
     guard case .event(let made) = membership.applyToTree(V2Request(method: "POST", path: "/1/q", val: "v")),
       case .event(let read) = membership.applyToTree(V2Request(method: "QGET", path: made.node.key)),
@@ -62,8 +60,7 @@ import Wire
     #expect(!store.hasExpiringKeys)
   }
 
-  @Test("a member publishes itself and the version is set through v2 paths")
-  func memberPublishesItself() throws {
+  @Test func `a member publishes itself and the version is set through v2 paths`() throws {
     let id = MemberID(0xef68_2e59_c713_f921)
     membership.add(MemberRecord(id: id, peerURLs: ["http://127.0.0.1:42192"]))
     let attributes = #"{"name":"m2","clientURLs":["http://127.0.0.1:42172"]}"#
@@ -87,8 +84,7 @@ import Wire
     #expect(store.index == 3)
   }
 
-  @Test("unknown members and unreadable values change nothing")
-  func unknownMembersUnreadable() throws {
+  @Test func `unknown members and unreadable values change nothing`() throws {
     let before = store.save()
     #expect(put("/0/members/77/attributes", #"{"name":"x"}"#) == "done")
     #expect(put("/0/members/77/attributes", "nonsense") == "done")
@@ -98,8 +94,7 @@ import Wire
     #expect(put("/0/members/12345678901234567/attributes", "a key") == "107")
   }
 
-  @Test("what would not be read at the next start is refused, whoever proposed it")
-  func wouldNotRead() throws {
+  @Test func `what would not be read at the next start is refused, whoever proposed it`() throws {
     let before = store.save()
     for path in ["/0/members/x", "/0/version/x", "/0/members/77/raftAttributes", "/1/../0/x"] {
       #expect(put(path, "x") == "107")

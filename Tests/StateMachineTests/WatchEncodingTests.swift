@@ -32,8 +32,7 @@ import Wire
 
   private let header = ResponseHeader(clusterID: 5, memberID: 6, revision: 1, raftTerm: 7)
 
-  @Test("events encode as the message would")
-  func eventsEncodeMessage() throws {
+  @Test func `events encode as the message would`() throws {
     let records = [record("a", 3, revision: 9), record("b", 300, revision: 9)]
     let output = output(records)
     let before = record("b", 1, revision: 4)
@@ -55,8 +54,7 @@ import Wire
     }
   }
 
-  @Test("deletes, progress and compaction have their forms")
-  func deletesProgressCompaction() throws {
+  @Test func `deletes, progress and compaction have their forms`() throws {
     let gone = KeyValue(key: "a".bytes, modRevision: 9)
     let deletes = output([gone], isDelete: true)
     func response(_ output: WatchOutput, _ kind: WatchDelivery.Kind, id: Int64) throws -> WatchResponse {
@@ -70,8 +68,7 @@ import Wire
     #expect(compacted.canceled && compacted.compactRevision == 77)
   }
 
-  @Test("fragments stay below the limit and never cut an event")
-  func fragmentsStayBelow() throws {
+  @Test func `fragments stay below the limit and never cut an event`() throws {
     let records = [10, 500, 10, 10, 90, 40, 10].map { record("k", $0, revision: 9) }
     let output = output(records)
     let encoding = WatchEncoding(delivery(output, .events, .fragment), of: output, header: header)

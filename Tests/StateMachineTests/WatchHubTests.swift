@@ -6,8 +6,7 @@ import Testing
 @Suite struct WatchHubTests {
   private let start = Instant(nanoseconds: 0)
 
-  @Test("watch IDs count from zero and requested ones are honoured")
-  func watchIdsCount() throws {
+  @Test func `watch IDs count from zero and requested ones are honoured`() throws {
     let world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     func create(_ id: Int64 = 0) throws -> Int64 {
@@ -23,8 +22,7 @@ import Testing
     #expect(try create(1) == 1)
   }
 
-  @Test("a stream of many watchers closes in slices and hears nothing more")
-  func streamManyWatchers() throws {
+  @Test func `a stream of many watchers closes in slices and hears nothing more`() throws {
     var world = WatchWorld()
     world.hub.slice.removals = 4
     let crowded = world.hub.openStream(now: start)
@@ -51,8 +49,7 @@ import Testing
     #expect(world.hub.openStream(now: start).index == crowded.index)
   }
 
-  @Test("empty and reversed ranges are refused")
-  func emptyReversedRanges() {
+  @Test func `empty and reversed ranges are refused`() {
     let world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     for end in ["a", "b"] {
@@ -67,8 +64,7 @@ import Testing
     #expect(world.hub.counters.watchers == 0)
   }
 
-  @Test("an empty key with zero end watches everything")
-  func emptyKeyZero() throws {
+  @Test func `an empty key with zero end watches everything`() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: [], rangeEnd: [0], startRevision: 0)
@@ -76,8 +72,7 @@ import Testing
     #expect(world.received["0/0"]?.map(\.sub) == [0, 1, 2])
   }
 
-  @Test("a change for many watchers is told to the first at once and to all once")
-  func changeManyWatchers() throws {
+  @Test func `a change for many watchers is told to the first at once and to all once`() throws {
     var world = WatchWorld()
     world.hub.slice.fanOut = 3
     let stream = world.hub.openStream(now: start)
@@ -94,8 +89,7 @@ import Testing
     for revisions in world.received.values { #expect(revisions.map(\.main) == [2, 2, 3, 4]) }
   }
 
-  @Test("a watch in the past replays history and goes on without gap")
-  func watchPastReplays() throws {
+  @Test func `a watch in the past replays history and goes on without gap`() throws {
     var world = WatchWorld()
     for _ in 0..<5 { world.put("a") }
     let stream = world.hub.openStream(now: start)
@@ -110,8 +104,7 @@ import Testing
     #expect(world.hub.counters.events == 6 && world.hub.counters.pendingEvents == 6)
   }
 
-  @Test("a watch of the future sees nothing earlier, not even after a restore")
-  func watchFutureSees() throws {
+  @Test func `a watch of the future sees nothing earlier, not even after a restore`() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 6)
@@ -124,8 +117,7 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [6, 7])
   }
 
-  @Test("after a restore a synced watcher gets what it missed and nothing twice")
-  func restoreSyncedWatcher() throws {
+  @Test func `after a restore a synced watcher gets what it missed and nothing twice`() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0)
@@ -138,8 +130,7 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 5])
   }
 
-  @Test("a compacted start is cancelled with the compact revision and revision zero")
-  func compactedStartCancelled() throws {
+  @Test func `a compacted start is cancelled with the compact revision and revision zero`() throws {
     var world = WatchWorld()
     for _ in 0..<5 { world.put("a") }
     world.hub.compacted(to: 4)
@@ -155,8 +146,7 @@ import Testing
     #expect(!world.hub.cancel(0, on: stream))
   }
 
-  @Test("a compaction overtaking a watcher that is behind cancels it")
-  func compactionOvertakingWatcher() throws {
+  @Test func `a compaction overtaking a watcher that is behind cancels it`() throws {
     var world = WatchWorld()
     world.hub.slice.rows = 2
     for _ in 0..<10 { world.put("a") }
@@ -170,8 +160,7 @@ import Testing
     #expect(world.cancelledAt["0/0"] == 8)
   }
 
-  @Test("all changes of a revision come together even in small slices")
-  func allChangesRevision() throws {
+  @Test func `all changes of a revision come together even in small slices`() throws {
     var world = WatchWorld()
     world.hub.slice.rows = 1
     for _ in 0..<3 { world.put("a", "b", "c") }
@@ -186,8 +175,7 @@ import Testing
     #expect(world.received["0/0"]?.count == 9)
   }
 
-  @Test("filters hold back puts or deletes")
-  func filtersHoldBack() throws {
+  @Test func `filters hold back puts or deletes`() throws {
     var world = WatchWorld()
     let stream = world.hub.openStream(now: start)
     for options in [WatchOptions.noPuts, .noDeletes, [.noPuts, .noDeletes]] {
@@ -200,8 +188,7 @@ import Testing
     #expect(world.received["0/2"] == nil)
   }
 
-  @Test("a full stream is not queued for and holds up nobody else")
-  func fullStreamNot() throws {
+  @Test func `a full stream is not queued for and holds up nobody else`() throws {
     var world = WatchWorld()
     let slow = world.hub.openStream(now: start)
     let quick = world.hub.openStream(now: start)
@@ -218,8 +205,7 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 4, 5])
   }
 
-  @Test("a stream that fills in the middle of a replay stops there")
-  func streamFillsMiddle() throws {
+  @Test func `a stream that fills in the middle of a replay stops there`() throws {
     var world = WatchWorld()
     world.hub.slice.rows = 2
     for _ in 0..<6 { world.put("a") }
@@ -234,8 +220,7 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 4, 5, 6, 7])
   }
 
-  @Test("many watchers behind are served by one scan")
-  func manyWatchersBehind() throws {
+  @Test func `many watchers behind are served by one scan`() throws {
     var world = WatchWorld()
     for _ in 0..<100 { world.put("a") }
     let stream = world.hub.openStream(now: start)
@@ -248,8 +233,7 @@ import Testing
     #expect(world.received.values.allSatisfy { $0.count == 100 })
   }
 
-  @Test("a progress request waits for watchers that are behind")
-  func progressRequestWaits() throws {
+  @Test func `a progress request waits for watchers that are behind`() throws {
     var world = WatchWorld()
     for _ in 0..<3 { world.put("a") }
     let stream = world.hub.openStream(now: start)
@@ -268,8 +252,7 @@ import Testing
     #expect(world.output.isEmpty, "no progress speaks for a watcher of the future")
   }
 
-  @Test("progress is reported to quiet synced watchers once per interval")
-  func progressReportedQuiet() throws {
+  @Test func `progress is reported to quiet synced watchers once per interval`() throws {
     var world = WatchWorld(interval: .seconds(10))
     let stream = world.hub.openStream(now: start)
     for options in [WatchOptions.progressNotify, [], .progressNotify] {

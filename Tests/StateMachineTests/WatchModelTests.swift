@@ -242,16 +242,14 @@ private struct ModelRun {
 }
 
 @Suite struct WatchModelTests {
-  @Test(
-    "every watcher gets its events once in order through pauses, compactions and restores", arguments: 1...60)
-  func everyWatcherGets(seed: Int) {
+  @Test(arguments: 1...60)
+  func `every watcher gets its events once in order through pauses, compactions and restores`(seed: Int) {
     var run = ModelRun(seed: UInt64(seed))
     for _ in 0..<400 { run.step() }
     run.finish()
   }
 
-  @Test("the index answers as a list does")
-  func indexAnswersList() {
+  @Test func `the index answers as a list does`() {
     var random = SeededRandom(seed: 5)
     var index = WatchIndex(seed: 9)
     var model: [Int32: (key: Bytes, end: Bytes?, isOnward: Bool, entry: Int32)] = [:]

@@ -7,8 +7,9 @@ import Testing
 @testable import Storage
 
 struct BackendCommitTests {
-  @Test("a killed process finds what was committed, together with its consistent index, and nothing else")
-  func killKeepsCommits() throws {
+  @Test func `a killed process finds what was committed, together with its consistent index, and nothing else`()
+    throws
+  {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     store.appendRow(Revision(main: 2), isTombstone: false, record: "one".bytes)
@@ -29,8 +30,7 @@ struct BackendCommitTests {
     #expect(try openStore(folder.file("db")).consistentIndex == 8)
   }
 
-  @Test("rows stay readable while they move from the batch to the file")
-  func readableThroughout() throws {
+  @Test func `rows stay readable while they move from the batch to the file`() throws {
     let folder = TemporaryFolder()
     let box = Mailbox<Int>()
     let store = try openStore(folder.file("db")) { box.post(1) }
@@ -49,8 +49,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("a second seal is refused while a commit is under way, and the batch goes on gathering")
-  func oneCommitAtATime() throws {
+  @Test func `a second seal is refused while a commit is under way, and the batch goes on gathering`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     store.put(.cluster, "a".bytes, "1".bytes)
@@ -63,8 +62,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("a frozen view keeps what it saw, read on another thread after later writes")
-  func frozenViewStays() throws {
+  @Test func `a frozen view keeps what it saw, read on another thread after later writes`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     store.appendRow(Revision(main: 2), isTombstone: false, record: "old".bytes)
@@ -80,8 +78,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("a view continues behind a given key, there or not")
-  func viewContinues() throws {
+  @Test func `a view continues behind a given key, there or not`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     let plain = MemoryBackend()
@@ -105,8 +102,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("the store's file is private to its owner and held against a second opener")
-  func privateAndLocked() throws {
+  @Test func `the store's file is private to its owner and held against a second opener`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     let attributes = try FileManager.default.attributesOfItem(atPath: folder.file("db"))
@@ -117,8 +113,7 @@ struct BackendCommitTests {
     store.close()
   }
 
-  @Test("a file of neither format is refused and left alone")
-  func foreignFile() throws {
+  @Test func `a file of neither format is refused and left alone`() throws {
     let folder = TemporaryFolder()
     let bytes = Bytes(repeating: 0x41, count: 9000)
     let path = folder.write(bytes, "db")
@@ -126,8 +121,7 @@ struct BackendCommitTests {
     #expect(FileManager.default.contents(atPath: path) == Data(bytes))
   }
 
-  @Test("the store in memory forgets in a crash what was not committed")
-  func memoryForgets() {
+  @Test func `the store in memory forgets in a crash what was not committed`() {
     let store = MemoryStore(commits: .onDemand)
     store.appendRow(Revision(main: 2), isTombstone: false, record: "a".bytes)
     store.put(.lease, "l".bytes, "1".bytes)

@@ -7,8 +7,7 @@ import Testing
 
 /// Processes that are killed. Each test runs its body in a child process.
 struct BackendCrashTests {
-  @Test("a member whose commit fails ends with a text that says why")
-  func failedCommitEnds() async throws {
+  @Test func `a member whose commit fails ends with a text that says why`() async throws {
     let result = await #expect(
       processExitsWith: .signal(SIGABRT), observing: [\.standardErrorContent]
     ) {
@@ -24,8 +23,10 @@ struct BackendCrashTests {
     #expect(text.contains("the store could not be made durable"), "\(text)")
   }
 
-  @Test("killed in the middle of writes, commits and defragmentations, a member finds whole transactions only")
-  func killed() async throws {
+  @Test
+  func `killed in the middle of writes, commits and defragmentations, a member finds whole transactions only`()
+    async throws
+  {
     let folder = TemporaryFolder()
     for round in 0..<5 {
       let path = folder.file("db")

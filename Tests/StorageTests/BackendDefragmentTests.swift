@@ -5,8 +5,7 @@ import Testing
 @testable import Storage
 
 struct BackendDefragmentTests {
-  @Test("defragmenting shrinks the file while writes and commits go on, and loses none of them")
-  func shrinksUnderWrites() throws {
+  @Test func `defragmenting shrinks the file while writes and commits go on, and loses none of them`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     for main in 1...20_000 {
@@ -47,8 +46,10 @@ struct BackendDefragmentTests {
     again.close()
   }
 
-  @Test("defragmenting again and again keeps the content, and closing in the middle leaves the store whole")
-  func againAndAgain() throws {
+  @Test
+  func `defragmenting again and again keeps the content, and closing in the middle leaves the store whole`()
+    throws
+  {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     store.put(.authUsers, Bytes(repeating: 0x75, count: 900), "long".bytes)
@@ -68,8 +69,7 @@ struct BackendDefragmentTests {
     again.close()
   }
 
-  @Test("what a crash left beside the store is removed at the next start")
-  func leftovers() throws {
+  @Test func `what a crash left beside the store is removed at the next start`() throws {
     let folder = TemporaryFolder()
     for name in ["db.defrag", "db.defrag-lock", "db.import", "db.import-lock"] { _ = folder.write([1], name) }
     let store = try openStore(folder.file("db"))

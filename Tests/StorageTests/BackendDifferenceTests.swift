@@ -7,9 +7,8 @@ import Testing
 /// Compares the durable backend with the one in memory. After any order of writes, commits and reads, both must have
 /// the same content.
 struct BackendDifferenceTests {
-  @Test(
-    "the durable backend answers as the plain one, across commits and reopening", arguments: [1, 2, 3, 4, 5, 6])
-  func answersAlike(seed: UInt64) throws {
+  @Test(arguments: [1, 2, 3, 4, 5, 6])
+  func `the durable backend answers as the plain one, across commits and reopening`(seed: UInt64) throws {
     let folder = TemporaryFolder()
     let path = folder.file("db")
     var random = SeededRandom(seed: seed)

@@ -6,8 +6,7 @@ import Testing
 @testable import Storage
 
 struct BackendFaultTests {
-  @Test("a commit to a full disk is reported, and earlier commits stay")
-  func fullDisk() throws {
+  @Test func `a commit to a full disk is reported, and earlier commits stay`() throws {
     let folder = TemporaryFolder()
     let path = folder.file("db")
     var reports: [CommitThread.Report] = []
@@ -34,8 +33,7 @@ struct BackendFaultTests {
     store.close()
   }
 
-  @Test("a defragmentation that cannot be made leaves the store as it is")
-  func noDefragmentation() throws {
+  @Test func `a defragmentation that cannot be made leaves the store as it is`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     store.appendRow(Revision(main: 2), isTombstone: false, record: "a".bytes)
@@ -58,8 +56,9 @@ struct BackendFaultTests {
     again.close()
   }
 
-  @Test("a store that is open in this process cannot be opened again, and is not harmed by the attempt")
-  func secondOpening() throws {
+  @Test func `a store that is open in this process cannot be opened again, and is not harmed by the attempt`()
+    throws
+  {
     let folder = TemporaryFolder()
     let path = folder.file("db")
     let store = try openStore(path)
@@ -72,8 +71,7 @@ struct BackendFaultTests {
     store.close()
   }
 
-  @Test("a foreign store in LMDB's format is refused")
-  func foreignTables() throws {
+  @Test func `a foreign store in LMDB's format is refused`() throws {
     let folder = TemporaryFolder()
     let path = folder.file("db")
     try openStore(path).close()

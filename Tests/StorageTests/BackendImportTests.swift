@@ -8,8 +8,7 @@ import Testing
 struct BackendImportTests {
   private let image = Bytes(GoSnapshot.bytes.dropLast(32))
 
-  @Test("a bbolt file in the store's place is taken over and kept beside")
-  func takesOver() throws {
+  @Test func `a bbolt file in the store's place is taken over and kept beside`() throws {
     let folder = TemporaryFolder()
     let path = folder.write(image, "db")
     let expected = content(of: try BoltView(BoltReader(BoltFile(copying: image))))
@@ -25,8 +24,7 @@ struct BackendImportTests {
     again.close()
   }
 
-  @Test("a takeover cut short anywhere is done again at the next start")
-  func cutShort() throws {
+  @Test func `a takeover cut short anywhere is done again at the next start`() throws {
     // After the import was started, and after the file got its second name.
     for isNamed in [false, true] {
       let folder = TemporaryFolder()
@@ -40,8 +38,7 @@ struct BackendImportTests {
     }
   }
 
-  @Test("a second takeover does not touch the file kept from the first")
-  func keepsBoth() throws {
+  @Test func `a second takeover does not touch the file kept from the first`() throws {
     let folder = TemporaryFolder()
     _ = folder.write([1, 2, 3], "db.bbolt-1")
     let store = try openStore(folder.write(image, "db"))
@@ -50,8 +47,7 @@ struct BackendImportTests {
     #expect(FileManager.default.contents(atPath: folder.file("db.bbolt-1")) == Data([1, 2, 3]))
   }
 
-  @Test("a damaged bbolt file is refused by its page, and left as it was")
-  func damaged() throws {
+  @Test func `a damaged bbolt file is refused by its page, and left as it was`() throws {
     let folder = TemporaryFolder()
     var bytes = image
     bytes[5 * 4096] = 9
@@ -63,15 +59,13 @@ struct BackendImportTests {
     #expect(FileManager.default.contents(atPath: path) == Data(bytes))
   }
 
-  @Test("an imported store that is not installed leaves nothing behind")
-  func notInstalled() throws {
+  @Test func `an imported store that is not installed leaves nothing behind`() throws {
     let folder = TemporaryFolder()
     _ = try ImportedStore(image: folder.write(image, "received"), path: folder.file("db"))
     #expect(folder.names == ["received"])
   }
 
-  @Test("an installed image replaces the store, also while a view of the old one is read")
-  func installs() throws {
+  @Test func `an installed image replaces the store, also while a view of the old one is read`() throws {
     let folder = TemporaryFolder()
     let old = try openStore(folder.file("db"))
     old.appendRow(Revision(main: 99), isTombstone: false, record: "old".bytes)

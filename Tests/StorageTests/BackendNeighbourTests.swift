@@ -6,8 +6,7 @@ import Testing
 /// When rows are read one after another, the cursor moves to the next one instead of searching. All results must be
 /// the same.
 @Suite struct BackendNeighbourTests {
-  @Test("rows read in order are those that a search finds, holes and tombstones included")
-  func rowsReadOrder() throws {
+  @Test func `rows read in order are those that a search finds, holes and tombstones included`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     var expected: [Revision: Bytes] = [:]
@@ -43,8 +42,7 @@ import Testing
     store.close()
   }
 
-  @Test("a scan goes on where it was when its visitor has read other rows")
-  func rowsReadInAScan() throws {
+  @Test func `a scan goes on where it was when its visitor has read other rows`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     for main in 1...9 as ClosedRange<Int64> {

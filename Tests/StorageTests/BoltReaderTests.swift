@@ -4,8 +4,7 @@ import Testing
 @testable import Storage
 
 struct BoltReaderTests {
-  @Test("a snapshot of the original shows its buckets and pairs")
-  func readsOriginal() throws {
+  @Test func `a snapshot of the original shows its buckets and pairs`() throws {
     let reader = try BoltReader(BoltFile(copying: GoSnapshot.bytes))
     try reader.check()
     #expect(reader.bucketNames.map { String(utf8: $0) } == Bucket.allCases.map(\.name))
@@ -19,8 +18,7 @@ struct BoltReaderTests {
     #expect(hex(tombstone ?? []) == "0a03612f32")
   }
 
-  @Test("a walk may begin behind any key, in trees with branches as well")
-  func walksBehind() throws {
+  @Test func `a walk may begin behind any key, in trees with branches as well`() throws {
     let reader = try BoltReader(BoltFile(copying: try image(of: manyRows(3_000))))
     let place = try #require(reader.bucketNames.firstIndex(of: "key".bytes))
     for main in [0, 1, 2, 57, 1_499, 2_998, 2_999, 3_000] as [Int64] {
@@ -33,8 +31,9 @@ struct BoltReaderTests {
     }
   }
 
-  @Test("the valid meta page with the greater transaction is taken, and one damaged one is lived with")
-  func choosesMeta() throws {
+  @Test func `the valid meta page with the greater transaction is taken, and one damaged one is lived with`()
+    throws
+  {
     var bytes = GoSnapshot.bytes
     #expect(try BoltReader(BoltFile(copying: bytes)).meta.transaction == 22)
     bytes[40] ^= 1
@@ -43,8 +42,7 @@ struct BoltReaderTests {
     #expect(throws: BoltError.self) { try BoltReader(BoltFile(copying: bytes)) }
   }
 
-  @Test("a cut file is refused by the pages it lacks")
-  func cutFile() {
+  @Test func `a cut file is refused by the pages it lacks`() {
     for count in [0, 1, 20, 80, 4095, 4096, 8192, 12_288, 28_671] {
       #expect(throws: BoltError.self) {
         try BoltReader(BoltFile(copying: Bytes(GoSnapshot.bytes.prefix(count))))
@@ -52,8 +50,7 @@ struct BoltReaderTests {
     }
   }
 
-  @Test("a stored list of free pages is read, and a page neither reached nor free is found")
-  func storedFreeList() throws {
+  @Test func `a stored list of free pages is read, and a page neither reached nor free is found`() throws {
     for (listed, isRight) in [([6], true), ([], false), ([6, 6], false), ([5, 6], false), ([6, 900], false)] {
       let file = BoltFile(copying: withFreeList(listed.map(UInt64.init)))
       let reader = try BoltReader(file)
@@ -61,8 +58,7 @@ struct BoltReaderTests {
     }
   }
 
-  @Test("a page reached twice is named")
-  func reachedTwice() throws {
+  @Test func `a page reached twice is named`() throws {
     let rows = try image(of: manyRows(3_000))
     let reader = try BoltReader(BoltFile(copying: rows))
     try reader.check()
@@ -76,9 +72,8 @@ struct BoltReaderTests {
     #expect(throws: BoltError.self) { try broken.check() }
   }
 
-  @Test(
-    "damage anywhere gives an error or other content, never a trap", arguments: [11, 12, 13, 14] as [UInt64])
-  func survivesDamage(seed: UInt64) throws {
+  @Test(arguments: [11, 12, 13, 14] as [UInt64])
+  func `damage anywhere gives an error or other content, never a trap`(seed: UInt64) throws {
     var random = SeededRandom(seed: seed)
     let whole = [GoSnapshot.bytes, try image(of: manyRows(900)), withFreeList([6])]
     var errors = 0
@@ -99,8 +94,10 @@ struct BoltReaderTests {
     #expect(errors > 25)
   }
 
-  @Test("numbers at their greatest give errors in the structure of every page, and never a trap elsewhere")
-  func extremes() throws {
+  @Test
+  func `numbers at their greatest give errors in the structure of every page, and never a trap elsewhere`()
+    throws
+  {
     let whole = try image(of: manyRows(900))
     func read(_ places: [Int]) throws {
       var bytes = whole

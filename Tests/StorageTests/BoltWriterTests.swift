@@ -5,18 +5,15 @@ import Testing
 @testable import Storage
 
 struct BoltWriterTests {
-  @Test(
-    "what was written is read back the same, for every size of store", arguments: [0, 1, 9, 10, 11, 300, 5_000])
-  func roundTrip(count: Int) throws {
+  @Test(arguments: [0, 1, 9, 10, 11, 300, 5_000])
+  func `what was written is read back the same, for every size of store`(count: Int) throws {
     let store = count == 0 ? MemoryBackend() : manyRows(count)
     let reader = try BoltReader(BoltFile(copying: try image(of: store)))
     #expect(content(of: try BoltView(reader)) == content(of: store.frozenView()))
   }
 
-  @Test(
-    "random pairs of every length come back, long keys and values over many pages too",
-    arguments: [21, 22, 23] as [UInt64])
-  func randomPairs(seed: UInt64) throws {
+  @Test(arguments: [21, 22, 23] as [UInt64])
+  func `random pairs of every length come back, long keys and values over many pages too`(seed: UInt64) throws {
     var random = SeededRandom(seed: seed)
     for _ in 0..<4 {
       let store = MemoryBackend()
@@ -38,8 +35,7 @@ struct BoltWriterTests {
     }
   }
 
-  @Test("the size is known before the first byte, and slices of any size give the same image")
-  func slices() throws {
+  @Test func `the size is known before the first byte, and slices of any size give the same image`() throws {
     let store = manyRows(2_000)
     let whole = try image(of: store)
     for (pairs, bytes) in [(1, 100), (7, 5_000), (1_000, 1_000_000)] {
@@ -57,8 +53,7 @@ struct BoltWriterTests {
     }
   }
 
-  @Test("small buckets lie in line, byte for byte as the original writes them")
-  func inLine() throws {
+  @Test func `small buckets lie in line, byte for byte as the original writes them`() throws {
     let store = MemoryBackend()
     store.put(.cluster, "clusterVersion".bytes, "3.4.0".bytes)
     store.put(.auth, "authRevision".bytes, [0, 0, 0, 0, 0, 0, 0, 6])
@@ -72,14 +67,12 @@ struct BoltWriterTests {
     ] { #expect(written.contains(golden)) }
   }
 
-  @Test("the first page is the original's, field by field")
-  func metaPage() {
+  @Test func `the first page is the original's, field by field`() {
     let meta = BoltMeta(pageBytes: 4096, root: 2, highWater: 7, transaction: 22)
     #expect(meta.page(number: 0) == Bytes(GoSnapshot.bytes.prefix(4096)))
   }
 
-  @Test("changes are laid over a source in order: set, replaced, removed, emptied")
-  func changes() throws {
+  @Test func `changes are laid over a source in order: set, replaced, removed, emptied`() throws {
     let base = MemoryBackend()
     for key in ["b", "d", "f"] { base.put(.auth, key.bytes, key.bytes) }
     base.put(.members, "m".bytes, "m".bytes)

@@ -21,8 +21,7 @@ struct DataDirectoryTests {
 
   func mode(_ path: String) throws -> UInt32? { try disk.status(of: path)?.mode }
 
-  @Test("the places of things")
-  func layout() {
+  @Test func `the places of things`() {
     let usual = DataDirectory("/var/lib/etcd//")
     #expect(usual.path == "/var/lib/etcd" && usual.wal == "/var/lib/etcd/member/wal")
     #expect(usual.snap == "/var/lib/etcd/member/snap" && usual.proxy == "/var/lib/etcd/proxy")
@@ -30,8 +29,7 @@ struct DataDirectoryTests {
     #expect(DataDirectory("d", wal: "").wal == "d/member/wal")
   }
 
-  @Test("what is missing is made for the owner alone")
-  func prepare() throws {
+  @Test func `what is missing is made for the owner alone`() throws {
     try data.prepare(disk)
     for path in [data.path, data.member, data.snap] { #expect(try mode(path) == 0o700) }
     #expect(try disk.names(in: data.member) == ["snap"])
@@ -46,8 +44,7 @@ struct DataDirectoryTests {
     #expect(try data.use(disk) == .member)
   }
 
-  @Test("a directory open to others is warned of in etcd's words")
-  func modes() throws {
+  @Test func `a directory open to others is warned of in etcd's words`() throws {
     let sink = Lines()
     try disk.makeDirectory(data.path)
     chmod(data.path, 0o755)
@@ -59,8 +56,7 @@ struct DataDirectoryTests {
       ])
   }
 
-  @Test("member and proxy directories are told apart; both at once are refused")
-  func use() throws {
+  @Test func `member and proxy directories are told apart; both at once are refused`() throws {
     #expect(try data.use(disk) == .nothing)
     try disk.makeDirectories(data.proxy)
     #expect(try data.use(disk) == .proxy)
@@ -74,8 +70,7 @@ struct DataDirectoryTests {
     #expect(error?.description == "invalid datadir. Both member and proxy directories exist.")
   }
 
-  @Test("a second process is kept out")
-  func lock() throws {
+  @Test func `a second process is kept out`() throws {
     try data.prepare(disk)
     let lock = try data.lock(disk)
     let error = #expect(throws: DataDirectoryError.inUse(path: data.path)) { try data.lock(disk) }
@@ -84,8 +79,7 @@ struct DataDirectoryTests {
     try data.lock(disk).close()
   }
 
-  @Test("a place that cannot be written is named")
-  func readOnly() throws {
+  @Test func `a place that cannot be written is named`() throws {
     let error = #expect(throws: DataDirectoryError.self) { try DataDirectory("/proc/etcd").prepare(disk) }
     #expect(error?.description.hasPrefix("cannot write to directory /proc/etcd: ") == true)
     let file = place.path + "/file"

@@ -9,8 +9,7 @@ struct DiskTests {
   let place = TemporaryDirectory()
   let disk = SystemDisk()
 
-  @Test("files are made, written, read, cut and preallocated")
-  func files() throws {
+  @Test func `files are made, written, read, cut and preallocated`() throws {
     let path = place.path + "/file"
     #expect(throws: DiskError(.open, path, code: ENOENT)) { try disk.open(path, .write) }
     let file = try disk.open(path, .create)
@@ -30,8 +29,7 @@ struct DiskTests {
     #expect(throws: DiskError(.write, path, code: EBADF)) { try file.write([1], at: 0) }
   }
 
-  @Test("a file is locked once, in the process too, and by its openings alone")
-  func locks() throws {
+  @Test func `a file is locked once, in the process too, and by its openings alone`() throws {
     let path = place.path + "/file"
     let first = try disk.open(path, .create)
     try first.lock()
@@ -45,8 +43,7 @@ struct DiskTests {
     try disk.open(path, .write).lock()
   }
 
-  @Test("directories are made with those above them, listed in order, moved and removed")
-  func directories() throws {
+  @Test func `directories are made with those above them, listed in order, moved and removed`() throws {
     let path = place.path + "/a/b/c"
     #expect(try disk.makeDirectories(path))
     #expect(try !disk.makeDirectories(path))
@@ -60,8 +57,7 @@ struct DiskTests {
     #expect(try disk.freeBytes(at: place.path) > 0)
   }
 
-  @Test("errors say the reason first, then what failed and what to do")
-  func texts() {
+  @Test func `errors say the reason first, then what failed and what to do`() {
     #expect(
       DiskError(.write, "/d/f", code: EROFS).description
         == "read-only file system: write /d/f (the file system is mounted read-only; "

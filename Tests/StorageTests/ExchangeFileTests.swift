@@ -6,8 +6,7 @@ import Testing
 @testable import Storage
 
 struct ExchangeFileTests {
-  @Test("hashes and sums of the original's snapshot are the original's")
-  func hashes() throws {
+  @Test func `hashes and sums of the original's snapshot are the original's`() throws {
     let folder = TemporaryFolder()
     let file = try SnapshotFile(path: folder.write(GoSnapshot.bytes, "snapshot"))
     #expect(file.hasDigest)
@@ -21,8 +20,7 @@ struct ExchangeFileTests {
       StoreHash.maintenance(try BoltView(BoltReader(BoltFile(path: file.path)))) == GoSnapshot.maintenanceHash)
   }
 
-  @Test("one changed byte is found by the digest, and a file without one is told apart")
-  func digest() throws {
+  @Test func `one changed byte is found by the digest, and a file without one is told apart`() throws {
     let folder = TemporaryFolder()
     var bytes = GoSnapshot.bytes
     bytes[4 * 4096 + 17] ^= 1
@@ -34,8 +32,7 @@ struct ExchangeFileTests {
     #expect(try bare.status().hash == GoSnapshot.statusHash)
   }
 
-  @Test("a missing, empty or foreign file gives an error, each its own")
-  func noSnapshot() throws {
+  @Test func `a missing, empty or foreign file gives an error, each its own`() throws {
     let folder = TemporaryFolder()
     #expect(throws: SnapshotError.failed(call: "open", path: folder.file("no"), code: ENOENT)) {
       try SnapshotFile(path: folder.file("no"))
@@ -45,10 +42,11 @@ struct ExchangeFileTests {
     }
   }
 
-  @Test(
-    "through the store and out again the hashes stay, and the restored image has its new index, term and members, and nothing of the old cluster"
-  )
-  func throughTheStore() throws {
+  @Test
+  func
+    `through the store and out again the hashes stay, and the restored image has its new index, term and members, and nothing of the old cluster`()
+    throws
+  {
     let folder = TemporaryFolder()
     let snapshot = folder.write(GoSnapshot.bytes, "snapshot")
     let store = try LMDBBackend(of: ImportedStore(image: snapshot, path: folder.file("db"))) {}

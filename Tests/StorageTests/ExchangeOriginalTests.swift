@@ -14,8 +14,9 @@ struct ExchangeOriginalTests {
     var totalSize: Int64
   }
 
-  @Test("the original's etcdctl finds no fault in our file, says of it what we say, and restores it")
-  func acceptsOurFile() throws {
+  @Test func `the original's etcdctl finds no fault in our file, says of it what we say, and restores it`()
+    throws
+  {
     let folder = TemporaryFolder()
     let store = try LMDBBackend(
       of: ImportedStore(image: folder.write(GoSnapshot.bytes, "go"), path: folder.file("db"))
@@ -48,8 +49,8 @@ struct ExchangeOriginalTests {
     taken.close()
   }
 
-  @Test("a killed member's data is taken over, and the original starts again from what we export")
-  func takesOverAndHandsBack() throws {
+  @Test func `a killed member's data is taken over, and the original starts again from what we export`() throws
+  {
     let folder = TemporaryFolder()
     let member = try Original.Member(folder.file("data"))
     for number in 0..<12 { try member.ctl("put", "key\(number)", "value\(number)") }

@@ -4,8 +4,7 @@ import Testing
 @testable import Storage
 
 struct ImageBackendTests {
-  @Test("a file read as a backend has the rows and pairs of the store made from it")
-  func sameAsStore() throws {
+  @Test func `a file read as a backend has the rows and pairs of the store made from it`() throws {
     let folder = TemporaryFolder()
     let snapshot = folder.write(GoSnapshot.bytes, "snapshot")
     let store = try LMDBBackend(of: ImportedStore(image: snapshot, path: folder.file("db"))) {}

@@ -51,8 +51,7 @@ struct LMDBImageTests {
     return all
   }
 
-  @Test("a copy of a member's file is restored like a snapshot")
-  func copy() throws {
+  @Test func `a copy of a member's file is restored like a snapshot`() throws {
     let folder = TemporaryFolder()
     let store = try filled(folder.file("db"))
     let expected = content(of: store.frozenView())
@@ -69,8 +68,7 @@ struct LMDBImageTests {
     restored.close()
   }
 
-  @Test("a copy made while the member went on writing is one moment, or refused")
-  func liveCopy() throws {
+  @Test func `a copy made while the member went on writing is one moment, or refused`() throws {
     let folder = TemporaryFolder()
     let store = try filled(folder.file("db"))
     // The two commits in a file.
@@ -98,8 +96,7 @@ struct LMDBImageTests {
     #expect(whole < before.count / 4096 / 3)
   }
 
-  @Test("no changed byte and no length makes the reader trap or turn in circles")
-  func damage() throws {
+  @Test func `no changed byte and no length makes the reader trap or turn in circles`() throws {
     let folder = TemporaryFolder()
     try filled(folder.file("db")).close()
     let whole = try folder.read("db")

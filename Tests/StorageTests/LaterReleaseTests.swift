@@ -25,8 +25,7 @@ struct LaterReleaseTests {
     _ = folder.write(bytes, name)
   }
 
-  @Test("entries of a later release's backup are refused as such")
-  func entries() throws {
+  @Test func `entries of a later release's backup are refused as such`() throws {
     let folder = TemporaryFolder()
     var encoder = WALEncoder(checksum: 0)
     encoder.addChecksum()
@@ -38,8 +37,7 @@ struct LaterReleaseTests {
     #expect(throws: WALError.laterRelease(later)) { try AppliedLogReader(file).next() }
   }
 
-  @Test("a store of a later release is refused as such by members and tools, and stays as it is")
-  func store() throws {
+  @Test func `a store of a later release is refused as such by members and tools, and stays as it is`() throws {
     let folder = TemporaryFolder()
     let path = try saved(folder)
     #expect(try SnapshotFile(path: path).status().totalKeys == 1)
@@ -54,8 +52,7 @@ struct LaterReleaseTests {
     #expect(try folder.read("db") == before)
   }
 
-  @Test("what is no version is damage")
-  func damaged() throws {
+  @Test func `what is no version is damage`() throws {
     let folder = TemporaryFolder()
     let path = try saved(folder)
     try setVersion("x", of: "db", folder)
@@ -64,8 +61,7 @@ struct LaterReleaseTests {
     }
   }
 
-  @Test("so is a store in a later format of LMDB")
-  func lmdb() throws {
+  @Test func `so is a store in a later format of LMDB`() throws {
     let folder = TemporaryFolder()
     _ = try saved(folder)
     var bytes = try folder.read("db")
@@ -76,8 +72,7 @@ struct LaterReleaseTests {
     #expect(throws: SnapshotError.laterRelease(later)) { try SnapshotFile(path: path) }
   }
 
-  @Test("a snapshot with v2 keys in a later format")
-  func v2Copy() throws {
+  @Test func `a snapshot with v2 keys in a later format`() throws {
     final class Changed: BoltSource {
       let version: String
       init(_ version: String) { self.version = version }

@@ -30,8 +30,7 @@ import Wire
     }
   }
 
-  @Test("a small write is durable when it returns")
-  func smallWriteDurable() throws {
+  @Test func `a small write is durable when it returns`() throws {
     let setup = try Setup()
     let syncs = setup.disk.syncs
     guard case .written(batch: 1, let work) = setup.writer.writeAtOnce(setup.task(1)) else {
@@ -41,8 +40,7 @@ import Wire
     #expect(try WAL.read(setup.disk, in: setup.directory, at: WALSnapshot()).entries == [entry(1, "v")])
   }
 
-  @Test("what could take longer is left to the thread")
-  func couldTakeLonger() throws {
+  @Test func `what could take longer is left to the thread`() throws {
     let setup = try Setup()
     let large = String(repeating: "v", count: Limits.WAL.atOnceBytes)
     let snapshot = RaftSnapshot(data: [], metadata: SnapshotMetadata(index: 1, term: 1))
@@ -63,8 +61,7 @@ import Wire
     #expect(try WAL.read(setup.disk, in: setup.directory, at: WALSnapshot()).entries.count == Int(index))
   }
 
-  @Test("after a full disk the thread writes what the caller could not")
-  func fullDiskThread() throws {
+  @Test func `after a full disk the thread writes what the caller could not`() throws {
     let setup = try Setup()
     setup.disk.failingOperation = setup.disk.operations + 1
     setup.disk.failureCode = ENOSPC
@@ -75,8 +72,7 @@ import Wire
     #expect(try WAL.read(setup.disk, in: setup.directory, at: WALSnapshot()).entries.map(\.index) == [1, 2])
   }
 
-  @Test("after a failed sync nothing more is written")
-  func failedSyncNothing() throws {
+  @Test func `after a failed sync nothing more is written`() throws {
     let setup = try Setup()
     setup.disk.failingOperation = setup.disk.operations + 2
     guard case .kept(batch: 1) = setup.writer.writeAtOnce(setup.task(1)) else {

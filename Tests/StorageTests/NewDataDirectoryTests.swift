@@ -15,8 +15,8 @@ struct NewDataDirectoryTests {
     return made
   }
 
-  @Test("nothing has its name before the end", arguments: [nil, "/fast/wal"])
-  func names(wal: String?) throws {
+  @Test(arguments: [nil, "/fast/wal"])
+  func `nothing has its name before the end`(wal: String?) throws {
     let target = DataDirectory("/data", wal: wal)
     let made = try make(target)
     #expect(!WAL.exists(disk, in: target.wal))
@@ -28,8 +28,7 @@ struct NewDataDirectoryTests {
     #expect(try disk.names(in: target.wal) == ["0000000000000000-0000000000000000.wal"])
   }
 
-  @Test("what an interruption leaves counts as nothing and is removed by the next attempt")
-  func interrupted() throws {
+  @Test func `what an interruption leaves counts as nothing and is removed by the next attempt`() throws {
     let target = DataDirectory("/data", wal: "/fast/wal")
     disk.put("/data/lost+found/x", [])
     _ = try make(target)

@@ -4,8 +4,9 @@ import Testing
 @testable import Storage
 
 struct OfflineStoreTests {
-  @Test("a store of ours is rewritten densely with the same content, and only while nobody has it open")
-  func ours() throws {
+  @Test func `a store of ours is rewritten densely with the same content, and only while nobody has it open`()
+    throws
+  {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
     for main in 1...2_000 as ClosedRange<Int64> {
@@ -29,8 +30,7 @@ struct OfflineStoreTests {
     #expect(folder.names.allSatisfy { !$0.contains("defrag") })
   }
 
-  @Test("a bbolt file stays one, with the same content")
-  func bolt() throws {
+  @Test func `a bbolt file stays one, with the same content`() throws {
     let folder = TemporaryFolder()
     let path = folder.write(Bytes(GoSnapshot.bytes.dropLast(32)), "db")
     try OfflineStore.defragment(path)
@@ -40,8 +40,7 @@ struct OfflineStoreTests {
     #expect(folder.names == ["db"])
   }
 
-  @Test("nothing, and what is no store, is refused and left alone")
-  func refusals() throws {
+  @Test func `nothing, and what is no store, is refused and left alone`() throws {
     let folder = TemporaryFolder()
     #expect(throws: BackendError.failed(call: "open", path: folder.file("no"), code: 2)) {
       try OfflineStore.defragment(folder.file("no"))
@@ -51,8 +50,7 @@ struct OfflineStoreTests {
     #expect(folder.names == ["foreign"])
   }
 
-  @Test("a restored store can go on at a later revision with everything before compacted")
-  func bumped() throws {
+  @Test func `a restored store can go on at a later revision with everything before compacted`() throws {
     let folder = TemporaryFolder()
     let file = try SnapshotFile(path: folder.write(GoSnapshot.bytes, "snapshot"))
     try file.restore(to: folder.file("db"), consistentIndex: 1, compactedAt: GoSnapshot.revision + 1_000)

@@ -21,8 +21,7 @@ struct SnapTests {
     "/data/snap/" + SnapName(term: term, index: index).text
   }
 
-  @Test("a snapshot comes back from a file with etcd's name and form")
-  func roundTrip() throws {
+  @Test func `a snapshot comes back from a file with etcd's name and form`() throws {
     try store.save(snapshot(0x18ce, term: 2))
     let path = "/data/snap/0000000000000002-00000000000018ce.snap"
     #expect(try disk.names(in: "/data/snap") == [lastPart(of: path)])
@@ -32,8 +31,7 @@ struct SnapTests {
     #expect(try store.newest { _ in true } == snapshot(0x18ce, term: 2))
   }
 
-  @Test("Go's bytes are read")
-  func golden() throws {
+  @Test func `Go's bytes are read`() throws {
     // {1 checksum, 2 {1 data, 2 {1 {1 voter}, 2 index, 3 term}}} as its encoder writes it.
     let data = unhex("0a0378797a120a0a040801280010051802")
     #expect(try RaftSnapshot(decoding: data).encoded() == data)
@@ -41,14 +39,12 @@ struct SnapTests {
     #expect(try store.load(SnapName(term: 2, index: 5)).metadata.index == 5)
   }
 
-  @Test("an empty snapshot is not saved")
-  func empty() throws {
+  @Test func `an empty snapshot is not saved`() throws {
     #expect(try store.save(snapshot(0)) == 0)
     #expect(try disk.names(in: "/data/snap").isEmpty)
   }
 
-  @Test("the newest readable one is taken, unreadable ones are set aside")
-  func broken() throws {
+  @Test func `the newest readable one is taken, unreadable ones are set aside`() throws {
     for index in [5, 10, 15, 20] { try store.save(snapshot(UInt64(index))) }
     try store.save(snapshot(12, term: 2))
     var bytes = disk.bytes(of: name(12, term: 2))
@@ -67,8 +63,7 @@ struct SnapTests {
     #expect(try store.names().map(\.index) == [10, 5])
   }
 
-  @Test("a snapshot the log does not know is passed over and stays")
-  func unknown() throws {
+  @Test func `a snapshot the log does not know is passed over and stays`() throws {
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles())
     _ = try wal.append(
       (1...20).map { entry($0, "v") }, state: HardState(term: 1, vote: 1, commit: 20))
@@ -81,24 +76,21 @@ struct SnapTests {
     #expect(try store.names().count == 2)
   }
 
-  @Test("what a crash left half made goes at start")
-  func leftovers() throws {
+  @Test func `what a crash left half made goes at start`() throws {
     for name in ["tmp123", "db.tmp.1", "db", "0000000000000005.snap.db"] { disk.put("/data/snap/" + name, [1]) }
     try store.save(snapshot(5))
     #expect(try store.removeLeftovers() == ["db.tmp.1", "tmp123"])
     #expect(try disk.names(in: "/data/snap").count == 3)
   }
 
-  @Test("the oldest are purged")
-  func purge() throws {
+  @Test func `the oldest are purged`() throws {
     for index in 1...8 { try store.save(snapshot(UInt64(index))) }
     for index in 1...3 { disk.put(store.databasePath(index: UInt64(index)), [1]) }
     #expect(try store.purge(keep: 5) == [name(1), name(2), name(3)])
     #expect(try store.names().map(\.index) == [8, 7, 6, 5, 4])
   }
 
-  @Test("a received store is adopted under its index and released when overtaken")
-  func databases() throws {
+  @Test func `a received store is adopted under its index and released when overtaken`() throws {
     disk.put(store.databasePartPath(index: 0x1f), [1, 2])
     try store.adoptDatabase(index: 0x1f)
     #expect(store.databasePath(index: 0x1f) == "/data/snap/000000000000001f.snap.db")
@@ -112,8 +104,7 @@ struct SnapTests {
     #expect(try disk.names(in: "/data/snap").isEmpty)
   }
 
-  @Test("no failure leaves half a file under a proper name")
-  func everyOperation() throws {
+  @Test func `no failure leaves half a file under a proper name`() throws {
     var number = 0
     var random = SeededRandom(seed: 4)
     while true {

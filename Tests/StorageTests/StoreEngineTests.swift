@@ -14,8 +14,8 @@ import Testing
     try engine.open(path: folder.file("db"), unsafeNoSync: true, log: .silent) {}
   }
 
-  @Test("a store is there again after closing, also renumbered and defragmented", arguments: [false, true])
-  func reopens(inMemory: Bool) throws {
+  @Test(arguments: [false, true])
+  func `a store is there again after closing, also renumbered and defragmented`(inMemory: Bool) throws {
     let engine = engine(inMemory: inMemory)
     #expect(try !engine.hasStore(at: folder.file("db")))
     let store = try open(engine)
@@ -36,10 +36,10 @@ import Testing
     again.close()
   }
 
-  @Test(
-    "a staged store can be read at once, and replaces the old one when it is installed",
-    arguments: [false, true])
-  func stages(inMemory: Bool) throws {
+  @Test(arguments: [false, true])
+  func `a staged store can be read at once, and replaces the old one when it is installed`(inMemory: Bool)
+    throws
+  {
     let engine = engine(inMemory: inMemory)
     let (path, snapshot) = (folder.file("db"), folder.write(GoSnapshot.bytes, "received"))
     try open(engine).close()

@@ -15,8 +15,8 @@ struct V2TreeCopyTests {
     return try SnapshotFile(path: folder.file("saved"))
   }
 
-  @Test("they come back as they were, small or large", arguments: [1, 900, 64 * 1024, 1_000_000])
-  func roundTrip(bytes: Int) throws {
+  @Test(arguments: [1, 900, 64 * 1024, 1_000_000])
+  func `they come back as they were, small or large`(bytes: Int) throws {
     let folder = TemporaryFolder()
     let v2 = V2TreeCopy(keyCount: 12, tree: (0..<bytes).map { UInt8(truncatingIfNeeded: $0 &* 31) })
     let file = try saved(folder, v2)
@@ -29,15 +29,13 @@ struct V2TreeCopyTests {
     #expect(try restored.v2Tree() == nil && !restored.image.bucketNames.contains(V2TreeCopy.bucket))
   }
 
-  @Test("without any there is no bucket")
-  func none() throws {
+  @Test func `without any there is no bucket`() throws {
     let file = try saved(TemporaryFolder(), nil)
     #expect(try file.v2Tree() == nil)
     #expect(file.image.bucketNames.count == Bucket.allCases.count)
   }
 
-  @Test("a file that Go's etcd has written since has none: they would be of an older time")
-  func stale() throws {
+  @Test func `a file that Go's etcd has written since has none: they would be of an older time`() throws {
     let folder = TemporaryFolder()
     _ = try saved(folder, V2TreeCopy(keyCount: 1, tree: [1, 2, 3]))
     var bytes = try folder.read("saved")

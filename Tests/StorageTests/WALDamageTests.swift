@@ -37,18 +37,18 @@ struct WALDamageTests {
     #expect(again.entries.count == contents.entries.count + 1)
   }
 
-  @Test("an end inside a record is cut off", arguments: [1441, 1444, 1448, 1449, 1467, 1471])
-  func shortEnd(count: Int) throws { try expectRepaired(Bytes(good.prefix(count)), end: 1440) }
+  @Test(arguments: [1441, 1444, 1448, 1449, 1467, 1471])
+  func `an end inside a record is cut off`(count: Int) throws {
+    try expectRepaired(Bytes(good.prefix(count)), end: 1440)
+  }
 
-  @Test("a sector that was never written is cut off with its record")
-  func missingSector() throws {
+  @Test func `a sector that was never written is cut off with its record`() throws {
     var bytes = Bytes(good.prefix(512))
     bytes += Bytes(repeating: 0, count: 4096)
     try expectRepaired(bytes, end: 496)
   }
 
-  @Test("a sector missing in the middle of a long record is seen")
-  func missingMiddle() throws {
+  @Test func `a sector missing in the middle of a long record is seen`() throws {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles(16_384))
     _ = try wal.append([entry(1, "kept")])
@@ -61,8 +61,8 @@ struct WALDamageTests {
     #expect(contents.brokenCopy != nil)
   }
 
-  @Test("a changed bit is never repaired", arguments: [1440 + 12, 1440 + 20, 1384 + 30, 80 + 14, 56 + 12])
-  func flippedBit(offset: Int) {
+  @Test(arguments: [1440 + 12, 1440 + 20, 1384 + 30, 80 + 14, 56 + 12])
+  func `a changed bit is never repaired`(offset: Int) {
     var bytes = good
     bytes[offset] ^= 1
     let disk = disk(bytes)
@@ -74,8 +74,7 @@ struct WALDamageTests {
     #expect((try? disk.exists(path + ".broken")) == false)
   }
 
-  @Test("a changed bit is never taken for a torn end, wherever the record's padding lies")
-  func flippedBeforePadding() throws {
+  @Test func `a changed bit is never taken for a torn end, wherever the record's padding lies`() throws {
     for length in 400..<520 {
       let disk = MemoryDisk()
       let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles())
@@ -89,8 +88,7 @@ struct WALDamageTests {
     }
   }
 
-  @Test("a changed bit of a length is never taken for a torn end")
-  func flippedLength() throws {
+  @Test func `a changed bit of a length is never taken for a torn end`() throws {
     let starts = try recordStarts()
     #expect(starts.count > 15)
     for start in starts {
@@ -104,8 +102,7 @@ struct WALDamageTests {
     }
   }
 
-  @Test("a changed kind of a record is noticed, or changes nothing")
-  func changedKind() throws {
+  @Test func `a changed kind of a record is noticed, or changes nothing`() throws {
     for start in try recordStarts() {
       for bit in 0..<3 {
         var bytes = good + Bytes(repeating: 0, count: 64)
@@ -133,8 +130,7 @@ struct WALDamageTests {
     return starts
   }
 
-  @Test("bytes behind the end are cleared")
-  func garbage() throws {
+  @Test func `bytes behind the end are cleared`() throws {
     let disk = disk(good + Bytes(repeating: 0, count: 64) + Bytes(repeating: 0x55, count: 64))
     let (wal, contents) = try open(disk)
     #expect(contents.entries.count == 11 && contents.brokenCopy == nil)
@@ -144,8 +140,7 @@ struct WALDamageTests {
     #expect(try open(disk).1.entries.count == 12)
   }
 
-  @Test("lengths from outside are refused before they are used")
-  func lengths() {
+  @Test func `lengths from outside are refused before they are used`() {
     for word in [
       "ffffffffffffff00", "ffffffffffffff7f", "0000a00000000000", "fdff9f0000000083", "ffffffffffffffff",
     ] {
@@ -157,8 +152,8 @@ struct WALDamageTests {
     #expect(throws: Never.self) { try open(disk(good + unhex("f8ff9f0000000000"))) }
   }
 
-  @Test("an entry that leaves a gap is an error", arguments: [3, 1 << 40, UInt64.max])
-  func gap(index: UInt64) throws {
+  @Test(arguments: [3, 1 << 40, UInt64.max])
+  func `an entry that leaves a gap is an error`(index: UInt64) throws {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles())
     _ = try wal.append([entry(1, "a"), entry(index, "b")])
@@ -170,8 +165,7 @@ struct WALDamageTests {
     }
   }
 
-  @Test("terms may rise step by step as far as members let them, and not fall")
-  func terms() throws {
+  @Test func `terms may rise step by step as far as members let them, and not fall`() throws {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles())
     let step = Limits.Raft.termLeap
@@ -189,8 +183,7 @@ struct WALDamageTests {
     #expect(throws: WALError.self) { try open(disk) }
   }
 
-  @Test("a file that is not the last must be whole")
-  func earlierFile() throws {
+  @Test func `a file that is not the last must be whole`() throws {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles(2048))
     for index in 1...30 { _ = try wal.append([entry(UInt64(index), String(repeating: "v", count: 300))]) }
@@ -215,8 +208,7 @@ struct WALDamageTests {
     #expect(error?.description.hasPrefix("wal: crc mismatch at offset 0") == true)
   }
 
-  @Test("files of two logs in one row are told apart by their metadata")
-  func metadata() throws {
+  @Test func `files of two logs in one row are told apart by their metadata`() throws {
     let disk = MemoryDisk()
     let second = "/data/wal/0000000000000001-000000000000000c.wal"
     disk.put(path, good)
@@ -228,16 +220,14 @@ struct WALDamageTests {
     #expect(throws: WALError.self) { try open(disk) }
   }
 
-  @Test("a log without a readable head is an error, not an empty log")
-  func headless() throws {
+  @Test func `a log without a readable head is an error, not an empty log`() throws {
     #expect(throws: WALError.damaged(.noMetadata, path: path, offset: 0)) { try open(disk([])) }
     #expect(throws: WALError.damaged(.noMetadata, path: path, offset: 0)) {
       try open(disk(Bytes(repeating: 0, count: 4096)))
     }
   }
 
-  @Test("no bytes make the reader trap")
-  func noise() throws {
+  @Test func `no bytes make the reader trap`() throws {
     var random = SeededRandom(seed: 11)
     for _ in 0..<400 {
       var bytes = good

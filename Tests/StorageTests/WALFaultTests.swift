@@ -81,10 +81,10 @@ private struct Life {
 
 @Suite("A log on a failing disk")
 struct WALFaultTests {
-  @Test(
-    "whichever operation fails and whatever a power cut takes, nothing acknowledged is lost",
-    arguments: [UInt64](1...3))
-  func everyOperation(seed: UInt64) throws {
+  @Test(arguments: [UInt64](1...3))
+  func `whichever operation fails and whatever a power cut takes, nothing acknowledged is lost`(seed: UInt64)
+    throws
+  {
     var random = SeededRandom(seed: seed)
     var number = 0
     while true {
@@ -122,8 +122,7 @@ struct WALFaultTests {
     }
   }
 
-  @Test("what an opening answered after a kill survives a power cut")
-  func killBetweenWriteAndSync() throws {
+  @Test func `what an opening answered after a kill survives a power cut`() throws {
     for seed in 1...20 {
       var random = SeededRandom(seed: UInt64(seed))
       let disk = MemoryDisk()
@@ -142,8 +141,7 @@ struct WALFaultTests {
     }
   }
 
-  @Test("a full disk is named in words an operator can act on")
-  func fullDisk() throws {
+  @Test func `a full disk is named in words an operator can act on`() throws {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles())
     disk.failingOperation = disk.operations + 1
@@ -155,8 +153,7 @@ struct WALFaultTests {
         + "(free some space on this file system; nothing acknowledged was lost)")
   }
 
-  @Test("a write that failed on a full disk is written once when there is space")
-  func spaceAgain() throws {
+  @Test func `a write that failed on a full disk is written once when there is space`() throws {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles())
     _ = try wal.append([entry(1, "a")])
@@ -171,8 +168,7 @@ struct WALFaultTests {
     #expect(try WAL.read(disk, in: "/data/wal", at: WALSnapshot()).entries.map(\.index) == [1, 2, 3])
   }
 
-  @Test("a sync that failed on a full disk ends the log: the content of the disk is unknown")
-  func noRoomAtSync() throws {
+  @Test func `a sync that failed on a full disk ends the log: the content of the disk is unknown`() throws {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles())
     disk.failingOperation = disk.operations + 2
@@ -182,8 +178,10 @@ struct WALFaultTests {
     #expect(throws: WALError.unusable) { try wal.flush(mustSync: true) }
   }
 
-  @Test("without space for another file the log continues in the current one and leaves no unfinished file")
-  func noNextFile() throws {
+  @Test
+  func `without space for another file the log continues in the current one and leaves no unfinished file`()
+    throws
+  {
     let disk = MemoryDisk()
     let wal = try WAL.create(disk, in: "/data/wal", metadata: metadataA, options: smallFiles(1024))
     disk.free = Limits.Store.diskReserveBytes + 1000

@@ -52,8 +52,7 @@ struct WALGoldenTests {
     return disk
   }
 
-  @Test("a log of Go's etcd is read whole")
-  func read() throws {
+  @Test func `a log of Go's etcd is read whole`() throws {
     let contents = try WAL.read(disk(with: bytes), in: "/data/wal", at: WALSnapshot())
     #expect(contents.metadata == metadataA)
     #expect(contents.entries.map(\.index) == Array(1...11))
@@ -64,8 +63,7 @@ struct WALGoldenTests {
     #expect(contents.brokenCopy == nil)
   }
 
-  @Test("the same entries and states give the same bytes")
-  func rewrite() throws {
+  @Test func `the same entries and states give the same bytes`() throws {
     let entries = try WAL.read(disk(with: bytes), in: "/data/wal", at: WALSnapshot()).entries
     func state(_ term: UInt64, _ vote: UInt64, _ commit: UInt64) -> HardState {
       HardState(term: term, vote: vote, commit: commit)
@@ -86,8 +84,7 @@ struct WALGoldenTests {
     #expect(written[bytes.count..<bytes.count + 4096].allSatisfy { $0 == 0 })
   }
 
-  @Test("what is appended to Go's log continues its chain")
-  func extend() throws {
+  @Test func `what is appended to Go's log continues its chain`() throws {
     let disk = disk(with: Bytes(bytes[..<1440]))
     let (wal, contents) = try WAL.open(disk, in: "/data/wal", at: WALSnapshot(), options: smallFiles())
     #expect(contents.state.commit == 10)
@@ -95,15 +92,13 @@ struct WALGoldenTests {
     #expect(Bytes(disk.bytes(of: path).prefix(bytes.count)) == bytes)
   }
 
-  @Test("only what follows the snapshot is answered")
-  func behindSnapshot() throws {
+  @Test func `only what follows the snapshot is answered`() throws {
     let contents = try WAL.read(disk(with: bytes), in: "/data/wal", at: WALSnapshot(index: 9, term: 2))
     #expect(contents.entries.map(\.index) == [10, 11])
     #expect(!contents.hasSnapshot)
   }
 
-  @Test("a snapshot noted with another term is an error")
-  func snapshotMismatch() {
+  @Test func `a snapshot noted with another term is an error`() {
     #expect(throws: WALError.damaged(.snapshotTerm, path: path, offset: 56)) {
       try WAL.read(disk(with: bytes), in: "/data/wal", at: WALSnapshot(index: 0, term: 7))
     }

@@ -9,8 +9,7 @@ struct WALTests {
   let disk = MemoryDisk()
   let directory = "/data/wal"
 
-  @Test("entries, state and snapshot notes come back")
-  func roundTrip() throws {
+  @Test func `entries, state and snapshot notes come back`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles())
     _ = try wal.append([entry(1, "a"), entry(2, "")], state: HardState(term: 1, vote: 3, commit: 1))
     _ = try wal.append([Entry(type: .confChange, term: 1, index: 3, data: nil)])
@@ -24,8 +23,7 @@ struct WALTests {
     #expect(try WAL.validSnapshots(disk, in: directory) == [WALSnapshot()])
   }
 
-  @Test("a turn of a thousand entries is one write and one sync")
-  func costs() throws {
+  @Test func `a turn of a thousand entries is one write and one sync`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     let (writes, syncs) = (disk.writes, disk.syncs)
     let work = try wal.append(
@@ -35,8 +33,7 @@ struct WALTests {
     #expect(work.writes == 1 && work.syncs == 1 && work.bytes > 10_000 && !work.didCut)
   }
 
-  @Test("a new commit index is written but not synced, a new term or vote is synced")
-  func syncRules() throws {
+  @Test func `a new commit index is written but not synced, a new term or vote is synced`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     #expect(try wal.append([], state: HardState(term: 1, vote: 0, commit: 0)).syncs == 1)
     #expect(try wal.append([], state: HardState(term: 1, vote: 2, commit: 0)).syncs == 1)
@@ -48,8 +45,7 @@ struct WALTests {
     #expect(try wal.saveSnapshot(WALSnapshot(index: 1, term: 1)).syncs == 1)
   }
 
-  @Test("several turns may share one write and one sync")
-  func sharedFlush() throws {
+  @Test func `several turns may share one write and one sync`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     try wal.add([entry(1, "a")], state: HardState(term: 1, vote: 1, commit: 0))
     try wal.add([entry(2, "b")])
@@ -59,8 +55,7 @@ struct WALTests {
     #expect(try WAL.read(disk, in: directory, at: WALSnapshot()).entries.count == 2)
   }
 
-  @Test("without syncs nothing is synced")
-  func unsafeNoSync() throws {
+  @Test func `without syncs nothing is synced`() throws {
     var options = smallFiles()
     options.syncs = false
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: options)
@@ -70,8 +65,7 @@ struct WALTests {
     #expect(try disk.names(in: directory).count > 3)
   }
 
-  @Test("a full file is ended and the next begins with the chain, the metadata and the state")
-  func cut() throws {
+  @Test func `a full file is ended and the next begins with the chain, the metadata and the state`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles())
     let value = String(repeating: "v", count: 300)
     var cuts = 0
@@ -97,8 +91,7 @@ struct WALTests {
     #expect(later.metadata == metadataA && later.entries.first?.index == 13)
   }
 
-  @Test("a new leader's entries replace the tail they contradict")
-  func overwrite() throws {
+  @Test func `a new leader's entries replace the tail they contradict`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     _ = try wal.append([entry(1, "a"), entry(2, "b"), entry(3, "c")])
     _ = try wal.append([entry(2, term: 2, "B")])
@@ -107,8 +100,7 @@ struct WALTests {
     #expect(wal.lastIndex == 2)
   }
 
-  @Test("files wholly before a snapshot are released, and only those can be purged")
-  func purge() throws {
+  @Test func `files wholly before a snapshot are released, and only those can be purged`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(1024))
     for index in 1...40 {
       _ = try wal.append([entry(UInt64(index), String(repeating: "v", count: 300))])
@@ -129,8 +121,7 @@ struct WALTests {
     #expect(try WAL.purge(disk, directory: directory, keep: 2).count == left.count - 2)
   }
 
-  @Test("a record that could not be read back is refused before it is written")
-  func tooLarge() throws {
+  @Test func `a record that could not be read back is refused before it is written`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     let data = Bytes(repeating: 1, count: Limits.WAL.recordBytes)
     #expect(throws: WALError.self) {
@@ -140,8 +131,7 @@ struct WALTests {
     #expect(try WAL.read(disk, in: directory, at: WALSnapshot()).entries == [entry(1, "a")])
   }
 
-  @Test("a large record is read back")
-  func large() throws {
+  @Test func `a large record is read back`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     let data = Bytes(repeating: 7, count: Limits.WAL.recordBytes - 64)
     _ = try wal.append([Entry(term: 1, index: 1, data: data), entry(2, "b")])
@@ -149,8 +139,7 @@ struct WALTests {
     #expect(entries.count == 2 && entries[0].data == data)
   }
 
-  @Test("after a failed write every call is refused")
-  func unusable() throws {
+  @Test func `after a failed write every call is refused`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     disk.failingOperation = disk.operations + 1
     #expect(throws: WALError.self) { try wal.append([entry(1, "a")]) }
@@ -158,16 +147,14 @@ struct WALTests {
     #expect(throws: WALError.unusable) { try wal.saveSnapshot(WALSnapshot(index: 1, term: 1)) }
   }
 
-  @Test("an existing log is not overwritten")
-  func exists() throws {
+  @Test func `an existing log is not overwritten`() throws {
     try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles()).close()
     #expect(throws: WALError.exists(directory: directory)) {
       try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     }
   }
 
-  @Test("a second opening is refused while the log is held")
-  func locked() throws {
+  @Test func `a second opening is refused while the log is held`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(64 * 1024))
     let error = #expect(throws: WALError.self) {
       try WAL.open(disk, in: directory, at: WALSnapshot(), options: smallFiles())
@@ -177,8 +164,7 @@ struct WALTests {
     _ = try WAL.open(disk, in: directory, at: WALSnapshot(), options: smallFiles())
   }
 
-  @Test("the snapshots to start from are noted and committed; the needed files alone are read")
-  func validSnapshots() throws {
+  @Test func `the snapshots to start from are noted and committed; the needed files alone are read`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(1024))
     for index in 1...20 {
       let state = HardState(term: 1, vote: 1, commit: UInt64(index))
@@ -192,8 +178,7 @@ struct WALTests {
     #expect(late.map(\.index).suffix(2) == [15, 20] && late.count < all.count)
   }
 
-  @Test("a received snapshot is found although a file was begun after a restart")
-  func receivedSnapshotBeforeCut() throws {
+  @Test func `a received snapshot is found although a file was begun after a restart`() throws {
     let received = WALSnapshot(index: 30, term: 1)
     let first = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(1024))
     _ = try first.append([entry(1, "a")], state: HardState(term: 1, vote: 1, commit: 1))
@@ -207,8 +192,7 @@ struct WALTests {
     #expect(try WAL.validSnapshots(disk, in: directory, from: 30).contains(received))
   }
 
-  @Test("a file missing in the row is an error")
-  func hole() throws {
+  @Test func `a file missing in the row is an error`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(1024))
     for index in 1...20 {
       _ = try wal.append([entry(UInt64(index), String(repeating: "v", count: 300))])
@@ -225,8 +209,9 @@ struct WALTests {
     }
   }
 
-  @Test("a directory that is there already may be a disk of its own; what earlier starts have left goes")
-  func ownDisk() throws {
+  @Test func `a directory that is there already may be a disk of its own; what earlier starts have left goes`()
+    throws
+  {
     disk.put("/data/wal/lost+found/x", [])
     disk.put("/data/wal/0.tmp", [1])
     disk.put("/data/wal.tmp/0000000000000000-0000000000000000.wal", [1])

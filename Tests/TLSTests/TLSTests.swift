@@ -138,8 +138,8 @@ private let revocationOf1234 = """
   """
 
 @Suite struct TLSTests {
-  @Test("text goes both ways, whatever the pieces", arguments: [1, 100, 100_000])
-  func textGoesBothWays(piece: Int) throws {
+  @Test(arguments: [1, 100, 100_000])
+  func `text goes both ways, whatever the pieces`(piece: Int) throws {
     let shop = try Workshop()
     let wire = try Wire(shop.openServer(), shop.plainClient)
     wire.piece = piece
@@ -157,8 +157,7 @@ private let revocationOf1234 = """
     #expect(wire.server.isPeerClosed && !wire.client.isPeerClosed)
   }
 
-  @Test("protocols are chosen by the server's preference, and may be missing")
-  func protocolChoice() throws {
+  @Test func `protocols are chosen by the server's preference, and may be missing`() throws {
     let shop = try Workshop()
     let server = try shop.openServer()
     for (offer, chosen) in [(["http/1.1"], "http/1.1"), (["http/1.1", "h2"], "h2"), (["spdy"], ""), ([], "")] {
@@ -170,12 +169,10 @@ private let revocationOf1234 = """
     }
   }
 
-  @Test(
-    "a server must be good for the host that was dialled",
-    arguments: [
-      ("localhost", true), ("127.0.0.1", true), ("[::1]", true), ("other", false), ("127.0.0.2", false),
-    ])
-  func dialledHost(host: String, isGood: Bool) throws {
+  @Test(arguments: [
+    ("localhost", true), ("127.0.0.1", true), ("[::1]", true), ("other", false), ("127.0.0.2", false),
+  ])
+  func `a server must be good for the host that was dialled`(host: String, isGood: Bool) throws {
     let shop = try Workshop()
     let wire = try Wire(shop.openServer(), shop.plainClient, host: host)
     let errors = wire.run()
@@ -186,8 +183,7 @@ private let revocationOf1234 = """
     #expect(try Wire(shop.openServer(), trusting, host: host).run() == (nil, nil))
   }
 
-  @Test("a server nobody vouches for is refused, and hears it")
-  func untrustedServer() throws {
+  @Test func `a server nobody vouches for is refused, and hears it`() throws {
     let shop = try Workshop()
     let other = try Workshop()
     let errors = try Wire(other.openServer(), shop.plainClient).run()
@@ -203,8 +199,7 @@ private let revocationOf1234 = """
     #expect(refusal?.cause == .expired)
   }
 
-  @Test("a client certificate is required, verified and read")
-  func clientCertificateRequired() throws {
+  @Test func `a client certificate is required, verified and read`() throws {
     let shop = try Workshop()
     let server = try shop.pair("server")
     let client = try shop.pair(
@@ -224,8 +219,8 @@ private let revocationOf1234 = """
         == "tls: failed to verify client certificate: x509: certificate signed by unknown authority")
   }
 
-  @Test("a client learns why a server hangs up on it", arguments: [TLSSettings.Version.tls12, nil])
-  func causesOfRefusal(
+  @Test(arguments: [TLSSettings.Version.tls12, nil])
+  func `a client learns why a server hangs up on it`(
     newest: TLSSettings.Version?
   ) throws {
     let shop = try Workshop()
@@ -247,8 +242,7 @@ private let revocationOf1234 = """
     #expect(answer?.cause == .notTLS)
   }
 
-  @Test("a file of trusted certificates may hold any link of the chain")
-  func trustedLinks() throws {
+  @Test func `a file of trusted certificates may hold any link of the chain`() throws {
     let shop = try Workshop()
     var maker = CertificateMaker()
     maker.commonName = "between"
@@ -267,8 +261,7 @@ private let revocationOf1234 = """
     #expect(try Wire(server, shop.plainClient).run() == (nil, nil))
   }
 
-  @Test("a chain is found behind an authority that leads nowhere")
-  func secondPath() throws {
+  @Test func `a chain is found behind an authority that leads nowhere`() throws {
     let (shop, retired) = (try Workshop(), try Workshop())
     let between = try CertificateMaker(commonName: "between", isAuthority: true).make(issuer: retired.authority)
     let deadEnd = between.certificatePEM
@@ -282,8 +275,7 @@ private let revocationOf1234 = """
     #expect(try Wire(server, shop.plainClient).run() == (nil, nil))
   }
 
-  @Test("a common name or host may be demanded")
-  func allowedNames() throws {
+  @Test func `a common name or host may be demanded`() throws {
     let shop = try Workshop()
     let client = try shop.pair("client", hosts: ["node1"], commonName: "alice")
     func refusal(_ change: (inout TLSSettings) -> Void) throws -> String? {
@@ -305,8 +297,7 @@ private let revocationOf1234 = """
     }
   }
 
-  @Test("a revoked serial is refused, from the moment the list says so")
-  func revokedSerialRefused() throws {
+  @Test func `a revoked serial is refused, from the moment the list says so`() throws {
     let shop = try Workshop()
     var settings = try shop.pair("server")
     settings.crlFile = shop.write("crl.pem", [])
@@ -322,8 +313,7 @@ private let revocationOf1234 = """
     #expect(errors.client != nil)
   }
 
-  @Test("a replaced pair serves the next connection; a broken one does not")
-  func replacedPair() throws {
+  @Test func `a replaced pair serves the next connection; a broken one does not`() throws {
     let shop = try Workshop()
     let server = try TLSContext(.server, shop.openServer())
     var failures: [TLSError] = []
@@ -352,8 +342,7 @@ private let revocationOf1234 = """
     #expect(serial() == [0x79])
   }
 
-  @Test("settings that cannot work are refused at start, with file and reason")
-  func badSettings() throws {
+  @Test func `settings that cannot work are refused at start, with file and reason`() throws {
     let shop = try Workshop()
     func failure(_ settings: TLSSettings) -> String? {
       do throws(TLSError) {
@@ -376,8 +365,7 @@ private let revocationOf1234 = """
     #expect(failure(settings) == "unexpected TLS cipher suite \"foo\"")
   }
 
-  @Test("cipher suites are chosen by Go's names")
-  func cipherSuites() throws {
+  @Test func `cipher suites are chosen by Go's names`() throws {
     let shop = try Workshop()
     var server = try shop.openServer()
     for suite in ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305"] {
@@ -386,8 +374,7 @@ private let revocationOf1234 = """
     }
   }
 
-  @Test("plain HTTP on a TLS port is recognised")
-  func plainHTTP() throws {
+  @Test func `plain HTTP on a TLS port is recognised`() throws {
     let shop = try Workshop()
     let session = try TLSContext(.server, shop.openServer()).session()
     let error = #expect(throws: TLSError.self) {
@@ -397,26 +384,23 @@ private let revocationOf1234 = """
   }
 
   /// The verdicts are those of Go's VerifyHostname.
-  @Test(
-    "names of certificates match as in Go",
-    arguments: [
-      ("a.local", "*.local", true), ("a.b.local", "*.local", false), ("local", "*.local", false),
-      ("a", "*", true),
-      ("a.b", "*", false), ("a.example.com", "a*.example.com", false),
-      ("a.b.example.com", "a.*.example.com", false),
-      ("Node1", "node1", true), ("node1.", "node1", true), ("node1", "node1.", false),
-      ("node1.", "node1.", true),
-      ("node_1", "node_1", true), ("_a", "*", true), ("-a", "*", false), ("", "*", false),
-      ("10.0.0.1", "10.0.0.1", false), ("a b", "a b", true),
-    ])
-  func hostNames(host: String, name: String, isGood: Bool) {
+  @Test(arguments: [
+    ("a.local", "*.local", true), ("a.b.local", "*.local", false), ("local", "*.local", false),
+    ("a", "*", true),
+    ("a.b", "*", false), ("a.example.com", "a*.example.com", false),
+    ("a.b.example.com", "a.*.example.com", false),
+    ("Node1", "node1", true), ("node1.", "node1", true), ("node1", "node1.", false),
+    ("node1.", "node1.", true),
+    ("node_1", "node_1", true), ("_a", "*", true), ("-a", "*", false), ("", "*", false),
+    ("10.0.0.1", "10.0.0.1", false), ("a b", "a b", true),
+  ])
+  func `names of certificates match as in Go`(host: String, name: String, isGood: Bool) {
     var certificate = PeerCertificate()
     certificate.dnsNames = [name]
     #expect(certificate.isGood(for: host) == isGood)
   }
 
-  @Test("addresses are compared as addresses")
-  func addresses() {
+  @Test func `addresses are compared as addresses`() {
     var certificate = PeerCertificate()
     certificate.ipAddresses = [[127, 0, 0, 1], Bytes(repeating: 0, count: 15) + [1]]
     for host in ["127.0.0.1", "[::1]", "::1", "0:0::1", "::ffff:127.0.0.1"] {
@@ -428,8 +412,7 @@ private let revocationOf1234 = """
         == "x509: certificate is valid for 127.0.0.1, ::1, not 10.0.0.1")
   }
 
-  @Test("PEM is read as Go reads it")
-  func pemBlocks() {
+  @Test func `PEM is read as Go reads it`() {
     let file = """
       some text
       -----BEGIN EC PARAMETERS-----
@@ -450,8 +433,7 @@ private let revocationOf1234 = """
     #expect(blocks.map(\.isEncrypted) == [false, true] && blocks.last?.bytes == [0, 0, 0, 0])
   }
 
-  @Test("a key that is encrypted, or another's, is named as that")
-  func unusableKeys() throws {
+  @Test func `a key that is encrypted, or another's, is named as that`() throws {
     let shop = try Workshop()
     func failure(_ settings: TLSSettings) -> TLSError? {
       do throws(TLSError) {
@@ -471,8 +453,7 @@ private let revocationOf1234 = """
     #expect(failure(settings)?.reason.hasSuffix("PEM inputs may have been switched") == true)
   }
 
-  @Test("a self-signed pair is made once and used again")
-  func selfSignedPair() throws {
+  @Test func `a self-signed pair is made once and used again`() throws {
     let shop = try Workshop()
     let directory = "\(shop.path)/fixtures/peer"
     defer {
@@ -492,8 +473,7 @@ private let revocationOf1234 = """
     #expect(wire.client.peer?.ipAddresses == [[127, 0, 0, 1]] && wire.client.peer?.dnsNames == ["node1"])
   }
 
-  @Test("a self-signed pair is valid for the given years")
-  func selfSignedYears() throws {
+  @Test func `a self-signed pair is valid for the given years`() throws {
     let shop = try Workshop()
     let directory = "\(shop.path)/long"
     defer {
@@ -505,8 +485,7 @@ private let revocationOf1234 = """
     #expect(abs(end - Int64(time(nil)) - 50 * 365 * 86_400) < 60)
   }
 
-  @Test("the origin of a peer is compared with its certificate as etcd does")
-  func originOfPeer() {
+  @Test func `the origin of a peer is compared with its certificate as etcd does`() {
     var peer = PeerCertificate()
     #expect(peer.check(address: [1, 2, 3, 4], text: "1.2.3.4") == .accepted)
     peer.ipAddresses = [[10, 0, 0, 1]]
@@ -526,8 +505,7 @@ private let revocationOf1234 = """
         + "(certificate \"member\", serial number 01af)")
   }
 
-  @Test("a certificate with a common name may be unwanted, also one that comes later")
-  func unwantedCommonName() throws {
+  @Test func `a certificate with a common name may be unwanted, also one that comes later`() throws {
     let shop = try Workshop()
     var settings = try shop.pair("client", commonName: "alice")
     settings.requiresEmptyCN = true

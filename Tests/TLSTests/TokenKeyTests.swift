@@ -46,8 +46,8 @@ import Testing
 
   private let content = "header.claims".bytes
 
-  @Test("what one half signs the other finds good, and nothing else", arguments: TokenAlgorithm.allCases)
-  func pairs(algorithm: TokenAlgorithm) throws {
+  @Test(arguments: TokenAlgorithm.allCases)
+  func `what one half signs the other finds good, and nothing else`(algorithm: TokenAlgorithm) throws {
     let keys = try Keys()
     let (secret, open) = try keys.pair(algorithm)
     let signer = try TokenKey(algorithm, publicFile: open, privateFile: secret)
@@ -74,8 +74,7 @@ import Testing
     } catch { return error.reason }
   }
 
-  @Test("keys that are missing, no pair or of another kind are refused")
-  func refusals() throws {
+  @Test func `keys that are missing, no pair or of another kind are refused`() throws {
     let keys = try Keys()
     let (first, second) = (try keys.pair(.rs256, "a"), try keys.pair(.rs256, "b"))
     let curve = try keys.pair(.es384, "c")
@@ -90,8 +89,7 @@ import Testing
     #expect(reason(.rs256, first.secret, "") != "", "a private key is no public one")
   }
 
-  @Test("a certificate will do for a public key")
-  func certificate() throws {
+  @Test func `a certificate will do for a public key`() throws {
     let keys = try Keys()
     let pair = try keys.pair(.rs256)
     try keys.openssl(
@@ -101,15 +99,13 @@ import Testing
     #expect(judge.isGood(try #require(signer.signature(of: content)), of: content))
   }
 
-  @Test("an empty secret is none")
-  func emptySecret() throws {
+  @Test func `an empty secret is none`() throws {
     let keys = try Keys()
     try Data().write(to: URL(fileURLWithPath: keys.path("empty")))
     #expect(reason(.hs256, "", keys.path("empty")) == "auth: missing key data")
   }
 
-  @Test("letters are letters, and not twice the same")
-  func letters() {
+  @Test func `letters are letters, and not twice the same`() {
     let (first, second) = (secureRandomLetters(43), secureRandomLetters(43))
     #expect(first.utf8.count == 43 && first != second)
     #expect(first.allSatisfy { $0.isASCII && $0.isLetter })

@@ -32,8 +32,7 @@ import Wire
     return String(utf8: line)
   }
 
-  @Test("the text begins with the Common Log Format")
-  func textFormat() {
+  @Test func `the text begins with the Common Log Format`() {
     #expect(
       line(Self.entry, .text)
         == "10.0.0.7 - alice [23/Nov/2026:09:25:40 +0000] \"POST /etcdserverpb.KV/Put HTTP/2.0\" 200 41"
@@ -41,8 +40,7 @@ import Wire
         + " upstream_addr=10.0.0.1:2379 http_x_forwarded_for=\"192.0.2.1\"\n")
   }
 
-  @Test("JSON has the same fields")
-  func jsonFormat() {
+  @Test func `JSON has the same fields`() {
     #expect(
       line(Self.entry, .json)
         == #"{"time":"2026-11-23T09:25:40.117796Z","remote_addr":"10.0.0.7","remote_port":40022,"remote_user":"alice","#
@@ -51,8 +49,8 @@ import Wire
         + #""upstream_addr":"10.0.0.1:2379","http_x_forwarded_for":"192.0.2.1"}"# + "\n")
   }
 
-  @Test("a client cannot forge a line", arguments: [AccessLogEntry.Format.text, .json])
-  func clientCannotForgeLine(
+  @Test(arguments: [AccessLogEntry.Format.text, .json])
+  func `a client cannot forge a line`(
     format: AccessLogEntry.Format
   ) {
     var entry = Self.entry
@@ -70,8 +68,7 @@ import Wire
     return RequestSubject(path: path, isGRPC: true, bodyStart: Bytes(body.prefix(cutAt)))
   }
 
-  @Test("the key of each kind of request is found")
-  func keysOfRequests() {
+  @Test func `the key of each kind of request is found`() {
     var compare = Compare()
     compare.key = "c".bytes
     let put = PutRequest(key: "p".bytes, value: "secret".bytes)
@@ -90,8 +87,7 @@ import Wire
     #expect(subject("/etcdserverpb.Lease/LeaseGrant", LeaseGrantRequest()) == nil)
   }
 
-  @Test("a sign-in shows the name and not the password")
-  func signIn() {
+  @Test func `a sign-in shows the name and not the password`() {
     let request = AuthenticateRequest(name: "alice", password: "secret")
     #expect(subject("/etcdserverpb.Auth/Authenticate", request) == .user("alice"))
     let json = #"{"name":"alice","password":"secret"}"#.bytes
@@ -99,8 +95,7 @@ import Wire
   }
 
   /// A transaction without keys, or one that is cut off, must not show something else in their place.
-  @Test("a value is never taken for a key")
-  func valueIsNoKey() {
+  @Test func `a value is never taken for a key`() {
     var txn = TxnRequest()
     txn.compare = [Compare()]
     txn.success = [RequestOp(request: .requestPut(PutRequest(key: "p".bytes, value: "secret".bytes)))]
@@ -111,14 +106,12 @@ import Wire
     }
   }
 
-  @Test(
-    "keys of the JSON gateway are decoded",
-    arguments: [
-      (#"{"key":"L2EvYi9j","value":"eA=="}"#, "/a/b/c"), (#"{"key" : "L2EvYi"#, "/a/"),
-      (#"{"value":"eA=="}"#, nil),
-      (#"{"create_request":{"key":"Zm9v"}}"#, "foo"),
-    ])
-  func keysInJSON(body: String, key: String?) {
+  @Test(arguments: [
+    (#"{"key":"L2EvYi9j","value":"eA=="}"#, "/a/b/c"), (#"{"key" : "L2EvYi"#, "/a/"),
+    (#"{"value":"eA=="}"#, nil),
+    (#"{"create_request":{"key":"Zm9v"}}"#, "foo"),
+  ])
+  func `keys of the JSON gateway are decoded`(body: String, key: String?) {
     let found = RequestSubject(path: "/v3/kv/put", isGRPC: false, bodyStart: body.bytes)
     #expect(found == key.map { .key($0.bytes) })
     #expect(RequestSubject(path: "/v2/keys/a", isGRPC: false, bodyStart: body.bytes) == nil)
@@ -144,8 +137,7 @@ import Wire
     func exchangeDrained(_ exchange: Exchange) {}
   }
 
-  @Test("a server's request leaves a line without its query")
-  func serverRequestLeavesLine() throws {
+  @Test func `a server's request leaves a line without its query`() throws {
     let directory = try TemporaryDirectory()
     let loop = EventLoop()
     let network = MemoryNetwork(loop)
@@ -171,8 +163,7 @@ import Wire
     withExtendedLifetime((fetch, network)) { server.close() }
   }
 
-  @Test("a pipe that nobody reads blocks nobody, and lost lines are counted")
-  func unreadPipe() throws {
+  @Test func `a pipe that nobody reads blocks nobody, and lost lines are counted`() throws {
     let directory = try TemporaryDirectory()
     let path = directory.path + "/pipe"
     try #require(mkfifo(path, 0o600) == 0)

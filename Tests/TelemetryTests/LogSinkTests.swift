@@ -14,8 +14,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
 }
 
 @Suite struct LogSinkTests {
-  @Test("a line goes to every file, and files are appended to")
-  func files() throws {
+  @Test func `a line goes to every file, and files are appended to`() throws {
     let directory = try TemporaryDirectory()
     let paths = ["a.log", "b.log"].map { directory.path + "/" + $0 }
     for round in 1...2 {
@@ -29,8 +28,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     for name in ["a.log", "b.log"] { #expect(try directory.read(name) == line(1) + line(2)) }
   }
 
-  @Test("with --log-format=console, a line has columns and ends with its fields")
-  func console() throws {
+  @Test func `with --log-format=console, a line has columns and ends with its fields`() throws {
     let directory = try TemporaryDirectory()
     var settings = zapSettings([directory.path + "/a.log"])
     settings.logLineFormat = "console"
@@ -43,8 +41,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
       try directory.read("a.log") == "\(begin)\tinfo\tp\tm\n\(begin)\twarn\tp\tm\t{\"a\": \"b\", \"c\": 1}\n")
   }
 
-  @Test("the level can be changed while the log runs")
-  func level() throws {
+  @Test func `the level can be changed while the log runs`() throws {
     let directory = try TemporaryDirectory()
     let sink = try DescriptorLogSink(zapSettings([directory.path + "/a.log"]))
     #expect(!sink.accepts(.debug, package: "p"))
@@ -55,8 +52,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     #expect(try directory.read("a.log").isEmpty)
   }
 
-  @Test("packages may have levels of their own")
-  func packageLevels() throws {
+  @Test func `packages may have levels of their own`() throws {
     var settings = Settings.defaults
     settings.logPackageLevels = "raft=ERROR"
     let sink = try DescriptorLogSink(settings)
@@ -64,8 +60,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     #expect(sink.accepts(.info, package: "etcdserver"))
   }
 
-  @Test("a file that cannot be opened is refused with its name")
-  func unopenable() throws {
+  @Test func `a file that cannot be opened is refused with its name`() throws {
     let name = "/nonexistent-directory/a.log"
     #expect(
       throws: LogSinkFailure(
@@ -73,8 +68,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     ) { try DescriptorLogSink(zapSettings([name])) }
   }
 
-  @Test("after a renaming, lines go to a new file of the old name")
-  func reopens() throws {
+  @Test func `after a renaming, lines go to a new file of the old name`() throws {
     let directory = try TemporaryDirectory()
     let sink = try DescriptorLogSink(zapSettings([directory.path + "/a.log"]))
     Log(sink, package: "p")(.info, "before")
@@ -88,8 +82,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
     #expect(new.contains("after") && !new.contains("renamed"))
   }
 
-  @Test("lines of several threads do not mix")
-  func threads() throws {
+  @Test func `lines of several threads do not mix`() throws {
     let directory = try TemporaryDirectory()
     let sink = try DescriptorLogSink(zapSettings([directory.path + "/a.log"]))
     let threads = (0..<4).map { number in

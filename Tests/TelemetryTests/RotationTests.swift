@@ -23,8 +23,7 @@ import Testing
     return rotation
   }
 
-  @Test("a line that would overfill the file begins a new one, and the old one keeps its lines")
-  func full() throws {
+  @Test func `a line that would overfill the file begins a new one, and the old one keeps its lines`() throws {
     let folder = try Folder()
     try "before\n".write(toFile: folder.path + "/a.log", atomically: false, encoding: .utf8)
     let file = try RotatingLogFile("\(folder.path)/a.log", rotation { $0.maxBytes = 12 })
@@ -39,8 +38,9 @@ import Testing
     #expect(try folder.text(old[0]).contains(old.count == 1 ? "5\n" : "before\n1234\n"))
   }
 
-  @Test("old files beyond the count or the age are removed, the others compressed; other files stay")
-  func tidy() throws {
+  @Test func `old files beyond the count or the age are removed, the others compressed; other files stay`()
+    throws
+  {
     let folder = try Folder()
     let name = "\(folder.path)/etcd.log"
     let old = OldLogFiles(
@@ -74,8 +74,7 @@ import Testing
     unpack.waitUntilExit()
   }
 
-  @Test("the names of old files may hold the local time")
-  func localTime() throws {
+  @Test func `the names of old files may hold the local time`() throws {
     let folder = try Folder()
     let name = "\(folder.path)/log"
     try "".write(toFile: name, atomically: false, encoding: .utf8)

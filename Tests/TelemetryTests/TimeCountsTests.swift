@@ -3,8 +3,8 @@ import Telemetry
 import Testing
 
 @Suite struct TimeCountsTests {
-  @Test("a time is told to a fifth", arguments: [0, 1, 3, 7, 120, 999, 12_345, 2_000_000, 59_000_000])
-  func precision(microseconds: Int64) {
+  @Test(arguments: [0, 1, 3, 7, 120, 999, 12_345, 2_000_000, 59_000_000])
+  func `a time is told to a fifth`(microseconds: Int64) {
     var counts = TimeCounts()
     counts.add(.microseconds(microseconds))
     let told = Double(counts.percentile(0.5, since: TimeCounts()).nanoseconds) / 1_000
@@ -12,8 +12,7 @@ import Testing
     #expect(abs(told - time) <= max(1, time / 5), "\(microseconds) µs became \(told)")
   }
 
-  @Test("percentiles are those of the times since an earlier copy")
-  func percentiles() {
+  @Test func `percentiles are those of the times since an earlier copy`() {
     var counts = TimeCounts()
     for _ in 0..<1_000 { counts.add(.seconds(1)) }
     let before = counts
@@ -26,8 +25,7 @@ import Testing
     #expect((85...115).contains(tail), "\(tail)")
   }
 
-  @Test("no time is too long or too short")
-  func extremeTimes() {
+  @Test func `no time is too long or too short`() {
     var counts = TimeCounts()
     for span in [TimeSpan(nanoseconds: .max), TimeSpan(nanoseconds: -5), .zero] { counts.add(span) }
     #expect(counts.count(since: TimeCounts()) == 3)

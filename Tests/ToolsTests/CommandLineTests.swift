@@ -11,8 +11,7 @@ import Wire
     CommandLineParser.parse(words, root: CommandTable.root)
   }
 
-  @Test("flags stand anywhere, with = or without, until --")
-  func flags() {
+  @Test func `flags stand anywhere, with = or without, until --`() {
     guard
       case .run(let path, let flags, let rest) = parse(
         "--endpoints", "a:1,b:2", "get", "k", "--prefix", "-w", "json", "--limit=0x10", "--", "--end")
@@ -25,8 +24,7 @@ import Wire
     #expect(flags.duration("command-timeout") == .seconds(5))
   }
 
-  @Test("commands may be shortened while one name is meant")
-  func prefixes() {
+  @Test func `commands may be shortened while one name is meant`() {
     guard case .run(let path, _, _) = parse("mem", "li") else { return #expect(Bool(false)) }
     #expect(path.name == "etcdctl member list")
     guard case .run(let compact, _, _) = parse("compact", "4") else { return #expect(Bool(false)) }
@@ -41,33 +39,30 @@ import Wire
     #expect(plain == "unknown command \"nonsense\" for \"etcdctl\"")
   }
 
-  @Test(
-    "wrong flags are named as the original names them",
-    arguments: [
-      (["get", "--nonsense"], "unknown flag: --nonsense"),
-      (["get", "-z"], "unknown shorthand flag: 'z' in -z"),
-      (["get", "--limit"], "flag needs an argument: --limit"),
-      (
-        ["get", "--rev=x", "a"],
-        "invalid argument \"x\" for \"--rev\" flag: strconv.ParseInt: parsing \"x\": invalid syntax"
-      ),
-      (
-        ["get", "--help=x"],
-        "invalid argument \"x\" for \"-h, --help\" flag: strconv.ParseBool: parsing \"x\": invalid syntax"
-      ),
-      (
-        ["--dial-timeout=zz", "get", "a"],
-        "invalid argument \"zz\" for \"--dial-timeout\" flag: time: invalid duration \"zz\""
-      ),
-    ])
-  func wrongFlags(_ words: [String], _ expected: String) {
+  @Test(arguments: [
+    (["get", "--nonsense"], "unknown flag: --nonsense"),
+    (["get", "-z"], "unknown shorthand flag: 'z' in -z"),
+    (["get", "--limit"], "flag needs an argument: --limit"),
+    (
+      ["get", "--rev=x", "a"],
+      "invalid argument \"x\" for \"--rev\" flag: strconv.ParseInt: parsing \"x\": invalid syntax"
+    ),
+    (
+      ["get", "--help=x"],
+      "invalid argument \"x\" for \"-h, --help\" flag: strconv.ParseBool: parsing \"x\": invalid syntax"
+    ),
+    (
+      ["--dial-timeout=zz", "get", "a"],
+      "invalid argument \"zz\" for \"--dial-timeout\" flag: time: invalid duration \"zz\""
+    ),
+  ])
+  func `wrong flags are named as the original names them`(_ words: [String], _ expected: String) {
     let outcome = CommandLineParser.parse(words.map { Argument($0) }, root: CommandTable.root)
     guard case .misused(_, let text) = outcome else { return #expect(Bool(false), "\(outcome)") }
     #expect(text == expected)
   }
 
-  @Test("a lease is compared by its number as commands print it")
-  func leaseComparison() throws {
+  @Test func `a lease is compared by its number as commands print it`() throws {
     let compare = try TxnLines.compare("lease(\"k\") = \"694d5765fc71500b\"")
     #expect(compare.target == .lease && compare.result == .equal && compare.key == "k".bytes)
     #expect(compare.targetUnion == .lease(0x694d_5765_fc71_500b))
@@ -75,8 +70,7 @@ import Wire
     #expect(throws: Failure.self) { try TxnLines.compare("lease(\"k\") = \"none\"") }
   }
 
-  @Test("a command that is not there refuses, whatever its flags, and says what to do instead")
-  func absent() throws {
+  @Test func `a command that is not there refuses, whatever its flags, and says what to do instead`() throws {
     guard case .run(let path, let flags, let rest) = parse("migrate", "--transformer=3", "x") else {
       return #expect(Bool(false), "not found")
     }
@@ -87,8 +81,7 @@ import Wire
         && failure.text.hasPrefix("migrate is not available in this version: stop the member"))
   }
 
-  @Test("a variable stands in for a flag; both together are refused, wrong values passed over")
-  func environment() throws {
+  @Test func `a variable stands in for a flag; both together are refused, wrong values passed over`() throws {
     var values = FlagValues(CommandTable.globalFlags)
     let variables = [("ETCDCTL_WRITE_OUT", "json"), ("ETCDCTL_DIAL_TIMEOUT", "zz"), ("HOME", "/")]
     let printed = try Printed {
@@ -103,8 +96,7 @@ import Wire
     }
   }
 
-  @Test("help of a group lists its commands in columns")
-  func help() {
+  @Test func `help of a group lists its commands in columns`() {
     guard case .help(let path) = parse("lease", "nonsense") else { return #expect(Bool(false)) }
     let page = Help.page(for: path)
     #expect(

@@ -9,8 +9,7 @@ import Testing
     Completer(CommandTable.root).complete(words).candidates.map(\.text)
   }
 
-  @Test("commands are completed at every depth, shortened ones above them included")
-  func commands() {
+  @Test func `commands are completed at every depth, shortened ones above them included`() {
     #expect(names("mem") == ["member"])
     #expect(names("mem", "") == ["add", "list", "promote", "remove", "replace", "update"])
     #expect(names("--endpoints", "get", "lease", "k") == ["keep-alive"])
@@ -21,8 +20,7 @@ import Testing
     #expect(names("get", "--", "--p") == [])
   }
 
-  @Test("flags are those of the command and of all commands above it")
-  func flags() {
+  @Test func `flags are those of the command and of all commands above it`() {
     #expect(names("endpoint", "status", "--clu") == ["--cluster"])
     #expect(names("get", "--pr") == ["--prefix", "--print-value-only"])
     #expect(names("--dial") == ["--dial-timeout"])
@@ -31,8 +29,7 @@ import Testing
     #expect(all.allSatisfy { !$0.about.isEmpty && $0.text.hasPrefix("--") })
   }
 
-  @Test("a flag's value is completed behind a blank and behind =")
-  func values() {
+  @Test func `a flag's value is completed behind a blank and behind =`() {
     #expect(names("get", "-w", "j") == ["json"])
     #expect(names("get", "--order", "") == ["ASCEND", "DESCEND"])
     #expect(names("get", "--sort-by=V") == ["--sort-by=VALUE", "--sort-by=VERSION"])
@@ -40,8 +37,7 @@ import Testing
     #expect(names("get", "--nonsense=") == [] && names("get", "--limit", "") == [])
   }
 
-  @Test("names of files are left to the shell")
-  func files() {
+  @Test func `names of files are left to the shell`() {
     let completer = Completer(CommandTable.root)
     for words in [
       ["snapshot", "save", ""], ["snapshot", "restore", "a", "--data-dir", ""], ["get", "--cacert=/"],

@@ -6,8 +6,7 @@ import Wire
 @testable import V3Commands
 
 @Suite struct DoctorTests {
-  @Test("the report has a line for each finding, its remedy below it, and a sum")
-  func report() {
+  @Test func `the report has a line for each finding, its remedy below it, and a sum`() {
     var cluster = ClusterFacts()
     cluster.members = [member("m1", 1), member("m2", 2)]
     cluster.members[0].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(2))]
@@ -38,8 +37,7 @@ import Wire
     return member
   }
 
-  @Test("a Go member's alarms and quota are read from its status and metrics")
-  func status() {
+  @Test func `a Go member's alarms and quota are read from its status and metrics`() {
     var status = StatusResponse()
     status.dbSize = 100
     status.dbSizeInUse = 50

@@ -60,8 +60,9 @@ private final class BriefServer: SocketDelegate {
     return failure
   }
 
-  @Test("a member may still be starting where nobody listens: the call waits, and says so at its end")
-  func refused() throws {
+  @Test func `a member may still be starting where nobody listens: the call waits, and says so at its end`()
+    throws
+  {
     let failure = try #require(try failure(["127.0.0.1:1"], within: .milliseconds(500)))
     #expect(failure.unusable.map(\.cause) == [.refused] && failure.isPastDeadline)
     #expect(
@@ -72,8 +73,7 @@ private final class BriefServer: SocketDelegate {
         """))
   }
 
-  @Test("a port that wants TLS is told at once, whether it says so, sends an alert or hangs up")
-  func wantsTLS() throws {
+  @Test func `a port that wants TLS is told at once, whether it says so, sends an alert or hangs up`() throws {
     let answers: [(UnsafeRawBufferPointer) -> Bytes?] = [
       { Self.isTLS($0) ? Self.alert : Bytes() }, { _ in Self.alert },
       { _ in "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n".bytes },
@@ -85,9 +85,11 @@ private final class BriefServer: SocketDelegate {
     }
   }
 
-  @Test(
-    "somebody else's port, and an endpoint without a port, are told at once; one that may mend is waited for")
-  func others() throws {
+  @Test
+  func
+    `somebody else's port, and an endpoint without a port, are told at once; one that may mend is waited for`()
+    throws
+  {
     let page = try BriefServer(loop) { _ in "HTTP/1.1 200 OK\r\n\r\n".bytes }
     let found = try #require(try failure([page.endpoint, "127.0.0.1"], within: .seconds(9)))
     #expect(found.unusable.map(\.cause) == [.notGRPC, .malformed])

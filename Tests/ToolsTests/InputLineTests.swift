@@ -3,8 +3,7 @@ import Testing
 @testable import CLI
 
 @Suite struct InputLineTests {
-  @Test("a line ends with a line feed or CRLF, and the last one may have no end")
-  func ends() {
+  @Test func `a line ends with a line feed or CRLF, and the last one may have no end`() {
     #expect(InputLine(read: "secret\n") == .line("secret"))
     #expect(InputLine(read: "secret\r\n") == .line("secret"))
     #expect(InputLine(read: "secret") == .last("secret"))
@@ -13,8 +12,7 @@ import Testing
     #expect(InputLine(read: "a\rb \n") == .line("a\rb "))
   }
 
-  @Test("an empty line is a line; the end of the input and an error are none")
-  func texts() {
+  @Test func `an empty line is a line; the end of the input and an error are none`() {
     #expect(InputLine.line("").text?.isEmpty == true)
     #expect(InputLine.end.text == nil)
     #expect(InputLine.end.problem == "standard input has ended")

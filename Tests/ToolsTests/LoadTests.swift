@@ -14,8 +14,7 @@ import Wire
     LoadStats(seconds: latencies, errors: errors, total: total)
   }
 
-  @Test("a run within its bounds passes")
-  func withinBounds() {
+  @Test func `a run within its bounds passes`() {
     let verdict = PerfVerdict(stats(Array(repeating: 0.01, count: 8_999)), limit: 150)
     #expect(verdict.isPassed)
     #expect(
@@ -25,8 +24,7 @@ import Wire
       ])
   }
 
-  @Test("each bound fails on its own")
-  func eachBound() {
+  @Test func `each bound fails on its own`() {
     let slow = PerfVerdict(stats(Array(repeating: 0.01, count: 8_000)), limit: 150)
     #expect(slow.lines.first == "FAIL: Throughput too low: 134 writes/s" && slow.lines.last == "FAIL")
     let late = PerfVerdict(stats(Array(repeating: 0.01, count: 9_000) + [0.75]), limit: 150)
@@ -35,22 +33,19 @@ import Wire
     #expect(uneven.lines[2] == "Stddev too high: 0.145000s" && !uneven.isPassed)
   }
 
-  @Test("errors are counted by their text")
-  func errors() {
+  @Test func `errors are counted by their text`() {
     let verdict = PerfVerdict(stats(Array(repeating: 0.01, count: 9_000), ["b": 2, "a": 1]), limit: 150)
     #expect(
       verdict.lines.prefix(3) == ["FAIL: too many errors", "FAIL: ERROR(a) -> 1", "FAIL: ERROR(b) -> 2"])
     #expect(!verdict.isPassed)
   }
 
-  @Test("a run without a single success fails and says so")
-  func noSuccess() {
+  @Test func `a run without a single success fails and says so`() {
     let verdict = PerfVerdict(stats([], ["x": 1]), limit: 150)
     #expect(!verdict.isPassed && verdict.lines.contains("FAIL: Throughput too low: 1 writes/s"))
   }
 
-  @Test("the bar looks as the original's")
-  func bar() {
+  @Test func `the bar looks as the original's`() {
     let line = { (current: Int, time: String, width: Int) in
       ProgressBar.line(current, of: 60, time: time, width: width)
     }
@@ -65,8 +60,7 @@ import Wire
     #expect(line(0, "", 16) == " 0 / 60    0.00%", "no room for a bar")
   }
 
-  @Test("the time that is left goes down between two changes")
-  func timeLeft() {
+  @Test func `the time that is left goes down between two changes`() {
     let left = { (current: Int, start: Int64, since: Int64) in
       ProgressBar.timeLeft(current, of: 60, fromStart: .seconds(start), sinceChange: .milliseconds(since))
     }
@@ -77,16 +71,14 @@ import Wire
     #expect(left(1, 100, 0) == "1h38m20s")
   }
 
-  @Test("numbers are printed as C prints them")
-  func numbers() {
+  @Test func `numbers are printed as C prints them`() {
     #expect(DecimalText.fixed(0.0375424, digits: 6) == "0.037542")
     #expect(DecimalText.fixed(-1.5, digits: 2) == "-1.50")
     #expect(DecimalText.fixed(3, digits: 0, width: 4) == "   3")
     #expect(DecimalText.fixed(.nan, digits: 6) == "NaN")
   }
 
-  @Test("loads are named short and long")
-  func loads() throws {
+  @Test func `loads are named short and long`() throws {
     let flag = CommandFlag.text("load", "")
     for (word, rate) in [("s", 150), ("large", 8_000), ("xLarge", 15_000), ("m", 1_000)] {
       var values = FlagValues([flag])
@@ -105,8 +97,7 @@ import Wire
     KVEvent(type: delete ? .delete : .put, kv: KeyValue(key: key.bytes, modRevision: revision, value: [1]))
   }
 
-  @Test("a prefix is replaced at the beginning of a key only")
-  func prefixes() {
+  @Test func `a prefix is replaced at the beginning of a key only`() {
     let same = MirrorNames(prefix: "a/".bytes, destPrefix: [], noDestPrefix: false)
     #expect(same("a/b/a/".bytes) == "a/b/a/".bytes)
     let other = MirrorNames(prefix: "a/".bytes, destPrefix: "z".bytes, noDestPrefix: false)
@@ -117,8 +108,7 @@ import Wire
     #expect(all("1".bytes) == "z/1".bytes)
   }
 
-  @Test("changes of one revision stay together, in order, up to the limit")
-  func batches() {
+  @Test func `changes of one revision stay together, in order, up to the limit`() {
     let names = MirrorNames(prefix: [], destPrefix: [], noDestPrefix: false)
     let events = [event(5, "a"), event(5, "b"), event(5, "c"), event(6, "a", delete: true), event(8, "a")]
     #expect(MirrorBatches.of(events, names, limit: 128).map(\.count) == [3, 1, 1])

@@ -5,8 +5,7 @@ import Testing
 @testable import V3Commands
 
 @Suite struct ManualPageTests {
-  @Test("the manual page of a tool has each visible command with its flags")
-  func commands() {
+  @Test func `the manual page of a tool has each visible command with its flags`() {
     let page = ManualPage.text(of: CommandTable.root)
     for line in [".SS endpoint status", ".SS snapshot save", ".B \\-\\-prefix\n", ".B \\-\\-endpoints\n"] {
       #expect(page.contains(line), "\(line)")

@@ -6,8 +6,7 @@ import Wire
 @testable import V3Commands
 
 @Suite struct OutputFormTests {
-  @Test("a table centres its head, pushes rows right and breaks long cells evenly")
-  func table() {
+  @Test func `a table centres its head, pushes rows right and breaks long cells evenly`() {
     #expect(
       Table.text(["endpoint", "hash"], [["127.0.0.1:56743", "3646643948"]]) == """
         +-----------------+------------+
@@ -30,16 +29,15 @@ import Wire
         """)
   }
 
-  @Test(
-    "sizes are told in powers of a thousand",
-    arguments: [
-      (Int64(0), "0 B"), (9, "9 B"), (999, "999 B"), (1000, "1.0 kB"), (24576, "25 kB"), (1_234_567, "1.2 MB"),
-      (20_480_000_000, "20 GB"),
-    ])
-  func sizes(_ bytes: Int64, _ text: String) { #expect(sizeText(bytes) == text) }
+  @Test(arguments: [
+    (Int64(0), "0 B"), (9, "9 B"), (999, "999 B"), (1000, "1.0 kB"), (24576, "25 kB"), (1_234_567, "1.2 MB"),
+    (20_480_000_000, "20 GB"),
+  ])
+  func `sizes are told in powers of a thousand`(_ bytes: Int64, _ text: String) {
+    #expect(sizeText(bytes) == text)
+  }
 
-  @Test("bytes are quoted as Go's %q does")
-  func quoting() {
+  @Test func `bytes are quoted as Go's %q does`() {
     #expect(goQuoted("a\"\\\n\u{7F}é\u{200B}".bytes + [0xFF, 0xC3]) == #""a\"\\\n\x7fé\u200b\xff\xc3""#)
     var text: Substring = #""a\x01\té\101") = x"#
     #expect(GoText.readQuoted(&text) == "a\u{1}\téA".bytes)
@@ -48,8 +46,7 @@ import Wire
     #expect(GoText.readQuoted(&broken) == nil)
   }
 
-  @Test("lines of a transaction become comparisons and operations")
-  func transactions() throws {
+  @Test func `lines of a transaction become comparisons and operations`() throws {
     let compare = try TxnLines.compare(#"value("a b") != "x\n""#)
     #expect(compare.key == "a b".bytes && compare.result == .notEqual && compare.target == .value)
     #expect(compare.targetUnion == .value("x\n".bytes))

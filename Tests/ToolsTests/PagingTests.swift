@@ -105,8 +105,8 @@ private struct History {
     return asked
   }
 
-  @Test("pages say in every form what one reply says, whatever is written meanwhile", arguments: 0..<20)
-  func equality(_ seed: UInt64) throws {
+  @Test(arguments: 0..<20)
+  func `pages say in every form what one reply says, whatever is written meanwhile`(_ seed: UInt64) throws {
     var random = SeededRandom(seed: seed + 1)
     var history = History()
     for _ in 0..<150 { Self.change(&history, &random) }
@@ -128,8 +128,7 @@ private struct History {
     }
   }
 
-  @Test("what a member can only answer at once goes as one request")
-  func whole() {
+  @Test func `what a member can only answer at once goes as one request`() {
     #expect(RangePager(RangeRequest(key: [1])) == nil)
     #expect(RangePager(RangeRequest(key: [1], rangeEnd: [2], sortOrder: .descend)) == nil)
     #expect(RangePager(RangeRequest(key: [1], rangeEnd: [2], sortTarget: .value)) == nil)
@@ -138,8 +137,7 @@ private struct History {
     #expect(RangePager(RangeRequest(key: [1], rangeEnd: [2])) != nil)
   }
 
-  @Test("pages grow with small keys, shrink with large ones, and stay in bounds")
-  func sizes() throws {
+  @Test func `pages grow with small keys, shrink with large ones, and stay in bounds`() throws {
     var pager = try #require(RangePager(RangeRequest(key: [0], rangeEnd: RangeEnd.open)))
     func take(_ bytes: Int) throws -> Int64 {
       let asked = try #require(pager.request).limit
@@ -169,8 +167,7 @@ private struct History {
     return try Printed { try Invocation(["--endpoints", local.endpoint] + words, on: loop).run() }.output
   }
 
-  @Test("a page that is too large is given up while it arrives and asked for in smaller ones")
-  func tooLarge() throws {
+  @Test func `a page that is too large is given up while it arrives and asked for in smaller ones`() throws {
     let big = Bytes(repeating: 0x78, count: 1024 * 1024)
     var limits: [Int64] = []
     let out = try run(["get", "k", "--prefix", "--keys-only"]) { loop in
@@ -191,8 +188,10 @@ private struct History {
     #expect(out.utf8.filter { $0 == 0x6B }.count == 64)
   }
 
-  @Test("a member that is behind the first page's revision is asked again; a lost page ends with its reason")
-  func behind() throws {
+  @Test
+  func `a member that is behind the first page's revision is asked again; a lost page ends with its reason`()
+    throws
+  {
     var asked: [Int64] = []
     let page = RangeResponse(
       header: ResponseHeader(revision: 8), kvs: [KeyValue(key: [0x6B])], more: true, count: 2)

@@ -24,8 +24,8 @@ import Wire
     try ReplacementStep.next(wanted, peerURLs: urls, members, old: old)
   }
 
-  @Test("each state of the cluster has its next step, so that an interrupted replacement goes on")
-  func steps() throws {
+  @Test func `each state of the cluster has its next step, so that an interrupted replacement goes on`() throws
+  {
     let others = [all[0], all[2]]
     let learner = Self.member(2, isLearner: true, id: 9, name: "")
     let voter = Self.member(2, id: 9)
@@ -38,8 +38,7 @@ import Wire
     #expect(try next(others + [voter], old: old) == .finished(voter))
   }
 
-  @Test("on another machine, which has no note, the list of members and the URLs suffice")
-  func withoutNote() throws {
+  @Test func `on another machine, which has no note, the list of members and the URLs suffice`() throws {
     let others = [all[0], all[2]]
     let learner = Self.member(2, isLearner: true, id: 9, name: "")
     #expect(try next(others + [learner]) == .promote(learner))
@@ -48,14 +47,12 @@ import Wire
     #expect(throws: Failure.self) { try next(all + [Self.member(4, name: "m2")]) }
   }
 
-  @Test("a second replacement waits for the end of the first")
-  func secondReplacement() {
+  @Test func `a second replacement waits for the end of the first`() {
     #expect(throws: Failure.self) { try next([all[0], all[2]], "m3", old: old) }
     #expect(throws: Never.self) { try next([all[0], Self.member(2, id: 9), all[2]], "m3", old: old) }
   }
 
   @Test(
-    "a member is removed only if a quorum remains",
     arguments: [
       // Whether the target, then whether each other voter is healthy, and a word of the refusal.
       (false, [true, true], nil), (true, [true, true], nil), (true, [true], nil),
@@ -64,7 +61,8 @@ import Wire
       (false, [true, false], "the quorum is lost"),
       (true, [true, false], "would be lost"), (true, [true, true, false, false], "would be lost"),
     ] as [(Bool, [Bool], String?)])
-  func quorum(_ target: Bool, _ others: [Bool], _ word: String?) throws {
+  func `a member is removed only if a quorum remains`(_ target: Bool, _ others: [Bool], _ word: String?) throws
+  {
     let voters = others.enumerated().map { RemovalCheck.Voter(name: "o\($0)", isHealthy: $1) }
     let obstacle = RemovalCheck.obstacle(toRemoving: .init(name: "m", isHealthy: target), others: voters)
     guard let word else {
@@ -81,8 +79,7 @@ import Wire
       members: [all[0], Self.member(2, isLearner: true, id: 9, name: "")], id: 9, given: given)
   }
 
-  @Test("the start command has every address")
-  func addresses() {
+  @Test func `the start command has every address`() {
     #expect(
       command().text == """
         etcd \\
@@ -104,8 +101,7 @@ import Wire
       shared.text.contains("--listen-client-urls http://10.0.0.1:22379 "), "a port of its own on a shared host")
   }
 
-  @Test("flags of the caller take the place of ours")
-  func givenFlags() {
+  @Test func `flags of the caller take the place of ours`() {
     let text = command([
       "--data-dir", "/srv/a b", "--listen-client-urls=http://0.0.0.0:1", "--quota-backend-bytes", "9",
     ]).text
@@ -115,16 +111,14 @@ import Wire
     #expect(!text.contains("m2.etcd") && !text.contains("--listen-client-urls http://10.0.0.2:2379"))
   }
 
-  @Test("members listen on addresses, not on names")
-  func listening() {
+  @Test func `members listen on addresses, not on names`() {
     #expect(
       StartCommand.listening(["https://a.example:2380", "https://b.example:2380"]) == "https://0.0.0.0:2380")
     #expect(
       StartCommand.listening(["http://localhost:1", "http://[::1]:2"]) == "http://localhost:1,http://[::1]:2")
   }
 
-  @Test("with TLS, the flags for certificates are there, and what to fill in is said")
-  func certificates() {
+  @Test func `with TLS, the flags for certificates are there, and what to fill in is said`() {
     var command = command()
     command.peerURLs = ["https://10.0.0.2:2380"]
     #expect(

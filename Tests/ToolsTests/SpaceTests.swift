@@ -9,19 +9,18 @@ import Wire
 @testable import V3Commands
 
 @Suite struct SpaceTests {
-  @Test(
-    "a prefix ends at the slash of its depth, or at the last one",
-    arguments: [
-      ("/registry/pods/a/b", 2, "/registry/pods/"), ("/registry/pods/a/b", 1, "/registry/"),
-      ("/registry/x", 2, "/registry/"),
-      ("a/b/c", 1, "a/"), ("a/b/c", 9, "a/b/"), ("abc", 2, ""), ("/", 1, "/"), ("", 1, ""), ("//x", 1, "//"),
-    ])
-  func prefixes(_ key: String, _ depth: Int, _ prefix: String) {
+  @Test(arguments: [
+    ("/registry/pods/a/b", 2, "/registry/pods/"), ("/registry/pods/a/b", 1, "/registry/"),
+    ("/registry/x", 2, "/registry/"),
+    ("a/b/c", 1, "a/"), ("a/b/c", 9, "a/b/"), ("abc", 2, ""), ("/", 1, "/"), ("", 1, ""), ("//x", 1, "//"),
+  ])
+  func `a prefix ends at the slash of its depth, or at the last one`(
+    _ key: String, _ depth: Int, _ prefix: String
+  ) {
     #expect(PrefixSizes.prefix(of: key.bytes, depth: depth) == prefix.bytes)
   }
 
-  @Test("sizes are exact where all values were read, and reckoned from a part of them otherwise")
-  func sizes() {
+  @Test func `sizes are exact where all values were read, and reckoned from a part of them otherwise`() {
     var sizes = PrefixSizes(depth: 1)
     for number in 0..<10 { sizes.add("/big/\(number)".bytes, value: 1_000) }
     for number in 0..<10 { sizes.add("/half/\(number)".bytes, value: number < 5 ? 100 : nil) }
@@ -34,8 +33,7 @@ import Wire
     #expect(sizes.total.keys == 30 && sizes.total.measured == 15)
   }
 
-  @Test("prefixes beyond the bound share one line")
-  func bound() {
+  @Test func `prefixes beyond the bound share one line`() {
     var sizes = PrefixSizes(depth: 1)
     for number in 0..<(Limits.Etcdctl.spacePrefixes + 5) { sizes.add("\(number)/x".bytes, value: 1) }
     sizes.add("0/y".bytes, value: 1)
@@ -44,15 +42,13 @@ import Wire
     #expect(sizes.largest(1).rest.keys == Int64(Limits.Etcdctl.spacePrefixes + 4))
   }
 
-  @Test("a metric is read from a page of them")
-  func metric() {
+  @Test func `a metric is read from a page of them`() {
     let page = "# HELP q x\nquota_bytes_total 7\nquota_bytes 2.147483648e+09\nother{a=\"b\"} 1\n".bytes
     #expect(ClusterPlaces.metric("quota_bytes", in: page) == 2_147_483_648)
     #expect(ClusterPlaces.metric("other", in: page) == nil && ClusterPlaces.metric("quota", in: page) == nil)
   }
 
-  @Test("the quota is the one that the member's status tells")
-  func quotaFromStatus() throws {
+  @Test func `the quota is the one that the member's status tells`() throws {
     let loop = EventLoop()
     let network = MemoryNetwork(loop)
     // It serves no metrics.
@@ -72,8 +68,7 @@ import Wire
     withExtendedLifetime((network, member)) {}
   }
 
-  @Test("a member whose status has no quota is asked for its metrics")
-  func quotaFromMetrics() throws {
+  @Test func `a member whose status has no quota is asked for its metrics`() throws {
     let cluster = try ScriptedCluster()
     cluster.replies["GET /metrics"] = (200, "etcd_server_quota_backend_bytes 2.147483648e+09\n")
     let invocation = try Invocation(["space"], on: cluster.loop)
@@ -82,8 +77,7 @@ import Wire
     #expect(try ClusterPlaces.quota(StatusResponse(), at: ScriptedCluster.first, invocation) == nil)
   }
 
-  @Test("progress shows itself after a while, then now and then, and leaves nothing")
-  func progress() {
+  @Test func `progress shows itself after a while, then now and then, and leaves nothing`() {
     final class Screen { var texts: [String] = [] }
     let screen = Screen()
     let progress = Progress(isShown: true) { screen.texts.append($0) }

@@ -9,8 +9,7 @@ struct UtilityTests {
     CommandLineParser.parse(words.map { Argument($0) }, root: UtilityTable.root)
   }
 
-  @Test("a command without its required flags names all that are missing")
-  func requiredFlags() {
+  @Test func `a command without its required flags names all that are missing`() {
     guard case .misused(_, let text) = outcome("backup", "--wal-dir", "w") else {
       Issue.record("a backup of nothing")
       return
@@ -23,16 +22,14 @@ struct UtilityTests {
     #expect(path.name == "etcdutl snapshot restore")
   }
 
-  @Test("stores are migrated to 3.4, 3.5 and 3.6")
-  func targetVersions() throws {
+  @Test func `stores are migrated to 3.4, 3.5 and 3.6`() throws {
     for text in ["3.4", "3.5", "3.6"] { _ = try StoreMigration.version(text) }
     for text in ["", "3", "3.5.0", "3.3", "3.7", "a.b", "4.0"] {
       #expect(throws: Failure.self) { try StoreMigration.version(text) }
     }
   }
 
-  @Test("the completion knows the commands of etcdutl")
-  func completion() {
+  @Test func `the completion knows the commands of etcdutl`() {
     let completer = Completer(UtilityTable.root)
     #expect(completer.complete(["snapshot", ""]).candidates.map(\.text) == ["restore", "status"])
     #expect(completer.complete(["hashkv", ""]).wantsFiles)

@@ -42,36 +42,33 @@ extension ScriptedCluster {
 
   init() throws { cluster = try ScriptedCluster() }
 
-  @Test(
-    "each command sends the request of the original",
-    arguments: [
-      ("get a", "GET /v2/keys/a?quorum=false&recursive=false&sorted=false", ""),
-      ("get a -q --sort", "GET /v2/keys/a?quorum=true&recursive=false&sorted=true", ""),
-      ("ls -r", "GET /v2/keys/?quorum=false&recursive=true&sorted=false", ""),
-      ("set a x&y --ttl 5", "PUT /v2/keys/a", "ttl=5&value=x%26y"),
-      ("set -- a -1", "PUT /v2/keys/a", "value=-1"),
-      ("set /b/../é 1", "PUT /v2/keys/%C3%A9", "value=1"),
-      ("set --swap-with-value 0 --swap-with-index 3 a 1", "PUT /v2/keys/a?prevIndex=3&prevValue=0", "value=1"),
-      ("mk a 1", "PUT /v2/keys/a?prevExist=false", "value=1"),
-      ("mk --in-order a 1", "POST /v2/keys/a", "value=1"),
-      ("update a 1", "PUT /v2/keys/a?prevExist=true", "value=1"),
-      ("mkdir d/", "PUT /v2/keys/d/?dir=true&prevExist=false", ""),
-      ("setdir d --ttl 9", "PUT /v2/keys/d?dir=true", "ttl=9"),
-      ("updatedir d", "PUT /v2/keys/d?dir=true&prevExist=true", ""),
-      ("rm a --with-value 1 --with-index 4", "DELETE /v2/keys/a?prevIndex=4&prevValue=1", ""),
-      ("rm -r --dir d", "DELETE /v2/keys/d?dir=true&recursive=true", ""),
-      ("rmdir d", "DELETE /v2/keys/d?dir=true", ""),
-      ("watch a --after-index 4", "GET /v2/keys/a?recursive=false&wait=true&waitIndex=5", ""),
-    ])
-  func requests(line: String, request: String, body: String) throws {
+  @Test(arguments: [
+    ("get a", "GET /v2/keys/a?quorum=false&recursive=false&sorted=false", ""),
+    ("get a -q --sort", "GET /v2/keys/a?quorum=true&recursive=false&sorted=true", ""),
+    ("ls -r", "GET /v2/keys/?quorum=false&recursive=true&sorted=false", ""),
+    ("set a x&y --ttl 5", "PUT /v2/keys/a", "ttl=5&value=x%26y"),
+    ("set -- a -1", "PUT /v2/keys/a", "value=-1"),
+    ("set /b/../é 1", "PUT /v2/keys/%C3%A9", "value=1"),
+    ("set --swap-with-value 0 --swap-with-index 3 a 1", "PUT /v2/keys/a?prevIndex=3&prevValue=0", "value=1"),
+    ("mk a 1", "PUT /v2/keys/a?prevExist=false", "value=1"),
+    ("mk --in-order a 1", "POST /v2/keys/a", "value=1"),
+    ("update a 1", "PUT /v2/keys/a?prevExist=true", "value=1"),
+    ("mkdir d/", "PUT /v2/keys/d/?dir=true&prevExist=false", ""),
+    ("setdir d --ttl 9", "PUT /v2/keys/d?dir=true", "ttl=9"),
+    ("updatedir d", "PUT /v2/keys/d?dir=true&prevExist=true", ""),
+    ("rm a --with-value 1 --with-index 4", "DELETE /v2/keys/a?prevIndex=4&prevValue=1", ""),
+    ("rm -r --dir d", "DELETE /v2/keys/d?dir=true&recursive=true", ""),
+    ("rmdir d", "DELETE /v2/keys/d?dir=true", ""),
+    ("watch a --after-index 4", "GET /v2/keys/a?recursive=false&wait=true&waitIndex=5", ""),
+  ])
+  func `each command sends the request of the original`(line: String, request: String, body: String) throws {
     cluster.replies[String(request.prefix { $0 != "?" })] = (200, changed)
     let outcome = try cluster.run(line)
     #expect(outcome.code == 0, "\(outcome)")
     #expect(cluster.requests.map(\.line) == [request] && cluster.requests.map(\.body) == [body])
   }
 
-  @Test("a reply is printed in the format of --output")
-  func formats() throws {
+  @Test func `a reply is printed in the format of --output`() throws {
     cluster.replies["PUT /v2/keys/a"] = (200, changed)
     #expect(try cluster.run("set a 1") == Outcome(output: "<1>\n"))
     let extended = "Key: /a\nCreated-Index: 7\nModified-Index: 8\nPrevNode.Value: 0\nTTL: 5\nIndex: 9\n\n<1>\n"
@@ -84,8 +81,7 @@ extension ScriptedCluster {
     #expect(try cluster.run("-o xml set a 1") == Outcome(errors: "Unsupported output format: xml\n"))
   }
 
-  @Test("a directory is listed by ls and refused by get")
-  func directories() throws {
+  @Test func `a directory is listed by ls and refused by get`() throws {
     let nodes = #"[{"key":"/d/e","dir":true,"nodes":[{"key":"/d/e/f"}]},{"key":"/d/g"}]"#
     cluster.replies["GET /v2/keys/d"] = (
       200, #"{"action":"get","node":{"key":"/d","dir":true,"nodes":\#(nodes)}}"#
@@ -95,8 +91,7 @@ extension ScriptedCluster {
     #expect(try cluster.run("get d") == Outcome(code: 1, errors: "/d: is a directory\n"))
   }
 
-  @Test("a removal prints the old value, and a recursive watch the action")
-  func removalAndWatch() throws {
+  @Test func `a removal prints the old value, and a recursive watch the action`() throws {
     cluster.replies["DELETE /v2/keys/a"] = (
       200, #"{"action":"delete","node":{"key":"/a"},"prevNode":{"value":"0"}}"#
     )
@@ -105,20 +100,20 @@ extension ScriptedCluster {
     #expect(try cluster.run("watch -r /") == Outcome(output: "[set] /a\n<1>\n"))
   }
 
-  @Test(
-    "an error of the server, and a reply that is none, end with code 4",
-    arguments: [
-      (
-        404, #"{"errorCode":100,"message":"Key not found","cause":"/a","index":3}"#,
-        "100: Key not found (/a) [3]"
-      ),
-      (200, "", "client: response body is empty"),
-      (
-        404, "404 page not found",
-        "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint"
-      ),
-    ])
-  func errors(status: Int, body: String, text: String) throws {
+  @Test(arguments: [
+    (
+      404, #"{"errorCode":100,"message":"Key not found","cause":"/a","index":3}"#,
+      "100: Key not found (/a) [3]"
+    ),
+    (200, "", "client: response body is empty"),
+    (
+      404, "404 page not found",
+      "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint"
+    ),
+  ])
+  func `an error of the server, and a reply that is none, end with code 4`(
+    status: Int, body: String, text: String
+  ) throws {
     cluster.replies["GET /v2/keys/a"] = (status, body)
     #expect(try cluster.run("get a") == Outcome(code: 4, errors: "Error:  \(text)\n"))
   }
@@ -129,35 +124,34 @@ extension ScriptedCluster {
 
   init() throws { cluster = try ScriptedCluster() }
 
-  @Test(
-    "a wrong command line has the original's text and exit code, and sends nothing",
-    arguments: [
-      ("get", 1, "Error:  key required"), ("exec-watch a", 1, "Error:  key and command to exec required"),
-      ("nonsense", 3, "No help topic for 'nonsense'"),
-      ("member help nonsense", 3, "No help topic for 'nonsense'"),
-      ("--nonsense get a", 1, "flag provided but not defined: -nonsense"),
-      ("set --ttl x a 1", 1, "invalid value \"x\" for flag -ttl: parse error"),
-      ("member list a", 1, "No arguments accepted"),
-      ("member add a", 1, "Provide a name and a single member peerURL"),
-      ("member add a b", 1, "URL scheme must be http, https, unix, or unixs: b"),
-      ("user get", 1, "Please provide a username"),
-      ("user grant a", 1, "No roles specified; please use `--roles`"),
-      ("role grant r --read", 1, "No path specified; please use `--path`"),
-      ("role grant r --read --path /a/../b", 1, "Not canonical path; please use `--path=/b`"),
-      (
-        "role grant r --read --write --path /a", 1,
-        "Please specify exactly one of --read, --write or --readwrite"
-      ),
-      ("backup --backup-dir b", 1, "--data-dir is missing"),
-    ])
-  func mistakes(line: String, code: Int32, text: String) throws {
+  @Test(arguments: [
+    ("get", 1, "Error:  key required"), ("exec-watch a", 1, "Error:  key and command to exec required"),
+    ("nonsense", 3, "No help topic for 'nonsense'"),
+    ("member help nonsense", 3, "No help topic for 'nonsense'"),
+    ("--nonsense get a", 1, "flag provided but not defined: -nonsense"),
+    ("set --ttl x a 1", 1, "invalid value \"x\" for flag -ttl: parse error"),
+    ("member list a", 1, "No arguments accepted"),
+    ("member add a", 1, "Provide a name and a single member peerURL"),
+    ("member add a b", 1, "URL scheme must be http, https, unix, or unixs: b"),
+    ("user get", 1, "Please provide a username"),
+    ("user grant a", 1, "No roles specified; please use `--roles`"),
+    ("role grant r --read", 1, "No path specified; please use `--path`"),
+    ("role grant r --read --path /a/../b", 1, "Not canonical path; please use `--path=/b`"),
+    (
+      "role grant r --read --write --path /a", 1,
+      "Please specify exactly one of --read, --write or --readwrite"
+    ),
+    ("backup --backup-dir b", 1, "--data-dir is missing"),
+  ])
+  func `a wrong command line has the original's text and exit code, and sends nothing`(
+    line: String, code: Int32, text: String
+  ) throws {
     let outcome = try cluster.run(line)
     #expect(outcome.code == code && outcome.errors == text + "\n", "\(outcome)")
     #expect(cluster.requests.isEmpty)
   }
 
-  @Test("help pages have the layout of the original's parser")
-  func help() throws {
+  @Test func `help pages have the layout of the original's parser`() throws {
     let page = """
       NAME:
          etcdctl mkdir - make a new directory
@@ -185,15 +179,13 @@ extension ScriptedCluster {
     cluster.replies["GET /v2/keys/a"] = (200, #"{"action":"get","node":{"key":"/a","value":"1"}}"#)
   }
 
-  @Test("requests go to the URLs that the members advertise")
-  func sync() throws {
+  @Test func `requests go to the URLs that the members advertise`() throws {
     cluster.setMembers(second)
     #expect(try cluster.run("get a", at: "127.0.0.1:2379", syncs: true) == Outcome(output: "1\n"))
     #expect(cluster.requests.map(\.member) == [first, second])
   }
 
-  @Test("a cluster without client URLs is refused with advice")
-  func unpublished() throws {
+  @Test func `a cluster without client URLs is refused with advice`() throws {
     cluster.setMembers("")
     let outcome = try cluster.run("get a", syncs: true)
     #expect(
@@ -201,8 +193,7 @@ extension ScriptedCluster {
         && outcome.errors.hasPrefix("etcd cluster has no published client endpoints.\nTry '--no-sync'"))
   }
 
-  @Test("a member that is down or has no leader is passed over")
-  func failover() throws {
+  @Test func `a member that is down or has no leader is passed over`() throws {
     cluster.leaderless = [first]
     // The order of the endpoints is random.
     for _ in 0..<10 {
@@ -210,8 +201,7 @@ extension ScriptedCluster {
     }
   }
 
-  @Test("a read is sent to every member, a removal only once")
-  func oneShot() throws {
+  @Test func `a read is sent to every member, a removal only once`() throws {
     cluster.leaderless = [first, second]
     let removal = try cluster.run("rm a", at: "\(first),\(second)")
     let member = try #require(cluster.requests.first).member
@@ -220,8 +210,7 @@ extension ScriptedCluster {
     #expect(try cluster.run("get a", at: "\(first),\(second)").code == 4 && cluster.requests.count == 3)
   }
 
-  @Test("if nobody listens, the exit code is 2 and the error says what to do")
-  func unreachable() throws {
+  @Test func `if nobody listens, the exit code is 2 and the error says what to do`() throws {
     let outcome = try cluster.run("get a", at: dead, syncs: true)
     #expect(outcome.code == 2, "\(outcome)")
     #expect(
@@ -230,16 +219,14 @@ extension ScriptedCluster {
     #expect(outcome.errors.contains("\n  \(dead): nobody listens there"), "\(outcome)")
   }
 
-  @Test("the user goes into the request, and --debug shows the request as a command")
-  func userAndDebug() throws {
+  @Test func `the user goes into the request, and --debug shows the request as a command`() throws {
     let outcome = try cluster.run("-u root:a:b --debug get a")
     #expect(cluster.requests.first?.headers["authorization"] == "Basic cm9vdDphOmI=")
     let command = "cURL Command: curl -X GET \(first)/v2/keys/a?quorum=false&recursive=false&sorted=false"
     #expect(outcome.errors == "Cluster-Endpoints: \(first)\n\(command)\n")
   }
 
-  @Test("cluster-health asks every member, and ends with code 5 unless all are healthy")
-  func health() throws {
+  @Test func `cluster-health asks every member, and ends with code 5 unless all are healthy`() throws {
     cluster.replies["GET /health"] = (200, #"{"health":"true"}"#)
     cluster.setMembers(first)
     let healthy = "member a1 is healthy: got healthy result from \(first)\n"
@@ -262,8 +249,7 @@ extension ScriptedCluster {
     cluster.setMembers(first, "")
   }
 
-  @Test("the list of members names the leader and those that have not started")
-  func list() throws {
+  @Test func `the list of members names the leader and those that have not started`() throws {
     #expect(
       try cluster.run("member list")
         == Outcome(code: 1, errors: "Failed to get leader:  unexpected status code 404\n"))
@@ -274,8 +260,7 @@ extension ScriptedCluster {
     #expect(try cluster.run("member list") == Outcome(output: lines))
   }
 
-  @Test("a new member gets its variables, and a refusal has the server's message")
-  func add() throws {
+  @Test func `a new member gets its variables, and a refusal has the server's message`() throws {
     cluster.replies["POST /v2/members"] = (201, #"{"id":"a2"}"#)
     let text = """
       Added member named m2 with ID a2 to cluster
@@ -293,8 +278,7 @@ extension ScriptedCluster {
       try cluster.run("member add m2 http://127.0.0.1:2381") == Outcome(code: 1, errors: "peerURL exists\n"))
   }
 
-  @Test("a member is removed by its ID, never by its name")
-  func remove() throws {
+  @Test func `a member is removed by its ID, never by its name`() throws {
     cluster.replies["DELETE /v2/members/a1"] = (204, "")
     let byName = try cluster.run("member remove m1")
     #expect(
@@ -302,22 +286,22 @@ extension ScriptedCluster {
     #expect(try cluster.run("member remove a1") == Outcome(output: "Removed member a1 from cluster\n"))
   }
 
-  @Test(
-    "changes of users send the JSON of the original",
-    arguments: [
-      (
-        "user add u:p:q", "PUT /v2/auth/users/u", #"{"user":"u","password":"p:q","roles":null}"#,
-        "User u created"
-      ),
-      (
-        "user grant u --roles a --roles b", "PUT /v2/auth/users/u",
-        #"{"user":"u","roles":null,"grant":["a","b"]}"#, "User u updated"
-      ),
-      ("user remove u", "DELETE /v2/auth/users/u", "", "User u removed"),
-      ("auth enable", "PUT /v2/auth/enable", "", "Authentication Enabled"),
-      ("auth disable", "DELETE /v2/auth/enable", "", "Authentication Disabled"),
-    ])
-  func users(line: String, request: String, body: String, text: String) throws {
+  @Test(arguments: [
+    (
+      "user add u:p:q", "PUT /v2/auth/users/u", #"{"user":"u","password":"p:q","roles":null}"#,
+      "User u created"
+    ),
+    (
+      "user grant u --roles a --roles b", "PUT /v2/auth/users/u",
+      #"{"user":"u","roles":null,"grant":["a","b"]}"#, "User u updated"
+    ),
+    ("user remove u", "DELETE /v2/auth/users/u", "", "User u removed"),
+    ("auth enable", "PUT /v2/auth/enable", "", "Authentication Enabled"),
+    ("auth disable", "DELETE /v2/auth/enable", "", "Authentication Disabled"),
+  ])
+  func `changes of users send the JSON of the original`(
+    line: String, request: String, body: String, text: String
+  ) throws {
     cluster.replies[request] = (200, "")
     #expect(try cluster.run(line) == Outcome(output: text + "\n"))
     #expect(cluster.requests.map(\.body) == [body])
@@ -325,8 +309,9 @@ extension ScriptedCluster {
     #expect(try cluster.run(line) == Outcome(code: 1, errors: "Insufficient credentials\n"))
   }
 
-  @Test("a role is shown with its paths, is not added twice, and a grant that changes nothing says so")
-  func roles() throws {
+  @Test func `a role is shown with its paths, is not added twice, and a grant that changes nothing says so`()
+    throws
+  {
     let role = #"{"role":"r","permissions":{"kv":{"read":["/a"],"write":[]}}}"#
     cluster.replies["GET /v2/auth/roles/r"] = (200, role)
     cluster.replies["PUT /v2/auth/roles/r"] = (200, role)

@@ -17,8 +17,7 @@ import Testing
     } catch { return error.text }
   }
 
-  @Test("what is watched comes from words or variables, the command behind --")
-  func ranges() {
+  @Test func `what is watched comes from words or variables, the command behind --`() {
     #expect(told(["watch", "foo", "bar"], ["foo", "bar"]) == "foo bar | ")
     #expect(told(["watch"], [], ["foo", "bar"]) == "foo bar | ")
     #expect(told(["watch", "--rev", "1", "foo"], ["foo"]) == "foo | ")
@@ -28,8 +27,7 @@ import Testing
       told(["watch", "--rev", "1"] + echo, ["echo", "watch", "event"], ["foo"]) == "foo | echo watch event")
   }
 
-  @Test("a key that comes twice, or never, is refused")
-  func refusals() {
+  @Test func `a key that comes twice, or never, is refused`() {
     let conflict = "bad number of arguments (found conflicting environment key)"
     #expect(told(["watch", "foo"], ["foo"], ["foo"]) == conflict)
     #expect(told(["watch", "a", "--", "echo"], ["a", "echo"], ["foo"]) == conflict)
@@ -38,8 +36,8 @@ import Testing
     #expect(told(["watch"], []) == "bad number of arguments")
   }
 
-  @Test("words keep what stands in quotes together; a quote that nobody closes counts for nothing")
-  func words() throws {
+  @Test func `words keep what stands in quotes together; a quote that nobody closes counts for nothing`() throws
+  {
     func split(_ line: String) throws -> [String] { try Words.split(line).map(\.text) }
     #expect(try split(#"put 'a b' "c\td" e'f g"#) == ["put", "a b", "c\td", "e'f", "g"])
     #expect(try split(#"watch a "b c"#) == ["watch", "a", "b", "c"])

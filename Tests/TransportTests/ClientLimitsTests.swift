@@ -55,8 +55,7 @@ import Testing
     func run(until isTrue: () -> Bool) { loop.turns(until: isTrue) }
   }
 
-  @Test("open requests are counted over all connections of a client")
-  func openRequestLimit() throws {
+  @Test func `open requests are counted over all connections of a client`() throws {
     var settings = ClientPortSettings()
     settings.maxOpenRequestsPerClient = 2
     let setup = try Setup(settings)
@@ -73,8 +72,7 @@ import Testing
     #expect(setup.statuses == [503, 200, 200])
   }
 
-  @Test("a trusted proxy names the clients that have the limits")
-  func trustedProxyNamesClients() throws {
+  @Test func `a trusted proxy names the clients that have the limits`() throws {
     for isTrusted in [true, false] {
       var settings = ClientPortSettings()
       settings.maxOpenRequestsPerClient = 1
@@ -98,8 +96,7 @@ import Testing
     }
   }
 
-  @Test("the client is the last address that no trusted proxy has")
-  func forwardedAddress() {
+  @Test func `the client is the last address that no trusted proxy has`() {
     var settings = ClientPortSettings()
     settings.trustedProxies = ["10.0.0.0/8", "fd00::1"]
     let forwarded = ForwardedClient(settings)
@@ -119,8 +116,7 @@ import Testing
     #expect(!ForwardedClient(ClientPortSettings()).isProxy(.ip([10, 0, 0, 1], port: 5)))
   }
 
-  @Test("a client has as many requests at once as in a second, and a new connection does not change that")
-  func requestRate()
+  @Test func `a client has as many requests at once as in a second, and a new connection does not change that`()
     throws
   {
     var settings = ClientPortSettings()

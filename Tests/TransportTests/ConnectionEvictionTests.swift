@@ -18,8 +18,7 @@ private final class Newcomer: EvictableConnection {
 }
 
 @Suite struct ConnectionEvictionTests {
-  @Test("a connection is not evicted before its first bytes could be read")
-  func newConnectionStays() {
+  @Test func `a connection is not evicted before its first bytes could be read`() {
     let loop = EventLoop()
     let budget = ConnectionBudget(limit: 1)
     loop.turn(waits: false)

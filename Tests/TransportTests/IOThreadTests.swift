@@ -61,10 +61,8 @@ import Testing
     func callDrained(_ call: HTTP.Call) {}
   }
 
-  @Test(
-    "no byte is lost while connections move there and back",
-    arguments: [false, true], [ClientConnection.Version.http1, .http2])
-  func movingConnections(
+  @Test(arguments: [false, true], [ClientConnection.Version.http1, .http2])
+  func `no byte is lost while connections move there and back`(
     isSecure: Bool, version: ClientConnection.Version
   )
     throws
@@ -137,8 +135,7 @@ import Testing
     func exchangeDrained(_ exchange: Exchange) {}
   }
 
-  @Test("a client that resets its connection in the middle of a reply is noticed")
-  func resetDuringReply() throws {
+  @Test func `a client that resets its connection in the middle of a reply is noticed`() throws {
     let loop = EventLoop()
     let free = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     let address = free.address
@@ -189,8 +186,7 @@ import Testing
     withExtendedLifetime(watch) {}
   }
 
-  @Test("threads are used for many clients, and left alone where processors are short")
-  func threadUse() {
+  @Test func `threads are used for many clients, and left alone where processors are short`() {
     var now = Instant(nanoseconds: 1_000_000_000)
     var waited = TimeSpan.milliseconds(500)
     var use = ThreadUse(at: now)

@@ -44,8 +44,8 @@ final class MemoryServer {
 }
 
 @Suite struct MemoryNetworkTests {
-  @Test("a server answers without sockets", arguments: [0, 10, 1 << 20])
-  func serverAnswersWithoutSockets(bodyBytes: Int) throws {
+  @Test(arguments: [0, 10, 1 << 20])
+  func `a server answers without sockets`(bodyBytes: Int) throws {
     let setting = try MemoryServer(Echo())
     let body = Bytes((0..<bodyBytes).map { UInt8(truncatingIfNeeded: $0) })
     let request = Request("POST", "/x", authority: setting.url.authority, body: .bytes(body))
@@ -67,8 +67,7 @@ final class MemoryServer {
     func exchangeDrained(_ exchange: Exchange) {}
   }
 
-  @Test("a client that accepts nothing for the given time is disconnected")
-  func stalledClient() throws {
+  @Test func `a client that accepts nothing for the given time is disconnected`() throws {
     let setting = try MemoryServer(Generous(), stalledOutputTime: .seconds(5))
     var client: Socket?
     let connector = Connector(setting.loop, to: [.ip([10, 0, 0, 1], port: 2380)], timeout: .seconds(1)) {
@@ -87,8 +86,7 @@ final class MemoryServer {
     withExtendedLifetime(connector) {}
   }
 
-  @Test("nobody listens at an address that is not bound")
-  func unboundAddress() throws {
+  @Test func `nobody listens at an address that is not bound`() throws {
     let setting = try MemoryServer(Echo())
     let url = try EndpointURL(parsing: "http://10.0.0.2:2380")
     var result: Result<PeerFetch.Reply, PeerFetchFailure>?
@@ -99,16 +97,14 @@ final class MemoryServer {
     withExtendedLifetime(fetch) {}
   }
 
-  @Test("a repeatable call uses the connection of the one before")
-  func repeatableCallUsesConnection() throws {
+  @Test func `a repeatable call uses the connection of the one before`() throws {
     let setting = try MemoryServer(Echo())
     let dialer = setting.dialer
     for _ in 0..<3 { #expect(try setting.post("again", dialer) == "again".bytes) }
     #expect(setting.network.connectionCount == 1)
   }
 
-  @Test("a call over an idle connection that breaks is repeated over a new one")
-  func staleConnection() throws {
+  @Test func `a call over an idle connection that breaks is repeated over a new one`() throws {
     let setting = try MemoryServer(Echo())
     let dialer = setting.dialer
     #expect(try setting.post("first", dialer) == "first".bytes)

@@ -35,8 +35,7 @@ import Testing
     while !done(), loop.now < deadline { loop.turn(waits: true) }
   }
 
-  @Test("with a queue, a connection reports and sends when its owner flushes")
-  func flushQueue() throws {
+  @Test func `with a queue, a connection reports and sends when its owner flushes`() throws {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
     let listener = try Listener(loop, .ip([10, 0, 0, 1], port: 80))
@@ -62,8 +61,7 @@ import Testing
     #expect(accepted.count == 1)
   }
 
-  @Test("a server that does not choose HTTP/2 in its TLS handshake gets none")
-  func protocolChoice() throws {
+  @Test func `a server that does not choose HTTP/2 in its TLS handshake gets none`() throws {
     let directory = FileManager.default.temporaryDirectory.appendingPathComponent("tls-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: directory) }
     var files = try SelfSigned.settings(in: directory.path, hosts: ["127.0.0.1"], forClientsToo: false)

@@ -10,14 +10,12 @@ import Transport
   private static let client = SocketAddress.ip([192, 0, 2, 1], port: 40_022)
   private static let text = "PROXY TCP4 192.0.2.1 192.0.2.2 40022 2379\r\n".bytes
 
-  @Test(
-    "a line names the client",
-    arguments: [
-      ("PROXY TCP4 192.0.2.1 192.0.2.2 40022 2379\r\n", "192.0.2.1:40022"),
-      ("PROXY TCP6 2001:db8::1 2001:db8::2 1 65535\r\n", "[2001:db8::1]:1"),
-      ("PROXY UNKNOWN\r\n", nil), ("PROXY UNKNOWN whatever follows\r\n", nil),
-    ])
-  func lineNamesClient(line: String, client: String?) {
+  @Test(arguments: [
+    ("PROXY TCP4 192.0.2.1 192.0.2.2 40022 2379\r\n", "192.0.2.1:40022"),
+    ("PROXY TCP6 2001:db8::1 2001:db8::2 1 65535\r\n", "[2001:db8::1]:1"),
+    ("PROXY UNKNOWN\r\n", nil), ("PROXY UNKNOWN whatever follows\r\n", nil),
+  ])
+  func `a line names the client`(line: String, client: String?) {
     let header = ProxyHeader(parsing: line.bytes + "GET /".bytes)
     guard case .complete(line.utf8.count, let found) = header else {
       Issue.record("\(header)")
@@ -26,24 +24,21 @@ import Transport
     #expect(found?.description == client)
   }
 
-  @Test(
-    "a wrong line is malformed",
-    arguments: [
-      "PROXY TCP4 192.0.2.1 192.0.2.2 40022\r\n", "PROXY TCP4 2001:db8::1 192.0.2.2 1 2\r\n",
-      "PROXY TCP4 192.0.2.1 192.0.2.2 65536 2\r\n", "PROXY TCP4 192.0.2.1 192.0.2.2 01 2\r\n",
-      "PROXY TCP4  192.0.2.1 192.0.2.2 1 2\r\n", "PROXY TCP4 name 192.0.2.2 1 2\r\n", "PROXY \r\n",
-      "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\n", "PROXY TCP6 [2001:db8::1] 2001:db8::2 1 2\r\n",
-      "PROXY UNKNOWN " + String(repeating: "x", count: 100),
-    ])
-  func wrongLineMalformed(line: String) {
+  @Test(arguments: [
+    "PROXY TCP4 192.0.2.1 192.0.2.2 40022\r\n", "PROXY TCP4 2001:db8::1 192.0.2.2 1 2\r\n",
+    "PROXY TCP4 192.0.2.1 192.0.2.2 65536 2\r\n", "PROXY TCP4 192.0.2.1 192.0.2.2 01 2\r\n",
+    "PROXY TCP4  192.0.2.1 192.0.2.2 1 2\r\n", "PROXY TCP4 name 192.0.2.2 1 2\r\n", "PROXY \r\n",
+    "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\n", "PROXY TCP6 [2001:db8::1] 2001:db8::2 1 2\r\n",
+    "PROXY UNKNOWN " + String(repeating: "x", count: 100),
+  ])
+  func `a wrong line is malformed`(line: String) {
     guard case .malformed = ProxyHeader(parsing: line.bytes) else {
       Issue.record("\(ProxyHeader(parsing: line.bytes))")
       return
     }
   }
 
-  @Test("an encoded header is read again")
-  func encodedHeaderReadAgain() {
+  @Test func `an encoded header is read again`() {
     let servers = [SocketAddress.ip([192, 0, 2, 2], port: 2379), .ip(Bytes(1...16), port: 2379), .unix("/s")]
     let clients = [Self.client, SocketAddress.ip(Bytes(2...17), port: 7), .unix("")]
     for (client, server) in zip(clients, servers) {
@@ -53,16 +48,14 @@ import Transport
     }
   }
 
-  @Test("a header may arrive byte by byte")
-  func headerInPieces() {
+  @Test func `a header may arrive byte by byte`() {
     let binary = ProxyHeader.encoded(client: Self.client, local: Self.client)
     for header in [Self.text, binary] {
       for count in 0..<header.count { #expect(ProxyHeader(parsing: Bytes(header[..<count])) == .incomplete) }
     }
   }
 
-  @Test("health checks and long headers")
-  func healthChecksAndLongHeaders() {
+  @Test func `health checks and long headers`() {
     var header = ProxyHeader.encoded(client: Self.client, local: Self.client)
     header[12] = 0x20
     #expect(ProxyHeader(parsing: header) == .complete(byteCount: 28, client: nil))
@@ -70,17 +63,14 @@ import Transport
     #expect(ProxyHeader(parsing: header) == .malformed("it has 4112 bytes"))
   }
 
-  @Test(
-    "requests and handshakes are no header",
-    arguments: [
-      "GET / HTTP/1.1\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "PUT /x", "\u{16}\u{3}\u{1}", "\r\n\r\nGET",
-    ])
-  func absentHeader(start: String) {
+  @Test(arguments: [
+    "GET / HTTP/1.1\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "PUT /x", "\u{16}\u{3}\u{1}", "\r\n\r\nGET",
+  ])
+  func `requests and handshakes are no header`(start: String) {
     #expect(ProxyHeader(parsing: start.bytes) == .absent)
   }
 
-  @Test("no bytes trap")
-  func noBytesTrap() {
+  @Test func `no bytes trap`() {
     var random = SeededRandom(seed: 7)
     let binary = ProxyHeader.encoded(client: Self.client, local: Self.client)
     for _ in 0..<20_000 {
@@ -160,22 +150,19 @@ import Transport
     return String(utf8: client.reply)
   }
 
-  @Test("the client is the one that the header names")
-  func namedClient() throws {
+  @Test func `the client is the one that the header names`() throws {
     let header = "PROXY TCP4 192.0.2.1 192.0.2.2 40022 2379\r\n".bytes
     for pieces in [[header + Self.request], [header, Self.request], header.map { [$0] } + [Self.request]] {
       #expect(try reply(.on, to: pieces).hasSuffix("\r\n\r\n192.0.2.1"))
     }
   }
 
-  @Test("without a header a connection is served only if that is optional")
-  func optionalHeader() throws {
+  @Test func `without a header a connection is served only if that is optional`() throws {
     #expect(try reply(.on, to: [Self.request]).isEmpty)
     #expect(try reply(.optional, to: [Self.request]).hasPrefix("HTTP/1.1 200"))
   }
 
-  @Test("a malformed header ends the connection, and one that nobody wants is a bad request")
-  func malformedHeaderEndsConnection() throws {
+  @Test func `a malformed header ends the connection, and one that nobody wants is a bad request`() throws {
     #expect(try reply(.optional, to: ["PROXY TCP4 x\r\n".bytes + Self.request]).isEmpty)
     #expect(try reply(.off, to: ["PROXY UNKNOWN\r\n".bytes + Self.request]).hasPrefix("HTTP/1.1 400"))
   }

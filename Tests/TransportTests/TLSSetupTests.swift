@@ -4,8 +4,7 @@ import Testing
 import Transport
 
 @Suite struct TLSSetupTests {
-  @Test("a secure port for metrics alone needs the pair of the client ports")
-  func metricsWithoutPair() throws {
+  @Test func `a secure port for metrics alone needs the pair of the client ports`() throws {
     var settings = Settings.defaults
     settings.listenClientURLs = try EndpointURL.uniqueList(parsing: "http://127.0.0.1:1")
     settings.listenMetricsURLs = try EndpointURL.uniqueList(parsing: "https://127.0.0.1:2")

@@ -45,14 +45,14 @@ private func output(
 }
 
 @Suite struct TransportTests {
-  @Test("curl is served", needs(curl), arguments: ["--http1.1", "--http2-prior-knowledge"])
-  func plain(version: String) throws {
+  @Test(needs(curl), arguments: ["--http1.1", "--http2-prior-knowledge"])
+  func `curl is served`(version: String) throws {
     let body = String(repeating: "0123456789", count: 200)
     #expect(try output(of: curl, ["-s", "--max-time", "5", version, "-d", body]) == body)
   }
 
-  @Test("h2load finds no failed request", needs(h2load))
-  func load() throws {
+  @Test(needs(h2load))
+  func `h2load finds no failed request`() throws {
     let file = FileManager.default.temporaryDirectory.appendingPathComponent("h2load-\(UUID().uuidString)")
     try Data([0, 0, 0, 0, 4, 1, 2, 3, 4]).write(to: file)
     defer { try? FileManager.default.removeItem(at: file) }
@@ -61,8 +61,8 @@ private func output(
     #expect(text.contains("2000 succeeded, 0 failed, 0 errored"))
   }
 
-  @Test("curl is served over TLS", needs(curl), arguments: ["--http1.1", "--http2", "--no-alpn"])
-  func secure(option: String) throws {
+  @Test(needs(curl), arguments: ["--http1.1", "--http2", "--no-alpn"])
+  func `curl is served over TLS`(option: String) throws {
     let directory = FileManager.default.temporaryDirectory.appendingPathComponent("tls-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: directory) }
     let settings = try SelfSigned.settings(in: directory.path, hosts: ["127.0.0.1"], forClientsToo: false)

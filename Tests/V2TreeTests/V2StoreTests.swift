@@ -24,8 +24,7 @@ private let second: Int64 = 1_000_000_000
     return String(utf8: writer.bytes)
   }
 
-  @Test("a snapshot of Go is read and written back byte for byte")
-  func snapshotGoRead() throws {
+  @Test func `a snapshot of Go is read and written back byte for byte`() throws {
     try store.recover(V2Golden.snapshot.bytes)
     #expect(store.index == 11)
     #expect(String(utf8: store.save()) == V2Golden.snapshot)
@@ -36,8 +35,7 @@ private let second: Int64 = 1_000_000_000
     #expect(next.node.modifiedIndex == 12)
   }
 
-  @Test("data of clients is told from that of members")
-  func dataClientsTold() throws {
+  @Test func `data of clients is told from that of members`() throws {
     let store = V2Store()
     #expect(!store.hasClientData)
     _ = try store.set("/0/members/1/attributes", value: "x")
@@ -51,8 +49,7 @@ private let second: Int64 = 1_000_000_000
     #expect(store.hasClientData)
   }
 
-  @Test("damaged snapshots change nothing")
-  func damagedSnapshotsChange() throws {
+  @Test func `damaged snapshots change nothing`() throws {
     _ = try store.set("/1/a", value: "x")
     let before = store.save()
     for text in [
@@ -64,8 +61,7 @@ private let second: Int64 = 1_000_000_000
     #expect(store.save() == before)
   }
 
-  @Test("set answers 201 once and the previous node afterwards")
-  func setAnswersOnce() throws {
+  @Test func `set answers 201 once and the previous node afterwards`() throws {
     let first = try store.set("/1/foo", value: "a")
     #expect(
       first.isCreation
@@ -81,8 +77,7 @@ private let second: Int64 = 1_000_000_000
     #expect(again.etcdIndex == 2)
   }
 
-  @Test("reading lists one level sorted and hides underscores")
-  func readingListsLevel() throws {
+  @Test func `reading lists one level sorted and hides underscores`() throws {
     for path in ["/1/d/b/x", "/1/d/a", "/1/d/_h", "/1/d/c"] { _ = try store.set(path, value: path) }
     let flat = try store.get("/1/d")
     #expect(flat.node.nodes.map(\.key) == ["/1/d/a", "/1/d/b", "/1/d/c"])
@@ -93,8 +88,7 @@ private let second: Int64 = 1_000_000_000
     #expect(refusal { () throws(V2Error) in try store.get("/1/d/a/x") } == "104 /1/d/a 4")
   }
 
-  @Test("creating where something stands is refused")
-  func creatingWhereSomething() throws {
+  @Test func `creating where something stands is refused`() throws {
     _ = try store.create("/1/a", value: "x")
     #expect(refusal { () throws(V2Error) in try store.create("/1/a", value: "y") } == "105 /1/a 1")
     #expect(refusal { () throws(V2Error) in try store.set("/1/a/b", value: "y") } == "104 /1/a 1")
@@ -105,16 +99,14 @@ private let second: Int64 = 1_000_000_000
     #expect(refusal { () throws(V2Error) in try store.set("/1/dir", value: "y") } == "102 /1/dir 2")
   }
 
-  @Test("in-order keys have twenty digits")
-  func orderKeysTwenty() throws {
+  @Test func `in-order keys have twenty digits`() throws {
     let first = try store.create("/1/queue", value: "a", unique: true)
     #expect(first.node.key == "/1/queue/00000000000000000001")
     let second = try store.create("/1/queue/", value: "b", unique: true)
     #expect(second.node.key == "/1/queue/00000000000000000002")
   }
 
-  @Test("comparing swaps only on equal value and index")
-  func comparingSwapsOnly() throws {
+  @Test func `comparing swaps only on equal value and index`() throws {
     _ = try store.set("/1/a", value: "x")
     func swap(_ value: String, _ index: UInt64) -> String {
       refusal { () throws(V2Error) in
@@ -133,8 +125,7 @@ private let second: Int64 = 1_000_000_000
       } == "107 / 2")
   }
 
-  @Test("comparing deletes only on equal value and index")
-  func comparingDeletesOnly() throws {
+  @Test func `comparing deletes only on equal value and index`() throws {
     _ = try store.set("/1/d/a", value: "x")
     func delete(_ path: String, _ value: String, _ index: UInt64) -> String {
       refusal { () throws(V2Error) in
@@ -147,8 +138,7 @@ private let second: Int64 = 1_000_000_000
     #expect(store.index == 2)
   }
 
-  @Test("directories are removed only when asked for")
-  func directoriesRemovedOnly() throws {
+  @Test func `directories are removed only when asked for`() throws {
     _ = try store.set("/1/d/a", value: "x")
     #expect(refusal { () throws(V2Error) in try store.delete("/1/d") } == "102 /1/d 1")
     #expect(refusal { () throws(V2Error) in try store.delete("/1/d", isDirectory: true) } == "108 /1/d 1")
@@ -160,8 +150,7 @@ private let second: Int64 = 1_000_000_000
     #expect(refusal { () throws(V2Error) in try store.get("/1/d/a") } == "100 /1/d 2")
   }
 
-  @Test("updating keeps the creation and refuses a value for a directory")
-  func updatingKeepsCreation() throws {
+  @Test func `updating keeps the creation and refuses a value for a directory`() throws {
     _ = try store.create("/1/d", isDirectory: true)
     _ = try store.set("/1/a", value: "x")
     #expect(refusal { () throws(V2Error) in try store.update("/1/d", value: "v") } == "102 /1/d 2")
@@ -172,8 +161,7 @@ private let second: Int64 = 1_000_000_000
     #expect(store.hasExpiringKeys)
   }
 
-  @Test("nodes expire by the replicated time and not before")
-  func nodesExpireReplicated() throws {
+  @Test func `nodes expire by the replicated time and not before`() throws {
     let now = 1_800_000_000 * second
     store.unixNow = now
     let set = try store.set("/1/a", value: "x", lifetime: V2Lifetime(expiry: now + 5 * second + 1))
@@ -189,8 +177,7 @@ private let second: Int64 = 1_000_000_000
     #expect(store.index == 5 && !store.hasExpiringKeys && store.stats.expireCount == 2)
   }
 
-  @Test("replacing or updating a node moves its end")
-  func replacingUpdatingNode() throws {
+  @Test func `replacing or updating a node moves its end`() throws {
     let now = 1_800_000_000 * second
     func until(_ seconds: Int64) -> V2Lifetime { V2Lifetime(expiry: now + seconds * second) }
     for name in ["longer", "shorter", "forever", "replaced"] {
@@ -212,8 +199,7 @@ private let second: Int64 = 1_000_000_000
     #expect(old.node.expiration == nil, "times before 2000 mean no end")
   }
 
-  @Test("refreshed keys leave no pile of old deadlines")
-  func refreshedKeysLeave() throws {
+  @Test func `refreshed keys leave no pile of old deadlines`() throws {
     let now = 1_800_000_000 * second
     for round in 1...2_000 as ClosedRange<Int64> {
       _ = try store.set("/1/a", value: "x", lifetime: V2Lifetime(expiry: now + round * second))
@@ -223,8 +209,7 @@ private let second: Int64 = 1_000_000_000
     #expect(store.index == 2_001)
   }
 
-  @Test("the error table has Go's texts and statuses")
-  func errorTableGo() {
+  @Test func `the error table has Go's texts and statuses`() {
     let table = V2Error.Code.allCases.map { code in
       "\(code.rawValue) \(V2Error(code).status) \(code.message)"
     }
@@ -239,8 +224,7 @@ private let second: Int64 = 1_000_000_000
       String(utf8: error.json) == #"{"errorCode":100,"message":"Key not found","cause":"/nope","index":4}"#)
   }
 
-  @Test("times are written and read as Go does")
-  func timesWrittenRead() {
+  @Test func `times are written and read as Go does`() {
     #expect(V2Time.text(0) == "1970-01-01T00:00:00Z")
     #expect(V2Time.text(-1) == "1969-12-31T23:59:59.999999999Z")
     #expect(V2Time.text(951_782_400 * second + 120_000_000) == "2000-02-29T00:00:00.12Z")
@@ -259,15 +243,13 @@ private let second: Int64 = 1_000_000_000
     }
   }
 
-  @Test("paths are split as Go does")
-  func pathsSplitGo() {
+  @Test func `paths are split as Go does`() {
     #expect(V2Path.ancestry("/a/b") == ["/", "/a", "/a/b"])
     #expect(V2Path.isHidden("/a/_b/c", from: "/a") && !V2Path.isHidden("/a/_b/c", from: "/a/_b"))
   }
 
   /// To `String` both are equal. To Go they differ.
-  @Test("letters written in two ways are two keys")
-  func lettersWrittenTwo() throws {
+  @Test func `letters written in two ways are two keys`() throws {
     let store = V2Store()
     _ = try store.set("/1/\u{e9}", value: "one")
     _ = try store.set("/1/e\u{301}", value: "two")
@@ -284,8 +266,7 @@ private let second: Int64 = 1_000_000_000
     #expect(copy.save() == store.save())
   }
 
-  @Test("a listing that is sorted later is the same")
-  func listingSortedLater() throws {
+  @Test func `a listing that is sorted later is the same`() throws {
     let store = V2Store()
     for number in 0..<300 {
       _ = try store.set("/1/d/\(number % 7)/\(number * 7919 % 1000)", value: "\(number)")
@@ -300,8 +281,7 @@ private let second: Int64 = 1_000_000_000
     #expect(try store.get("/1/d", recursive: false, nodeLimit: 8) != nil)
   }
 
-  @Test("of very many nodes that end some end at a time")
-  func veryManyNodes() throws {
+  @Test func `of very many nodes that end some end at a time`() throws {
     let store = V2Store()
     let now: Int64 = 1_800_000_000_000_000_000
     store.unixNow = now

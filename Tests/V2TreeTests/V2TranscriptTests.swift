@@ -55,8 +55,7 @@ import Wire
     }
   }
 
-  @Test("every request is answered as Go answered it")
-  func everyRequestAnswered() throws {
+  @Test func `every request is answered as Go answered it`() throws {
     let store = V2Store()
     for name in 1...3 { _ = try store.create("/0/\(name)") }
     let lines = V2Transcript.text.split(separator: "\n")

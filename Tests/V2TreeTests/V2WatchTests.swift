@@ -18,8 +18,7 @@ import Testing
     try #require(try store.watch(path, recursive: recursive, stream: stream, since: since).watcher)
   }
 
-  @Test("a long poll gets one event and a stream goes on")
-  func longPollGets() throws {
+  @Test func `a long poll gets one event and a stream goes on`() throws {
     let poll = try watch("/1/a")
     let stream = try watch("/1/a", stream: true)
     _ = try store.set("/1/a", value: "x")
@@ -32,8 +31,7 @@ import Testing
     #expect(store.watcherCount == 0 && store.watchersByPath.isEmpty)
   }
 
-  @Test("recursive watchers see what is below except hidden keys")
-  func recursiveWatchersSee() throws {
+  @Test func `recursive watchers see what is below except hidden keys`() throws {
     _ = try watch("/1/d")
     let all = try watch("/1/d", recursive: true, stream: true)
     let hidden = try watch("/1/d/_h", recursive: true, stream: true)
@@ -42,8 +40,7 @@ import Testing
     #expect(told() == ["\(all):set /1/d/x", "\(hidden):set /1/d/_h/y"])
   }
 
-  @Test("removing a directory reaches watchers below it")
-  func removingDirectoryReaches() throws {
+  @Test func `removing a directory reaches watchers below it`() throws {
     _ = try store.set("/1/d/a/b", value: "x")
     let below = try watch("/1/d/a/b")
     let absent = try watch("/1/d/zz")
@@ -53,8 +50,7 @@ import Testing
     #expect(store.watchers.contains(absent))
   }
 
-  @Test("of a removed directory the watchers of its children hear first, in order")
-  func removedDirectoryWatchers() throws {
+  @Test func `of a removed directory the watchers of its children hear first, in order`() throws {
     for path in ["/1/d/b/x", "/1/d/b-c", "/1/d/a/y"] { _ = try store.set(path, value: "x") }
     let paths = ["/1/d", "/1/d/b", "/1/d/b-c", "/1/d/b/x", "/1/d/a/y", "/1/d/a", "/1/e"]
     let watchers = try paths.map { try watch($0) }
@@ -62,8 +58,7 @@ import Testing
     #expect(told() == [4, 5, 3, 1, 2, 0].map { "\(watchers[$0]):delete /1/d last" })
   }
 
-  @Test("expiry is an event too")
-  func expiryEventToo() throws {
+  @Test func `expiry is an event too`() throws {
     let poll = try watch("/1/a")
     store.unixNow = 1_800_000_000_000_000_000
     _ = try store.create("/1", value: "ignored", unique: true)
@@ -73,8 +68,7 @@ import Testing
     #expect(told() == ["\(poll):set /1/a last", "\(next):expire /1/a last"])
   }
 
-  @Test("a refresh is not announced")
-  func refreshNotAnnounced() throws {
+  @Test func `a refresh is not announced`() throws {
     let end = V2Lifetime(expiry: 2_000_000_000_000_000_000, isRefresh: true)
     _ = try store.set("/1/a", value: "x")
     _ = try watch("/1/a")
@@ -86,8 +80,7 @@ import Testing
     #expect(past.past.isEmpty && past.watcher != nil)
   }
 
-  @Test("the past is answered from history and a stream gets all of it")
-  func pastAnsweredHistory() throws {
+  @Test func `the past is answered from history and a stream gets all of it`() throws {
     for value in ["1", "2", "3"] { _ = try store.set("/1/a", value: value) }
     let poll = try store.watch("/1/a", recursive: false, stream: false, since: 2)
     #expect(poll.watcher == nil && poll.past.map(\.node.value) == ["2"] && poll.startIndex == 3)
@@ -97,8 +90,7 @@ import Testing
     #expect(told().count == 1)
   }
 
-  @Test("history keeps a thousand events also over a snapshot")
-  func historyKeepsThousand() throws {
+  @Test func `history keeps a thousand events also over a snapshot`() throws {
     for value in 1...1_005 { _ = try store.set("/1/a", value: "\(value)") }
     func cause(_ store: V2Store) -> V2Error? {
       do throws(V2Error) {
@@ -120,8 +112,7 @@ import Testing
 
   /// A long poll that has its last event keeps its number until the notification was returned. No other watcher may
   /// get that number before.
-  @Test("a watcher's number is not given away while notifications for it wait")
-  func watcherNumberNot() throws {
+  @Test func `a watcher's number is not given away while notifications for it wait`() throws {
     let poll = try watch("/1/a")
     _ = try store.set("/1/a", value: "x")
     let other = try watch("/1/b")
@@ -133,8 +124,7 @@ import Testing
     #expect(try watch("/1/d") == poll)
   }
 
-  @Test("watchers of one path leave in any order")
-  func watchersPathLeave() throws {
+  @Test func `watchers of one path leave in any order`() throws {
     let all = try (0..<5).map { _ in try watch("/1/a", stream: true) }
     for leaver in [2, 0, 4] { store.removeWatcher(all[leaver]) }
     _ = try store.set("/1/a", value: "x")
@@ -144,8 +134,7 @@ import Testing
     #expect(store.watchersByPath.isEmpty && store.watcherCount == 0)
   }
 
-  @Test("notifications are taken in pieces, and a watcher too far behind ends")
-  func notificationsTakenPieces() throws {
+  @Test func `notifications are taken in pieces, and a watcher too far behind ends`() throws {
     let stream = try watch("/1", recursive: true, stream: true)
     for number in 0..<(Limits.V2.unreadEvents + 5) { _ = try store.set("/1/a", value: "\(number)") }
     #expect(store.watcherCount == 0)
@@ -158,8 +147,7 @@ import Testing
     #expect(!store.hasNotifications && !store.watchers.contains(stream))
   }
 
-  @Test("watchers hear what a snapshot tells of the time between, or end")
-  func watchersHearSnapshot() throws {
+  @Test func `watchers hear what a snapshot tells of the time between, or end`() throws {
     let ahead = V2Store()
     for number in 0..<3 {
       _ = try store.set("/1/d/k\(number)", value: "x")

@@ -2,8 +2,7 @@ import Base
 import Testing
 
 @Suite struct ByteWriterTests {
-  @Test("bytes leave in the order they came, whatever is taken away between")
-  func order() {
+  @Test func `bytes leave in the order they came, whatever is taken away between`() {
     var random = SeededRandom(seed: 3)
     var writer = ByteWriter()
     var model: Bytes = []
@@ -22,8 +21,7 @@ import Testing
     #expect(writer.bytes == model)
   }
 
-  @Test("integers, varints and patches have the bytes of their formats")
-  func integers() {
+  @Test func `integers, varints and patches have the bytes of their formats`() {
     var writer = ByteWriter()
     writer.append(0)
     writer.append(bigEndian: UInt32(0))
@@ -39,8 +37,7 @@ import Testing
     #expect(writer.bytes.isEmpty)
   }
 
-  @Test("a reader gives back what a writer wrote, and nil at the end")
-  func reader() {
+  @Test func `a reader gives back what a writer wrote, and nil at the end`() {
     var writer = ByteWriter()
     writer.append(bigEndian: UInt64(7))
     writer.append(bigEndian: UInt16(8))

@@ -20,8 +20,7 @@ private func expectJSON(
 }
 
 @Suite struct GatewayPrintingTests {
-  @Test("a range response is the one of the gateway")
-  func range() {
+  @Test func `a range response is the one of the gateway`() {
     let pair = KeyValue(key: "foo".bytes, createRevision: 11, modRevision: 11, version: 1, value: "bar".bytes)
     expectJSON(
       RangeResponse(header: header, kvs: [pair], count: 1), .gateway,
@@ -31,8 +30,7 @@ private func expectJSON(
     expectJSON(AlarmResponse(), .gateway, "{}")
   }
 
-  @Test("a transaction's answers stand in place, an empty header is an empty object")
-  func txn() {
+  @Test func `a transaction's answers stand in place, an empty header is an empty object`() {
     let inner = TxnResponse(
       header: ResponseHeader(), succeeded: true,
       responses: [ResponseOp(response: .responsePut(PutResponse(header: ResponseHeader(revision: 12))))])
@@ -48,8 +46,7 @@ private func expectJSON(
         + #""succeeded":true,"responses":[{"response_put":{"header":{"revision":"12"}}}]}}]}"#)
   }
 
-  @Test("enums have names, unknown numbers stay numbers, and 32 bits are no text")
-  func enums() {
+  @Test func `enums have names, unknown numbers stay numbers, and 32 bits are no text`() {
     expectJSON(
       AlarmMember(memberID: 5, alarm: .nospace), .gateway, #"{"memberID":"5","alarm":"NOSPACE"}"#)
     expectJSON(AlarmMember(alarm: .unrecognized(9)), .gateway, #"{"alarm":9}"#)
@@ -62,8 +59,7 @@ private func expectJSON(
       #"{"result":"GREATER","key":"Zm9v","version":"0"}"#)
   }
 
-  @Test("names keep the capitals of the schema")
-  func names() {
+  @Test func `names keep the capitals of the schema`() {
     expectJSON(
       ClusterMember(id: 7, name: "<m>", peerURLs: ["http://localhost:2380"], isLearner: true), .gateway,
       #"{"ID":"7","name":"\u003cm\u003e","peerURLs":["http://localhost:2380"],"isLearner":true}"#)
@@ -74,8 +70,7 @@ private func expectJSON(
 }
 
 @Suite struct GoPrintingTests {
-  @Test("responses are those of etcdctl")
-  func responses() {
+  @Test func `responses are those of etcdctl`() {
     let pair = KeyValue(key: "foo".bytes, createRevision: 2, modRevision: 3, version: 2, value: "a<b>&".bytes)
     expectJSON(
       DeleteRangeResponse(header: header, deleted: 1, prevKvs: [pair]), .go,
@@ -101,8 +96,7 @@ private func expectJSON(
       #"{"type":1,"kv":{"key":"Zm9v","mod_revision":10}}"#)
   }
 
-  @Test("a oneof is an object named as in Go")
-  func oneofs() {
+  @Test func `a oneof is an object named as in Go`() {
     expectJSON(
       TxnResponse(
         header: header, succeeded: true,
@@ -118,8 +112,7 @@ private func expectJSON(
 }
 
 @Suite struct GatewayReadingTests {
-  @Test("both forms of names, numbers and enums are taken")
-  func forms() throws {
+  @Test func `both forms of names, numbers and enums are taken`() throws {
     let expected = RangeRequest(
       key: "foo".bytes, rangeEnd: "fop".bytes, limit: 3, sortOrder: .ascend, sortTarget: .mod)
     for text in [
@@ -135,8 +128,7 @@ private func expectJSON(
     #expect(try RangeRequest(json: #"{"sort_order":77}"#.bytes).sortOrder == .unrecognized(77))
   }
 
-  @Test("a transaction is read with all it holds")
-  func txn() throws {
+  @Test func `a transaction is read with all it holds`() throws {
     let text =
       #"{"compare":[{"result":"EQUAL","target":"VERSION","key":"Zm9v","version":"0"}],"success":[{"request_put":"#
       + #"{"key":"Zm9v","value":"YQ=="}}],"failure":[{"requestRange":{"key":"Zm9v"}},{"request_txn":{"success":[{"#
@@ -159,34 +151,31 @@ private func expectJSON(
     #expect(try RequestOp(json: #"{"request_put":null}"#.bytes).request == nil)
   }
 
-  @Test(
-    "what does not fit is refused with the gateway's words",
-    arguments: [
-      (#"{"limit":"x"}"#, "invalid character 'x' looking for beginning of value"),
-      (#"{"limit":1.5}"#, "json: cannot unmarshal number 1.5 into Go value of type int64"),
-      (#"{"limit":1e2}"#, "json: cannot unmarshal number 1e2 into Go value of type int64"),
-      (
-        #"{"limit":9223372036854775808}"#,
-        "json: cannot unmarshal number 9223372036854775808 into Go value of type int64"
-      ),
-      (#"{"sort_order":"FOO"}"#, #"unknown value "FOO" for enum etcdserverpb.RangeRequest_SortOrder"#),
-      (#"{"sort_order":"1"}"#, #"unknown value "1" for enum etcdserverpb.RangeRequest_SortOrder"#),
-      (#"{"key":"?"}"#, "illegal base64 data at input byte 0"),
-      (#"{"key":5}"#, "json: cannot unmarshal number into Go value of type []uint8"),
-      (#"{"serializable":"true"}"#, "json: cannot unmarshal string into Go value of type bool"),
-      (#"{"serializable":1}"#, "json: cannot unmarshal number into Go value of type bool"),
-      ("[]", "json: cannot unmarshal array into Go value of type map[string]json.RawMessage"),
-      (#""x""#, "json: cannot unmarshal string into Go value of type map[string]json.RawMessage"),
-      ("{bad", "invalid character 'b' looking for beginning of object key string"),
-      (#"{"key":"#, "unexpected EOF"),
-    ])
-  func refused(text: String, error: String) {
+  @Test(arguments: [
+    (#"{"limit":"x"}"#, "invalid character 'x' looking for beginning of value"),
+    (#"{"limit":1.5}"#, "json: cannot unmarshal number 1.5 into Go value of type int64"),
+    (#"{"limit":1e2}"#, "json: cannot unmarshal number 1e2 into Go value of type int64"),
+    (
+      #"{"limit":9223372036854775808}"#,
+      "json: cannot unmarshal number 9223372036854775808 into Go value of type int64"
+    ),
+    (#"{"sort_order":"FOO"}"#, #"unknown value "FOO" for enum etcdserverpb.RangeRequest_SortOrder"#),
+    (#"{"sort_order":"1"}"#, #"unknown value "1" for enum etcdserverpb.RangeRequest_SortOrder"#),
+    (#"{"key":"?"}"#, "illegal base64 data at input byte 0"),
+    (#"{"key":5}"#, "json: cannot unmarshal number into Go value of type []uint8"),
+    (#"{"serializable":"true"}"#, "json: cannot unmarshal string into Go value of type bool"),
+    (#"{"serializable":1}"#, "json: cannot unmarshal number into Go value of type bool"),
+    ("[]", "json: cannot unmarshal array into Go value of type map[string]json.RawMessage"),
+    (#""x""#, "json: cannot unmarshal string into Go value of type map[string]json.RawMessage"),
+    ("{bad", "invalid character 'b' looking for beginning of object key string"),
+    (#"{"key":"#, "unexpected EOF"),
+  ])
+  func `what does not fit is refused with the gateway's words`(text: String, error: String) {
     let thrown = #expect(throws: JSONMappingError.self) { try RangeRequest(json: text.bytes) }
     #expect(thrown?.description == error)
   }
 
-  @Test("lists must be lists and hold no null")
-  func lists() {
+  @Test func `lists must be lists and hold no null`() {
     let thrown = #expect(throws: JSONMappingError.self) {
       try TxnRequest(json: #"{"compare":{"key":"a"}}"#.bytes)
     }
@@ -194,13 +183,11 @@ private func expectJSON(
     #expect(throws: JSONMappingError.self) { try TxnRequest(json: #"{"success":[null]}"#.bytes) }
   }
 
-  @Test("unknown members are ignored")
-  func unknown() throws {
+  @Test func `unknown members are ignored`() throws {
     #expect(try RangeRequest(json: #"{"key":"Zm9v","foo":1}"#.bytes) == RangeRequest(key: "foo".bytes))
   }
 
-  @Test("a list of numbers is packed, and a long message has the right lengths")
-  func lengths() throws {
+  @Test func `a list of numbers is packed, and a long message has the right lengths`() throws {
     #expect(
       try WatchCreateRequest(json: #"{"filters":["NODELETE",0]}"#.bytes)
         == WatchCreateRequest(filters: [.nodelete, .noput]))

@@ -32,8 +32,8 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
 }
 
 @Suite struct RoundTripTests {
-  @Test("random messages come back as they were", arguments: 0..<40)
-  func roundTrip(seed: Int) throws {
+  @Test(arguments: 0..<40)
+  func `random messages come back as they were`(seed: Int) throws {
     for (_, name, message) in drawing(UInt64(seed)) {
       let isSame = try decodeAgain(message)
       #expect(isSame, "\(name), seed \(seed)")
@@ -41,8 +41,8 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
     }
   }
 
-  @Test("random messages come back through JSON", arguments: 0..<20)
-  func json(seed: Int) throws {
+  @Test(arguments: 0..<20)
+  func `random messages come back through JSON`(seed: Int) throws {
     func again<M: JSONMessage>(_ message: M) throws -> Bool {
       try M(json: message.json()) == message
     }
@@ -53,8 +53,8 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
     }
   }
 
-  @Test("every cut of a message either decodes or throws, and noise never traps", arguments: 0..<12)
-  func noise(seed: Int) {
+  @Test(arguments: 0..<12)
+  func `every cut of a message either decodes or throws, and noise never traps`(seed: Int) {
     var random = SeededRandom(seed: UInt64(seed))
     for (_, _, message) in drawing(UInt64(seed)) {
       let whole = message.encoded()
@@ -73,8 +73,10 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
     }
   }
 
-  @Test("fields of a message that is there twice are merged, lists are joined, a oneof's last case counts")
-  func merging() throws {
+  @Test
+  func `fields of a message that is there twice are merged, lists are joined, a oneof's last case counts`()
+    throws
+  {
     let first = RangeResponse(header: ResponseHeader(clusterID: 1, revision: 2), kvs: [KeyValue(version: 1)])
     let second = RangeResponse(header: ResponseHeader(revision: 3, raftTerm: 4), kvs: [KeyValue(version: 2)])
     #expect(
@@ -91,37 +93,32 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
     #expect(try RequestOp(decoding: put.encoded() + range.encoded()) == range)
   }
 
-  @Test("lists of enums are written packed and read in both forms")
-  func packed() throws {
+  @Test func `lists of enums are written packed and read in both forms`() throws {
     let request = WatchCreateRequest(filters: [.nodelete, .noput])
     #expect(hex(request.encoded()) == "2a020100")
     #expect(try WatchCreateRequest(decoding: unhex("28012800")) == request)
     #expect(throws: DecodeError.truncated) { try WatchCreateRequest(decoding: unhex("2a0180")) }
   }
 
-  @Test("unknown fields of every wire type are passed over")
-  func unknown() throws {
+  @Test func `unknown fields of every wire type are passed over`() throws {
     let known = PutRequest(key: [7])
     for stranger in ["980101", "99010102030405060708", "9a0102abcd", "9b0108019a01009c01", "9d0101020304"] {
       #expect(try PutRequest(decoding: unhex(stranger) + known.encoded()) == known)
     }
   }
 
-  @Test(
-    "malformed bytes are named",
-    arguments: [
-      ("0a05aa", DecodeError.truncated), ("0a", .truncated), ("18ffffffffffffffffffff01", .overlongVarint),
-      ("1880", .truncated), ("0801", .wrongWireType(field: 1)), ("1a00", .wrongWireType(field: 3)),
-      ("0001", .illegalTag), ("9c01", .strayEndGroup), ("9b01", .truncated), ("9b01a401", .strayEndGroup),
-      ("9e01", .illegalWireType(6)), ("9f01", .illegalWireType(7)), ("9901010203", .truncated),
-      ("0affffffffffffffffff01", .truncated),
-    ])
-  func malformed(text: String, error: DecodeError) {
+  @Test(arguments: [
+    ("0a05aa", DecodeError.truncated), ("0a", .truncated), ("18ffffffffffffffffffff01", .overlongVarint),
+    ("1880", .truncated), ("0801", .wrongWireType(field: 1)), ("1a00", .wrongWireType(field: 3)),
+    ("0001", .illegalTag), ("9c01", .strayEndGroup), ("9b01", .truncated), ("9b01a401", .strayEndGroup),
+    ("9e01", .illegalWireType(6)), ("9f01", .illegalWireType(7)), ("9901010203", .truncated),
+    ("0affffffffffffffffff01", .truncated),
+  ])
+  func `malformed bytes are named`(text: String, error: DecodeError) {
     #expect(throws: error) { try PutRequest(decoding: unhex(text)) }
   }
 
-  @Test("nesting ends with an error, not with the stack")
-  func nesting() throws {
+  @Test func `nesting ends with an error, not with the stack`() throws {
     func nested(_ depth: Int) -> Bytes {
       var bytes: Bytes = []
       for _ in 0..<depth {
@@ -145,16 +142,14 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
     #expect(throws: DecodeError.tooDeep) { try PutRequest(decoding: groups) }
   }
 
-  @Test("numbers beyond a field's width are cut as protobuf cuts them")
-  func widths() throws {
+  @Test func `numbers beyond a field's width are cut as protobuf cuts them`() throws {
     #expect(try HashResponse(decoding: unhex("10ffffffffffffffffff01")).hash == .max)
     #expect(try AlarmMember(decoding: unhex("10ffffffffffffffffff01")).alarm == .unrecognized(-1))
     #expect(hex(AlarmMember(alarm: .unrecognized(-1)).encoded()) == "10ffffffffffffffffff01")
     #expect(try PutRequest(decoding: unhex("2002")).prevKv)
   }
 
-  @Test("the size of a varint is right at each border")
-  func varintSizes() {
+  @Test func `the size of a varint is right at each border`() {
     for bits in 0..<64 {
       for value in [UInt64(1) << bits, (UInt64(1) << bits) &- 1] {
         var writer = ByteWriter()
@@ -191,8 +186,8 @@ private func runProtoc(_ arguments: [String], input: Bytes = []) throws -> (outp
 
 @Suite(.enabled(if: FileManager.default.isExecutableFile(atPath: compiler), "needs protobuf-compiler"))
 struct OracleTests {
-  @Test("protoc reads what we write and writes what we read", arguments: 100..<103)
-  func protoc(seed: Int) throws {
+  @Test(arguments: 100..<103)
+  func `protoc reads what we write and writes what we read`(seed: Int) throws {
     let protos = "Sources/Common/Wire/Protos"
     for (file, name, message) in drawing(UInt64(seed)) {
       let ours = message.encoded()
@@ -211,10 +206,8 @@ struct OracleTests {
     }
   }
 
-  @Test(
-    "the committed code for the messages is what wiregen writes",
-    .enabled(if: FileManager.default.isExecutableFile(atPath: wiregen), "needs a debug build of wiregen"))
-  func generated() throws {
+  @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: wiregen), "needs a debug build of wiregen"))
+  func `the committed code for the messages is what wiregen writes`() throws {
     let protos = root.appendingPathComponent("Sources/Common/Wire/Protos").path
     let committed = root.appendingPathComponent("Sources/Common/Wire/Generated").path
     let files = FileManager.default

@@ -4,8 +4,7 @@ import Testing
 @testable import Wire
 
 @Suite struct StatusTests {
-  @Test("texts and codes are those that clients of 3.4 compare")
-  func texts() {
+  @Test func `texts and codes are those that clients of 3.4 compare`() {
     #expect(RPCStatus.keyNotProvided == RPCStatus(.invalidArgument, "etcdserver: key is not provided"))
     #expect(
       RPCStatus.compacted.description
@@ -21,8 +20,7 @@ import Testing
     #expect(StatusCode(rawValue: 77).name == "Code(77)")
   }
 
-  @Test("a learner refuses with the code by which the client tries another member")
-  func learnerCode() {
+  @Test func `a learner refuses with the code by which the client tries another member`() {
     let learner = RPCStatus.notSupportedForLearner
     #expect(
       [nil, "3.4", "3.5", "unknown", ""].allSatisfy { learner.forClient(version: $0).code == .unavailable })
@@ -30,14 +28,12 @@ import Testing
     #expect(RPCStatus.timeout.forClient(version: "3.6") == .timeout)
   }
 
-  @Test("no two rows of the table share a text")
-  func table() {
+  @Test func `no two rows of the table share a text`() {
     #expect(Set(RPCStatus.table.map(\.message)).count == RPCStatus.table.count)
     #expect(RPCStatus.table.allSatisfy { $0.message.hasPrefix("etcdserver: ") })
   }
 
-  @Test("the gateway's HTTP status follows from the code")
-  func http() {
+  @Test func `the gateway's HTTP status follows from the code`() {
     let expected: [Int] = [200, 408, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401]
     for (code, status) in expected.enumerated() {
       #expect(StatusCode(rawValue: UInt32(code)).httpStatus == status)
@@ -45,8 +41,7 @@ import Testing
     #expect(StatusCode(rawValue: 99).httpStatus == 500)
   }
 
-  @Test("the gateway's bodies for failures are those of 3.4")
-  func bodies() {
+  @Test func `the gateway's bodies for failures are those of 3.4`() {
     #expect(
       String(utf8: RPCStatus.rootUserNotFound.gatewayBody)
         == #"{"error":"etcdserver: root user does not exist","message":"etcdserver: root user does not exist","code":9}"#
@@ -58,8 +53,7 @@ import Testing
 }
 
 @Suite struct MethodTests {
-  @Test("a method is found by its path and by each of its gateway paths")
-  func lookup() throws {
+  @Test func `a method is found by its path and by each of its gateway paths`() throws {
     let range = try #require(Method.at("/etcdserverpb.KV/Range"))
     #expect(range.kind == .unary)
     #expect(range.gatewayPaths == ["/v3/kv/range"])
@@ -71,8 +65,7 @@ import Testing
     #expect(Method.at("/etcdserverpb.KV/Nothing") == nil)
   }
 
-  @Test("ids are indices and every service of 3.4 is there")
-  func all() {
+  @Test func `ids are indices and every service of 3.4 is there`() {
     #expect(Method.all.enumerated().allSatisfy { $0.offset == $0.element.id })
     #expect(
       Set(Method.all.map(\.service)) == [

@@ -4,14 +4,12 @@ import Testing
 @testable import Wire
 
 @Suite struct TranscriptionTests {
-  @Test("a member that has no JSON is passed over")
-  func wireOnly() throws {
+  @Test func `a member that has no JSON is passed over`() throws {
     let request = AuthUserAddRequest(name: "a", password: "b", hashedPassword: "c")
     #expect(String(utf8: request.json()) == #"{"name":"a","password":"b"}"#)
   }
 
-  @Test("bytes that are no message are refused, and unknown fields passed over")
-  func damage() throws {
+  @Test func `bytes that are no message are refused, and unknown fields passed over`() throws {
     let range = try #require(Method.atGateway("/v3/kv/range"))
     var output = ByteWriter()
     #expect(throws: DecodeError.self) {
@@ -22,8 +20,8 @@ import Testing
     #expect(String(utf8: output.bytes) == #"{"count":"5"}"#)
   }
 
-  @Test("a range in pieces is the same object, wherever its fields are cut", arguments: 0..<30)
-  func pieces(seed: Int) throws {
+  @Test(arguments: 0..<30)
+  func `a range in pieces is the same object, wherever its fields are cut`(seed: Int) throws {
     var random = RandomMessages(random: SeededRandom(seed: UInt64(seed)))
     let response = random.rangeResponse()
     let parts: [RangeResponse] =
@@ -46,8 +44,7 @@ import Testing
     #expect(String(utf8: text + output.bytes) == String(utf8: response.json()))
   }
 
-  @Test("every method of the gateway reads its request and prints its reply")
-  func methods() throws {
+  @Test func `every method of the gateway reads its request and prints its reply`() throws {
     for method in Method.all {
       let read = { try "{}".bytes.withUnsafeBytes { try method.request(json: $0) } }
       guard !method.gatewayPaths.isEmpty else {
