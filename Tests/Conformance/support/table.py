@@ -149,7 +149,8 @@ class Side:
         root = self.notes.get("token of root")
         for metadata in (None, root and (("token", root),)):
             try:
-                self.base = self.client.call("KV/Range", key=b"\0", serializable=True, metadata=metadata).header.revision
+                # A mirror may not have the deletion above yet.
+                self.base = self.client.call("KV/Range", key=b"\0", serializable=not fresh, metadata=metadata).header.revision
                 return
             except self.client.grpc.RpcError:
                 pass  # authentication is on: who else may ask; else the case counts from where the last one did
