@@ -107,7 +107,9 @@ package func addressBytes(_ text: String) -> Bytes? {
 /// The text of an address of 4 or 16 bytes.
 package func addressText(_ bytes: Bytes) -> String {
   var buffer: [CChar] = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
-  guard inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &buffer, socklen_t(buffer.count)) != nil else { return "?" }
+  guard inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &buffer, socklen_t(buffer.count)) != nil else {
+    return "?"
+  }
   return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
 }
 

@@ -90,7 +90,7 @@ package final class Balancer: CallRouter {
   /// Fails the calls that have waited for longer than the settings allow.
   private func limitWaits() {
     guard waitTimer == nil, let limits = settings.connectWait else { return }
-    let timer = Timer(loop) { [weak self] in
+    waitTimer = Timer(loop, after: .milliseconds(100)) { [weak self] in
       guard let self else { return }
       waitTimer = nil
       let bound = loop.now - (ring.hasFailed ? limits.duringOutage : limits.longest)
@@ -99,8 +99,6 @@ package final class Balancer: CallRouter {
       for each in late { each.call.unreachable(.outage(lastReason, endpointCount: channels.count)) }
       if !waiting.isEmpty { limitWaits() }
     }
-    timer.once(after: .milliseconds(100))
-    waitTimer = timer
   }
 
   // MARK: Connections
@@ -127,9 +125,7 @@ package final class Balancer: CallRouter {
     guard !isClosed, !waiting.isEmpty else { return }
     for index in ring.takeDue(at: loop.now) { channels[index].connect() }
     guard let next = ring.nextDeadline else { return }
-    let timer = Timer(loop) { [weak self] in self?.pump() }
-    timer.once(after: max(.zero, next - loop.now))
-    retryTimer = timer
+    retryTimer = Timer(loop, after: max(.zero, next - loop.now)) { [weak self] in self?.pump() }
   }
 
   /// Ends every connection; open calls fail.

@@ -152,8 +152,6 @@ private final class RetryingCall {
   private func startLater() {
     let quorum = client.router.endpointCount / 2 + 1
     guard attempt % quorum == 0 else { return start() }
-    let timer = Timer(client.loop) { self.start() }
-    timer.once(after: client.retryWait())
-    self.timer = timer
+    timer = Timer(client.loop, after: client.retryWait()) { self.start() }
   }
 }

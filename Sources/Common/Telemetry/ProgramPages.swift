@@ -13,7 +13,7 @@ package enum ProgramPages {
     var timer: Timer?
     timer = Timer(loop, after: .milliseconds(500)) {
       release()
-      loop.post { timer = nil }
+      loop.post { _ = timer.take() }
     }
   }
 

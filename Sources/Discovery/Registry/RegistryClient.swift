@@ -159,7 +159,7 @@ final class RegistryClient {
       .warning, "retry connecting to discovery service", LogField("reason", step), LogField("backoff", pause))
     var isOver = false
     let timer: Timer = Timer(loop, after: pause) { isOver = true }
-    while !isOver { loop.turn(waits: true) }
+    withExtendedLifetime(timer) { while !isOver { loop.turn(waits: true) } }
   }
 
   private func note(_ level: LogLevel, _ message: String, _ fields: LogField...) {

@@ -26,12 +26,10 @@ package final class DownstreamServer {
 
   /// Accepts connections from now on. Calls `everySecond` with the rules of all ports.
   package func start(everySecond: @escaping ([ServerContext]) -> Void = { _ in }) {
-    let ticker = Timer(loop) { [unowned self] in
+    ticker = Timer(loop, every: .seconds(1)) { [unowned self] in
       http.tick(at: loop.now)
       everySecond(contexts)
     }
-    ticker.every(.seconds(1))
-    self.ticker = ticker
     http.start()
   }
 
@@ -39,12 +37,10 @@ package final class DownstreamServer {
   package func drain(_ done: @escaping () -> Void) {
     http.drain()
     let until = loop.now + Limits.HTTPProxy.drainTime
-    let timer = Timer(loop) { [unowned self] in
+    drainTimer = Timer(loop, every: .milliseconds(20)) { [unowned self] in
       guard http.connectionCount == 0 || loop.now >= until else { return }
       drainTimer = nil
       done()
     }
-    timer.every(.milliseconds(20))
-    drainTimer = timer
   }
 }

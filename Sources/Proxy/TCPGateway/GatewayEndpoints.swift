@@ -34,9 +34,9 @@ final class GatewayEndpoints {
     self.retryDelay = retryDelay == .zero ? .seconds(300) : retryDelay
     choice = EndpointChoice(endpoints, prefersNearest: prefersNearest, seed: seed)
     resolver = Resolver(loop)
-    let timer = Timer(loop) { [unowned self] in probe(prefersNearest ? choice.endpoints : choice.inactive) }
-    timer.every(self.retryDelay)
-    retryTimer = timer
+    retryTimer = Timer(loop, every: self.retryDelay) { [unowned self] in
+      probe(prefersNearest ? choice.endpoints : choice.inactive)
+    }
     if prefersNearest { probe(choice.endpoints) }
   }
 
@@ -106,14 +106,12 @@ final class GatewayEndpoints {
   /// Probes more often while every endpoint is inactive: `/health` fails then, and may keep clients away.
   private func watchOutage() {
     guard outageTimer == nil, !choice.hasActive else { return }
-    let timer = Timer(loop) { [unowned self] in
+    outageTimer = Timer(loop, after: min(retryDelay, Limits.Gateway.outageCheckInterval)) { [unowned self] in
       outageTimer = nil
       guard !choice.hasActive else { return }
       probe(choice.inactive, logsFailures: false)
       watchOutage()
     }
-    timer.once(after: min(retryDelay, Limits.Gateway.outageCheckInterval))
-    outageTimer = timer
   }
 
   private func probe(_ endpoints: [Endpoint], logsFailures: Bool = true) {

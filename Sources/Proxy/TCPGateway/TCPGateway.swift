@@ -87,8 +87,7 @@ final class TCPGateway: ProxyProgram {
     listeners = []
     endpoints.stop()
     guard !sessions.isEmpty else { return done() }
-    let timer = Timer(loop) { [weak self] in self?.closeAll() }
-    timer.once(after: Limits.HTTPProxy.drainTime)
+    let timer: Timer = Timer(loop, after: Limits.HTTPProxy.drainTime) { [weak self] in self?.closeAll() }
     drained = {
       timer.cancel()
       done()

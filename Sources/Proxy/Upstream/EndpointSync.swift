@@ -23,8 +23,7 @@ final class EndpointSync {
     self.log = log
     self.replace = replace
     self.interval = interval
-    timer = Timer(client.loop) { [unowned self] in fetch() }
-    timer?.once(after: interval)
+    timer = Timer(client.loop, after: interval) { [unowned self] in fetch() }
   }
 
   private func fetch() {

@@ -34,11 +34,10 @@ package final class MemberFetch: RoutedRequest, CallHandler {
     self.headers = headers
     self.onEvent = onEvent
     if let timeout {
-      timer = Timer(members.loop) { [weak self] in
+      timer = Timer(members.loop, after: timeout) { [weak self] in
         if let pool = self?.route.pool { members.probeSoon(pool.id) }
         self?.finish(isComplete: false)
       }
-      timer?.once(after: timeout)
     }
     // Posted: a free connection would call back from here.
     members.loop.post { [weak self] in

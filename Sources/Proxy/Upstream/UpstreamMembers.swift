@@ -102,8 +102,7 @@ package final class UpstreamMembers {
     guard ticker == nil else { return }
     deadlineTimer = Timer(loop) { [unowned self] in perform(director.tick(at: now)) }
     loopTimer = Timer(loop) { [unowned self] in for pool in pools { probeSoon(pool.id) } }
-    ticker = Timer(loop) { [unowned self] in tick() }
-    ticker?.every(tickInterval)
+    ticker = Timer(loop, every: tickInterval) { [unowned self] in tick() }
     setDeadline()
   }
 

@@ -1,3 +1,4 @@
+import Base
 import CLI
 import Config
 import Event

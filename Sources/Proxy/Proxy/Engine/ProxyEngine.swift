@@ -119,9 +119,7 @@ final class ProxyEngine: ProxyProgram {
         done()
       case .failure(let status):
         log(.warning, "ordering recovery failed, retrying in 1s", LogField("error", status.message))
-        let timer = Timer(loop) { [self] in recoverOrdering(done) }
-        timer.once(after: .seconds(1))
-        retryTimer = timer
+        retryTimer = Timer(loop, after: .seconds(1)) { [self] in recoverOrdering(done) }
       }
     }
   }

@@ -19,9 +19,7 @@ final class AuthenticationMonitor {
   init(_ proxy: GRPCProxy) { self.proxy = proxy }
 
   func start() {
-    let timer = Timer(proxy.loop) { [unowned self] in check() }
-    timer.every(Limits.GRPCProxy.accessCheckInterval)
-    self.timer = timer
+    timer = Timer(proxy.loop, every: Limits.GRPCProxy.accessCheckInterval) { [unowned self] in check() }
   }
 
   /// Reads from a member as an anonymous client, if anything is shared.

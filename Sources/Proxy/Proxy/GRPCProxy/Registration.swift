@@ -77,9 +77,7 @@ final class Registration {
     guard !isOver else { return }
     log(.warning, problem, LogField("error", reason))
     keeper = nil
-    let timer = Timer(loop) { [weak self] in self?.register() }
-    timer.once(after: Limits.GRPCProxy.registrationRetryInterval)
-    self.timer = timer
+    timer = Timer(loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in self?.register() }
   }
 
   private var deadline: Instant { loop.now + Limits.GRPCProxy.connectWaitTime }
@@ -111,8 +109,9 @@ final class Registration {
       [weak self] result in
       guard let self, !isOver else { return }
       guard case .success(let reply) = result else {
-        let timer = Timer(loop) { [weak self] in self?.follow() }
-        timer.once(after: Limits.GRPCProxy.registrationRetryInterval)
+        let timer: Timer = Timer(loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in
+          self?.follow()
+        }
         return followTimer = timer
       }
       known = [:]

@@ -59,12 +59,11 @@ class SharedStream: RoutedRequest, CallHandler {
 
   final func openStreamLater() {
     guard retryTimer == nil else { return }
-    retryTimer = Timer(proxy.loop) { [weak self] in
+    retryTimer = Timer(proxy.loop, after: Limits.GRPCProxy.streamRetryInterval) { [weak self] in
       guard let self else { return }
       retryTimer = nil
       if isNeeded { openStream() }
     }
-    retryTimer?.once(after: Limits.GRPCProxy.streamRetryInterval)
   }
 
   final func closeStream() {

@@ -29,8 +29,7 @@ final class MemberStates {
   }
 
   func start() {
-    timer = Timer(members.loop) { [unowned self] in check() }
-    timer?.every(Limits.Mirror.versionInterval)
+    timer = Timer(members.loop, every: Limits.Mirror.versionInterval) { [unowned self] in check() }
     check()
   }
 

@@ -52,10 +52,7 @@ final class MirrorHost {
     self.namespace = namespace
     self.log = log
     var own: ClientSettings = judging.settings
-    if let colon = settings.user.firstIndex(of: ":") {
-      own.user = String(settings.user[..<colon])
-      own.password = String(settings.user[settings.user.index(after: colon)...])
-    }
+    if let both = settings.user.cut(at: ":") { (own.user, own.password) = both }
     own.receiveBytes = Limits.Client.receiveBytes
     self.members = MemberStates(members, own)
     // The mirror must notice soon that the members are gone.
@@ -87,9 +84,7 @@ final class MirrorHost {
 
   func start() {
     files.watch(on: loop) { [unowned self] in endTurn() }
-    let ticker = Timer(loop) { [unowned self] in tick() }
-    ticker.every(Limits.Mirror.tickInterval)
-    self.ticker = ticker
+    ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
     confirmationTimer = Timer(loop) { [unowned self] in tick() }
     if !hasAllKeys { members.onChange = { [unowned self] in mirror.trustsProgress = members.allOrderProgress } }
     members.start()

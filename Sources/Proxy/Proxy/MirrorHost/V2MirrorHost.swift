@@ -28,9 +28,7 @@ final class V2MirrorHost {
   }
 
   func start() {
-    let ticker = Timer(members.loop) { [unowned self] in tick() }
-    ticker.every(Limits.Mirror.tickInterval)
-    self.ticker = ticker
+    ticker = Timer(members.loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
     confirmationTimer = Timer(members.loop) { [unowned self] in tick() }
     tick()
   }

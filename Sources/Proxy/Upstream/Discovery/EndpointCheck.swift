@@ -23,9 +23,7 @@ final class EndpointCheck: SocketDelegate {
     self.tls = tls
     self.host = host
     self.done = done
-    let timer = Timer(loop) { [weak self] in self?.end("i/o timeout") }
-    timer.once(after: Limits.Discovery.endpointCheckTime)
-    self.timer = timer
+    timer = Timer(loop, after: Limits.Discovery.endpointCheckTime) { [weak self] in self?.end("i/o timeout") }
     resolver.addresses(of: host, port: port) { [weak self] result in
       guard let self, self.done != nil else { return }
       switch result {

@@ -73,12 +73,10 @@ package final class EndpointDiscovery {
       }
     }
     if state.hasBad, recheckTimer == nil {
-      let timer = Timer(loop) { [unowned self] in
+      recheckTimer = Timer(loop, after: Limits.Discovery.endpointCheckInterval) { [unowned self] in
         recheckTimer = nil
         perform(state.recheck())
       }
-      timer.once(after: Limits.Discovery.endpointCheckInterval)
-      recheckTimer = timer
     }
   }
 

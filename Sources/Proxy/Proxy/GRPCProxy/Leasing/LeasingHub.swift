@@ -266,12 +266,10 @@ final class LeasingHub {
       } else if lease == table.session, lease != 0 {
         if case .failure(let status) = result { _ = reduceBatch(status) }
         returning = batch + returning
-        let timer = Timer(proxy.loop) { [weak self] in
+        returnTimer = Timer(proxy.loop, after: Limits.Leasing.retryInterval) { [weak self] in
           self?.returnTimer = nil
           self?.returnKeys()
         }
-        timer.once(after: Limits.Leasing.retryInterval)
-        returnTimer = timer
       }
       returnKeys()
     }

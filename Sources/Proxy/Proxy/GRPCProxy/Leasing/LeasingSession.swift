@@ -143,10 +143,8 @@ final class LeasingSession {
   }
 
   private func later(_ span: TimeSpan, _ work: @escaping (LeasingSession) -> Void) {
-    let timer = Timer(proxy.loop) { [weak self] in
+    timer = Timer(proxy.loop, after: span) { [weak self] in
       if let self { work(self) }
     }
-    timer.once(after: span)
-    self.timer = timer
   }
 }

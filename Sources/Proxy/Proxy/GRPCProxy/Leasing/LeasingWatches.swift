@@ -59,9 +59,7 @@ final class LeasingWatches: WatchOwner {
     if id == all {
       all = nil
       hub.watchLost(reply.cancelReason.isEmpty ? "the watch of the leasing keys ended" : reply.cancelReason)
-      let timer = Timer(proxy.loop) { [weak self] in self?.follow() }
-      timer.once(after: Limits.Leasing.retryInterval)
-      self.timer = timer
+      timer = Timer(proxy.loop, after: Limits.Leasing.retryInterval) { [weak self] in self?.follow() }
     } else if let key = keys.removeValue(forKey: id) {
       watchers[key] = nil
       hub.unwatched(key)

@@ -171,9 +171,7 @@ final class LeasingWriter {
     let span =
       !isFree ? Limits.Leasing.retryInterval : rounds < 4 ? TimeSpan.zero : Limits.Leasing.conflictRetryInterval
     isWaiting = true
-    let timer = Timer(proxy.loop) { [self] in goOn() }
-    timer.once(after: span)
-    self.timer = timer
+    timer = Timer(proxy.loop, after: span) { [self] in goOn() }
   }
 
   /// Called by the owners' event and by the timer. Only the first call counts.

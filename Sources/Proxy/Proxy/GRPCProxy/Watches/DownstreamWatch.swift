@@ -137,8 +137,9 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
       case .refused(let refusal): refuse(refusal.message)
       case .passOn:
         // Clients never repeat a refused watch. This one waits for a member, as the open ones do.
-        checkTimer = Timer(proxy.loop) { [weak self] in self?.check(create, range) }
-        checkTimer?.once(after: Limits.GRPCProxy.streamRetryInterval)
+        checkTimer = Timer(proxy.loop, after: Limits.GRPCProxy.streamRetryInterval) { [weak self] in
+          self?.check(create, range)
+        }
       }
       processQueue()
     }
