@@ -101,8 +101,8 @@ let package = Package(
     module(
       "Monitoring", "Member/Monitoring",
       uses: [
-        "Base", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Raft",
-        "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup", "CShim",
+        "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "V2Tree",
+        "StateMachine", "Replica", "Services", "CShim",
       ]),
     module(
       "Interfaces", "Member/Interfaces",
@@ -126,14 +126,14 @@ let package = Package(
       "MemberPages", "Member/MemberPages",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
-        "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "API",
-        "Peers", "CShim",
+        "Raft", "V2Tree", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "API", "Peers",
+        "CShim",
       ]),
     module(
       "Bootstrap", "Member/Bootstrap",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
-        "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Peers", "CShim",
+        "Base", "Wire", "Config", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Monitoring",
+        "Peers", "CShim",
       ]),
     module(
       "Server", "Member/Server",
@@ -146,8 +146,8 @@ let package = Package(
     module(
       "Upstream", "Proxy/Upstream",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Telemetry", "Transport",
-        "Discovery", "CShim",
+        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery",
+        "CShim",
       ]),
     module("Downstream", "Proxy/Downstream", uses: ["Base", "Event", "HTTP", "Telemetry", "Transport"]),
     module(

@@ -1,7 +1,6 @@
 import Base
 import Event
 import HTTP
-import TLS
 import Wire
 
 /// The connections to all endpoints of a cluster, one to each. Calls make the connections, and go to the ready ones in turn.

@@ -1,6 +1,5 @@
 import Base
 import Event
-import HTTP
 import Wire
 
 /// A method with one request and one reply, and its retry policy.

@@ -5,7 +5,6 @@
 // never prints, and never repeats a request that a member may have carried out.
 import Base
 import Event
-import HTTP
 import TLS
 import Wire
 

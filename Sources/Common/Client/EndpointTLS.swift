@@ -1,4 +1,3 @@
-import Base
 import TLS
 
 /// The TLS context of one client's connections.

@@ -2,7 +2,6 @@ import Base
 import Event
 import HTTP
 import TLS
-import Wire
 
 /// Fetches one page of a member over HTTP/1.1. Pages have values that no RPC returns.
 package final class PageFetch {

@@ -1,4 +1,3 @@
-import Base
 import Wire
 
 /// The failure of a call, as its caller sees it.

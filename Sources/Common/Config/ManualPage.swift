@@ -1,5 +1,3 @@
-import Base
-
 /// The manual page `etcd(1)`, made from the tables of flags.
 enum ManualPage {
   static let text: String = {

@@ -1,5 +1,3 @@
-import Base
-
 /// One thing that is wrong, in words, with its remedy.
 package struct Finding: Hashable, Sendable {
   package enum Severity: String, Hashable, Comparable, Sendable, CaseIterable {

@@ -1,4 +1,3 @@
-import Base
 import Platform
 
 /// Messages between a loop and a thread with a loop of its own. The first message for a side wakes it.

@@ -1,5 +1,3 @@
-import Base
-
 /// A network inside the process, without descriptors. With `EventLoop.network` set, `Listener` and `Connector` use it, so tests run
 /// servers, clients and proxies as they are on one loop. Tests/Support/MemoryNetwork implements it.
 package protocol VirtualNetwork: AnyObject {

@@ -1,5 +1,3 @@
-import Base
-
 /// Parses the parts of a request's head that replies do not have.
 enum HTTP1Request {
   /// Parses `METHOD target HTTP/1.x`. Returns true for HTTP/1.0.

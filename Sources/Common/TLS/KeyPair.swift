@@ -1,4 +1,3 @@
-import Base
 import COpenSSL
 
 /// A certificate chain and its private key, from two PEM files. As Go: crypto/tls, X509KeyPair. The first certificate is our own.

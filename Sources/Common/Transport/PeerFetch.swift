@@ -1,5 +1,4 @@
 import Base
-import Event
 import HTTP
 
 /// A call that collects its reply, up to a limit.

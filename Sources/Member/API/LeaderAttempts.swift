@@ -1,7 +1,6 @@
 import Base
 import Event
 import Interfaces
-import Monitoring
 import Services
 
 /// Repeats a client's request that only the leader can answer, at the next leader too.

@@ -7,8 +7,6 @@
 // It may import Base, Wire, Storage and Fetch. It has no threads of its own and reads no clock: `Server` runs it on two threads, and
 // passes the time.
 
-import Base
-
 /// Why a backup could not be written or read. The text says what to do.
 package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible {
   package var description: String

@@ -1,6 +1,4 @@
-import Base
 import Platform
-import Storage
 
 /// A directory, or `s3://BUCKET/PREFIX`.
 package enum BackupLocation: Hashable, Sendable {

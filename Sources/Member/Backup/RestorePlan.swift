@@ -1,5 +1,3 @@
-import Base
-
 /// The moment to restore.
 package enum RestoreMoment: Hashable, Sendable {
   /// Everything that was applied by then. Nanoseconds since 1970.

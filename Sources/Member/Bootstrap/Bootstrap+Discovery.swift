@@ -1,17 +1,7 @@
 import Base
 import Config
 import Discovery
-import Event
-import HTTP
-import Monitoring
-import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
-import Transport
-import Wire
 
 // Finds the members of a new cluster by a discovery token or by DNS.
 extension Bootstrap {

@@ -1,15 +1,8 @@
 import Base
 import Config
-import Event
-import HTTP
-import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
 import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// An opened log, and the member and cluster that it belongs to.

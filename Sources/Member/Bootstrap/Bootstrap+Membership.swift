@@ -1,17 +1,9 @@
 import Base
 import Config
 import Discovery
-import Event
-import HTTP
 import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
-import Transport
-import Wire
 
 // The members of a first start: from the settings, from a discovery service, or from the running cluster.
 

@@ -1,17 +1,8 @@
 import Base
 import Config
-import Diagnosis
-import Event
-import HTTP
-import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
 import Storage
-import Telemetry
-import Transport
-import Wire
 
 // A member whose data is lost or damaged ends with the command that replaces it.
 

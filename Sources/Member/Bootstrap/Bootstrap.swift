@@ -2,18 +2,11 @@ import Base
 import CShim
 import Config
 import Discovery
-import Event
-import HTTP
-import Monitoring
 import Peers
-import Platform
 import Raft
-import Replica
 import StateMachine
 import Storage
 import TLS
-import Telemetry
-import Transport
 import V2Tree
 import Wire
 

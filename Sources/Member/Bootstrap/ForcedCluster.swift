@@ -1,15 +1,5 @@
 import Base
-import Config
-import Event
-import HTTP
-import Monitoring
-import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
-import Transport
 import V2Tree
 import Wire
 

@@ -1,5 +1,3 @@
-import Base
-import Monitoring
 import Services
 import StateMachine
 import Wire

@@ -1,5 +1,4 @@
 import Event
-import Monitoring
 import Platform
 
 /// Brings the results of other threads to the loop. A thread gets a sender, which reaches one receiver and nothing else.

@@ -1,5 +1,4 @@
 import Base
-import Monitoring
 import StateMachine
 
 /// Forwards requests that only the leader can handle, to the leader's peer port.

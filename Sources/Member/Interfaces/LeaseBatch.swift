@@ -1,5 +1,4 @@
 import Base
-import Monitoring
 
 /// Many renewals in one request to the leader, from protocol level 1 on.
 ///

@@ -1,5 +1,4 @@
 import Base
-import Monitoring
 import Platform
 
 /// Runs work that takes too long for the loop on a thread, such as sorting and printing very long lists.

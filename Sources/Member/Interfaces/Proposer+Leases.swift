@@ -1,6 +1,5 @@
 import Base
 import Event
-import Monitoring
 import StateMachine
 import Wire
 

@@ -1,5 +1,4 @@
 import Base
-import Monitoring
 import StateMachine
 import V2Tree
 import Wire

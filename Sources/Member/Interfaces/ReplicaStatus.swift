@@ -1,6 +1,5 @@
 import Base
 import HTTP
-import Monitoring
 import Services
 import Wire
 

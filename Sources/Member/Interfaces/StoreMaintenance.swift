@@ -1,5 +1,3 @@
-import Base
-import Monitoring
 import Replica
 import Storage
 

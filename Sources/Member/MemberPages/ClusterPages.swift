@@ -1,18 +1,9 @@
-import API
 import Base
-import Config
-import Event
 import HTTP
 import Interfaces
-import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
 import Transport
-import Wire
 
 /// Replies with a page of every member: this one's own, and those that the others serve on their peer ports.
 final class ClusterPages {

@@ -1,19 +1,11 @@
-import API
 import Base
 import Config
 import Diagnosis
 import Event
-import HTTP
 import Interfaces
-import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
 import Transport
-import Wire
 
 /// Asks the other members for their facts, over the peer port.
 ///

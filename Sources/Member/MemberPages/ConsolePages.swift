@@ -1,19 +1,13 @@
 import API
 import Base
-import Config
 import Console
 import Event
 import HTTP
 import Interfaces
 import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
 import Telemetry
-import Transport
-import Wire
 
 /// The console at `/`, and what it shows besides the replies of the API: `/console/activity`, `/console/load` and `/console/space`.
 ///

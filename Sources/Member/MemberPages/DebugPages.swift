@@ -1,20 +1,10 @@
-import API
 import Base
 import CShim
-import Config
-import Event
 import HTTP
-import Interfaces
-import Monitoring
-import Peers
 import Platform
 import Raft
-import Replica
 import Services
-import StateMachine
-import Storage
 import Telemetry
-import Transport
 import Wire
 
 /// `/debug/vars`, and with `--debug` `/debug/requests` and `/debug/events`.

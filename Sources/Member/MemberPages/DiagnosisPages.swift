@@ -1,19 +1,8 @@
 import API
 import Base
-import Config
 import Diagnosis
-import Event
 import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
 import Telemetry
-import Transport
-import Wire
 
 /// `/diagnosis`, what this member says about itself, and `/diagnosis/cluster`, what all say and what is wrong. Etcd has no such pages.
 /// While authentication is on they need root, as most maintenance calls do: they name files and settings.

@@ -1,18 +1,6 @@
-import API
 import Base
-import Config
-import Event
 import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
 import Telemetry
-import Transport
-import Wire
 
 /// `PUT /config/local/log` sets the log level until the next start.
 /// As etcd 3.4: etcdserver/api/etcdhttp/base.go, logHandleFunc, which changes only the log in capnslog's format.

@@ -2,18 +2,13 @@ import API
 import Base
 import Config
 import Diagnosis
-import Event
 import HTTP
 import Interfaces
 import Monitoring
 import Peers
-import Raft
 import Replica
 import StateMachine
-import Storage
 import Telemetry
-import Transport
-import Wire
 
 // MemberPages: the HTTP pages of a member: health, metrics, version, diagnosis, the console.
 //

@@ -1,17 +1,8 @@
-import API
 import Base
-import Config
 import Event
 import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
 import Telemetry
-import Transport
 import V2Tree
 import Wire
 

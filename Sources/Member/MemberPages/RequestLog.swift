@@ -1,18 +1,7 @@
-import API
 import Base
-import Config
 import Event
 import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
 import Transport
-import Wire
 
 /// Logs each HTTP request to the client port at level debug, when the v2 API is on.
 /// As etcd 3.4: v2http/http.go, requestLogger.

@@ -1,18 +1,8 @@
-import API
 import Base
-import Config
 import Event
 import HTTP
-import Interfaces
 import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
 import Telemetry
-import Transport
-import Wire
 
 /// `/debug/top`, with `--enable-pprof` or `--debug`: the key prefixes that cost this member most. Etcd has no such page.
 struct TopPrefixesPage {

@@ -1,18 +1,7 @@
-import API
 import Base
-import Config
-import Event
 import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
 import Telemetry
-import Transport
-import Wire
 
 /// `/version`: the versions of this server and of the cluster. As etcd 3.4: etcdserver/api/etcdhttp/base.go.
 struct VersionPage {

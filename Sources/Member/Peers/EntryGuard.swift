@@ -1,5 +1,4 @@
 import Base
-import Interfaces
 import Monitoring
 import Replica
 import StateMachine

@@ -1,14 +1,11 @@
 import Base
 import Config
 import Event
-import HTTP
 import Interfaces
 import Monitoring
-import Raft
 import Replica
 import StateMachine
 import TLS
-import Telemetry
 import Transport
 import Wire
 

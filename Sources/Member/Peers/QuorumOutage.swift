@@ -1,7 +1,5 @@
 import Base
-import Interfaces
 import Monitoring
-import StateMachine
 import V2Tree
 
 /// Decides what a member logs while it knows no leader: once which voters are missing, then at growing distances how long it

@@ -1,6 +1,4 @@
 import Base
-import Interfaces
-import Monitoring
 import Raft
 import Replica
 import StateMachine

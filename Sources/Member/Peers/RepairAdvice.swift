@@ -1,6 +1,4 @@
 import Diagnosis
-import Interfaces
-import Monitoring
 
 /// Tells the operator of a member that has lost its data how to go on.
 ///

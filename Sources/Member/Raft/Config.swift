@@ -1,5 +1,4 @@
 import Base
-import Wire
 
 extension Node {
   /// Settings of a node. The defaults are etcd's.

@@ -1,4 +1,3 @@
-import Base
 import Wire
 
 // Texts for logs, exactly as Go's raft writes them (raft/util.go and the formatting of Go values), so

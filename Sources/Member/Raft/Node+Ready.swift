@@ -1,4 +1,3 @@
-import Base
 import Wire
 
 /// The writes in progress, and the messages that wait for them.

@@ -1,6 +1,5 @@
 import Base
 import Raft
-import Wire
 
 /// Linearizable reads that wait for their index.
 ///

@@ -1,7 +1,6 @@
 import Base
 import Raft
 import StateMachine
-import Storage
 import Wire
 
 // Applies committed entries, and does what follows: changes of members, leases, snapshots.

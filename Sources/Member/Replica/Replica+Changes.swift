@@ -1,6 +1,5 @@
 import Base
 import Raft
-import StateMachine
 import Wire
 
 // Proposed changes of members. They are rare, and must not fail because others are under way, or because the leader changes.

@@ -1,6 +1,5 @@
 import Base
 import Raft
-import StateMachine
 import Storage
 import Wire
 

@@ -1,5 +1,4 @@
 import Base
-import Raft
 import StateMachine
 import Storage
 import V2Tree

@@ -1,22 +1,17 @@
 import API
 import Backup
 import Base
-import Bootstrap
 import Config
 import Diagnosis
 import Event
-import HTTP
 import Interfaces
-import MemberPages
 import Monitoring
 import Peers
-import Raft
 import Replica
 import Services
 import StateMachine
 import Storage
 import Telemetry
-import Transport
 import Wire
 
 // What the pages show of this member.

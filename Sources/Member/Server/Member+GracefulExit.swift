@@ -1,18 +1,7 @@
-import API
 import Base
-import Bootstrap
 import Config
 import Event
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
 import Replica
-import StateMachine
-import Storage
-import Telemetry
 import Transport
 import Wire
 

@@ -3,19 +3,16 @@ import Base
 import Bootstrap
 import Config
 import Event
-import HTTP
 import Interfaces
 import MemberPages
 import Monitoring
 import Peers
-import Platform
 import Raft
 import Replica
 import Services
 import StateMachine
 import Storage
 import TLS
-import Telemetry
 import Transport
 import Wire
 

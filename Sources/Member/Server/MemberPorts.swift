@@ -1,22 +1,12 @@
 import API
 import Base
-import Bootstrap
 import Config
 import Event
 import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
 import Services
-import StateMachine
-import Storage
 import TLS
-import Telemetry
 import Transport
-import Wire
 
 /// The listeners of a member: for clients, for metrics and for other members.
 final class MemberPorts {

@@ -6,19 +6,9 @@ import Config
 import Discovery
 import Event
 import Glibc
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
 import Storage
-import TLS
 import Telemetry
 import Transport
-import Wire
 
 // Server: assembles a member from the other modules, drives its turns, and keeps house.
 //

@@ -2,20 +2,8 @@ import API
 import Base
 import Bootstrap
 import Config
-import Event
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
 import Storage
-import TLS
-import Telemetry
 import Transport
-import Wire
 
 /// The reasons why a member would refuse to start, one sentence each; empty if it would start. For `--check-config`: it leaves
 /// no files, opens no port and does not read the data directory.

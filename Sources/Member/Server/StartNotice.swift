@@ -1,20 +1,5 @@
-import API
 import Base
-import Bootstrap
 import Config
-import Event
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Transport
-import Wire
 
 // Logs the settings at a start. Tools read these lines, so texts and field names are etcd's.
 

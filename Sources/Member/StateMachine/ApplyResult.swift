@@ -1,4 +1,3 @@
-import Base
 import V2Tree
 import Wire
 

@@ -1,5 +1,4 @@
 import Base
-import V2Tree
 import Wire
 
 // Entries about members and the v2 tree. Both are stored in raft snapshots, not in the backend, so these entries are

@@ -1,5 +1,3 @@
-import Base
-
 /// A new data directory for `snapshot restore` and `backup`.
 ///
 /// Everything is written under names that no member reads, and renamed at the end. So a member never uses the files

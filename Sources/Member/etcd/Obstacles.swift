@@ -1,9 +1,7 @@
-import Base
 import Config
 import Proxy
 import Server
 import Storage
-import Telemetry
 import Transport
 
 /// Prints on standard error every reason why a start with these settings would fail. Returns true if there is one.

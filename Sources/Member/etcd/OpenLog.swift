@@ -1,8 +1,6 @@
 import Base
 import Config
-import Server
 import Telemetry
-import Transport
 
 /// Opens the log and writes the notes from before it existed.
 func openLog(_ settings: Settings, notes: [ConfigNote]) -> Result<Log, LogSinkFailure> {

@@ -4,7 +4,6 @@ import Proxy
 import Server
 import Storage
 import Telemetry
-import Transport
 import Upstream
 
 /// Runs a member or a proxy. The data directory decides; if it is empty, the flags do.

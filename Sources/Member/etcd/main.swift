@@ -7,7 +7,6 @@ import Platform
 import Proxy
 import TCPGateway
 import Telemetry
-import Transport
 
 // The program `etcd`: reads the settings, then runs a member, a proxy or a small command. Only this file gets random
 // numbers from the system, and only this file ends the process.

@@ -2,7 +2,6 @@ import Base
 import Event
 import Glibc
 import Telemetry
-import Transport
 
 /// A proxy that serves clients until it is told to stop.
 package protocol ProxyProgram: AnyObject {

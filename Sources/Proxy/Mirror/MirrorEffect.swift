@@ -1,4 +1,3 @@
-import Base
 import StateMachine
 import Storage
 import Wire

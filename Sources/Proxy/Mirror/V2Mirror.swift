@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import V2Tree
 import Wire
 

@@ -3,7 +3,6 @@ import Config
 import Discovery
 import Downstream
 import Event
-import HTTP
 import TLS
 import Telemetry
 import Transport

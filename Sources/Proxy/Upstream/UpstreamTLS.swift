@@ -1,8 +1,6 @@
 import Base
 import Config
-import HTTP
 import TLS
-import Telemetry
 import Transport
 
 /// A proxy's certificates and authorities: for its clients, for endpoints, and for the peer ports that know the members.

@@ -1,5 +1,3 @@
-import Base
-
 /// Splits a command line into flags and operands, and stores the values of the flags.
 ///
 /// As Go: flag/flag.go, parseOne; spf13/pflag: flag.go, parseArgs.

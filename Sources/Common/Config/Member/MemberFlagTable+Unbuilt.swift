@@ -1,5 +1,3 @@
-import Base
-
 /// Flags of etcd 3.5 and 3.6 whose features are not built. They accept their defaults, and refuse the start otherwise.
 extension MemberFlag {
   static let unbuiltFlags: [MemberFlag] = [

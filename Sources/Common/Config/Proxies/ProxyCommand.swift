@@ -1,5 +1,3 @@
-import Base
-
 /// `etcd gateway` or `etcd grpc-proxy`: a command whose only subcommand is `start`. Reads no environment variables and
 /// no configuration file.
 ///

@@ -1,5 +1,3 @@
-import Base
-
 /// Settings that the gateway and the gRPC proxy share: the listen address, and how to find the members.
 package protocol ProxySettings: Sendable {
   /// `host:port`.

@@ -1,5 +1,3 @@
-import Base
-
 /// Checks that the fields of one block are well formed (RFC 9113, section 8).
 ///
 /// Where the RFC leaves a choice, this follows Go's server: net/http2, readMetaFrame and newWriterAndRequest. Go clients send a whole URL

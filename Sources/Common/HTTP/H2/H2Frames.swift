@@ -1,5 +1,3 @@
-import Base
-
 /// The first nine bytes of a frame (RFC 9113, section 4.1).
 struct H2FrameHead {
   enum Kind {

@@ -1,7 +1,6 @@
 import Base
 import Event
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
 import TLS

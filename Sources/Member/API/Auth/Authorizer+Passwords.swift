@@ -1,10 +1,7 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 import StateMachine
 import Telemetry
-import Transport
 import Wire
 
 /// Result of a password check.

@@ -2,10 +2,8 @@ import Base
 import Event
 import HTTP
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
-import TLS
 import Wire
 
 /// Finds the user of a call and checks that user's rights. While authentication is off, each check is one test of a flag.

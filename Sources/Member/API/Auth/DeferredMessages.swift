@@ -1,8 +1,6 @@
 import Base
 import Event
-import HTTP
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
 import Wire

@@ -1,7 +1,5 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 
 /// Checks names and passwords that come with plain HTTP requests.
 protocol PasswordChecks: AnyObject {

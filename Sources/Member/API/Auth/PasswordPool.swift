@@ -1,12 +1,10 @@
 import Base
 import Glibc
 import Interfaces
-import Monitoring
 import Platform
 import StateMachine
 import Storage
 import TLS
-import Wire
 
 /// Threads for work that takes too long for the event loop: checking and hashing passwords, signing tokens.
 ///

@@ -1,8 +1,5 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
-import Telemetry
 import Transport
 
 /// A fair queue of password tasks: the next task is the one whose sources had the fewest tasks lately.

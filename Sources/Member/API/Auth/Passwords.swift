@@ -1,7 +1,5 @@
 import Base
 import CCrypt
-import Interfaces
-import Monitoring
 import Wire
 
 /// Password hashes as etcd stores them: bcrypt, `$2a$`, 60 bytes. They are slow on purpose, so they run on other threads. The

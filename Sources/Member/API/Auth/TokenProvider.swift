@@ -1,7 +1,5 @@
 import Base
 import Config
-import Interfaces
-import Monitoring
 import StateMachine
 import TLS
 

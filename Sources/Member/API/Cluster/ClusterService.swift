@@ -1,10 +1,8 @@
 import Base
 import Event
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
-import Transport
 import Wire
 
 /// Cluster RPCs. As etcd 3.4: etcdserver/api/v3rpc/member.go.

@@ -1,7 +1,6 @@
 import Base
 import HTTP
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
 import Wire

@@ -1,7 +1,4 @@
 import Base
-import Interfaces
-import Monitoring
-import StateMachine
 import Wire
 
 /// The state machine of one Observe call, which sends the present leader and each new value of its key. Each event returns

@@ -2,7 +2,6 @@ import Base
 import Config
 import Event
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
 import Wire

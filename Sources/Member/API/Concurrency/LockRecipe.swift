@@ -1,6 +1,4 @@
 import Base
-import Interfaces
-import Monitoring
 import Wire
 
 /// The keys and requests behind Lock and Election, the same as those of etcd's client library. So locks taken here and locks

@@ -1,6 +1,4 @@
 import Base
-import Interfaces
-import Monitoring
 import Wire
 
 /// The state machine of one Lock or Campaign call. Each event returns effects; `LockDispatcher` performs them and reports the

@@ -1,6 +1,4 @@
 import Base
-import Interfaces
-import Monitoring
 import StateMachine
 
 /// The keys below one prefix in order of creation, and the calls that wait until their key is the oldest. Keys of calls to other

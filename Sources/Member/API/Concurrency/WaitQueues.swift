@@ -1,7 +1,5 @@
 import Base
 import Event
-import Interfaces
-import Monitoring
 import Services
 import StateMachine
 

@@ -1,11 +1,8 @@
 import Base
 import Event
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
-import Telemetry
-import Transport
 import Wire
 
 /// Lease RPCs. As etcd 3.4: etcdserver/api/v3rpc/lease.go and etcdserver/v3_server.go.

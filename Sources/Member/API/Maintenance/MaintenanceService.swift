@@ -8,7 +8,6 @@ import Services
 import StateMachine
 import Storage
 import Telemetry
-import Transport
 import Wire
 
 /// Maintenance RPCs. As etcd 3.4: etcdserver/api/v3rpc/maintenance.go.

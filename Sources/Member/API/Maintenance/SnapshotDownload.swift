@@ -1,13 +1,11 @@
 import Base
 import Event
 import HTTP
-import Interfaces
 import Monitoring
 import Replica
 import Services
 import Storage
 import Telemetry
-import Transport
 import Wire
 
 /// Sends the store to a client as a bbolt file: first it measures the file, then it sends as fast as the client reads, then the

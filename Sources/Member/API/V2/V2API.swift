@@ -7,7 +7,6 @@ import Monitoring
 import Services
 import StateMachine
 import Telemetry
-import Transport
 import V2Tree
 import Wire
 

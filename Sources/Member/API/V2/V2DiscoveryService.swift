@@ -1,13 +1,9 @@
 import Base
 import Discovery
 import HTTP
-import Interfaces
-import Monitoring
 import Services
-import StateMachine
 import TLS
 import Telemetry
-import Transport
 import V2Tree
 import Wire
 

@@ -2,9 +2,7 @@ import Base
 import Event
 import HTTP
 import Interfaces
-import Monitoring
 import Services
-import StateMachine
 import Telemetry
 import V2Tree
 import Wire

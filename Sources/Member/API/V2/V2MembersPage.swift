@@ -1,9 +1,7 @@
 import Base
-import Config
 import Event
 import HTTP
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
 import Wire

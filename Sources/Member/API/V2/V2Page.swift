@@ -1,10 +1,5 @@
-import Base
 import HTTP
-import Interfaces
-import Monitoring
 import Services
-import Telemetry
-import Transport
 
 /// One page of the v2 API: collects the request's body, then calls `handle`.
 final class V2Page: ExchangeHandler {

@@ -1,7 +1,6 @@
 import Base
 import Config
 import Event
-import HTTP
 import Interfaces
 import Monitoring
 import Services

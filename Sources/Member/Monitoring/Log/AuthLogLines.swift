@@ -1,6 +1,4 @@
 import Base
-import Telemetry
-import Transport
 import Wire
 
 /// One change of users or roles, in both formats of the log. Audits look for these lines, so their words are etcd's.

@@ -1,5 +1,4 @@
 import Base
-import Raft
 import StateMachine
 import Wire
 

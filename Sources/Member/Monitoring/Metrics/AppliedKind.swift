@@ -1,7 +1,6 @@
 import Base
 import StateMachine
 import Telemetry
-import Transport
 
 /// The kind of an applied entry, for the labels of the histogram.
 enum AppliedKind: Int, CaseIterable {

@@ -1,6 +1,4 @@
-import Base
 import Telemetry
-import Transport
 
 // Buckets of a member's histograms. Dashboards and alerts depend on them.
 

@@ -1,8 +1,6 @@
 import Base
-import Config
 import Services
 import Telemetry
-import Transport
 import Wire
 
 // Row MET-11: gRPC's counters, with zeros for methods that were never called. As go-grpc-prometheus: server_metrics.go.

@@ -1,7 +1,4 @@
-import Base
-import Storage
 import Telemetry
-import Transport
 
 // Rows MET-06 and MET-10: the log, snapshots and the store's file.
 

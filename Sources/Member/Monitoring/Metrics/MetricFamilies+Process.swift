@@ -1,11 +1,7 @@
-import Base
 import CShim
-import Event
 import Glibc
-import Replica
 import StateMachine
 import Telemetry
-import Transport
 
 // Rows MET-16 and MET-17: the process, the metrics page itself, and those of Go's runtime metrics that have a meaning here.
 

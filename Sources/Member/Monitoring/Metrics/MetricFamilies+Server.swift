@@ -1,11 +1,7 @@
 import Base
-import Config
-import Raft
 import Replica
 import StateMachine
-import Storage
 import Telemetry
-import Transport
 import Wire
 
 // Rows MET-01 to MET-05, and metrics that later versions added to them. As etcd 3.4: etcdserver/metrics.go.

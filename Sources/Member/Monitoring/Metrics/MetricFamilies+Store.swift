@@ -1,9 +1,6 @@
-import Base
 import Services
 import StateMachine
-import Storage
 import Telemetry
-import Transport
 import V2Tree
 
 // Rows MET-07 and MET-12: the key space and the tree of the v2 API.

@@ -1,4 +1,3 @@
-import Base
 import StateMachine
 
 // Row MET-12: watchers and leases; and how far the slowest watcher is behind.

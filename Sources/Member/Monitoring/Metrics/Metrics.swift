@@ -1,9 +1,6 @@
 import Base
 import Services
-import Storage
 import Telemetry
-import Transport
-import Wire
 
 /// Counters of this member: plain fields, used on the loop's thread only.
 ///

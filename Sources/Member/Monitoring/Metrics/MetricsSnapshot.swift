@@ -1,14 +1,10 @@
-import Backup
 import Base
 import CShim
-import Config
 import Diagnosis
-import Event
 import HTTP
 import Replica
 import Services
 import StateMachine
-import Storage
 import Telemetry
 import Transport
 import V2Tree

@@ -1,7 +1,5 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 import TLS
 import Transport
 

@@ -1,7 +1,5 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 import StateMachine
 
 /// A hash from another member's reply.

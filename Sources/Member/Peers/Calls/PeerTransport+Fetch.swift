@@ -1,7 +1,5 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 import Replica
 import StateMachine
 import Transport

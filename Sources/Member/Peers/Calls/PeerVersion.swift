@@ -1,10 +1,7 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 import StateMachine
 import Transport
-import Wire
 
 /// What `/version` of a peer port tells.
 package struct PeerVersion {

@@ -1,11 +1,8 @@
 import Base
 import Event
 import HTTP
-import Interfaces
-import Monitoring
 import StateMachine
 import TLS
-import Telemetry
 import Transport
 
 /// Queries the members of a cluster before this member has started. Each request runs a loop of its own, since no other runs

@@ -1,6 +1,4 @@
 import Base
-import Interfaces
-import Monitoring
 
 /// Health of the link to another member, as measured by probes.
 /// As etcd 3.4: xiang90/probing, status.go.

@@ -2,9 +2,7 @@ import Base
 import Diagnosis
 import Event
 import HTTP
-import Interfaces
 import Monitoring
-import Telemetry
 import Transport
 import Wire
 

@@ -1,6 +1,4 @@
 import Base
-import Interfaces
-import Monitoring
 import Wire
 
 // The two formats of streams between members. As etcd 3.4: etcdserver/api/rafthttp/{message,msgappv2_codec}.go.

@@ -1,8 +1,5 @@
 import Base
-import Config
 import HTTP
-import Interfaces
-import Monitoring
 import StateMachine
 
 /// The headers by which members identify themselves to each other, and the checks of them.

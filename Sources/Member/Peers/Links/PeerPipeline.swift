@@ -1,8 +1,5 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
-import Telemetry
 import Transport
 import Wire
 

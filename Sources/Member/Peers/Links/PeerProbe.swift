@@ -1,9 +1,7 @@
 import Base
 import Event
 import HTTP
-import Interfaces
 import Monitoring
-import StateMachine
 import Telemetry
 import Transport
 import V2Tree

@@ -2,11 +2,7 @@ import Base
 import Diagnosis
 import Event
 import HTTP
-import Interfaces
-import Monitoring
-import Telemetry
 import Transport
-import Wire
 
 /// A stream that this member opens to receive another member's messages. After a failure it is opened again.
 /// As etcd 3.4: etcdserver/api/rafthttp/stream.go, streamReader.

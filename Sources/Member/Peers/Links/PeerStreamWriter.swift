@@ -1,7 +1,5 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 import Wire
 
 /// A stream that another member opened. Messages to that member are written to it.

@@ -1,11 +1,7 @@
 import Base
 import Event
 import HTTP
-import Interfaces
 import Monitoring
-import StateMachine
-import TLS
-import Telemetry
 import Transport
 import Wire
 

@@ -2,11 +2,7 @@ import Base
 import Event
 import HTTP
 import Interfaces
-import Monitoring
-import Replica
 import StateMachine
-import Telemetry
-import Transport
 import Wire
 
 /// Handles lease requests that other members forward to the leader for their clients.

@@ -1,12 +1,8 @@
 import Base
-import Event
 import HTTP
 import Interfaces
-import Monitoring
 import StateMachine
 import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// Handles HTTP requests of other members on the peer port: streams, messages, snapshots and forwarded requests.

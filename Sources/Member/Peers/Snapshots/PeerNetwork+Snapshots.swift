@@ -1,10 +1,7 @@
 import Base
 import Event
-import Interfaces
 import Monitoring
-import Raft
 import Replica
-import Storage
 import Wire
 
 // Snapshots between members: the whole state at one index, for a member that is too far behind. `ReplicaDriver` installs

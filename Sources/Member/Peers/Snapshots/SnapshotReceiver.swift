@@ -10,7 +10,6 @@ import Replica
 import StateMachine
 import Storage
 import Telemetry
-import Transport
 import Wire
 
 /// Receives a snapshot: a Raft message, then the leader's whole store as a bbolt image.

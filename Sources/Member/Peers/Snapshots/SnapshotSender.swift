@@ -1,10 +1,7 @@
 import Base
 import Event
 import HTTP
-import Interfaces
-import Monitoring
 import Storage
-import Telemetry
 import Transport
 import Wire
 

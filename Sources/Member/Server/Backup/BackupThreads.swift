@@ -1,24 +1,10 @@
-import API
 import Backup
 import Base
-import Bootstrap
 import CShim
-import Config
-import Event
 import Glibc
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
 import Platform
-import Raft
-import Replica
-import StateMachine
 import Storage
 import Synchronization
-import Telemetry
-import Transport
 import Wire
 
 /// The two threads behind `Backups`: one writes applied entries to the member's own disk, the other copies files to the target. So the

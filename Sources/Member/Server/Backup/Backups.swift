@@ -1,21 +1,12 @@
-import API
 import Backup
 import Base
-import Bootstrap
 import Config
 import Event
-import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
-import Peers
 import Platform
-import Raft
 import Replica
 import StateMachine
 import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// The backups that this member makes by itself, with `--backup-dir`. Gathers applied entries on the loop, requests snapshots when

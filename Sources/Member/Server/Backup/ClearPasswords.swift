@@ -1,20 +1,6 @@
 import API
 import Backup
 import Base
-import Bootstrap
-import Config
-import Event
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// Members of Go's etcd 3.4 write passwords into the log as clear text. Backups get their hashes instead: nobody shall find a password

@@ -1,20 +1,5 @@
-import API
 import Base
-import Bootstrap
 import Config
-import Event
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Transport
-import Wire
 
 /// Decides when to compact automatically (`--auto-compaction-mode`). Pure: it gets the time and the newest revision.
 ///

@@ -1,22 +1,11 @@
-import API
 import Base
-import Bootstrap
-import Config
 import Diagnosis
 import Event
-import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
 import TLS
-import Telemetry
 import Transport
-import Wire
 
 /// Knows when the certificates end that this member depends on: its own, those of the authorities, and those of the other members.
 /// Warns in time.

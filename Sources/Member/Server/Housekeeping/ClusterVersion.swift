@@ -1,19 +1,9 @@
-import API
 import Base
-import Bootstrap
 import Config
-import Event
-import HTTP
 import Interfaces
-import MemberPages
 import Monitoring
 import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// As leader, sets the cluster version: the lowest version of all members, without the patch number, or the one that an operator

@@ -1,20 +1,11 @@
 import API
 import Base
-import Bootstrap
 import Config
 import Event
-import HTTP
 import Interfaces
-import MemberPages
 import Monitoring
-import Peers
-import Raft
-import Replica
 import Services
 import StateMachine
-import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// Proposes automatic compactions, removes the rows of all compactions in slices, and replies to the callers that wait for that.

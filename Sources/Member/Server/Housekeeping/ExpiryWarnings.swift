@@ -1,21 +1,4 @@
-import API
-import Base
-import Bootstrap
-import Config
 import Diagnosis
-import Event
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Transport
-import Wire
 
 /// Decides when to warn of the end of a certificate: at each step of its urgency, and once a day after its end. A process that has
 /// just started warns at once.

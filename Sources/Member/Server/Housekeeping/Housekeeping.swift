@@ -1,22 +1,14 @@
 import API
 import Base
-import Bootstrap
 import Config
 import Event
-import HTTP
 import Interfaces
-import MemberPages
 import Monitoring
 import Peers
-import Platform
-import Raft
 import Replica
-import Services
 import StateMachine
 import Storage
 import Telemetry
-import Transport
-import Wire
 
 /// What a member does from time to time: ticks of Raft, expiry of leases and calls, commits of the store, compactions, alarms,
 /// versions.

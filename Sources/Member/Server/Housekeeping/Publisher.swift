@@ -1,19 +1,7 @@
-import API
 import Base
-import Bootstrap
 import Config
-import Event
-import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// Publishes this member's name and client URLs as soon as there is a leader, and again until that is applied.

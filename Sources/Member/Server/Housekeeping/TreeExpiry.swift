@@ -1,19 +1,6 @@
-import API
-import Base
-import Bootstrap
-import Config
 import Event
-import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
-import Transport
 import V2Tree
 import Wire
 

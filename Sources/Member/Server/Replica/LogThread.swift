@@ -1,22 +1,7 @@
-import API
 import Base
-import Bootstrap
-import Config
-import Event
 import Glibc
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
 import Platform
-import Raft
-import Replica
-import StateMachine
 import Storage
-import Telemetry
-import Transport
-import Wire
 
 /// The thread that owns the write-ahead log and the raft snapshots. While it syncs, the loop gathers the next writes.
 ///

@@ -1,20 +1,4 @@
-import API
 import Base
-import Bootstrap
-import Config
-import Event
-import HTTP
-import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Transport
-import Wire
 
 /// Decides when the event loop writes an entry to the log itself.
 ///

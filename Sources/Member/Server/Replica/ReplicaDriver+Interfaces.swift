@@ -1,19 +1,10 @@
-import API
 import Base
 import Bootstrap
-import Config
-import Event
-import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
-import Peers
 import Raft
 import Replica
 import StateMachine
 import Storage
-import Telemetry
-import Transport
 import Wire
 
 // What the services and the housekeeping see of the replica and its store.

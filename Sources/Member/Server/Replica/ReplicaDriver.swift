@@ -1,22 +1,17 @@
-import API
 import Base
 import Bootstrap
 import CShim
 import Config
 import Event
 import Glibc
-import HTTP
 import Interfaces
-import MemberPages
 import Monitoring
-import Peers
 import Platform
 import Raft
 import Replica
 import StateMachine
 import Storage
 import Telemetry
-import Transport
 import V2Tree
 import Wire
 

@@ -1,21 +1,10 @@
 import API
 import Base
-import Bootstrap
-import Config
 import Event
-import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
 import Replica
 import Services
 import StateMachine
-import Storage
-import Telemetry
-import Transport
-import V2Tree
 import Wire
 
 /// Passes clients' requests to the replica, if their rights and the free space allow them.

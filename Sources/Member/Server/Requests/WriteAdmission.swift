@@ -1,19 +1,6 @@
-import API
 import Base
-import Bootstrap
-import Config
-import Event
-import HTTP
 import Interfaces
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Replica
 import StateMachine
-import Storage
-import Telemetry
-import Transport
 import Wire
 
 /// Refuses writes that the quota or the disk has no space for, and raises and ends this member's NOSPACE alarm.

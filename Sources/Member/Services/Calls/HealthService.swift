@@ -1,4 +1,3 @@
-import Base
 import Wire
 
 /// grpc.health.v1. As etcd 3.5: etcdserver/api/v3rpc/health.go, which uses grpc-go's server.

@@ -1,6 +1,5 @@
 import Base
 import HTTP
-import StateMachine
 import Wire
 
 /// One call from its first header to its status, over gRPC or through the JSON gateway. It is the `userData` of its exchange.

@@ -1,4 +1,3 @@
-import Base
 import Wire
 
 /// One gRPC service. Its calls come from gRPC clients and through the JSON gateway.

@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import Wire
 
 /// Carries out the requests that the applied state alone cannot answer.

@@ -1,7 +1,6 @@
 import Base
 import Event
 import HTTP
-import StateMachine
 import V2Tree
 import Wire
 

@@ -1,8 +1,5 @@
 import Base
 import HTTP
-import StateMachine
-import Telemetry
-import Transport
 import V2Tree
 
 /// One request to the v2 API, from its head to the end of its reply.

@@ -1,6 +1,5 @@
 import Base
 import Storage
-import Wire
 
 // Past changes, for watchers that are behind.
 

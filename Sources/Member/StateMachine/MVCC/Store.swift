@@ -1,6 +1,5 @@
 import Base
 import Storage
-import Wire
 
 /// The key space with its history: owns the key index and uses the backend's rows.
 ///

@@ -1,4 +1,3 @@
-import Base
 import Wire
 
 /// Log entries, by the releases that can read them. A member of Go's etcd ends at an entry that it cannot read, again at each start.

@@ -1,5 +1,4 @@
 import Base
-import V2Tree
 import Wire
 
 /// The cluster's record of a member. It is written as JSON in Go's order of fields, in three forms: whole (bucket

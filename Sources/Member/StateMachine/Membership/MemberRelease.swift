@@ -1,5 +1,3 @@
-import Base
-
 /// The release that a member runs, as it tells its peers.
 package struct MemberRelease: Hashable, Sendable {
   /// The version of etcd that it calls itself.

@@ -1,5 +1,3 @@
-import Base
-
 /// The watch stream of a client: an index into the hub's streams, reused after the stream is closed.
 package struct StreamID: Hashable, Sendable {
   package var index: Int

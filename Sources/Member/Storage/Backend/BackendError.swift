@@ -1,4 +1,3 @@
-import Base
 import Glibc
 
 /// Why a store could not be opened, imported or written.

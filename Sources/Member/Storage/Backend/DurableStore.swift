@@ -1,5 +1,3 @@
-import Base
-
 /// A backend that outlives the process: what its owner needs beside the reads and writes of the state machine.
 ///
 /// A `StoreEngine` opens it. Everything is called on the loop thread.

@@ -1,4 +1,3 @@
-import Base
 import CLMDB
 import CShim
 import Glibc

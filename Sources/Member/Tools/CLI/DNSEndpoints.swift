@@ -1,5 +1,4 @@
 import Base
-import Config
 import Discovery
 
 /// Finds the endpoints for `--discovery-srv`. As etcd 3.4: etcdctl/ctlv3/command/global.go, endpointsFromFlagValue.

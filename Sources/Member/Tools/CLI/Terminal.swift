@@ -1,5 +1,4 @@
 import Base
-import Event
 import Glibc
 import Platform
 

@@ -1,9 +1,7 @@
 import Base
 import CLI
 import Config
-import Event
 import Glibc
-import StateMachine
 import Storage
 import V2Tree
 

@@ -1,7 +1,6 @@
 import Base
 import CLI
 import Config
-import Event
 import Glibc
 import StateMachine
 import Storage

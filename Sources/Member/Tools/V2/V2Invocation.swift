@@ -3,7 +3,6 @@ import CLI
 import Client
 import Config
 import Event
-import HTTP
 import Platform
 import TLS
 import Transport

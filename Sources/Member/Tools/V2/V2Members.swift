@@ -1,6 +1,5 @@
 import Base
 import CLI
-import Config
 import Transport
 
 /// `member` of the v2 mode, and the requests about members. As etcd 3.4: client/members.go.

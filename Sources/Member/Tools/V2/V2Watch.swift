@@ -1,4 +1,3 @@
-import Base
 import CLI
 import Config
 import Event

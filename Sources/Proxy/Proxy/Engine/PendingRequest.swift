@@ -1,4 +1,3 @@
-import Base
 import HTTP
 
 /// A client's request that is not answered at once. It receives the rest of the request and produces the reply.

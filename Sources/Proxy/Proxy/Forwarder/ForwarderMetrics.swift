@@ -1,7 +1,6 @@
 import Base
 import HTTP
 import Telemetry
-import Transport
 import Upstream
 
 /// The counters of forwarded requests. Names as etcd 3.4: proxy/httpproxy/metrics.go.

@@ -1,4 +1,3 @@
-import Base
 import HTTP
 
 extension HeaderList {

@@ -1,4 +1,3 @@
-import Base
 import Client
 import HTTP
 import Wire

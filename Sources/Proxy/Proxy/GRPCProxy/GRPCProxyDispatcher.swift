@@ -1,5 +1,4 @@
 import Base
-import Config
 import Downstream
 import HTTP
 import Services

@@ -1,6 +1,4 @@
-import Base
 import Telemetry
-import Transport
 import Upstream
 import Wire
 

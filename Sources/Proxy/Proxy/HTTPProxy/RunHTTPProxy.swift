@@ -1,9 +1,7 @@
 import Base
 import Config
 import Downstream
-import Event
 import Glibc
-import HTTP
 import Telemetry
 import Transport
 import Upstream

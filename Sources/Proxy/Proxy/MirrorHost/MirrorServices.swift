@@ -3,9 +3,6 @@ import Event
 import HTTP
 import Mirror
 import Services
-import StateMachine
-import Telemetry
-import Transport
 import Wire
 
 /// The services that a proxy with a mirror offers itself: reads over gRPC and JSON.

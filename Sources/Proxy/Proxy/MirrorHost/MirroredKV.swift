@@ -1,5 +1,4 @@
 import Base
-import HTTP
 import Mirror
 import Services
 import StateMachine

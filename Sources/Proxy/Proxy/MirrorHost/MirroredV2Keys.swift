@@ -3,9 +3,7 @@ import Event
 import HTTP
 import Mirror
 import Services
-import StateMachine
 import Telemetry
-import Transport
 import Upstream
 import V2Tree
 import Wire

@@ -2,7 +2,6 @@ import Base
 import Event
 import HTTP
 import Mirror
-import StateMachine
 import TLS
 import Upstream
 import V2Tree

@@ -1,9 +1,6 @@
 import Base
 import HTTP
-import Interfaces
-import Monitoring
 import Services
-import StateMachine
 import V2Tree
 
 /// `/v2/auth/users`, `/v2/auth/roles` and `/v2/auth/enable`. As etcd 3.4: v2http/client_auth.go.

@@ -1,7 +1,5 @@
 import Base
-import HTTP
 import Interfaces
-import Monitoring
 import StateMachine
 import V2Tree
 import Wire

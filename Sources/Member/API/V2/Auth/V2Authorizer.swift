@@ -3,14 +3,11 @@ import Config
 import Discovery
 import HTTP
 import Interfaces
-import Monitoring
 import Services
 import StateMachine
 import TLS
-import Telemetry
 import Transport
 import V2Tree
-import Wire
 
 /// Identifies the caller of a v2 page, and checks its rights. The name comes from basic authentication, else from the client's
 /// certificate; a caller without a name is a guest. As etcd 3.4: v2http/client_auth.go.

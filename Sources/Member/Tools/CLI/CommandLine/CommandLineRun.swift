@@ -1,4 +1,3 @@
-import Base
 import Config
 
 /// Runs one command line of a program. Returns the exit code.

@@ -1,4 +1,3 @@
-import Base
 import Config
 
 /// The manual page of a tool, made from its table of commands.

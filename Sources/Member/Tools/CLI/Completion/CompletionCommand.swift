@@ -1,4 +1,3 @@
-import Base
 import Config
 
 // completion: prints scripts for shells. The scripts contain no commands: on each press of the key they call the

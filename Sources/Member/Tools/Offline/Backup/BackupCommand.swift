@@ -5,7 +5,6 @@ import Config
 import Event
 import Platform
 import Storage
-import Wire
 
 // backup: what members have written to `--backup-dir`. etcd has no such command.
 

@@ -3,7 +3,6 @@ import Base
 import CLI
 import Config
 import Event
-import StateMachine
 import Storage
 import V2Tree
 import Wire

@@ -1,7 +1,5 @@
-import Base
 import CLI
 import Client
-import Config
 import Wire
 
 // alarm. As etcd 3.4: etcdctl/ctlv3/command/alarm_command.go.

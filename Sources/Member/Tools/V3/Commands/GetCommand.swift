@@ -1,4 +1,3 @@
-import Base
 import CLI
 import Client
 import Config

@@ -1,6 +1,5 @@
 import Base
 import CLI
-import Client
 import Config
 import Wire
 

@@ -1,7 +1,6 @@
 import Base
 import CLI
 import Client
-import Config
 import Event
 import Glibc
 import OfflineCommands

@@ -1,7 +1,6 @@
 import Base
 import CLI
 import Client
-import Event
 import Wire
 
 /// An entry in the wait queue of a lock or an election: a key of the session, which waits until all older keys are

@@ -1,5 +1,3 @@
-import Base
-
 /// Statistics of a load. Times are in seconds. As etcd 3.4: pkg/report/report.go.
 struct LoadStats: Equatable {
   /// Requests that succeeded, per second of the whole run.

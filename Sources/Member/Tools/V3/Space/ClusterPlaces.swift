@@ -2,7 +2,6 @@ import Base
 import CLI
 import Client
 import Config
-import Event
 import Wire
 
 /// Finds an endpoint for each member of the cluster: one of `--endpoints`, or one that the member advertises.

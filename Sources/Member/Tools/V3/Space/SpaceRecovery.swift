@@ -2,7 +2,6 @@ import Base
 import CLI
 import Client
 import Config
-import Event
 import Wire
 
 /// Frees space in a cluster, and prints each step.

@@ -1,6 +1,5 @@
 import Base
 import CLI
-import Wire
 
 /// The result of `space`.
 struct SpaceReport {

@@ -1,5 +1,4 @@
 import Base
-import Client
 import HTTP
 import Wire
 

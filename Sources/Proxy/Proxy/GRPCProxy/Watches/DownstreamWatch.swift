@@ -1,5 +1,4 @@
 import Base
-import Client
 import Event
 import HTTP
 import Mirror

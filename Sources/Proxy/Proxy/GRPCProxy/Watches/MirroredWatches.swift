@@ -1,4 +1,3 @@
-import Base
 import Mirror
 import StateMachine
 import Wire

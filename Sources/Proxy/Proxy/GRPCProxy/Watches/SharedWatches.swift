@@ -1,5 +1,3 @@
-import Base
-import StateMachine
 import Wire
 
 /// Receives the events of its watchers.
