@@ -35,11 +35,7 @@ import Wire
     #expect(forced.state.commit == 17)
   }
 
-  @Test
-  func
-    `the member of a backup, which no log knows, enters before the others go and takes its address after them`()
-    throws
-  {
+  @Test func `the member of a backup enters before the others go, and takes its address after them`() throws {
     let url = "http://127.0.0.1:2380"
     let forced = ForcedCluster(
       of: MemberID(7), ConfState(voters: [1, 2]), [], HardState(term: 2, vote: 0, commit: 20), peerURLs: [url])

@@ -4,12 +4,13 @@ import Testing
 @Suite struct ModuleTests {
   private static let libraries = Project.modules.filter { !$0.isProgram }
 
-  @Test func `imports point one way: Common, Discovery, Member, Proxy`() throws {
+  @Test func `imports point one way: Common, Discovery, Member, Proxy`() {
     let order: [Substring] = ["Common", "Discovery", "Member", "Proxy"]
     var places: [String: Int] = [:]
     for module in Self.libraries {
-      places[module.name] = try #require(
-        order.firstIndex(of: module.path.prefix { $0 != "/" }), "\(module.path)")
+      let place: Int? = order.firstIndex(of: module.path.prefix { $0 != "/" })
+      #expect(place != nil, "\(module.path)")
+      places[module.name] = place
     }
     for module in Self.libraries {
       for file in Project.files(of: module.name) {

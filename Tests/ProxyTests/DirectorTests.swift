@@ -209,10 +209,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.available == [a] && director.probes(in: director.tick(at: at(4))).contains(a))
   }
 
-  @Test
-  func
-    `an endpoint that failed is not used until it answers, and is probed at growing intervals up to the failure wait`()
-  {
+  @Test func `a failed endpoint is not used until it answers, and is probed at growing intervals`() {
     var director = director([a], wait: 1_000)
     let firstProbe = director.tick(at: at(0))
     #expect(director.probes(in: firstProbe) == [a])
@@ -357,9 +354,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     return director
   }
 
-  @Test
-  func
-    `an endpoint is connected from a probe's reply until its connection ends, and an outage is reported once`()
+  @Test func `an endpoint is connected from a probe's reply to its loss, and an outage is reported once`()
     throws
   {
     var director = standing()

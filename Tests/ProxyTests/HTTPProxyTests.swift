@@ -110,9 +110,7 @@ import Wire
     #expect(setup.send("GET", "/metrics").contains("etcd_proxy_readonly_refused_total 1"))
   }
 
-  @Test
-  func
-    `with a name space, keys get its prefix over gRPC and in JSON, and a readonly proxy passes reading transactions`()
+  @Test func `a name space applies over gRPC and JSON, and a readonly proxy passes reading transactions`()
     throws
   {
     var features = ProxyFeatures()

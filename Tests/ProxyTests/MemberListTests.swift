@@ -11,11 +11,7 @@ import Testing
      {"id":3,"peerURLs":["http://10.0.0.3:2380"]}]
     """
 
-  @Test
-  func
-    `the list has the URLs of all members, sorted and without duplicates, also of members that have not started`()
-    throws
-  {
+  @Test func `the list has the URLs of all members, started or not, sorted and without duplicates`() throws {
     let list = try MemberList(body: body.bytes, clusterHeader: "cdf818194e3a8c32")
     #expect(list.clientURLs.map(\.text) == ["http://10.0.0.1:2379", "http://10.0.0.2:2379"])
     #expect(

@@ -42,11 +42,7 @@ struct ExchangeFileTests {
     }
   }
 
-  @Test
-  func
-    `through the store and out again the hashes stay, and the restored image has its new index, term and members, and nothing of the old cluster`()
-    throws
-  {
+  @Test func `a restored image keeps the hashes, and has only its new index, term and members`() throws {
     let folder = TemporaryFolder()
     let snapshot = folder.write(GoSnapshot.bytes, "snapshot")
     let store = try LMDBBackend(of: ImportedStore(image: snapshot, path: folder.file("db"))) {}

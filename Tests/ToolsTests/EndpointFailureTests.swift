@@ -85,11 +85,7 @@ private final class BriefServer: SocketDelegate {
     }
   }
 
-  @Test
-  func
-    `somebody else's port, and an endpoint without a port, are told at once; one that may mend is waited for`()
-    throws
-  {
+  @Test func `a wrong or missing port is told at once; an endpoint that may mend is waited for`() throws {
     let page = try BriefServer(loop) { _ in "HTTP/1.1 200 OK\r\n\r\n".bytes }
     let found = try #require(try failure([page.endpoint, "127.0.0.1"], within: .seconds(9)))
     #expect(found.unusable.map(\.cause) == [.notGRPC, .malformed])
