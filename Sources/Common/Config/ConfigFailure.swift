@@ -41,21 +41,18 @@ package enum ConfigFailure: Error, Hashable, Sendable, CustomStringConvertible {
       return LogFormat.capnslog.line(.info, package: "", message: text, at: time)
     case (.conflict(let text), _):
       return LogFormat.capnslog.line(.critical, package: "pkg/flags", message: text, at: time)
+    case (.fatal, .zap): return line(.critical, "etcdmain", "failed to start", cause)
+    case (.fatal, .capnslog): return line(.critical, "etcdmain", text)
     case (.verifying, .zap): return line(.warning, "etcdmain", "failed to verify flags", cause)
-    case (.unadvertised, .zap):
-      return line(.warning, "etcdmain", "failed to verify flags", cause)
-        + line(.warning, "etcdmain", "advertise client URLs are not set", cause)
-    case (.fatal, .zap):
-      return line(.critical, "etcdmain", "failed to start", cause)
-    case (.verifying(let text), .capnslog):
+    case (.verifying, .capnslog):
       return line(.error, "etcdmain", "error verifying flags, \(text). See 'etcd --help'.")
-    case (.unadvertised, .capnslog):
-      return line(.error, "etcdmain", "error verifying flags, \(text). See 'etcd --help'.")
-        + line(
-          .error, "etcdmain",
-          "When listening on specific address(es), this etcd process must advertise accessible url(s) to each connected client."
-        )
-    case (.fatal(let text), .capnslog): return line(.critical, "etcdmain", text)
+    case (.unadvertised, _):
+      let advice: String =
+        "When listening on specific address(es), this etcd process must advertise accessible url(s) to each connected client."
+      return Self.verifying(text).lines(format, at: time)
+        + (format == .zap
+          ? line(.warning, "etcdmain", "advertise client URLs are not set", cause)
+          : line(.error, "etcdmain", advice))
     }
   }
 }

@@ -6,23 +6,13 @@ import Base
 /// `null` keeps the default, and the first error is that of the first key in sorted order. Unlike 3.4, unknown keys are
 /// logged.
 struct ConfigFile {
-  private var settings = Settings.defaults
-  private var notes: [ConfigNote] = []
-
-  /// Returns the defaults overridden by the file. After a failure: by the values that precede the mistake.
-  static func read(_ bytes: Bytes) -> (settings: Settings, notes: [ConfigNote], failure: ConfigFailure?) {
-    var file = ConfigFile()
-    do throws(ConfigFailure) {
-      try file.decode(bytes)
-      return (file.settings, file.notes, nil)
-    } catch {
-      return (file.settings, file.notes, error)
-    }
-  }
+  private(set) var settings = Settings.defaults
+  private(set) var notes: [ConfigNote] = []
 
   private typealias Pair = (key: String, value: JSONValue)
 
-  private mutating func decode(_ bytes: Bytes) throws(ConfigFailure) {
+  /// Overrides the defaults by the file. After a failure, `settings` has the values that precede the mistake.
+  mutating func decode(_ bytes: Bytes) throws(ConfigFailure) {
     let root: JSONValue
     do throws(YAMLFailure) { root = try YAMLReader.read(bytes) } catch {
       throw .verifying("error converting YAML to JSON: \(error.text)")
@@ -108,7 +98,9 @@ struct ConfigFile {
     }
   }
 
-  private mutating func warn(_ text: String) { notes.append(ConfigNote(.warning, "etcdmain", text)) }
+  private mutating func warn(_ text: String) {
+    notes.append(ConfigNote(level: .warning, package: "etcdmain", message: text))
+  }
 
   /// - Parameters:
   ///   - structName: the Go type that errors name.

@@ -19,26 +19,12 @@ package enum ConfigOutcome: Sendable {
 /// A message from before the log exists. Logged or printed later.
 package struct ConfigNote: Sendable {
   /// Nil: printed on standard error without the form of a log line. As etcd 3.4 for warnings about old flags.
-  package let level: LogLevel?
+  package var level: LogLevel?
   /// Package named in the log line.
-  package let package: String
-  package let message: String
+  package var package: String = ""
+  package var message: String
   /// Fields that the zap format adds to the message.
-  package let fields: [LogField]
-
-  init(_ level: LogLevel, _ package: String, _ message: String, _ fields: LogField...) {
-    self.level = level
-    self.package = package
-    self.message = message
-    self.fields = fields
-  }
-  /// A bare line.
-  init(bare message: String) {
-    level = nil
-    package = ""
-    fields = []
-    self.message = message
-  }
+  package var fields: [LogField] = []
 
   /// The line to print, with its newline.
   package func line(_ format: LogFormat, at time: WallTime) -> String {

@@ -19,7 +19,8 @@ package func configure(_ input: ConfigInput) -> ConfigOutcome {
   return reader.outcome(words)
 }
 
-private struct ConfigReader {
+/// Collects the settings and the notes about them. Its checks are in `Validation.swift`.
+struct ConfigReader {
   let input: ConfigInput
   var settings = Settings.defaults
   var notes: [ConfigNote] = []
@@ -52,8 +53,7 @@ private struct ConfigReader {
   private func refusal(_ failure: ConfigFailure) -> ConfigOutcome {
     let format = isLogChecked ? settings.logFormat : .capnslog
     let text = notes.map { $0.line(format, at: input.now) }.joined() + failure.lines(format, at: input.now)
-    let isUnknownLevel = failure == .verifying(Validation.unknownLevel(settings.logLevelName))
-    return .exit(code: isUnknownLevel ? 2 : 1, standardOutput: "", standardError: text)
+    return .exit(code: failure == unknownLevel ? 2 : 1, standardOutput: "", standardError: text)
   }
 
   private mutating func readArguments(_ words: [Argument]) throws(FlagParser<Settings>.Stop) -> [Argument] {
@@ -77,44 +77,34 @@ private struct ConfigReader {
     } else {
       try readFile()
     }
-    try settings.applyFeatureGates()
-    try Validation.check(&settings, notes: &notes, isLogChecked: &isLogChecked)
-    if !settings.configFile.isEmpty { notes.append(loading) }
+    try settings.featureGates.apply(to: &settings)
+    try check()
+    if !settings.configFile.isEmpty { noteLoading() }
     noteVersion()
     advertiseDefaultHost()
-    try Validation.checkStart(&settings, notes: &notes)
+    try checkStart()
   }
 
-  private var loading: ConfigNote {
-    if settings.logFormat == .zap {
-      return .init(
-        .info, "etcdmain",
-        "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided",
-        LogField("path", settings.configFile))
-    }
-    return .init(
-      .info, "etcdmain",
-      "Loading server configuration from \(goQuoted(settings.configFile)). Other configuration command line flags and environment variables will be ignored if provided."
-    )
+  mutating func note(_ level: LogLevel, _ package: String, _ message: String) {
+    notes.append(ConfigNote(level: level, package: package, message: message))
   }
 
-  private func note(host: String) -> ConfigNote {
-    settings.logFormat == .zap
-      ? .init(.info, "etcdmain", "detected default host for advertise", LogField("host", host))
-      : .init(.info, "etcdmain", "advertising using detected default host \(goQuoted(host))")
+  /// A line for standard error, without the form of a log line.
+  mutating func note(bare message: String) { notes.append(ConfigNote(message: message)) }
+
+  /// A line whose text in etcd differs between the two formats.
+  private mutating func note(_ level: LogLevel, _ message: String, zap: ZapLine) {
+    guard settings.logFormat == .zap else { return note(level, "etcdmain", message) }
+    notes.append(ConfigNote(level: zap.level, package: "etcdmain", message: zap.message, fields: zap.fields))
   }
 
-  private func note(noHost reason: String) -> ConfigNote {
-    settings.logFormat == .zap
-      ? .init(.info, "etcdmain", "failed to detect default host", LogField("error", reason))
-      : .init(.notice, "etcdmain", "failed to detect default host (\(reason))")
-  }
-
-  private var noDataDirectory: ConfigNote {
-    let path = settings.dataDirectory
-    return settings.logFormat == .zap
-      ? .init(.warning, "etcdmain", "'data-dir' was empty; using default", LogField("data-dir", path))
-      : .init(.warning, "etcdmain", "no data-dir provided, using default data-dir ./\(path)")
+  private mutating func noteLoading() {
+    let ignored: String =
+      "configuration command line flags and environment variables will be ignored if provided"
+    note(
+      .info, "Loading server configuration from \(goQuoted(settings.configFile)). Other \(ignored).",
+      zap: ZapLine(
+        .info, "loaded server configuration, other \(ignored)", LogField("path", settings.configFile)))
   }
 
   /// A variable set beside its flag is a conflict, even if it is empty.
@@ -142,7 +132,7 @@ private struct ConfigReader {
     try flag.flag.set(text, on: &settings)
     settings.origins[flag.name] = .environment(variable)
     if let warning = flag.warning(text) { notes.append(warning) }
-    notes.append(.init(.info, "pkg/flags", "recognized and used environment variable \(variable)=\(text)"))
+    note(.info, "pkg/flags", "recognized and used environment variable \(variable)=\(text)")
   }
 
   private mutating func verifyEnvironment(_ used: Set<String>) throws(ConfigFailure) {
@@ -158,7 +148,7 @@ private struct ConfigReader {
       }
       if name.hasPrefix("ETCD_"), !Self.otherVariables.contains(name) {
         let meant = likelyMeant(name, Self.variables).map { " (did you mean \($0)?)" } ?? ""
-        notes.append(.init(.warning, "pkg/flags", "unrecognized environment variable \(entry)\(meant)"))
+        note(.warning, "pkg/flags", "unrecognized environment variable \(entry)\(meant)")
       }
     }
   }
@@ -181,11 +171,10 @@ private struct ConfigReader {
       settings.dataDirectory = earlier
       settings.origins["data-dir"] = .derived("the data that is there")
     }
-    notes.append(
-      .init(
-        .warning, "etcdmain",
-        "found a member's data in ./\(earlier); using \(settings.dataDirectory). Set ETCD_DATA_DIR, or move the data"
-      ))
+    note(
+      .warning, "etcdmain",
+      "found a member's data in ./\(earlier); using \(settings.dataDirectory). Set ETCD_DATA_DIR, or move the data"
+    )
   }
 
   private static let variables = MemberFlag.all.filter { $0.group != .ignored }.flatMap(\.variables)
@@ -208,41 +197,38 @@ private struct ConfigReader {
     let path = settings.configFile
     let checksOnly = settings.checksOnly
     for name in given where MemberFlag.named(name)?.group != .startup {
-      notes.append(
-        .init(.warning, "etcdmain", "flag \"--\(name)\" is ignored because a configuration file is used"))
+      note(.warning, "etcdmain", "flag \"--\(name)\" is ignored because a configuration file is used")
     }
     let variables = MemberFlag.all.filter { $0.group != .startup }.flatMap(\.variables)
     for variable in variables where !(input.variable(variable) ?? "").isEmpty {
-      notes.append(
-        .init(
-          .warning, "etcdmain",
-          "environment variable \(variable) is ignored because a configuration file is used"))
+      note(
+        .warning, "etcdmain", "environment variable \(variable) is ignored because a configuration file is used"
+      )
     }
-    let read: (settings: Settings, notes: [ConfigNote], failure: ConfigFailure?)
-    switch input.readFile(path) {
-    case .failure(let failure):
-      notes.append(loading)
-      throw .verifying(failure.text)
-    case .success(let bytes): read = ConfigFile.read(bytes)
+    let bytes: Bytes
+    do throws(ConfigInput.FileFailure) { bytes = try input.readFile(path).get() } catch {
+      noteLoading()
+      throw .verifying(error.text)
     }
-    settings = read.settings
+    var file: ConfigFile = ConfigFile()
+    var failure: ConfigFailure?
+    do throws(ConfigFailure) { try file.decode(bytes) } catch { failure = error }
+    settings = file.settings
     settings.configFile = path
     settings.checksOnly = checksOnly
     settings.origins["config-file"] =
       given.contains("config-file") ? .flag : .environment("ETCD_CONFIG_FILE")
-    notes += read.notes
-    if case .verifying = read.failure { notes.append(loading) }
+    notes += file.notes
+    if case .verifying = failure { noteLoading() }
     if settings.usesDiscovery, settings.initialCluster == Settings.defaults.initialCluster {
       settings.initialCluster = ""
     }
-    if let failure = read.failure { throw failure }
+    if let failure { throw failure }
   }
 
   private mutating func noteVersion() {
     guard settings.logFormat == .capnslog else { return }
-    for line in Help.version.split(separator: "\n") {
-      notes.append(.init(.info, "etcdmain", String(line)))
-    }
+    for line in Help.version.split(separator: "\n") { note(.info, "etcdmain", String(line)) }
   }
 
   /// As etcd 3.4: embed/config.go, UpdateDefaultClusterFromName.
@@ -265,9 +251,13 @@ private struct ConfigReader {
           settings.advertiseClientURLs = [EndpointURL(scheme: .http, host: host, port: client.port)]
           settings.origins["advertise-client-urls"] = .derived("the default route")
         }
-        notes.append(note(host: host))
+        note(
+          .info, "advertising using detected default host \(goQuoted(host))",
+          zap: ZapLine(.info, "detected default host for advertise", LogField("host", host)))
       case .none(let reason):
-        notes.append(note(noHost: reason))
+        note(
+          .notice, "failed to detect default host (\(reason))",
+          zap: ZapLine(.info, "failed to detect default host", LogField("error", reason)))
       }
     }
     if settings.name != standard.name, settings.initialCluster == standard.initialCluster {
@@ -278,7 +268,10 @@ private struct ConfigReader {
     if settings.dataDirectory.isEmpty {
       settings.dataDirectory = "\(settings.name).etcd"
       settings.origins["data-dir"] = .derived("--name")
-      notes.append(noDataDirectory)
+      note(
+        .warning, "no data-dir provided, using default data-dir ./\(settings.dataDirectory)",
+        zap: ZapLine(
+          .warning, "'data-dir' was empty; using default", LogField("data-dir", settings.dataDirectory)))
     }
   }
 

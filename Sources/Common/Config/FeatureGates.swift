@@ -74,8 +74,8 @@ package struct FeatureGates: Hashable, Sendable {
     ("TxnModeWriteWithSharedBuffer", .beta, .fixed(true)),
   ]
 
-  /// Copies the values to the settings that the gates stand for.
-  fileprivate func apply(to settings: inout Settings) throws(ConfigFailure) {
+  /// Copies the values to the settings that the gates stand for. Call it once, when all settings are read.
+  func apply(to settings: inout Settings) throws(ConfigFailure) {
     for gate in Self.all {
       guard let value = values[gate.name] else { continue }
       if case .setting(let path) = gate.meaning { settings[keyPath: path] = value }
@@ -90,9 +90,4 @@ package struct FeatureGates: Hashable, Sendable {
       settings.origins[flag] = .derived("--feature-gates")
     }
   }
-}
-
-extension Settings {
-  /// Call it once, when all settings are read.
-  mutating func applyFeatureGates() throws(ConfigFailure) { try featureGates.apply(to: &self) }
 }

@@ -180,7 +180,7 @@ package struct Settings: ClientPortOwner {
   package var proxyFeatures = ProxyFeatures()
 
   // Experimental
-  /// As given. `applyFeatureGates` has copied them to the settings that they stand for.
+  /// As given. `FeatureGates.apply` has copied them to the settings that they stand for.
   package var featureGates = FeatureGates()
   var choosesPeerSource = false
   package var initialCorruptCheck = false

@@ -1,19 +1,17 @@
 import Base
 
 /// Checks of the log's settings.
-extension Validation {
-  static func checkLogging(
-    _ settings: inout Settings, notes: inout [ConfigNote]
-  ) throws(ConfigFailure) {
-    try checkLineFormat(&settings)
-    try mergeOutputs(&settings, notes: &notes)
-    warnOfOldLogging(settings, notes: &notes)
+extension ConfigReader {
+  mutating func checkLogging() throws(ConfigFailure) {
+    try checkLineFormat()
+    try mergeOutputs()
+    warnOfOldLogging()
     let outputs = settings.logOutputs
-    if settings.rotatesLog { settings.logRotation = try rotation(settings) }
+    if settings.rotatesLog { settings.logRotation = try rotation() }
     switch settings.logger {
     case "capnslog":
-      if !settings.debug { try checkLevel(settings) }
-      checkPackageLevels(settings, notes: &notes)
+      if !settings.debug { try checkLevel() }
+      checkPackageLevels()
       guard outputs.count == 1, let output = outputs.first else {
         throw .verifying("--logger=capnslog supports only 1 value in '--log-outputs', got \(goQuoted(outputs))")
       }
@@ -30,20 +28,18 @@ extension Validation {
           "running with systemd/journal but other '--log-outputs' values (\(goQuoted(outputs))) are configured with 'default'; override 'default' value with something else"
         )
       }
-      try checkLevel(settings)
+      try checkLevel()
     default: throw .verifying("unknown logger option \(goQuoted(settings.logger))")
     }
   }
 
   /// etcd 3.4 panics here, with exit code 2. We print an error and keep the exit code.
-  private static func checkLevel(_ settings: Settings) throws(ConfigFailure) {
-    if LogLevel(flagValue: settings.logLevelName) == nil {
-      throw .verifying(unknownLevel(settings.logLevelName))
-    }
+  private func checkLevel() throws(ConfigFailure) {
+    if LogLevel(flagValue: settings.logLevelName) == nil { throw unknownLevel }
   }
 
   /// Later releases have no other logger than zap, so their users do not name it.
-  private static func checkLineFormat(_ settings: inout Settings) throws(ConfigFailure) {
+  private mutating func checkLineFormat() throws(ConfigFailure) {
     let later = ["log-format", "enable-log-rotation"].first { settings.origins[$0] != nil }
     if let later, settings.origins["logger"] == nil {
       settings.logger = LogFormat.zap.rawValue
@@ -55,7 +51,7 @@ extension Validation {
   }
 
   /// As etcd 3.5: embed/config_logging.go, setupLogRotation.
-  private static func rotation(_ settings: Settings) throws(ConfigFailure) -> LogRotation {
+  private func rotation() throws(ConfigFailure) -> LogRotation {
     let files = settings.logOutputs.filter { !["default", "stderr", "stdout", "systemd/journal"].contains($0) }
     guard files.count == 1 else {
       throw .verifying("--log-outputs requires a single file path when --log-rotate-config-json is defined")
@@ -63,14 +59,11 @@ extension Validation {
     return try LogRotation(parsing: settings.logRotationText)
   }
 
-  private static func mergeOutputs(
-    _ settings: inout Settings, notes: inout [ConfigNote]
-  ) throws(ConfigFailure) {
+  private mutating func mergeOutputs() throws(ConfigFailure) {
     let old = settings.oldLogOutputs
     let new = settings.logOutputs
     if old.count > new.count {
-      notes.append(
-        .init(bare: "'--log-output' flag has been deprecated! Please use '--log-outputs'!"))
+      note(bare: "'--log-output' flag has been deprecated! Please use '--log-outputs'!")
       settings.logOutputs = old
     } else if old.count == new.count {
       if old.count > 1 {
@@ -83,47 +76,39 @@ extension Validation {
         )
       }
       if old != ["default"] {
-        notes.append(.init(bare: "[WARNING] Deprecated '--log-output' flag is set to \(goQuoted(old))"))
-        notes.append(.init(bare: "Please use '--log-outputs' flag"))
+        note(bare: "[WARNING] Deprecated '--log-output' flag is set to \(goQuoted(old))")
+        note(bare: "Please use '--log-outputs' flag")
         // etcd 3.4 only warns and ignores the old flag. We use its value.
         if new == ["default"] { settings.logOutputs = old }
       }
     }
   }
 
-  private static func warnOfOldLogging(_ settings: Settings, notes: inout [ConfigNote]) {
+  private mutating func warnOfOldLogging() {
     if settings.debug {
-      notes.append(
-        .init(bare: "[WARNING] Deprecated '--debug' flag is set to true (use '--log-level=debug' instead)"))
+      note(bare: "[WARNING] Deprecated '--debug' flag is set to true (use '--log-level=debug' instead)")
       if settings.logLevelName != "debug" {
-        notes.append(
-          .init(
-            bare:
-              "[WARNING] Deprecated '--debug' flag is set to true with inconsistent '--log-level=\(settings.logLevelName)' flag"
-          ))
+        note(
+          bare:
+            "[WARNING] Deprecated '--debug' flag is set to true with inconsistent '--log-level=\(settings.logLevelName)' flag"
+        )
       }
     }
     if settings.logger == "capnslog" {
-      notes.append(
-        .init(
-          bare: "[WARNING] Deprecated '--logger=capnslog' flag is set; use '--logger=zap' flag instead"))
+      note(bare: "[WARNING] Deprecated '--logger=capnslog' flag is set; use '--logger=zap' flag instead")
     }
     if !settings.logPackageLevels.isEmpty {
-      notes.append(
-        .init(
-          bare:
-            "[WARNING] Deprecated '--log-package-levels=\(settings.logPackageLevels)' flag is set; use '--logger=zap' flag instead"
-        ))
+      note(
+        bare:
+          "[WARNING] Deprecated '--log-package-levels=\(settings.logPackageLevels)' flag is set; use '--logger=zap' flag instead"
+      )
     }
   }
 
-  private static func checkPackageLevels(_ settings: Settings, notes: inout [ConfigNote]) {
+  private mutating func checkPackageLevels() {
     guard !settings.logPackageLevels.isEmpty else { return }
     do { _ = try PackageLogLevels(parsing: settings.logPackageLevels) } catch {
-      notes.append(
-        .init(
-          .warning, "embed",
-          "couldn't parse log level string: \(error.text), continuing with default levels"))
+      note(.warning, "embed", "couldn't parse log level string: \(error.text), continuing with default levels")
     }
   }
 }

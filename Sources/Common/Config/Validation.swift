@@ -4,12 +4,10 @@ import Base
 ///
 /// As etcd 3.4: embed/config.go, Validate; embed/config_logging.go, setupLogging; embed/etcd.go, StartEtcd. The checks
 /// run in the same order, so that the first of several errors is the same.
-enum Validation {
+extension ConfigReader {
   /// Checks that etcd 3.4 makes while it reads the settings.
-  static func check(
-    _ settings: inout Settings, notes: inout [ConfigNote], isLogChecked: inout Bool
-  ) throws(ConfigFailure) {
-    try checkLogging(&settings, notes: &notes)
+  mutating func check() throws(ConfigFailure) {
+    try checkLogging()
     isLogChecked = true
     for urls in [
       settings.listenPeerURLs, settings.listenClientURLs, settings.listenMetricsURLs,
@@ -17,32 +15,32 @@ enum Validation {
     ] {
       try checkBinding(urls)
     }
-    try checkHTTPPorts(settings)
+    try checkHTTPPorts()
     try checkAdvertised(settings.advertisePeerURLs, "--initial-advertise-peer-urls")
     try checkAdvertised(settings.advertiseClientURLs, "--advertise-client-urls")
-    try checkBootstrap(settings)
-    try checkRegistry(settings)
-    try checkV2(&settings)
-    try checkTimes(settings)
-    raisePeerTimeouts(&settings, notes: &notes)
+    try checkBootstrap()
+    try checkRegistry()
+    try checkV2()
+    try checkTimes()
+    raisePeerTimeouts()
     if settings.advertiseClientURLs.isEmpty, !settings.listenClientURLs.isEmpty, !settings.mayBeProxy {
       throw .unadvertised
     }
     guard ["", "periodic", "revision"].contains(settings.autoCompactionMode) else {
       throw .verifying("unknown auto-compaction-mode \(goQuoted(settings.autoCompactionMode))")
     }
-    try checkLeases(settings, notes: &notes)
+    try checkLeases()
     let features = settings.proxyFeatures
     if let fault = features.preference.faultOfNames ?? features.mirror.fault(flagPrefix: "proxy-")
       ?? settings.clientPorts.fault ?? settings.backup.fault
     {
       throw .verifying(fault)
     }
-    try checkBuilt(settings)
+    try checkBuilt()
   }
 
   /// Checks that etcd 3.4 makes when the member starts.
-  static func checkStart(_ settings: inout Settings, notes: inout [ConfigNote]) throws(ConfigFailure) {
+  mutating func checkStart() throws(ConfigFailure) {
     for suite in settings.cipherSuites where cipherSuiteNames[suite] == nil {
       throw .fatal("unexpected TLS cipher suite \(goQuoted(suite))")
     }
@@ -52,25 +50,25 @@ enum Validation {
         "AllowedCN and AllowedHostname are mutually exclusive (cn=\(goQuoted(tls.allowedCommonNames.joined(separator: ","))), hostname=\(goQuoted(tls.allowedHostnames.joined(separator: ","))))"
       )
     }
-    try checkCertificates(&settings)
-    try checkClientTLS(settings, notes: &notes)
-    settings.autoCompaction = try autoCompaction(settings)
-    try checkAuth(&settings, notes: &notes)
-    boundRequests(&settings, notes: &notes)
+    try checkCertificates()
+    try checkClientTLS()
+    settings.autoCompaction = try autoCompaction()
+    try checkAuth()
+    boundRequests()
   }
 
-  static func unknownLevel(_ name: String) -> String { "unknown level \(goQuoted(name))" }
+  var unknownLevel: ConfigFailure { .verifying("unknown level \(goQuoted(settings.logLevelName))") }
 
   // MARK: Addresses
 
-  private static func checkBinding(_ urls: [EndpointURL]) throws(ConfigFailure) {
+  private func checkBinding(_ urls: [EndpointURL]) throws(ConfigFailure) {
     for url in urls where !url.scheme.isUnix && url.host != "localhost" && !url.hasAddress {
       throw .verifying("expected IP in URL for binding (\(url.text))")
     }
   }
 
   /// As etcd 3.5: embed/etcd.go, configureClientListeners.
-  private static func checkHTTPPorts(_ settings: Settings) throws(ConfigFailure) {
+  private func checkHTTPPorts() throws(ConfigFailure) {
     let urls = settings.listenClientHTTPURLs
     if !urls.isEmpty, settings.proxy != "off" {
       throw .verifying("--listen-client-http-urls is for members and cannot be used with --proxy")
@@ -82,13 +80,13 @@ enum Validation {
     }
   }
 
-  private static func checkAdvertised(_ urls: [EndpointURL], _ flag: String) throws(ConfigFailure) {
+  private func checkAdvertised(_ urls: [EndpointURL], _ flag: String) throws(ConfigFailure) {
     guard let empty = urls.first(where: { $0.host.isEmpty }) else { return }
     throw .verifying(
       "\(flag) \(goQuoted(urls.text)) must be \"host:port\" (unexpected empty host (\(empty.text)))")
   }
 
-  private static func checkBootstrap(_ settings: Settings) throws(ConfigFailure) {
+  private func checkBootstrap() throws(ConfigFailure) {
     guard ["new", "existing"].contains(settings.initialClusterState) else {
       throw .verifying("unexpected clusterState \(goQuoted(settings.initialClusterState))")
     }
@@ -102,7 +100,7 @@ enum Validation {
   }
 
   /// As etcd 3.6: embed/config.go, Validate.
-  private static func checkRegistry(_ settings: Settings) throws(ConfigFailure) {
+  private func checkRegistry() throws(ConfigFailure) {
     let registry = settings.registry
     guard registry.isUsed else { return }
     if !settings.discoveryProxy.isEmpty {
@@ -124,7 +122,7 @@ enum Validation {
   }
 
   /// As etcd 3.5: embed/etcd.go, serveClients, where the v2 API is off unless it is asked for.
-  private static func checkV2(_ settings: inout Settings) throws(ConfigFailure) {
+  private mutating func checkV2() throws(ConfigFailure) {
     if !settings.v2Stage.allowsAPI, settings.enableV2 {
       guard settings.origins["enable-v2"] == nil else {
         throw .verifying("--enable-v2 and --v2-deprecation=\(settings.v2Deprecation) are mutually exclusive")
@@ -138,19 +136,17 @@ enum Validation {
   }
 
   /// As etcd 3.5: etcdmain/config.go, parse.
-  private static func raisePeerTimeouts(_ settings: inout Settings, notes: inout [ConfigNote]) {
+  private mutating func raisePeerTimeouts() {
     for (name, path) in [
       ("raft-read-timeout", \Settings.peerReadTimeout), ("raft-write-timeout", \Settings.peerWriteTimeout),
     ] where settings[keyPath: path] < Settings.defaults[keyPath: path] {
       settings[keyPath: path] = Settings.defaults[keyPath: path]
       settings.origins[name] = .derived("its least value")
-      notes.append(
-        .init(
-          .info, "etcdmain", "\(name) increased to minimum value: \(GoDuration.text(settings[keyPath: path]))"))
+      note(.info, "etcdmain", "\(name) increased to minimum value: \(GoDuration.text(settings[keyPath: path]))")
     }
   }
 
-  private static func checkTimes(_ settings: Settings) throws(ConfigFailure) {
+  private func checkTimes() throws(ConfigFailure) {
     let heartbeat = settings.heartbeatInterval.nanoseconds / 1_000_000
     let election = settings.electionTimeout.nanoseconds / 1_000_000
     if heartbeat <= 0 { throw .verifying("--heartbeat-interval must be >0 (set to \(heartbeat)ms)") }
@@ -176,15 +172,12 @@ enum Validation {
     }
   }
 
-  private static func checkLeases(
-    _ settings: Settings, notes: inout [ConfigNote]
-  ) throws(ConfigFailure) {
+  private mutating func checkLeases() throws(ConfigFailure) {
     if settings.leaseCheckpoint, !settings.leaseCheckpointPersist {
-      notes.append(
-        .init(
-          .warning, "embed",
-          "Detected that checkpointing is enabled without persistence. Consider enabling experimental-enable-lease-checkpoint-persist"
-        ))
+      note(
+        .warning, "embed",
+        "Detected that checkpointing is enabled without persistence. Consider enabling experimental-enable-lease-checkpoint-persist"
+      )
     }
     if settings.leaseCheckpointPersist, !settings.leaseCheckpoint {
       throw .verifying(
@@ -193,7 +186,7 @@ enum Validation {
   }
 
   /// Refuse flags whose feature is not built, instead of ignoring them.
-  private static func checkBuilt(_ settings: Settings) throws(ConfigFailure) {
+  private func checkBuilt() throws(ConfigFailure) {
     for flag in MemberFlag.all {
       guard case .unsupported(let reason) = flag.support else { continue }
       if flag.flag.text(of: settings) != flag.flag.text(of: .defaults) {
@@ -205,7 +198,7 @@ enum Validation {
   // MARK: Start
 
   /// As etcd 3.5: pkg/transport/listener.go, baseConfig; embed/config.go, configFromFile.
-  private static func checkCertificates(_ settings: inout Settings) throws(ConfigFailure) {
+  private mutating func checkCertificates() throws(ConfigFailure) {
     for tls in [settings.clientTLS, settings.peerTLS]
     where tls.outgoingCertificateFile.isEmpty != tls.outgoingKeyFile.isEmpty {
       throw .fatal(
@@ -218,9 +211,7 @@ enum Validation {
     }
   }
 
-  private static func checkClientTLS(
-    _ settings: Settings, notes: inout [ConfigNote]
-  ) throws(ConfigFailure) {
+  private mutating func checkClientTLS() throws(ConfigFailure) {
     let tls = settings.clientTLS
     for url in settings.listenClientURLs + settings.listenClientHTTPURLs {
       if url.scheme.isSecure {
@@ -232,28 +223,26 @@ enum Validation {
         continue
       }
       if !tls.isEmpty {
-        notes.append(
-          .init(
-            .warning, "embed",
-            "The scheme of client url \(url.text) is HTTP while peer key/cert files are presented. Ignored key/cert files."
-          ))
+        note(
+          .warning, "embed",
+          "The scheme of client url \(url.text) is HTTP while peer key/cert files are presented. Ignored key/cert files."
+        )
       }
       if tls.requiresClientCertificate {
-        notes.append(
-          .init(
-            .warning, "embed",
-            "The scheme of client url \(url.text) is HTTP while client cert auth (--client-cert-auth) is enabled. Ignored client cert auth for this url."
-          ))
+        note(
+          .warning, "embed",
+          "The scheme of client url \(url.text) is HTTP while client cert auth (--client-cert-auth) is enabled. Ignored client cert auth for this url."
+        )
       }
     }
     if tls.isAutomatic, !tls.isEmpty {
-      notes.append(.init(.warning, "embed", "ignoring client auto TLS since certs given"))
+      note(.warning, "embed", "ignoring client auto TLS since certs given")
     }
   }
 
   /// A number without a unit means hours or revisions; anything else is a duration.
   /// As etcd 3.4: embed/etcd.go, parseCompactionRetention. Unlike 3.4, refuse a duration in mode `revision`.
-  private static func autoCompaction(_ settings: Settings) throws(ConfigFailure) -> AutoCompaction {
+  private func autoCompaction() throws(ConfigFailure) -> AutoCompaction {
     let text = settings.autoCompactionRetention.isEmpty ? "0" : settings.autoCompactionRetention
     let isRevision = settings.autoCompactionMode == "revision"
     if let count = Int64(text), count >= 0 {
@@ -277,41 +266,34 @@ enum Validation {
     return span <= .zero ? .off : .periodic(span)
   }
 
-  private static func checkAuth(
-    _ settings: inout Settings, notes: inout [ConfigNote]
-  ) throws(ConfigFailure) {
+  private mutating func checkAuth() throws(ConfigFailure) {
     do throws(AuthTokenType.Failure) {
       settings.authTokenType = try AuthTokenType(parsing: settings.authToken)
     } catch {
       switch error {
-      case .unknownKind(let kind): notes.append(.init(.error, "auth", "unknown token type: \(kind)"))
-      case .badOptions(let reason): notes.append(.init(.error, "auth", reason))
+      case .unknownKind(let kind): note(.error, "auth", "unknown token type: \(kind)")
+      case .badOptions(let reason): note(.error, "auth", reason)
       }
       throw .fatal("auth: invalid auth options")
     }
     if settings.bcryptCost < 4 || settings.bcryptCost > 31 {
-      notes.append(
-        .init(
-          .warning, "auth",
-          "Use default bcrypt-cost 10 instead of the invalid value \(settings.bcryptCost)"))
+      note(.warning, "auth", "Use default bcrypt-cost 10 instead of the invalid value \(settings.bcryptCost)")
       settings.bcryptCost = 10
       settings.origins["bcrypt-cost"] = .derived("an invalid value")
     }
   }
 
   /// As etcd 3.4: etcdserver/server.go. 3.4 only warns, and then cannot read its log again. We lower the limit as well.
-  private static func boundRequests(_ settings: inout Settings, notes: inout [ConfigNote]) {
+  private mutating func boundRequests() {
     if settings.maxRequestBytes > 10 * 1024 * 1024 {
-      notes.append(
-        .init(
-          .warning, "etcdserver",
-          "MaxRequestBytes \(settings.maxRequestBytes) exceeds maximum recommended size 10485760"))
+      note(
+        .warning, "etcdserver",
+        "MaxRequestBytes \(settings.maxRequestBytes) exceeds maximum recommended size 10485760")
     }
     if settings.maxRequestBytes > Limits.Raft.entryBytes {
-      notes.append(
-        .init(
-          .warning, "etcdserver",
-          "requests may have \(Limits.Raft.entryBytes) bytes: the log could not be read with larger ones"))
+      note(
+        .warning, "etcdserver",
+        "requests may have \(Limits.Raft.entryBytes) bytes: the log could not be read with larger ones")
       settings.maxRequestBytes = Limits.Raft.entryBytes
       settings.origins["max-request-bytes"] = .derived("the longest entry of the log")
     }

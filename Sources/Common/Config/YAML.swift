@@ -11,9 +11,8 @@ struct YAMLFailure: Error {
 struct YAMLReader {
   private var parser: UnsafeMutablePointer<yaml_parser_t>
   private var anchors: [String: JSONValue] = [:]
-  /// Anchors of lists and maps that are not complete yet.
+  /// Anchors of lists and maps that are not complete yet; empty for one without an anchor.
   private var open: [String] = []
-  private var depth = 0
   private static let tags = "tag:yaml.org,2002:"
 
   static func read(_ bytes: Bytes) throws(YAMLFailure) -> JSONValue {
@@ -74,28 +73,32 @@ struct YAMLReader {
       }
       return .value(value)
     case YAML_SEQUENCE_START_EVENT:
-      let anchor = Self.text(event.data.sequence_start.anchor)
-      return .value(
-        named(.array(try within(anchor) { reader throws(YAMLFailure) in try reader.list() }), anchor))
+      return .value(try collection(isMap: false, Self.text(event.data.sequence_start.anchor)))
     case YAML_MAPPING_START_EVENT:
-      let anchor = Self.text(event.data.mapping_start.anchor)
-      return .value(
-        named(.object(try within(anchor) { reader throws(YAMLFailure) in try reader.map() }), anchor))
+      return .value(try collection(isMap: true, Self.text(event.data.mapping_start.anchor)))
     case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT: return .closed
     default: return .skipped
     }
   }
 
+  /// Reads a list or map to its end.
+  private mutating func collection(isMap: Bool, _ anchor: String) throws(YAMLFailure) -> JSONValue {
+    guard open.count < Limits.Input.configFileDepth else {
+      throw YAMLFailure(text: "yaml: exceeded max depth of \(Limits.Input.configFileDepth)")
+    }
+    open.append(anchor)
+    defer { open.removeLast() }
+    let value: JSONValue = isMap ? .object(try map()) : .array(try list())
+    return named(value, anchor)
+  }
+
   private mutating func list() throws(YAMLFailure) -> [JSONValue] {
-    try enter()
     var values: [JSONValue] = []
     while case .value(let value) = try next() { values.append(value) }
-    depth -= 1
     return values
   }
 
   private mutating func map() throws(YAMLFailure) -> [JSONValue.Member] {
-    try enter()
     var pairs: [JSONValue.Member] = []
     while case .value(let key) = try next() {
       guard case .value(let value) = try next() else { break }
@@ -115,18 +118,7 @@ struct YAMLReader {
         throw YAMLFailure(text: "unsupported map key of type: \(key.typeName)")
       }
     }
-    depth -= 1
     return pairs
-  }
-
-  private mutating func within<Inner>(
-    _ anchor: String, _ body: (inout YAMLReader) throws(YAMLFailure) -> Inner
-  ) throws(YAMLFailure) -> Inner {
-    if anchor.isEmpty { return try body(&self) }
-    open.append(anchor)
-    let inner = try body(&self)
-    open.removeLast()
-    return inner
   }
 
   /// A value must match its tag if the tag names a number, a boolean or null.
@@ -139,13 +131,6 @@ struct YAMLReader {
       default: true
       }
     if !isKept { throw YAMLFailure(text: "yaml: cannot decode !!str `\(text)` as a !!\(word)") }
-  }
-
-  private mutating func enter() throws(YAMLFailure) {
-    depth += 1
-    guard depth <= Limits.Input.configFileDepth else {
-      throw YAMLFailure(text: "yaml: exceeded max depth of \(Limits.Input.configFileDepth)")
-    }
   }
 
   private mutating func named(_ value: JSONValue, _ anchor: String) -> JSONValue {
@@ -183,45 +168,16 @@ enum YAMLScalar {
     let plain = text.filter { $0 != "_" }
     if let number = try? GoNumber.int64(plain) { return .number(String(number)) }
     if let number = try? GoNumber.uint64(plain) { return .number(String(number)) }
-    if isFloat(plain), let number = Double(plain.hasSuffix(".") ? plain + "0" : plain), number.isFinite {
-      return .number(jsonText(number))
-    }
-    return .string(text)
-  }
-
-  private static func isFloat(_ text: String) -> Bool {
-    var rest = Substring(text).utf8
-    func digits() -> Int {
-      let count = rest.prefix { $0 >= 0x30 && $0 <= 0x39 }.count
-      rest = rest.dropFirst(count)
-      return count
-    }
-    if rest.first == 0x2B || rest.first == 0x2D { rest.removeFirst() }
-    let whole = digits()
-    var fraction = 0
-    if rest.first == 0x2E {
-      rest.removeFirst()
-      fraction = digits()
-    }
-    guard whole + fraction > 0 else { return false }
-    if let mark = rest.first, mark | 0x20 == UInt8(ascii: "e") {
-      rest.removeFirst()
-      if rest.first == 0x2B || rest.first == 0x2D { rest.removeFirst() }
-      guard digits() > 0 else { return false }
-    }
-    return rest.isEmpty
+    // `Double` alone would also read hex digits.
+    guard plain.utf8.allSatisfy({ "+-.0123456789eE".utf8.contains($0) }), let number = Double(plain),
+      number.isFinite
+    else { return .string(text) }
+    return .number(jsonText(number))
   }
 
   /// Whole numbers below 1e21 have no exponent, as in Go's JSON encoder.
   private static func jsonText(_ number: Double) -> String {
     guard number == number.rounded(), abs(number) < 1e21 else { return String(number) }
-    if let small = Int64(exactly: number) { return String(small) }
-    var digits = ""
-    var rest = abs(number)
-    while rest >= 1 {
-      digits = String(Int(rest.truncatingRemainder(dividingBy: 10))) + digits
-      rest = (rest / 10).rounded(.down)
-    }
-    return (number < 0 ? "-" : "") + digits
+    return Int64(exactly: number).map { String($0) } ?? GoNumber.json(number)
   }
 }

@@ -104,15 +104,13 @@ extension MemberFlag {
 
   /// The warning to log when the flag is set to `text`.
   func warning(_ text: String) -> ConfigNote? {
-    switch support {
-    case .removed:
-      ConfigNote(.warning, "pkg/flags", "flag \"-\(name)\" is no longer supported - ignoring.")
-    case .alias(let meaning):
-      ConfigNote(.warning, "pkg/flags", "flag \"-\(name)\" is deprecated; it is taken as \(meaning)")
-    case .noEffect(let reason):
-      text == defaultText
-        ? nil : ConfigNote(.warning, "pkg/flags", "flag \"-\(name)\" has no effect: \(reason)")
-    case .full, .unsupported: nil
-    }
+    let remark: String? =
+      switch support {
+      case .removed: "is no longer supported - ignoring."
+      case .alias(let meaning): "is deprecated; it is taken as \(meaning)"
+      case .noEffect(let reason): text == defaultText ? nil : "has no effect: \(reason)"
+      case .full, .unsupported: nil
+      }
+    return remark.map { ConfigNote(level: .warning, package: "pkg/flags", message: "flag \"-\(name)\" \($0)") }
   }
 }
