@@ -112,13 +112,12 @@ import Testing
       .warning, package: "raft", message: "a \"b\"\n\u{1}é",
       fields: [
         LogField("n", -3), LogField("u", UInt64.max), LogField("t", true), LogField("d", .milliseconds(1500)),
-        LogField("l", .texts(["x", "y"])), LogField("f", .number(0.5)), LogField("s", "v"),
-        LogField("i", .number(.infinity)),
+        LogField("l", .texts(["x", "y"])), LogField("s", "v"),
       ],
       at: WallTime(nanoseconds: 1_795_425_940_117_796_000, offsetSeconds: -12_600))
     #expect(
       line
-        == "{\"level\":\"warn\",\"ts\":\"2026-11-23T05:55:40.117796-0330\",\"caller\":\"raft\",\"msg\":\"a \\\"b\\\"\\n\\u0001é\",\"n\":-3,\"u\":18446744073709551615,\"t\":true,\"d\":\"1.5s\",\"l\":[\"x\",\"y\"],\"f\":0.5,\"s\":\"v\",\"i\":\"+Inf\"}\n"
+        == "{\"level\":\"warn\",\"ts\":\"2026-11-23T05:55:40.117796-0330\",\"caller\":\"raft\",\"msg\":\"a \\\"b\\\"\\n\\u0001é\",\"n\":-3,\"u\":18446744073709551615,\"t\":true,\"d\":\"1.5s\",\"l\":[\"x\",\"y\"],\"s\":\"v\"}\n"
     )
   }
 

@@ -48,8 +48,5 @@ package struct ByteReader {
   }
 
   /// A copy of the next `count` bytes.
-  package mutating func bytes(_ count: Int) -> Bytes? {
-    guard let content = raw(count) else { return nil }
-    return Bytes(content)
-  }
+  package mutating func bytes(_ count: Int) -> Bytes? { raw(count).map { Bytes($0) } }
 }

@@ -148,6 +148,7 @@ package func trimmingBlanks(_ text: String) -> String {
 
 /// The parts of a URL that matter for an endpoint. As Go: net/url, parse.
 private struct GoURL {
+  private let text: String
   var scheme = ""
   var user = ""
   var host = ""
@@ -156,9 +157,7 @@ private struct GoURL {
   var suffix = ""
 
   init(parsing text: String) throws(EndpointURL.Failure) {
-    func failure(_ reason: String) -> EndpointURL.Failure {
-      .init(text: "parse \(goQuoted(text)): \(reason)")
-    }
+    self.text = text
     for byte in text.utf8 where byte < 0x20 || byte == 0x7F {
       throw failure("net/url: invalid control character in URL")
     }
@@ -183,10 +182,14 @@ private struct GoURL {
     if rest.hasPrefix("//") && (!scheme.isEmpty || !rest.hasPrefix("///")) {
       rest = rest.dropFirst(2)
       let end = rest.firstIndex(of: "/") ?? rest.endIndex
-      try parseAuthority(rest[..<end], of: text)
+      try parseAuthority(rest[..<end])
       rest = rest[end...]
     }
     path = String(rest)
+  }
+
+  private func failure(_ reason: String) -> EndpointURL.Failure {
+    .init(text: "parse \(goQuoted(text)): \(reason)")
   }
 
   private static func cutScheme(_ text: Substring) -> (String, Substring)? {
@@ -205,14 +208,11 @@ private struct GoURL {
     return ("", text)
   }
 
-  private mutating func parseAuthority(_ authority: Substring, of text: String) throws(EndpointURL.Failure) {
+  private mutating func parseAuthority(_ authority: Substring) throws(EndpointURL.Failure) {
     var hostPart = authority
     if let at = authority.lastIndex(of: "@") {
       user = String(authority[...at])
       hostPart = authority[authority.index(after: at)...]
-    }
-    func failure(_ reason: String) -> EndpointURL.Failure {
-      .init(text: "parse \(goQuoted(text)): \(reason)")
     }
     if hostPart.hasPrefix("[") {
       guard let close = hostPart.lastIndex(of: "]") else { throw failure("missing ']' in host") }
@@ -226,15 +226,10 @@ private struct GoURL {
         throw failure("invalid character \(goQuoted(String(character))) in host name")
       }
     }
-    guard !hostPart.contains("%") || hostPart.hasPrefix("[") else {
-      throw failure("invalid URL escape \(goQuoted(Self.escape(in: hostPart)))")
+    if let percent = hostPart.firstIndex(of: "%"), !hostPart.hasPrefix("[") {
+      throw failure("invalid URL escape \(goQuoted(String(hostPart[percent...].prefix(3))))")
     }
     host = String(hostPart)
-  }
-
-  private static func escape(in host: Substring) -> String {
-    guard let percent = host.firstIndex(of: "%") else { return "" }
-    return String(host[percent...].prefix(3))
   }
 
   private static func isPort(_ text: Substring) -> Bool {

@@ -6,7 +6,7 @@ package enum GoNumber {
     let sign = value.sign == .minus ? "-" : ""
     // As Go: strconv/ftoa.go. The shortest form uses an exponent below -4 and from 7 digits.
     let exponent = point - 1
-    if exponent < -4 || exponent >= 6 { return sign + scientific(digits, exponent) }
+    if exponent < -4 || exponent >= 6 { return sign + scientific(digits, exponent, padsExponent: true) }
     return sign + positional(digits, point)
   }
 
@@ -16,10 +16,7 @@ package enum GoNumber {
     let sign = value.sign == .minus ? "-" : ""
     let size = value.magnitude
     if size == 0 || size >= 1e-6 && size < 1e21 { return sign + positional(digits, point) }
-    let exponent = point - 1
-    let rest = digits.dropFirst()
-    let mantissa = digits.prefix(1) + (rest.isEmpty ? "" : "." + rest)
-    return sign + mantissa + (exponent < 0 ? "e-" : "e+") + String(abs(exponent))
+    return sign + scientific(digits, point - 1, padsExponent: false)
   }
 
   /// The shortest exact digits, and the number of them before the decimal point.
@@ -37,11 +34,11 @@ package enum GoNumber {
     return (String(digits), point)
   }
 
-  private static func scientific(_ digits: String, _ exponent: Int) -> String {
+  private static func scientific(_ digits: String, _ exponent: Int, padsExponent: Bool) -> String {
     let rest = digits.dropFirst()
     let mantissa = digits.prefix(1) + (rest.isEmpty ? "" : "." + rest)
     let power = String(abs(exponent))
-    return mantissa + (exponent < 0 ? "e-" : "e+") + (power.utf8.count < 2 ? "0" : "") + power
+    return mantissa + (exponent < 0 ? "e-" : "e+") + (padsExponent && power.utf8.count < 2 ? "0" : "") + power
   }
 
   private static func positional(_ digits: String, _ point: Int) -> String {

@@ -34,19 +34,15 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
 extension JSONValue {
   /// Parses a single value. Throws if anything but white space follows.
   package init(parsing bytes: Bytes) throws(JSONError) {
-    self = try JSONValue.parse(bytes.span.bytes)
-  }
-
-  package init(parsing text: String) throws(JSONError) { try self.init(parsing: Bytes(text.utf8)) }
-
-  package static func parse(_ span: RawSpan) throws(JSONError) -> JSONValue {
-    try span.withUnsafeBytes { buffer throws(JSONError) in
+    self = try bytes.span.bytes.withUnsafeBytes { buffer throws(JSONError) in
       var parser = JSONParser(buffer)
       guard let value = try parser.next() else { throw JSONError(JSONError.truncatedText, at: buffer.count) }
       try parser.expectEnd()
       return value
     }
   }
+
+  package init(parsing text: String) throws(JSONError) { try self.init(parsing: Bytes(text.utf8)) }
 
   package static func integer(_ value: some BinaryInteger) -> JSONValue { .number(String(value)) }
 

@@ -78,13 +78,7 @@ package struct JSONWriter {
     case .bool(let flag): bool(flag)
     case .number(let text): raw(text)
     case .string(let text): string(text)
-    case .array(let values):
-      raw(0x5b)
-      for (position, element) in values.enumerated() {
-        if position > 0 { raw(0x2c) }
-        self.value(element)
-      }
-      raw(0x5d)
+    case .array(let values): array(values) { $1.value($0) }
     case .object(let members):
       raw(0x7b)
       for (position, member) in members.enumerated() {
@@ -117,11 +111,11 @@ extension JSONWriter {
   package mutating func endObject(_ isEmpty: Bool) { raw(isEmpty ? "{}" : "}") }
 
   package mutating func array<Element>(_ elements: [Element], _ write: (Element, inout JSONWriter) -> Void) {
-    raw("[")
+    raw(0x5b)
     for (place, element) in elements.enumerated() {
-      if place > 0 { raw(",") }
+      if place > 0 { raw(0x2c) }
       write(element, &self)
     }
-    raw("]")
+    raw(0x5d)
   }
 }

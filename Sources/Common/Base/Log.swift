@@ -7,7 +7,7 @@ package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
 /// A named value of a log line. zap prints it as JSON, capnslog omits it.
 package struct LogField: Sendable {
   package enum Value: Sendable {
-    case text(String), integer(Int64), unsigned(UInt64), number(Double), flag(Bool), texts([String])
+    case text(String), integer(Int64), unsigned(UInt64), flag(Bool), texts([String])
     case span(TimeSpan)
   }
   package var name: String

@@ -143,7 +143,6 @@ package enum LogFormat: String, Sendable, CaseIterable {
     case .text(let text): appendJSON(text, to: &out)
     case .integer(let number): out.append(contentsOf: String(number).utf8)
     case .unsigned(let number): out.append(contentsOf: String(number).utf8)
-    case .number(let number): appendNumber(number, to: &out)
     case .flag(let flag): out.append(contentsOf: (flag ? "true" : "false").utf8)
     case .span(let span): appendJSON(GoDuration.text(span), to: &out)
     case .texts(let texts):
@@ -154,16 +153,6 @@ package enum LogFormat: String, Sendable, CaseIterable {
       }
       out.append(UInt8(ascii: "]"))
     }
-  }
-
-  /// As zap: JSON has no NaN or infinity, so they are written as strings.
-  private static func appendNumber(_ number: Double, to out: inout Bytes) {
-    guard number.isFinite else {
-      appendJSON(number.isNaN ? "NaN" : number < 0 ? "-Inf" : "+Inf", to: &out)
-      return
-    }
-    let isWhole = number == number.rounded() && abs(number) < 1e15
-    out.append(contentsOf: (isWhole ? String(Int64(number)) : String(number)).utf8)
   }
 
   private static func appendJSON(_ text: String, to out: inout Bytes) {

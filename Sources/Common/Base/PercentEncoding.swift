@@ -5,40 +5,17 @@ package enum PercentEncoding {
   /// Encodes a gRPC status message: all but printable ASCII, and `%`. As grpc-go 1.33: internal/transport/http_util.go,
   /// encodeGrpcMessage.
   package static func grpcMessage(_ text: String) -> Bytes {
-    var out = Bytes()
-    out.reserveCapacity(text.utf8.count)
-    for byte in text.utf8 {
-      if byte >= 0x20 && byte <= 0x7E && byte != 0x25 {
-        out.append(byte)
-      } else {
-        escape(byte, into: &out)
-      }
-    }
-    return out
+    encoded(text.utf8) { $0 >= 0x20 && $0 <= 0x7E && $0 != 0x25 }
   }
 
   /// Encodes a path segment or query value: all but letters, digits and `-_.~`.
   package static func component(_ bytes: some Sequence<UInt8>) -> String {
-    var out = Bytes()
-    for byte in bytes {
-      switch byte {
-      case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x5F, 0x2E, 0x7E: out.append(byte)
-      default: escape(byte, into: &out)
-      }
-    }
-    return String(utf8: out)
+    String(utf8: encoded(bytes, keeping: isUnreserved))
   }
 
   /// Encodes a path and keeps its slashes. As Go: net/url, shouldEscape.
   package static func path(_ bytes: some Sequence<UInt8>) -> String {
-    var out = Bytes()
-    for byte in bytes {
-      switch byte {
-      case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: out.append(byte)
-      default: "-_.~$&+,/:;=@".utf8.contains(byte) ? out.append(byte) : escape(byte, into: &out)
-      }
-    }
-    return String(utf8: out)
+    String(utf8: encoded(bytes) { isUnreserved($0) || "$&+,/:;=@".utf8.contains($0) })
   }
 
   /// Decodes valid escapes and keeps invalid ones as they are, as grpc-go does for `grpc-message`.
@@ -83,9 +60,25 @@ package enum PercentEncoding {
     return out
   }
 
-  private static func escape(_ byte: UInt8, into out: inout Bytes) {
-    out.append(0x25)
-    out.append(upperDigits[Int(byte >> 4)])
-    out.append(upperDigits[Int(byte & 15)])
+  private static func isUnreserved(_ byte: UInt8) -> Bool {
+    switch byte {
+    case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x5F, 0x2E, 0x7E: true
+    default: false
+    }
+  }
+
+  private static func encoded(_ bytes: some Sequence<UInt8>, keeping isKept: (UInt8) -> Bool) -> Bytes {
+    var out: Bytes = []
+    out.reserveCapacity(bytes.underestimatedCount)
+    for byte in bytes {
+      if isKept(byte) {
+        out.append(byte)
+      } else {
+        out.append(0x25)
+        out.append(upperDigits[Int(byte >> 4)])
+        out.append(upperDigits[Int(byte & 15)])
+      }
+    }
+    return out
   }
 }

@@ -147,7 +147,7 @@ package final class Call: MessageStream {
         message: "OK: HTTP status code 200; transport: received the unexpected content-type \"\(type)\"")
     }
     return GRPC.Fault(
-      code: Self.code(of: status), message: "\(HTTP1Writer.reason(status)): HTTP status code \(status)")
+      code: Self.code(of: status), message: "\(reasonPhrase(status)): HTTP status code \(status)")
   }
 
   private static func code(of status: Int) -> Int {

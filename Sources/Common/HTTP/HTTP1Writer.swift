@@ -10,7 +10,7 @@ package enum HTTP1Writer {
     output.append(isHTTP10 ? "HTTP/1.0 " : "HTTP/1.1 ")
     output.append(decimal: status)
     output.append(" ")
-    output.append(reason(status))
+    output.append(reasonPhrase(status))
     output.append("\r\n")
     fields(output, headers)
     if !date.isEmpty, !headers.contains("date") {
@@ -120,7 +120,7 @@ package enum HTTP1Writer {
 
   /// Go's reply to input that is not a valid request. The connection closes after it.
   static func refusal(_ output: OutputBuffer, _ fault: HTTP1Fault) {
-    var text = "\(fault.status) \(reason(fault.status))"
+    var text = "\(fault.status) \(reasonPhrase(fault.status))"
     output.append("HTTP/1.1 ")
     if fault.status != 501, !fault.detail.isEmpty { text += ": \(fault.detail)" }
     output.append(text)
@@ -128,53 +128,5 @@ package enum HTTP1Writer {
     output.append(fault.status == 501 ? fault.detail : text)
   }
 
-  /// As Go: net/http, StatusText.
-  package static func reason(_ status: Int) -> String {
-    switch status {
-    case 100: "Continue"
-    case 101: "Switching Protocols"
-    case 200: "OK"
-    case 201: "Created"
-    case 202: "Accepted"
-    case 203: "Non-Authoritative Information"
-    case 204: "No Content"
-    case 205: "Reset Content"
-    case 206: "Partial Content"
-    case 300: "Multiple Choices"
-    case 301: "Moved Permanently"
-    case 302: "Found"
-    case 303: "See Other"
-    case 304: "Not Modified"
-    case 307: "Temporary Redirect"
-    case 308: "Permanent Redirect"
-    case 400: "Bad Request"
-    case 401: "Unauthorized"
-    case 403: "Forbidden"
-    case 404: "Not Found"
-    case 405: "Method Not Allowed"
-    case 406: "Not Acceptable"
-    case 408: "Request Timeout"
-    case 409: "Conflict"
-    case 410: "Gone"
-    case 411: "Length Required"
-    case 412: "Precondition Failed"
-    case 413: "Request Entity Too Large"
-    case 414: "Request URI Too Long"
-    case 415: "Unsupported Media Type"
-    case 417: "Expectation Failed"
-    case 421: "Misdirected Request"
-    case 422: "Unprocessable Entity"
-    case 429: "Too Many Requests"
-    case 431: "Request Header Fields Too Large"
-    case 500: "Internal Server Error"
-    case 501: "Not Implemented"
-    case 502: "Bad Gateway"
-    case 503: "Service Unavailable"
-    case 504: "Gateway Timeout"
-    case 505: "HTTP Version Not Supported"
-    case 507: "Insufficient Storage"
-    case 508: "Loop Detected"
-    default: "status code \(status)"
-    }
-  }
+  package static func reason(_ status: Int) -> String { reasonPhrase(status) }
 }

@@ -151,10 +151,7 @@ private func bytes(_ value: JSONValue) throws(JSONMappingError) -> Bytes {
     do throws(Base64.Malformed) { return try Base64.decode(text) } catch {
       throw JSONMappingError(error.description)
     }
-  case .array(let numbers):
-    var bytes = Bytes()
-    for number in numbers { bytes.append(try octet(number)) }
-    return bytes
+  case .array(let numbers): return try numbers.map(octet)
   default: throw mismatch(value, "[]uint8")
   }
 }

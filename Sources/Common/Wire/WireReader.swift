@@ -137,11 +137,8 @@ package struct WireReader {
   package mutating func packed<T>(
     _ values: inout [T], _ read: (inout WireReader) throws(DecodeError) -> T
   ) throws(DecodeError) {
-    let content = try raw()
-    var inner = self
-    inner.cursor = content.baseAddress.unsafelyUnwrapped
-    inner.end = cursor
-    while inner.cursor < inner.end { values.append(try read(&inner)) }
+    var inner: WireReader = WireReader(try raw())
+    while inner.remaining > 0 { values.append(try read(&inner)) }
   }
 
   /// Skips the value of a field with this tag. Throws if the message knows the field: then its wire type is wrong.

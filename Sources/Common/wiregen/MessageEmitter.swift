@@ -64,15 +64,8 @@ struct MessageEmitter {
     field.number << 3 | (field.type.isNumber && !packed ? 0 : 2)
   }
 
-  private func tagSize(_ field: ProtoField) -> Int {
-    var size = 1
-    var rest = tag(field) >> 7
-    while rest > 0 {
-      size += 1
-      rest >>= 7
-    }
-    return size
-  }
+  /// Each byte of a varint holds seven bits.
+  private func tagSize(_ field: ProtoField) -> Int { (Int.bitWidth - tag(field).leadingZeroBitCount + 6) / 7 }
 
   /// Fields by number. Adjacent fields of the same oneof form one group.
   private var groups: [[ProtoField]] {

@@ -14,9 +14,7 @@ struct SourceText {
   /// Writes `head {`, the indented lines of `body`, and `}`.
   mutating func block(_ head: String, _ body: (inout SourceText) -> Void) {
     line(head + " {")
-    depth += 1
-    body(&self)
-    depth -= 1
+    indented(body)
     line("}")
   }
 

@@ -99,7 +99,7 @@ final class H2Session {
     tellDrained()
   }
 
-  /// No more input is processed. The connection closes once `output` is sent.
+  /// No more input is processed. The connection closes once the output is sent.
   var isDead: Bool { end.isDead }
   /// A GOAWAY that ends the connection was sent.
   var didSendGoAway: Bool { end.didSendGoAway }
