@@ -35,9 +35,7 @@ package final class ClientNameCache {
       switch lookup {
       case .names(let address): resolver.names(of: address, done)
       case .addresses(let host):
-        resolver.addresses(of: host, port: 0) { result in
-          if case .success(let found) = result { done(found.map(\.host)) } else { done([]) }
-        }
+        resolver.addresses(of: host, port: 0) { done((try? $0.get())?.map(\.host) ?? []) }
       }
     }
   }

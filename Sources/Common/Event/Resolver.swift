@@ -15,22 +15,13 @@ package final class Resolver {
     package var description: String { "lookup \(name): \(reason)" }
   }
 
-  private enum Query: Sendable {
-    case addresses(host: String, port: UInt16)
-    case names(of: SocketAddress)
-  }
-  private enum Reply: Sendable {
-    case addresses(Result<[SocketAddress], Failure>)
-    case names([String])
-  }
-
-  /// Each message has the number of its look-up.
-  private let queries: Mailbox<(UInt64, Query)> = Mailbox()
-  private let replies: Mailbox<(UInt64, Reply)>
+  /// The look-ups for the thread, and their results. Each message has the number of its look-up.
+  private let queries: Mailbox<(UInt64, @Sendable () -> any Sendable)> = Mailbox()
+  private let replies: Mailbox<(UInt64, any Sendable)>
   private let wake = Wake()
   private var watch: WakeWatch?
   private var thread: Thread?
-  private var waiting: [UInt64: (Reply) -> Void] = [:]
+  private var waiting: [UInt64: (any Sendable) -> Void] = [:]
   /// The look-ups sent to the system's resolver so far. Each has its count as its number.
   private(set) var lookupCount: UInt64 = 0
   private typealias Addresses = AddressCache<Result<[SocketAddress], Failure>>
@@ -66,14 +57,11 @@ package final class Resolver {
     callerCount += 1
     callers[host, default: []].append(done)
     guard cache.startLookup(of: host) else { return }
-    send(.addresses(host: name, port: port)) { [unowned self] reply in
-      if case .addresses(let result) = reply { finish(result, host) }
-    }
-    let timer: Timer = Timer(loop, after: Limits.Resolver.staleAfterTime) { [unowned self] in
+    send({ Self.lookUp(name, port) }, done: { [unowned self] in finish($0, host) })
+    staleTimers[host] = Timer(loop, after: Limits.Resolver.staleAfterTime) { [unowned self] in
       staleTimers[host] = nil
       if let stale = cache.staleValue(for: host, at: loop.now) { report(stale, host) }
     }
-    staleTimers[host] = timer
   }
 
   private func finish(_ result: Result<[SocketAddress], Failure>, _ host: Addresses.Host) {
@@ -94,23 +82,22 @@ package final class Resolver {
   /// The addresses of a host; empty without any. Blocks the caller: for programs that have not started a loop.
   package static func addressesNow(of host: String, port: UInt16) -> [SocketAddress] {
     if let literal = SocketAddress(literal: host, port: port) { return [literal] }
-    guard case .success(let found) = lookUp(host, port) else { return [] }
-    return found
+    return (try? lookUp(host, port).get()) ?? []
   }
 
   /// The names of an address, by reverse look-up; empty when it has none.
   package func names(of address: SocketAddress, _ done: @escaping ([String]) -> Void) {
     guard waiting.count < Limits.Resolver.waitingLookups else { return loop.post { done([]) } }
-    send(.names(of: address)) { reply in
-      if case .names(let names) = reply { done(names) }
-    }
+    send({ Self.lookUpNames(address) }, done: done)
   }
 
-  private func send(_ query: Query, _ done: @escaping (Reply) -> Void) {
+  /// Runs `query` on the thread, and `done` on the loop.
+  private func send<Reply: Sendable>(_ query: @escaping @Sendable () -> Reply, done: @escaping (Reply) -> Void)
+  {
     if thread == nil { thread = startThread() }
     lookupCount += 1
-    waiting[lookupCount] = done
-    queries.post((lookupCount, query))
+    waiting[lookupCount] = { if let reply = $0 as? Reply { done(reply) } }
+    queries.post((lookupCount, { query() }))
   }
 
   private func deliver() {
@@ -120,15 +107,8 @@ package final class Resolver {
   private func startThread() -> Thread {
     Thread(name: "resolver") { [queries, replies] in
       while let messages = queries.waitForAll() {
-        for (number, query) in messages { replies.post((number, Self.reply(to: query))) }
+        for (number, query) in messages { replies.post((number, query())) }
       }
-    }
-  }
-
-  private static func reply(to query: Query) -> Reply {
-    switch query {
-    case .addresses(let host, let port): .addresses(lookUp(host, port))
-    case .names(let address): .names(lookUpNames(address))
     }
   }
 

@@ -1,18 +1,12 @@
 import Base
 import COpenSSL
 import Glibc
+import Platform
 
 /// The revoked serial numbers. As etcd 3.4: pkg/transport/listener_tls.go, checkCRL. Only serial numbers are compared: the list's
 /// issuer, signature and dates are not checked.
-struct RevocationList {
-  private let list: Handle
-
-  /// Owns an X509_CRL.
-  private final class Handle {
-    let pointer: OpaquePointer
-    init(_ pointer: OpaquePointer) { self.pointer = pointer }
-    deinit { X509_CRL_free(pointer) }
-  }
+final class RevocationList {
+  private let list: OpaquePointer
 
   /// Reads PEM or DER.
   init(file: String) throws(TLSError) {
@@ -28,13 +22,15 @@ struct RevocationList {
       }
     }
     guard let found else { throw .queued("not a revocation list", file: file) }
-    list = Handle(found)
+    list = found
   }
+
+  deinit { X509_CRL_free(list) }
 
   func revokes(_ certificate: OpaquePointer) -> Bool {
     var entry: OpaquePointer?
     // OpenSSL only reads the serial number, though the C type allows writing.
-    return X509_CRL_get0_by_serial(list.pointer, &entry, X509_get_serialNumber(certificate)) == 1
+    return X509_CRL_get0_by_serial(list, &entry, X509_get_serialNumber(certificate)) == 1
   }
 }
 
@@ -43,18 +39,10 @@ func readFile(_ path: String) throws(TLSError) -> Bytes {
   let descriptor = open(path, O_RDONLY | O_CLOEXEC)
   guard descriptor >= 0 else { throw TLSError("open \(path): \(systemText(errno))") }
   defer { close(descriptor) }
-  var bytes = Bytes()
-  var chunk = Bytes(repeating: 0, count: 16 * 1024)
-  while true {
-    let count = read(descriptor, &chunk, chunk.count)
-    if count == 0 { return bytes }
-    if count < 0 {
-      if errno == EINTR { continue }
-      throw TLSError("read \(path): \(systemText(errno))")
-    }
-    bytes.append(contentsOf: chunk[..<count])
-    if bytes.count > Limits.Input.certificateFileBytes { throw TLSError("file too large", file: path) }
-  }
+  let (bytes, code) = BlockingIO.read(from: descriptor, limit: Limits.Input.certificateFileBytes + 1)
+  if let code { throw TLSError("read \(path): \(systemText(code))") }
+  if bytes.count > Limits.Input.certificateFileBytes { throw TLSError("file too large", file: path) }
+  return bytes
 }
 
 /// Identifies a version of a file. Changes when the file is replaced or written.

@@ -102,11 +102,8 @@ package final class TLSContext {
     locked {
       reload()
       guard let ssl = SSL_new(context) else { broken("OpenSSL gave no session") }
-      let revoked: Result<RevocationList?, TLSError>
-      do throws(TLSError) { revoked = .success(try revocations()) } catch { revoked = .failure(error) }
-      return TLSSession(
-        self, ssl, host: settings.serverName.isEmpty ? withoutZone(host) : settings.serverName, revoked: revoked
-      )
+      let host: String = settings.serverName.isEmpty ? withoutZone(host) : settings.serverName
+      return TLSSession(self, ssl, host: host, revoked: revocations())
     }
   }
 
@@ -139,7 +136,7 @@ package final class TLSContext {
   }
 
   /// The current revocation list; nil without one. As in etcd 3.4, every peer is refused if the list cannot be read.
-  private func revocations() throws(TLSError) -> RevocationList? {
+  private func revocations() -> Result<RevocationList, TLSError>? {
     guard !settings.crlFile.isEmpty else { return nil }
     let fresh = FileStamp(settings.crlFile)
     if revoked == nil || fresh != revokedStamp {
@@ -151,7 +148,7 @@ package final class TLSContext {
         onReloadFailure?(error)
       }
     }
-    return try revoked?.get()
+    return revoked
   }
 
   // MARK: ALPN
@@ -249,7 +246,10 @@ extension TLSContext {
   }
 
   private static func setCiphers(_ context: OpaquePointer, _ suites: [String]) throws(TLSError) {
-    let names = try CipherSuites.openSSLNames(suites)
+    if let unknown = suites.first(where: { cipherSuiteNames[$0] == nil }) {
+      throw TLSError("unexpected TLS cipher suite \"\(unknown)\"")
+    }
+    let names: [String] = suites.compactMap { cipherSuiteNames[$0] }.filter { !$0.isEmpty }
     // Go's order. Its first suite needs less time than OpenSSL's, above all for handshakes.
     SSL_CTX_set_ciphersuites(
       context, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256")

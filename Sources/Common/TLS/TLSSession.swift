@@ -35,13 +35,13 @@ package final class TLSSession {
   /// Clients: the server's certificate must be valid for this name or address; empty for any.
   private let host: String
   /// The revocation list at the start of the session.
-  private let revoked: Result<RevocationList?, TLSError>
+  private let revoked: Result<RevocationList, TLSError>?
   /// The peer's certificate was verified. The handshake may still have failed later: a TLS 1.2 server that requires a client
   /// certificate closes the connection if there is none.
   package private(set) var isPeerVerified = false
 
   init(
-    _ context: TLSContext, _ ssl: OpaquePointer, host: String, revoked: Result<RevocationList?, TLSError>
+    _ context: TLSContext, _ ssl: OpaquePointer, host: String, revoked: Result<RevocationList, TLSError>?
   ) {
     self.context = context
     self.ssl = ssl
@@ -289,7 +289,7 @@ extension TLSSession {
   }
 
   private func checkRevoked(_ shown: [ParsedCertificate]) throws(TLSError) {
-    guard let list = try revoked.get() else { return }
+    guard let list = try revoked?.get() else { return }
     for certificate in shown where list.revokes(certificate.pointer) {
       throw TLSError("transport: certificate serial \(hex(certificate.names.serial)) revoked")
     }

@@ -4,7 +4,7 @@ import HTTP
 
 /// The order in which connections are closed for new ones: the smallest first.
 package struct EvictionRank: Comparable {
-  package enum Kind: Int {
+  package enum Kind: Comparable {
     /// Has sent no handshake and no request for a while.
     case silent
     /// Has had requests, but none is open.
@@ -28,9 +28,7 @@ package struct EvictionRank: Comparable {
     self.init(now - since >= Limits.Server.silentTime ? .silent : .young, since: since)
   }
 
-  package static func < (a: EvictionRank, b: EvictionRank) -> Bool {
-    a.kind == b.kind ? a.since < b.since : a.kind.rawValue < b.kind.rawValue
-  }
+  package static func < (a: EvictionRank, b: EvictionRank) -> Bool { (a.kind, a.since) < (b.kind, b.since) }
 }
 
 package protocol EvictableConnection: AnyObject {

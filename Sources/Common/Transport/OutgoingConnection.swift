@@ -249,8 +249,7 @@ package final class OutgoingConnection {
   }
 
   private func reportNews() {
-    let reported = news
-    news = .none
+    let reported: News = exchange(&news, with: .none)
     guard reported != .none, isAvailable else { return }
     reported == .ready ? owner?.outgoingReady(self) : owner?.outgoingFreed(self)
   }

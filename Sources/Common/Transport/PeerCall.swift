@@ -140,14 +140,11 @@ package final class PeerCall {
   private func end(_ failure: String?) {
     guard !isOver else { return }
     isOver = true
-    if failure == nil, reusesConnection, let connection {
-      self.connection = nil
+    if failure == nil, reusesConnection, let connection = connection.take() {
       dialer.idle.add(connection, to: url)
     }
     close()
-    let owner = owner
-    self.owner = nil
-    owner?.peerCallEnded(self, failure: failure)
+    owner.take()?.peerCallEnded(self, failure: failure)
   }
 
   private func close() {

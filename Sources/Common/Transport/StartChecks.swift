@@ -1,6 +1,7 @@
 import Base
 import Event
 import Glibc
+import Platform
 
 /// Checks for `--check-config` if a start would fail. Leaves no files behind.
 package enum StartChecks {
@@ -54,17 +55,12 @@ package enum StartChecks {
   /// True if a process holds a lock on one of these files or directories. Reads the kernel's list of locks: trying to lock could
   /// make a member fail that starts at this moment.
   package static func isLocked(anyOf paths: [String]) -> Bool {
-    guard let file = fopen("/proc/locks", "r") else { return false }
-    defer { fclose(file) }
     let names = paths.compactMap { path -> String? in
       var info = stat()
       return stat(path, &info) == 0 ? ":\(info.st_ino) " : nil
     }
-    var line = [CChar](repeating: 0, count: 256)
-    while fgets(&line, 256, file) != nil {
-      let text = String(decoding: line.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-      if text.contains("FLOCK"), names.contains(where: text.contains) { return true }
+    return String(utf8: contentsOfSystemFile("/proc/locks")).split(separator: "\n").contains { line in
+      line.contains("FLOCK") && names.contains { line.contains($0) }
     }
-    return false
   }
 }
