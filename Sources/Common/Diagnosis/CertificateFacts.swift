@@ -60,8 +60,8 @@ package struct CertificateFacts: Hashable, Sendable {
 
   private func timeLeft(at now: Int64) -> String {
     let hours = (end - now) / 3_600
-    let (count, unit) = hours >= 24 ? (hours / 24, "day") : (hours, "hour")
-    return count == 0 ? "less than an hour" : "\(count) \(unit)\(count == 1 ? "" : "s")"
+    if hours >= 24 { return ClusterFacts.count(Int(hours / 24), "day") }
+    return hours == 0 ? "less than an hour" : ClusterFacts.count(Int(hours), "hour")
   }
 
   private var remedy: String {

@@ -30,9 +30,7 @@ extension ClusterFacts {
     let voters = members.filter { !$0.isLearner }.count
     let learners = members.count - voters
     var parts = [Self.count(voters, "member") + (learners > 0 ? " and " + Self.count(learners, "learner") : "")]
-    if let leader = leader.flatMap({ id in members.first { $0.id == id } }) {
-      parts.append("leader \(leader.title)")
-    }
+    if let leader = leader.flatMap(member) { parts.append("leader \(leader.title)") }
     if let revision = members.compactMap({ $0.facts?.revision }).max(), revision > 0 {
       parts.append("revision \(revision)")
     }

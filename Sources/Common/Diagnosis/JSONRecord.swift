@@ -3,8 +3,15 @@ import Base
 /// A value that JSON can hold.
 package protocol JSONConvertible {
   /// Nil if `json` has another type.
-  init?(json: JSONValue)
+  static func decoded(_ json: JSONValue) -> Self?
   var json: JSONValue { get }
+}
+
+extension JSONConvertible {
+  package init?(json: JSONValue) {
+    guard let value = Self.decoded(json) else { return nil }
+    self = value
+  }
 }
 
 /// A struct whose JSON form follows from one table of its fields.
@@ -36,10 +43,11 @@ package struct JSONField<Record> {
 }
 
 extension JSONRecord {
-  package init?(json: JSONValue) {
+  package static func decoded(_ json: JSONValue) -> Self? {
     guard json.members != nil else { return nil }
-    self.init()
-    for field in Self.fields { if let value = json[field.name] { field.read(value, &self) } }
+    var record: Self = Self()
+    for field in fields { if let value = json[field.name] { field.read(value, &record) } }
+    return record
   }
 
   package var json: JSONValue {
@@ -48,81 +56,61 @@ extension JSONRecord {
 }
 
 extension String: JSONConvertible {
-  package init?(json: JSONValue) {
-    guard let text = json.string else { return nil }
-    self = text
-  }
+  package static func decoded(_ json: JSONValue) -> String? { json.string }
   package var json: JSONValue { .string(self) }
 }
 
 /// The text of an enum's case.
 extension JSONConvertible where Self: RawRepresentable<String> {
-  package init?(json: JSONValue) {
-    guard let value = json.string.flatMap({ Self(rawValue: $0) }) else { return nil }
-    self = value
-  }
+  package static func decoded(_ json: JSONValue) -> Self? { json.string.flatMap { Self(rawValue: $0) } }
   package var json: JSONValue { .string(rawValue) }
 }
 
 extension Bool: JSONConvertible {
-  package init?(json: JSONValue) {
-    guard let flag = json.bool else { return nil }
-    self = flag
-  }
+  package static func decoded(_ json: JSONValue) -> Bool? { json.bool }
   package var json: JSONValue { .bool(self) }
 }
 
 extension Int64: JSONConvertible {
-  package init?(json: JSONValue) {
-    guard let number = json.int64 else { return nil }
-    self = number
-  }
+  package static func decoded(_ json: JSONValue) -> Int64? { json.int64 }
   package var json: JSONValue { .integer(self) }
 }
 
 extension UInt64: JSONConvertible {
-  package init?(json: JSONValue) {
-    guard let number = json.uint64 else { return nil }
-    self = number
-  }
+  package static func decoded(_ json: JSONValue) -> UInt64? { json.uint64 }
   package var json: JSONValue { .integer(self) }
 }
 
 /// In hex, as etcd prints IDs: JavaScript would round the number.
 extension MemberID: JSONConvertible {
-  package init?(json: JSONValue) {
-    guard let number = json.string.flatMap({ UInt64($0, radix: 16) }) else { return nil }
-    self.init(number)
+  package static func decoded(_ json: JSONValue) -> MemberID? {
+    json.string.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
   }
   package var json: JSONValue { .string(hex) }
 }
 
 /// In seconds.
 extension TimeSpan: JSONConvertible {
-  package init?(json: JSONValue) {
+  package static func decoded(_ json: JSONValue) -> TimeSpan? {
     guard let seconds = json.double else { return nil }
     let nanoseconds = (seconds * 1e9).rounded()
     // A value beyond 292 years, or none at all, is not a time.
-    guard abs(nanoseconds) < 9e18 else { return nil }
-    self.init(nanoseconds: Int64(nanoseconds))
+    return abs(nanoseconds) < 9e18 ? TimeSpan(nanoseconds: Int64(nanoseconds)) : nil
   }
   package var json: JSONValue { .number("\(seconds)") }
 }
 
 extension Array: JSONConvertible where Element: JSONConvertible {
-  package init?(json: JSONValue) {
-    guard let values = json.array else { return nil }
-    self = values.compactMap { Element(json: $0) }
-  }
+  package static func decoded(_ json: JSONValue) -> Self? { json.array?.compactMap { Element(json: $0) } }
   package var json: JSONValue { .array(map(\.json)) }
 }
 
 extension Dictionary: JSONConvertible where Key == String, Value: JSONConvertible {
-  package init?(json: JSONValue) {
-    guard let members = json.members else { return nil }
-    self.init(
-      members.compactMap { member in Value(json: member.value).map { (member.name, $0) } },
-      uniquingKeysWith: { $1 })
+  package static func decoded(_ json: JSONValue) -> Self? {
+    let pairs: [(String, Value)]? = json.members?.compactMap { member in
+      Value(json: member.value).map { (member.name, $0) }
+    }
+    return pairs.map { Dictionary($0) { $1 } }
   }
   package var json: JSONValue {
     .object(sorted { $0.key < $1.key }.map { JSONValue.Member($0.key, $0.value.json) })

@@ -13,13 +13,7 @@ package final class Buckets: Sendable {
 
   /// Bounds `start`, `start * factor`, ... (`count` of them).
   package convenience init(start: Double, factor: Double, count: Int) {
-    var bounds: [Double] = []
-    var bound = start
-    for _ in 0..<count {
-      bounds.append(bound)
-      bound *= factor
-    }
-    self.init(bounds)
+    self.init(Array(sequence(first: start) { $0 * factor }.prefix(count)))
   }
 }
 

@@ -46,8 +46,13 @@ package final class ProgramSignals {
     pthread_sigmask(change, &signals, nil)
   }
 
-  /// How the process should end.
-  package var end: ProgramEnd { ProgramEnd(signal: received) }
+  /// The process ends by the received signal, or with code 0 without one. Process 1 always ends with code 0: it cannot kill itself
+  /// by a signal. As etcd 3.4: pkg/osutil/interrupt_unix.go.
+  package var end: ProgramEnd {
+    if received == SIGUSR2 { return .upgrade }
+    guard let received, getpid() != 1 else { return .code(0) }
+    return .signal(received)
+  }
 
   private func begin(_ signal: Int32) {
     received = signal

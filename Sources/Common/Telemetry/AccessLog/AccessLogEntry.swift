@@ -120,34 +120,27 @@ extension AccessLogEntry {
 
   private func appendJSON(to out: inout Bytes) {
     var json = JSONWriter(escapesHTML: false)
+    func append(_ lead: StaticString, _ value: String?) {
+      guard let value else { return }
+      json.raw(lead)
+      json.string(value)
+    }
     json.raw("{\"time\":\"" as StaticString)
     var text = Bytes()
     CivilTime(nanoseconds: time).append(to: &text, decimals: 6)
     json.raw(text)
-    json.raw("Z\",\"remote_addr\":" as StaticString)
-    json.string(address)
-    json.raw(",\"remote_port\":\(port),\"remote_user\":")
-    json.string(user)
-    json.raw(",\"request_method\":" as StaticString)
-    json.string(method)
-    json.raw(",\"uri\":" as StaticString)
-    json.string(path)
+    append("Z\",\"remote_addr\":", address)
+    json.raw(",\"remote_port\":\(port)")
+    append(",\"remote_user\":", user)
+    append(",\"request_method\":", method)
+    append(",\"uri\":", path)
     json.raw(",\"server_protocol\":\"\(version)\",\"status\":\(status)")
     if let grpcStatus { json.raw(",\"grpc_status\":\(grpcStatus)") }
     json.raw(",\"body_bytes_received\":\(receivedBytes),\"body_bytes_sent\":\(sentBytes)")
     json.raw(",\"request_time\":\(seconds)")
-    if let keyPrefix {
-      json.raw(",\"key_prefix\":" as StaticString)
-      json.string(keyPrefix)
-    }
-    if let upstream {
-      json.raw(",\"upstream_addr\":" as StaticString)
-      json.string(upstream)
-    }
-    if let forwardedFor {
-      json.raw(",\"http_x_forwarded_for\":" as StaticString)
-      json.string(forwardedFor)
-    }
+    append(",\"key_prefix\":", keyPrefix)
+    append(",\"upstream_addr\":", upstream)
+    append(",\"http_x_forwarded_for\":", forwardedFor)
     json.raw("}" as StaticString)
     out += json.bytes
   }

@@ -119,8 +119,7 @@ package final class ProfilePages {
     var text = "num_symbols: 1\n"
     for part in addresses.split(separator: "+") {
       guard let address = UInt64(part.hasPrefix("0x") ? part.dropFirst(2) : part, radix: 16) else { continue }
-      let place = CodePlace(address)
-      if let name = place?.symbol { text += "0x\(String(address, radix: 16)) \(name)\n" }
+      if let name = CodePlace(address)?.symbol { text += "0x\(String(address, radix: 16)) \(name)\n" }
     }
     PlainText.reply(request.exchange, 200, text)
   }
