@@ -22,6 +22,9 @@ struct CompactionWork {
   /// Rows to remove. Each slice has its own array: one large array would be copied as it grows, which takes
   /// milliseconds for a million rows.
   private var runs: BinaryHeap<Run> = BinaryHeap()
+  /// The run of the last row, while it has the lowest one too. Keys are often written in order, and then a row costs one
+  /// comparison instead of two passes through the heap.
+  private var lowest: Run?
   /// Rows that are found and not removed yet.
   private(set) var pendingRows = 0
   /// True while rows are being removed.
@@ -51,14 +54,15 @@ struct CompactionWork {
 
   /// Removes and returns the lowest row. Nil if none is left.
   mutating func nextRow() -> Row? {
-    guard var run: Run = runs.pop() else {
+    guard var run: Run = lowest.take() ?? runs.pop() else {
       isRemoving = false
       return nil
     }
     let row: Row = run.first
     pendingRows -= 1
     run.next += 1
-    if run.next < run.rows.count { runs.push(run) }
+    if run.next == run.rows.count { return row }
+    if let other: Run = runs.first, other < run { runs.push(run) } else { lowest = run }
     return row
   }
 }
