@@ -18,8 +18,4 @@ package protocol BackupTarget: AnyObject {
 package struct BackupObject: Hashable, Sendable {
   package var path: String
   package var bytes: Int64
-  package init(path: String, bytes: Int64) {
-    self.path = path
-    self.bytes = bytes
-  }
 }

@@ -35,12 +35,7 @@ package struct BackupTime: Hashable, Comparable, Sendable {
     let text = Bytes(name.utf8)
     guard text.count == 19, text[8] == UInt8(ascii: "T"), text[18] == UInt8(ascii: "Z") else { return nil }
     func number(_ range: Range<Int>) -> Int? {
-      var value = 0
-      for byte in text[range] {
-        guard (0x30...0x39).contains(byte) else { return nil }
-        value = value * 10 + Int(byte - 0x30)
-      }
-      return value
+      text[range].allSatisfy { (0x30...0x39).contains($0) } ? Int(String(utf8: text[range])) : nil
     }
     guard let year = number(0..<4), let month = number(4..<6), let day = number(6..<8),
       let hour = number(9..<11),

@@ -55,13 +55,9 @@ struct S3Credentials: Equatable {
     }
     return found
   }
+}
 
-  private init(accessKey: String, secretKey: String, sessionToken: String) {
-    self.accessKey = accessKey
-    self.secretKey = secretKey
-    self.sessionToken = sessionToken
-  }
-
+extension S3Credentials {
   /// Nil if the profile is missing or has no keys.
   init?(parsing text: String, profile: String) {
     var values: [Substring: String] = [:]

@@ -89,11 +89,8 @@ package struct DataDirectory: Sendable {
 
   /// As `ls -l` shows a directory's mode.
   private static func modeText(_ mode: UInt32) -> String {
-    var text = "d"
-    for (bit, letter) in zip((0..<9).reversed(), "rwxrwxrwx") {
-      text.append(mode >> UInt32(bit) & 1 == 1 ? letter : "-")
-    }
-    return text
+    "d"
+      + String(zip((0..<9).reversed(), "rwxrwxrwx").map { bit, letter in mode >> bit & 1 == 1 ? letter : "-" })
   }
 
   private static func trimmed(_ path: String) -> String {

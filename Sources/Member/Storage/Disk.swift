@@ -90,6 +90,21 @@ extension Disk {
     return true
   }
 
+  package func contents(of path: String) throws(DiskError) -> [UInt8] {
+    let file: any DiskFile = try open(path, .read)
+    defer { file.close() }
+    return try file.readAll()
+  }
+
+  /// Creates or overwrites a file, and syncs it. A crash may leave a part.
+  package func write(_ bytes: [UInt8], to path: String) throws(DiskError) {
+    let file: any DiskFile = try open(path, .create)
+    defer { file.close() }
+    try file.truncate(to: 0)
+    try file.write(bytes, at: 0)
+    try file.sync()
+  }
+
   /// Removes a directory and everything below it. Does nothing if it is missing.
   package func removeTree(_ path: String) throws(DiskError) {
     guard let found = try status(of: path) else { return }

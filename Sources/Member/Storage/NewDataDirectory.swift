@@ -52,6 +52,17 @@ package struct NewDataDirectory {
     return nil
   }
 
+  /// Installs the files that `write` makes. Removes them after a failure.
+  package func install(after write: () throws -> Void) throws {
+    do {
+      try write()
+      try install()
+    } catch {
+      discard()
+      throw error
+    }
+  }
+
   /// Renames everything. All files must be durable. The log comes last: a member refuses to start with a store but no
   /// log.
   package func install() throws(DiskError) {

@@ -56,7 +56,7 @@ package final class SystemDisk: Disk, Sendable {
   }
 
   package func syncDirectory(_ path: String) throws(DiskError) {
-    let file = SystemFile(try directory(path), path: path)
+    let file = try directory(path)
     defer { file.close() }
     try file.sync()
   }
@@ -72,7 +72,7 @@ package final class SystemDisk: Disk, Sendable {
   }
 
   package func lockDirectory(_ path: String) throws(DiskError) -> any DiskLock {
-    let lock = SystemDirectoryLock(try directory(path))
+    let lock = try directory(path)
     if cshim_flock_exclusive(lock.descriptor) == 0 { return lock }
     let code = errno
     if code == EWOULDBLOCK {
@@ -83,26 +83,16 @@ package final class SystemDisk: Disk, Sendable {
     return lock
   }
 
-  private func directory(_ path: String) throws(DiskError) -> Int32 {
+  private func directory(_ path: String) throws(DiskError) -> SystemFile {
     let descriptor = untilDone { cshim_open(path, O_RDONLY | O_DIRECTORY, 0) }
     if descriptor < 0 { throw DiskError(.open, path, code: errno) }
-    return descriptor
+    return SystemFile(descriptor, path: path)
   }
 }
 
-private final class SystemDirectoryLock: DiskLock {
-  var descriptor: Int32
-  init(_ descriptor: Int32) { self.descriptor = descriptor }
-  deinit { close() }
-  func close() {
-    if descriptor >= 0 { _ = Glibc.close(descriptor) }
-    descriptor = -1
-  }
-}
-
-/// A file of the real file system; owns its descriptor.
-private final class SystemFile: DiskFile {
-  private var descriptor: Int32
+/// A file or directory of the real file system; owns its descriptor, and with it any lock.
+private final class SystemFile: DiskFile, DiskLock {
+  private(set) var descriptor: Int32
   var path: String
 
   init(_ descriptor: Int32, path: String) {

@@ -72,7 +72,7 @@ package protocol Backend: AnyObject {
   @discardableResult func seal() -> Bool
   /// Seals, and waits until all writes so far are durable. For start, stop and snapshots, not for the hot path.
   func commitAndWait()
-  /// The loop calls this when the commit thread has reported (see the constructor's `onCommitted`). Frees the batch.
+  /// The loop calls this when the commit thread has reported (see `onCommitted` of `StoreEngine.open`). Frees the batch.
   /// Stops the process if the commit failed: the state of the file is unknown then.
   func reapCommit()
   /// Ends the turn's read transaction, so that pages freed by later commits can be reused. Call it once per turn of

@@ -19,7 +19,10 @@ package enum OfflineStore {
   /// Writes the store of a backup without keys: empty except for its consistent index. As etcd 3.4:
   /// etcdctl/ctlv2/command/backup_command.go, saveDB.
   package static func writeEmpty(to target: String, consistentIndex index: UInt64) throws(BackendError) {
-    try write(ChangedSource(NoSource(), setting: place(index)), target)
+    do throws(SnapshotError) {
+      try SnapshotWriter(ChangedSource(NoSource(), setting: place(index))).write(to: target, withDigest: false)
+    } catch { throw backendError(error, target) }
+    try StoreFile.syncDirectory(of: target)
   }
 
   /// The rows that hold the store's position in the log.
@@ -94,13 +97,6 @@ package enum OfflineStore {
     guard rename(copy, file.path) == 0 else { throw .failed(call: "rename", path: copy, code: errno) }
     defaultStoreEngine.removeRemains(of: file.path)
     try StoreFile.syncDirectory(of: file.path)
-  }
-
-  private static func write(_ source: any BoltSource, _ target: String) throws(BackendError) {
-    do throws(SnapshotError) { try SnapshotWriter(source).write(to: target, withDigest: false) } catch {
-      throw .damaged(path: target, rule: error.description)
-    }
-    try StoreFile.syncDirectory(of: target)
   }
 
   /// A source without buckets.

@@ -53,14 +53,9 @@ struct BoltMeta: Equatable {
   /// The first page never used.
   var highWater: UInt64
   var transaction: UInt64
+}
 
-  init(pageBytes: UInt32, root: UInt64, highWater: UInt64, transaction: UInt64) {
-    self.pageBytes = pageBytes
-    self.root = root
-    self.highWater = highWater
-    self.transaction = transaction
-  }
-
+extension BoltMeta {
   /// Nil if the bytes behind a page header are no valid meta page. A checksum of 0 is not checked.
   init?(_ bytes: UnsafeRawBufferPointer) {
     guard bytes.count >= BoltPage.metaBytes, bytes.u32(0) == BoltPage.magic else { return nil }

@@ -8,14 +8,13 @@ extension StoreImage {
     for (place, name) in bucketNames.enumerated() {
       guard let bucket = Bucket.allCases.first(where: { $0.name.bytes == name }) else { continue }
       var content = BucketContent(bucket)
-      var isReadable = true
+      var unreadable: Bytes?
       try scan(place, after: nil) { key, value in
-        isReadable = content.isReadable(key, value)
-        if !isReadable { content.unreadable = Bytes(key.prefix(64)) }
-        return isReadable
+        if !content.isReadable(key, value) { unreadable = Bytes(key.prefix(64)) }
+        return unreadable == nil
       }
-      if !isReadable {
-        throw BoltError(page: 0, "the pair \(hex(content.unreadable)) of bucket \(bucket.name) cannot be read")
+      if let unreadable {
+        throw BoltError(page: 0, "the pair \(hex(unreadable)) of bucket \(bucket.name) cannot be read")
       }
     }
   }
@@ -25,7 +24,6 @@ extension StoreImage {
 private struct BucketContent {
   private let bucket: Bucket
   private var last = Revision(main: 0)
-  var unreadable: Bytes = []
 
   init(_ bucket: Bucket) { self.bucket = bucket }
 
@@ -37,7 +35,7 @@ private struct BucketContent {
     case .alarm: (try? AlarmMember(decoding: key)) != nil
     case .authUsers: (try? AuthUser(decoding: value)) != nil
     case .authRoles: (try? AuthRole(decoding: value)) != nil
-    case .auth: !isNamed(key, "authRevision") || number(value).map { $0 <= Limits.Raft.index } ?? false
+    case .auth: !isNamed(key, "authRevision") || isCounter(value)
     case .meta: isKnownNumber(key, value)
     case .cluster, .members, .membersRemoved: true
     }
@@ -58,7 +56,7 @@ private struct BucketContent {
   }
 
   private func isKnownNumber(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
-    if isNamed(key, "consistent_index") { return number(value).map { $0 <= Limits.Raft.index } ?? false }
+    if isNamed(key, "consistent_index") { return isCounter(value) }
     guard isNamed(key, "scheduledCompactRev") || isNamed(key, "finishedCompactRev") else { return true }
     return RevisionKey.decode(value).map { isValid($0.revision) } ?? false
   }
@@ -67,5 +65,7 @@ private struct BucketContent {
     compareBytes(key, name.raw) == 0
   }
 
-  private func number(_ value: UnsafeRawBufferPointer) -> UInt64? { MetaKey.decode(value) }
+  private func isCounter(_ value: UnsafeRawBufferPointer) -> Bool {
+    (MetaKey.decode(value) ?? .max) <= Limits.Raft.index
+  }
 }

@@ -7,7 +7,6 @@ import Base
 package final class BoltReader: Sendable {
   let file: BoltFile
   let meta: BoltMeta
-  private let pageBytes: Int
   private let buckets: [(name: Bytes, root: Root)]
 
   enum Root: Sendable {
@@ -30,17 +29,18 @@ package final class BoltReader: Sendable {
     }
     self.file = file
     self.meta = meta
-    pageBytes = Int(meta.pageBytes)
     buckets = try Self.readBuckets(
       BoltPages(bytes: file.bytes, pageBytes: Int(meta.pageBytes), highWater: meta.highWater), meta.root)
   }
 
-  var pages: BoltPages { BoltPages(bytes: file.bytes, pageBytes: pageBytes, highWater: meta.highWater) }
+  var pages: BoltPages {
+    BoltPages(bytes: file.bytes, pageBytes: Int(meta.pageBytes), highWater: meta.highWater)
+  }
 
   /// In the order of the file, which is bytewise.
   package var bucketNames: [Bytes] { buckets.map(\.name) }
   /// Size of the image, including free pages. `snapshot status` calls this the total size.
-  package var sizeBytes: Int64 { Int64(meta.highWater) * Int64(pageBytes) }
+  package var sizeBytes: Int64 { Int64(meta.highWater) * Int64(meta.pageBytes) }
   func root(of bucket: Int) -> Root { buckets[bucket].root }
 
   /// Visits the pairs of the bucket at this index of `bucketNames` in order, beginning behind `after`, until `visit`
@@ -53,7 +53,7 @@ package final class BoltReader: Sendable {
     switch buckets[bucket].root {
     case .inLine(let offset, let count):
       let image = UnsafeRawBufferPointer(rebasing: file.bytes[offset..<offset + count])
-      _ = try walk.leaf(try BoltNode(image, page: 0), page: 0) { _, key, value in visit(key, value) }
+      _ = try walk.leaf(try BoltNode(image, page: 0)) { _, key, value in visit(key, value) }
     case .page(let number):
       _ = try walk.tree(number) { (flags, key, value) throws(BoltError) in
         if flags & BoltPage.bucketFlag != 0 { throw BoltError(page: number, "a bucket inside a bucket") }

@@ -19,10 +19,6 @@ struct BoltPages {
     }
     return UnsafeRawBufferPointer(rebasing: bytes[start..<start + (Int(overflow) + 1) * pageBytes])
   }
-
-  func node(_ number: UInt64) throws(BoltError) -> BoltNode {
-    try BoltNode(try span(number), page: number)
-  }
 }
 
 /// A branch or leaf page whose element table fits. Each element is checked when it is read.
@@ -106,7 +102,7 @@ struct BoltWalk {
       throw BoltError(page: number, "reached again, or too deep in the tree")
     }
     budget -= 1
-    let node = try pages.node(number)
+    let node = try BoltNode(pages.span(number), page: number)
     if let onPage { try onPage(number, node.bytes.count / pages.pageBytes) }
     if let firstKey {
       guard node.count > 0 else { throw BoltError(page: number, "an empty page below a branch") }
@@ -115,7 +111,7 @@ struct BoltWalk {
         throw BoltError(page: number, "its first key is not that of the branch above")
       }
     }
-    return node.isLeaf ? try leaf(node, page: number, visit) : try branch(node, depth: depth, visit)
+    return node.isLeaf ? try leaf(node, visit) : try branch(node, depth: depth, visit)
   }
 
   private mutating func branch(_ node: BoltNode, depth: Int, _ visit: Visit) throws(BoltError) -> Bool {
@@ -131,13 +127,13 @@ struct BoltWalk {
     return true
   }
 
-  mutating func leaf(_ node: BoltNode, page: UInt64, _ visit: Visit) throws(BoltError) -> Bool {
-    guard node.isLeaf else { throw BoltError(page: page, "a branch where a leaf must be") }
+  mutating func leaf(_ node: BoltNode, _ visit: Visit) throws(BoltError) -> Bool {
+    guard node.isLeaf else { throw BoltError(page: node.page, "a branch where a leaf must be") }
     for place in 0..<node.count {
       let (flags, key, value) = try node.leafElement(place)
-      guard !key.isEmpty else { throw BoltError(page: page, "an empty key") }
+      guard !key.isEmpty else { throw BoltError(page: node.page, "an empty key") }
       if let previous, compareBytes(previous, key) >= 0 {
-        throw BoltError(page: page, "key \(hex(key.prefix(64))) is not above the one before it")
+        throw BoltError(page: node.page, "key \(hex(key.prefix(64))) is not above the one before it")
       }
       previous = key
       if let after, after.withUnsafeBytes({ compareBytes(key, $0) }) <= 0 { continue }

@@ -7,8 +7,8 @@ import Base
 /// etcd's own files, the file has no free pages and no stored list of them.
 package final class BoltWriter {
   private let source: any BoltSource
-  private var counting: BoltPass
-  private var writing: BoltPass
+  private var counting: BoltPass = BoltPass(writes: false)
+  private var writing: BoltPass = BoltPass(writes: true)
   private var isCounted = false
   private var isWritten = false
 
@@ -18,11 +18,7 @@ package final class BoltWriter {
   /// it, so that an unchanged image can be recognised.
   static let transaction: UInt64 = 2
 
-  package init(_ source: any BoltSource) {
-    self.source = source
-    counting = BoltPass(writes: false)
-    writing = BoltPass(writes: true)
-  }
+  package init(_ source: any BoltSource) { self.source = source }
 
   /// Counts about `pairs` more pairs. True when `imageBytes` is known.
   package func count(pairs: Int = .max) throws(BoltError) -> Bool {
@@ -100,15 +96,11 @@ private struct BoltPass {
 
   private mutating func finishBucket(_ name: Bytes) {
     var value = Bytes()
-    if let image = tree.inLineImage {
-      value.append(u64: 0)
-      value.append(u64: 0)
-      value += image
-    } else {
-      value.append(u64: tree.finish(&pages))
-      value.append(u64: 0)
-    }
-    tops.append((name, value))
+    let image: Bytes? = tree.inLineImage
+    // The root page, 0 if the leaf follows inline, and the bucket's sequence.
+    value.append(u64: image == nil ? tree.finish(&pages) : 0)
+    value.append(u64: 0)
+    tops.append((name, value + (image ?? [])))
     tree = BoltTree()
     bucket += 1
     lastKey = nil

@@ -35,20 +35,16 @@ package struct LaterRelease: Error, Equatable, Sendable, CustomStringConvertible
   package var version: UInt64
   package var known: UInt64
 
-  package init(path: String, version: UInt64, known: UInt64) {
-    self.path = path
-    self.version = version
-    self.known = known
-  }
-
-  /// Of the next version at least: its number cannot be read.
-  init(_ path: String, _ format: DiskFormat) {
-    self.init(path: path, version: format.version + 1, known: format.version)
-  }
-
   package var description: String { "\(path) is \(reason)" }
   /// Without the path.
   package var reason: String {
     "of a later release: upgrade to open it (its format has version \(version), and this release reads up to \(known))"
+  }
+}
+
+extension LaterRelease {
+  /// Of the next version at least: its number cannot be read.
+  init(_ path: String, _ format: DiskFormat) {
+    self.init(path: path, version: format.version + 1, known: format.version)
   }
 }

@@ -1,6 +1,7 @@
 import Base
 import CShim
 import Glibc
+import Platform
 
 /// Makes the bbolt image of a store in chunks, with its SHA-256, for `etcdctl snapshot save` and for peers.
 ///
@@ -12,31 +13,23 @@ package final class SnapshotWriter {
   /// Bytes made but not returned yet, from `taken` on.
   private var part = Bytes()
   private var taken = 0
-  private var remaining: Int64 = 0
-  private var isCounted = false
+  private var returnedBytes: Int64 = 0
   private var isDone = false
 
   package init(_ source: any BoltSource) { writer = BoltWriter(source) }
   package convenience init(_ view: any FrozenView) { self.init(ExportSource(view, v2: nil)) }
 
   /// Counts about `pairs` more pairs. True when the size is known. A million rows take about a tenth of a second.
-  package func count(pairs: Int = .max) throws(BoltError) -> Bool {
-    if !isCounted, try writer.count(pairs: pairs) {
-      isCounted = true
-      remaining = writer.imageBytes
-    }
-    return isCounted
-  }
+  package func count(pairs: Int = .max) throws(BoltError) -> Bool { try writer.count(pairs: pairs) }
 
   /// Size of the image without the digest. Only after `count` has returned true.
   package var imageBytes: Int64 { writer.imageBytes }
-  /// Bytes of the image not returned yet.
-  package var remainingBytes: Int64 { remaining }
+  /// Bytes of the image not returned yet. Only after `count` has returned true.
+  package var remainingBytes: Int64 { imageBytes - returnedBytes }
 
   /// The next bytes of the image, at most `bytes`. Nil at the end. As etcd 3.4: v3rpc/maintenance.go sends 32 KiB at
   /// a time.
   package func nextChunk(bytes: Int = Limits.Snapshot.chunkBytes) throws(BoltError) -> Bytes? {
-    _ = try count()
     while part.count - taken < bytes, !isDone {
       part.removeFirst(taken)
       taken = 0
@@ -50,7 +43,7 @@ package final class SnapshotWriter {
     guard taken < part.count else { return nil }
     let chunk = Bytes(part[taken..<min(part.count, taken + bytes)])
     taken += chunk.count
-    remaining -= Int64(chunk.count)
+    returnedBytes += Int64(chunk.count)
     return chunk
   }
 
@@ -78,12 +71,8 @@ package final class SnapshotWriter {
   }
 
   private func append(_ bytes: Bytes, to descriptor: Int32, _ path: String) throws(SnapshotError) {
-    var written = 0
-    while written < bytes.count {
-      let count = bytes[written...].withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-      if count < 0, errno == EINTR { continue }
-      guard count > 0 else { throw .failed(call: "write", path: path, code: errno) }
-      written += count
+    if let code: Int32 = BlockingIO.write(bytes, to: descriptor) {
+      throw .failed(call: "write", path: path, code: code)
     }
   }
 }

@@ -5,24 +5,18 @@ package enum StoreHash {
   /// The Hash of the Maintenance service: everything except the rows of `meta` that differ between members. As etcd
   /// 3.6: storage/schema/bucket.go, DefaultIgnores.
   package static func maintenance(_ view: any FrozenView) -> UInt32 {
+    let ignored: [Key] = [MetaKey.consistentIndex, MetaKey.term, MetaKey.storageVersion]
     var crc = CRC32C()
     for bucket in Bucket.allCases {
       crc.update(bucket.name.bytes)
-      let isMeta = bucket == .meta
       view.scan(bucket) { key, value in
-        if isMeta, isIgnored(key) { return true }
+        if bucket == .meta, ignored.contains(Key(Bytes(key))) { return true }
         crc.update(key)
         crc.update(value)
         return true
       }
     }
     return crc.value
-  }
-
-  private static func isIgnored(_ key: UnsafeRawBufferPointer) -> Bool {
-    [MetaKey.consistentIndex, MetaKey.term, MetaKey.storageVersion].contains { ignored in
-      ignored.bytes.withUnsafeBytes { compareBytes(key, $0) } == 0
-    }
   }
 }
 

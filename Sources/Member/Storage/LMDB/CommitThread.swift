@@ -155,7 +155,9 @@ private final class CommitWorker {
     let stopFlag: AtomicFlag = AtomicFlag()
     let result: Mailbox<Result<LMDBEnvironment, BackendError>> = Mailbox()
     let thread: Thread = Thread(name: "defragment") {
-      result.post(LMDBFile.copy(view, path: path, unsafeNoSync: unsafeNoSync, unless: stopFlag))
+      do throws(BackendError) {
+        result.post(.success(try LMDBFile.copy(view, path: path, unsafeNoSync: unsafeNoSync, unless: stopFlag)))
+      } catch { result.post(.failure(error)) }
       orders.post(.copied)
     }
     copy = Copy(thread: thread, stopFlag: stopFlag, result: result)

@@ -260,7 +260,8 @@ final class LMDBBackend: DurableStore {
       defragmentResult = .failure(error)
     case .outOfSpace(let error): shortage = error
     case .reopened(let environment): replaceEnvironment(with: environment)
-    case .failed(let error): stop(because: error)
+    // After a failed commit the state of the file is unknown until it is opened again, so the process stops.
+    case .failed(let error): broken("the store could not be made durable: \(error)\(error.remedy)")
     }
   }
 
@@ -275,11 +276,6 @@ final class LMDBBackend: DurableStore {
       broken("the store cannot be read: \(error)")
     }
     reader.rest()
-  }
-
-  /// After a failed commit the state of the file is unknown until it is opened again, so the process stops.
-  private func stop(because error: BackendError) -> Never {
-    broken("the store could not be made durable: \(error)\(error.remedy)")
   }
 
   // MARK: Size and defragmentation

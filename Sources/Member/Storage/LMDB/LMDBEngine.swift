@@ -21,7 +21,7 @@ struct LMDBEngine: StoreEngine {
 
   func defragment(path: String) throws(BackendError) {
     let view: LMDBView = try LMDBView(LMDBEnvironment(path: path, unsafeNoSync: false))
-    try LMDBFile.replace(with: LMDBFile.copy(view, path: path, unsafeNoSync: false, unless: AtomicFlag()).get())
+    try LMDBFile.replace(with: LMDBFile.copy(view, path: path, unsafeNoSync: false, unless: AtomicFlag()))
     // The old store stays locked until it is replaced.
     withExtendedLifetime(view) {}
   }

@@ -47,33 +47,26 @@ enum LMDBFile {
   static func importImage(
     _ image: String, into path: String, unsafeNoSync: Bool, isChecked: Bool
   ) throws(BackendError) -> LMDBEnvironment {
-    do {
-      let reader = try BoltReader(BoltFile(path: image))
+    let file: BoltFile = try BoltFile(path: image)
+    let reader: BoltReader
+    do throws(BoltError) {
+      reader = try BoltReader(file)
       try reader.check()
       if !isChecked { try reader.checkContent() }
-      return try make(path + importSuffix, unsafeNoSync: unsafeNoSync) {
-        (loader) throws(BackendError) in try loader.load(reader, path: image)
-      }
-    } catch let error as BoltError {
-      throw .damaged(path: image, rule: error.description)
-    } catch let error as BackendError {
-      throw error
-    } catch {
-      broken("an error of no known type: \(error)")
+    } catch { throw .damaged(path: image, rule: error.description) }
+    return try make(path + importSuffix, unsafeNoSync: unsafeNoSync) { (loader) throws(BackendError) in
+      try loader.load(reader, path: image)
     }
   }
 
   /// A new, dense copy of a frozen view, durable under the name `path` + ".defrag". Cancelled soon after `stop` was
   /// raised.
-  static func copy(_ view: any FrozenView, path: String, unsafeNoSync: Bool, unless stop: AtomicFlag) -> Result<
-    LMDBEnvironment, BackendError
-  > {
-    do throws(BackendError) {
-      return .success(
-        try make(path + StoreFile.copySuffix, unsafeNoSync: unsafeNoSync) { (loader) throws(BackendError) in
-          try loader.load(view, unless: stop)
-        })
-    } catch { return .failure(error) }
+  static func copy(_ view: any FrozenView, path: String, unsafeNoSync: Bool, unless stop: AtomicFlag)
+    throws(BackendError) -> LMDBEnvironment
+  {
+    try make(path + StoreFile.copySuffix, unsafeNoSync: unsafeNoSync) { (loader) throws(BackendError) in
+      try loader.load(view, unless: stop)
+    }
   }
 
   private static func make(

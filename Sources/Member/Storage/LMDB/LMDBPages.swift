@@ -139,6 +139,9 @@ private struct LMDBNode {
 
 /// One walk over a tree, which counts its content.
 struct LMDBWalk {
+  typealias Visit = (_ flags: UInt16, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer)
+    throws(BoltError) -> Bool
+
   private let pages: LMDBPages
   private let table: LMDBTable
   private var branches: UInt64 = 0
@@ -158,21 +161,13 @@ struct LMDBWalk {
   }
 
   /// Visits the pairs behind `after` in order until `visit` returns false.
-  mutating func run(
-    after: Bytes?,
-    _ visit: (
-      _ flags: UInt16, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
-    ) throws(BoltError) -> Bool
-  ) throws(BoltError) {
+  mutating func run(after: Bytes?, _ visit: Visit) throws(BoltError) {
     if table.root == .max { return }
     _ = try descend(table.root, level: 1, after: after, visit)
   }
 
   private mutating func descend(
-    _ number: UInt64, level: UInt16, after: Bytes?,
-    _ visit: (
-      _ flags: UInt16, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
-    ) throws(BoltError) -> Bool
+    _ number: UInt64, level: UInt16, after: Bytes?, _ visit: Visit
   ) throws(BoltError) -> Bool {
     let node = try LMDBNode(pages, number)
     guard node.isLeaf == (level == table.depth) else { throw BoltError(page: number, "at the wrong depth") }

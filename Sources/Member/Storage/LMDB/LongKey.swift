@@ -19,13 +19,12 @@ enum LongKey {
 
   /// True if a pair from an unchecked file can be unpacked.
   static func isWhole(_ packed: UnsafeRawBufferPointer) -> Bool {
-    packed.count >= 4 && Int(UInt32(littleEndian: packed.loadUnaligned(as: UInt32.self))) <= packed.count - 4
+    packed.count >= 4 && Int(packed.u32(0)) <= packed.count - 4
   }
 
   static func unpack(_ packed: UnsafeRawBufferPointer) -> (key: Bytes, value: Bytes) {
-    invariant(packed.count >= 4, "a long key's pair has only \(packed.count) bytes")
-    let count = Int(UInt32(littleEndian: packed.loadUnaligned(as: UInt32.self)))
-    invariant(packed.count >= 4 + count, "a long key of \(count) bytes in \(packed.count)")
+    invariant(isWhole(packed), "a long key does not fit its pair of \(packed.count) bytes")
+    let count: Int = Int(packed.u32(0))
     return (Bytes(packed[4..<4 + count]), Bytes(packed[(4 + count)...]))
   }
 }

@@ -8,7 +8,7 @@ struct StoreLoader {
 
   func load(_ view: any FrozenView, unless stop: AtomicFlag) throws(BackendError) {
     for bucket in Bucket.allCases {
-      try load(bucket, after: nil) { (after, visit) throws(BackendError) in
+      try load(bucket) { (after, visit) throws(BackendError) in
         if stop.isRaised { throw .stopped(path: environment.path) }
         view.scan(bucket, after: after, visit)
       }
@@ -19,7 +19,7 @@ struct StoreLoader {
   func load(_ reader: BoltReader, path: String) throws(BackendError) {
     for (place, name) in reader.bucketNames.enumerated() {
       guard let bucket = Bucket.allCases.first(where: { $0.name.bytes == name }) else { continue }
-      try load(bucket, after: nil) { (after, visit) throws(BackendError) in
+      try load(bucket) { (after, visit) throws(BackendError) in
         do throws(BoltError) { try reader.scan(place, after: after, visit) } catch {
           throw .damaged(path: path, rule: error.description)
         }
@@ -30,10 +30,10 @@ struct StoreLoader {
   typealias Visit = (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Bool
 
   /// One transaction for each slice of rows. A slice begins behind the last key of the one before.
-  private func load(
-    _ bucket: Bucket, after: Bytes?, _ scan: (_ after: Bytes?, Visit) throws(BackendError) -> Void
-  ) throws(BackendError) {
-    var last = after
+  private func load(_ bucket: Bucket, _ scan: (_ after: Bytes?, Visit) throws(BackendError) -> Void)
+    throws(BackendError)
+  {
+    var last: Bytes?
     repeat { last = try loadSlice(bucket, after: last, scan) } while last != nil
   }
 

@@ -68,14 +68,9 @@ package struct SnapStore {
   }
 
   /// Reads one file and checks it.
-  package func load(_ name: SnapName) throws(SnapError) -> RaftSnapshot { try load(path: path(name.text)) }
-
-  package func load(path: String) throws(SnapError) -> RaftSnapshot {
-    let bytes = try onDisk { () throws(DiskError) in
-      let file = try disk.open(path, .read)
-      defer { file.close() }
-      return try file.readAll()
-    }
+  package func load(_ name: SnapName) throws(SnapError) -> RaftSnapshot {
+    let path: String = self.path(name.text)
+    let bytes = try onDisk { () throws(DiskError) in try disk.contents(of: path) }
     if bytes.isEmpty { throw .empty(path: path) }
     guard let record = try? SnapRecord(decoding: bytes) else { throw .undecodable(path: path) }
     guard let data = record.data, !data.isEmpty, record.crc != 0 else { throw .empty(path: path) }

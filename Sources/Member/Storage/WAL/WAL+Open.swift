@@ -172,7 +172,7 @@ extension WAL {
     _ disk: any Disk, _ file: any DiskFile, end: Int
   ) throws(DiskError) -> String? {
     var brokenPath: String? = file.path + ".broken"
-    do throws(DiskError) { try copy(disk, file, to: file.path + ".broken") } catch {
+    do throws(DiskError) { try disk.write(file.readAll(), to: file.path + ".broken") } catch {
       guard error.isNoSpace else { throw error }
       try disk.remove(file.path + ".broken")
       brokenPath = nil
@@ -180,14 +180,6 @@ extension WAL {
     try file.truncate(to: end)
     try file.sync()
     return brokenPath
-  }
-
-  private static func copy(_ disk: any Disk, _ file: any DiskFile, to path: String) throws(DiskError) {
-    let copy = try disk.open(path, .create)
-    defer { copy.close() }
-    try copy.truncate(to: 0)
-    try copy.write(file.readAll(), at: 0)
-    try copy.sync()
   }
 
   private static func lock(

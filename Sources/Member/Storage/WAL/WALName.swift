@@ -2,15 +2,13 @@ import Base
 
 /// The name of a log file: its sequence number and the first entry that it may hold, 16 hex digits each. As etcd 3.4:
 /// wal/util.go.
-struct WALName: Equatable, Comparable, Sendable {
+struct WALName: Sendable {
   var sequence: UInt64
   var firstIndex: UInt64
+  var text: String { "\(hex16(sequence))-\(hex16(firstIndex)).wal" }
+}
 
-  init(sequence: UInt64, firstIndex: UInt64) {
-    self.sequence = sequence
-    self.firstIndex = firstIndex
-  }
-
+extension WALName {
   /// Nil if the text is no such name.
   init?(_ text: String) {
     let characters = Array(text.utf8)
@@ -20,10 +18,6 @@ struct WALName: Equatable, Comparable, Sendable {
     else { return nil }
     self.init(sequence: sequence, firstIndex: firstIndex)
   }
-
-  var text: String { "\(hex16(sequence))-\(hex16(firstIndex)).wal" }
-
-  static func < (a: WALName, b: WALName) -> Bool { a.sequence < b.sequence }
 }
 
 /// Reads a number in the name of a file: 16 hex digits. The standard conversion would also accept a sign.
