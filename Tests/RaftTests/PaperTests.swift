@@ -34,7 +34,7 @@ extension Node {
 
   /// Reports that a `Ready` was handled completely. For `.withReady`.
   mutating func advance(_ ready: Ready) {
-    applied(through: ready.appliedCursor)
+    applied(through: ready.committed.last?.index ?? ready.snapshot?.metadata.index ?? 0)
     if let batch = ready.batch { stable(through: batch) }
   }
 

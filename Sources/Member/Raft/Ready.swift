@@ -74,9 +74,6 @@ package struct Ready: Sendable {
   var isEmpty: Bool {
     batch == nil && softState == nil && readStates.isEmpty && committed.isEmpty && messages.isEmpty
   }
-
-  /// The highest index that is applied when this `Ready` is handled, or 0.
-  package var appliedCursor: UInt64 { committed.last?.index ?? snapshot?.metadata.index ?? 0 }
 }
 
 extension RaftSnapshot {

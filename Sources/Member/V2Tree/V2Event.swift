@@ -17,12 +17,6 @@ package struct V2NodeView: Sendable, Equatable {
   package var nodes: [V2NodeView] = []
   package var modifiedIndex: UInt64
   package var createdIndex: UInt64
-
-  package init(key: String, modifiedIndex: UInt64, createdIndex: UInt64) {
-    self.key = key
-    self.modifiedIndex = modifiedIndex
-    self.createdIndex = createdIndex
-  }
 }
 
 /// The result of a request, an entry of the history, and an event for watchers. As etcd 3.4: v2store/event.go.

@@ -4,8 +4,6 @@ import Base
 /// store.Save. Keys are sorted. The statistics are this member's.
 package struct V2Image: Sendable {
   let root: Node
-  /// Oldest first.
-  let events: [V2Event]
   let history: V2History
   let index: UInt64
   let stats: V2Stats
@@ -74,6 +72,7 @@ package struct V2Image: Sendable {
 
   /// The ring starts with its oldest event and is padded with nulls to its capacity.
   private func writeHistory(to writer: inout JSONWriter) {
+    let events: [V2Event] = history.inOrder
     let capacity = Limits.V2.historyEvents
     writer.raw("{\"Queue\":{\"Events\":[")
     for place in 0..<capacity {

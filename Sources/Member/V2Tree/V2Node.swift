@@ -69,11 +69,7 @@ final class V2Node {
   /// The node. With `recursive`, also everything below that is not hidden.
   func view(recursive: Bool, now: Int64) -> V2NodeView {
     var view = bareView(now: now)
-    if isDirectory {
-      if recursive { view.nodes = visibleChildren(recursive: true, now: now) }
-    } else {
-      view.value = value
-    }
+    if isDirectory, recursive { view.nodes = visibleChildren(recursive: true, now: now) }
     return view
   }
 
@@ -81,19 +77,16 @@ final class V2Node {
   func listing(key: String, recursive: Bool, isSorted: Bool = true, now: Int64) -> V2NodeView {
     var view = bareView(now: now)
     view.key = key
-    if isDirectory {
-      view.nodes =
-        isSorted
-        ? visibleChildren(recursive: recursive, now: now) : unsortedChildren(recursive: recursive, now: now)
-    } else {
-      view.value = value
-    }
+    guard isDirectory else { return view }
+    view.nodes =
+      isSorted
+      ? visibleChildren(recursive: recursive, now: now) : unsortedChildren(recursive: recursive, now: now)
     return view
   }
 
   private func bareView(now: Int64) -> V2NodeView {
     var view = V2NodeView(key: path, modifiedIndex: modifiedIndex, createdIndex: createdIndex)
-    view.isDirectory = isDirectory
+    if isDirectory { view.isDirectory = true } else { view.value = value }
     (view.expiration, view.ttl) = expirationAndTTL(now: now)
     return view
   }
@@ -108,11 +101,7 @@ final class V2Node {
     views.reserveCapacity(children?.count ?? 0)
     for (name, child) in children ?? [:] where name.text.utf8.first != UInt8(ascii: "_") {
       var view = child.bareView(now: now)
-      if !child.isDirectory {
-        view.value = child.value
-      } else if recursive {
-        view.nodes = child.unsortedChildren(recursive: true, now: now)
-      }
+      if child.isDirectory, recursive { view.nodes = child.unsortedChildren(recursive: true, now: now) }
       views.append(view)
     }
     return views

@@ -29,13 +29,7 @@ package enum V2Path {
 
   /// The path itself and every directory above it, from the root down.
   static func ancestry(_ path: String) -> [String] {
-    var result = ["/"]
-    var current = "/"
-    for part in parts(path) {
-      current = join(current, part)
-      result.append(current)
-    }
-    return result
+    parts(path).reduce(into: ["/"]) { paths, part in paths.append(join(paths[paths.count - 1], part)) }
   }
 
   /// True if the path from `watched` to `key` has a part that starts with an underscore. As etcd 3.4:

@@ -47,11 +47,7 @@ extension V2Store {
   private func apply(_ event: V2Event, notifies: Bool) -> Bool {
     let isNext = event.index == index + 1
     index = event.index - 1
-    let fits: Bool
-    do throws(V2Error) {
-      try change(event, notifies: notifies)
-      fits = true
-    } catch { fits = false }
+    let fits: Bool = (try? change(event, notifies: notifies)) != nil
     index = event.index
     if notifies { record(event) }
     return isNext && fits

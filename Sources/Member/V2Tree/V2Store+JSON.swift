@@ -12,7 +12,7 @@ extension V2Store {
 
   /// A copy of the whole store, which another thread may encode.
   package var image: V2Image {
-    V2Image(root: V2Image.Node(root), events: history.inOrder, history: history, index: index, stats: stats)
+    V2Image(root: V2Image.Node(root), history: history, index: index, stats: stats)
   }
 
   /// True if encoding the whole store would block the loop.

@@ -104,7 +104,7 @@ extension V2Store {
 
   package var hasNotifications: Bool { notificationsTaken < notifications.count }
 
-  // MARK: Seats
+  // MARK: Lists of watchers
 
   private func link(_ watcher: Int) {
     let path = watchers[watcher].path
@@ -179,18 +179,13 @@ extension V2Store {
   /// very many nodes, so this visits the watchers.
   func notifyBelow(_ directory: V2Node, _ event: V2Event) {
     let prefix = directory.path == "/" ? "/" : directory.path + "/"
-    let watched = watchersByPath.keys.filter { $0.text.startsWithBytes(of: prefix) && contains($0.text) }
+    let watched = watchersByPath.keys.filter {
+      $0.text.startsWithBytes(of: prefix) && (try? find($0.text)) != nil
+    }
     let paths = watched.map { (text: $0.text, parts: V2Path.parts($0.text).map { V2Name($0) }) }
     for path in paths.sorted(by: { Self.isDeeperOrEarlier($0.parts, $1.parts) }) {
       notify(event, at: path.text, isRemoval: true)
     }
-  }
-
-  private func contains(_ path: String) -> Bool {
-    do throws(V2Error) {
-      _ = try find(path)
-      return true
-    } catch { return false }
   }
 
   private static func isDeeperOrEarlier(_ a: [V2Name], _ b: [V2Name]) -> Bool {

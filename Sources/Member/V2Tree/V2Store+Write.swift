@@ -61,17 +61,7 @@ extension V2Store {
       try checkWritable(path)
       let node = try find(path)
       if node.isDirectory, !value.isEmpty { throw failure(.notFile, path) }
-      var event = V2Event(.update, key: path, modifiedIndex: index + 1, createdIndex: node.createdIndex)
-      event.previous = node.view(recursive: false, now: unixNow)
-      if node.isDirectory {
-        event.node.isDirectory = true
-        index += 1
-      } else {
-        event.node.value = write(lifetime.isRefresh ? node.value : value, to: node)
-      }
-      setExpiry(of: node, to: lifetime.expiry)
-      (event.node.expiration, event.node.ttl) = node.expirationAndTTL(now: unixNow)
-      return finish(event, lifetime)
+      return change(node, .update, key: path, to: value, lifetime)
     }
   }
 
@@ -84,13 +74,7 @@ extension V2Store {
       let path = path.cleanPath
       try checkWritable(path)
       let node = try findFile(path, previousValue, previousIndex)
-      var event = V2Event(
-        .compareAndSwap, key: path, modifiedIndex: index + 1, createdIndex: node.createdIndex)
-      event.previous = node.view(recursive: false, now: unixNow)
-      event.node.value = write(lifetime.isRefresh ? node.value : value, to: node)
-      setExpiry(of: node, to: lifetime.expiry)
-      (event.node.expiration, event.node.ttl) = node.expirationAndTTL(now: unixNow)
-      return finish(event, lifetime)
+      return change(node, .compareAndSwap, key: path, to: value, lifetime)
     }
   }
 
@@ -148,6 +132,22 @@ extension V2Store {
     if node.isDirectory { throw failure(.notFile, path) }
     if let mismatch = node.mismatch(value: value, index: wanted) { throw failure(.testFailed, mismatch) }
     return node
+  }
+
+  private func change(_ node: V2Node, _ action: V2Action, key: String, to value: String, _ lifetime: V2Lifetime)
+    -> V2Event
+  {
+    var event = V2Event(action, key: key, modifiedIndex: index + 1, createdIndex: node.createdIndex)
+    event.previous = node.view(recursive: false, now: unixNow)
+    if node.isDirectory {
+      event.node.isDirectory = true
+      index += 1
+    } else {
+      event.node.value = write(lifetime.isRefresh ? node.value : value, to: node)
+    }
+    setExpiry(of: node, to: lifetime.expiry)
+    (event.node.expiration, event.node.ttl) = node.expirationAndTTL(now: unixNow)
+    return finish(event, lifetime)
   }
 
   /// Writes a file's value under the next index.

@@ -46,7 +46,6 @@ package enum V2Time {
   private struct Scanner {
     let bytes: Bytes
     var offset = 0
-    init(bytes: Bytes) { self.bytes = bytes }
 
     var isAtEnd: Bool { offset == bytes.count }
     var current: UInt8? { offset < bytes.count ? bytes[offset] : nil }
@@ -77,13 +76,12 @@ package enum V2Time {
       guard skip(".") else { return 0 }
       var value: Int64 = 0
       var scale: Int64 = 100_000_000
-      guard var next = digit() else { return nil }
-      while true {
+      let start: Int = offset
+      while let next = digit() {
         value += next * scale
         scale /= 10
-        guard let more = digit() else { return value }
-        next = more
       }
+      return offset > start ? value : nil
     }
 
     /// Seconds east of Greenwich.

@@ -63,9 +63,7 @@ extension AuthStore {
   func grantRole(_ request: AuthUserGrantRoleRequest) throws(RPCStatus) -> AuthUserGrantRoleResponse {
     guard var record = users[Key(request.user)]?.record else { throw .userNotFound }
     if request.role != Self.root, roles[Key(request.role)] == nil { throw .roleNotFound }
-    if record.roles.contains(where: { $0.utf8.elementsEqual(request.role.utf8) }) {
-      return AuthUserGrantRoleResponse()
-    }
+    if record.hasRole(request.role) { return AuthUserGrantRoleResponse() }
     record.roles.append(request.role)
     record.roles.sort(by: precedes)
     put(record)
@@ -84,6 +82,8 @@ extension AuthStore {
 }
 
 extension AuthUser {
+  func hasRole(_ role: String) -> Bool { roles.contains { $0.utf8.elementsEqual(role.utf8) } }
+
   /// False if the user did not have the role.
   mutating func removeRole(_ role: String) -> Bool {
     let before = roles.count

@@ -16,7 +16,7 @@ package struct Credential: Hashable, Sendable {
   package static let nobody = Credential(user: "", revision: 0)
 }
 
-/// How a member recognises a user caller has signed in.
+/// How a member recognises a user who has signed in.
 package enum TokenKind: Sendable {
   /// Kept in memory, and forgotten if unused for this long.
   case simple(ttl: TimeSpan)

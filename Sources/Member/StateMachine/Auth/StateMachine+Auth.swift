@@ -30,7 +30,9 @@ extension StateMachine {
     case .leaseRevoke(let revoke): try auth.checkLeaseWrite(caller, LeaseID(revoke.id), lessor)
     case .authUserGet(let get):
       if !caller.user.utf8.elementsEqual(get.name.utf8) { try auth.checkAdmin(caller) }
-    case .authRoleGet(let get): if !auth.has(caller, role: get.role) { try auth.checkAdmin(caller) }
+    // A user may read its own roles.
+    case .authRoleGet(let get):
+      if auth.users[Key(caller.user)]?.record.hasRole(get.role) != true { try auth.checkAdmin(caller) }
     case .authEnable, .authDisable, .authStatus, .authUserAdd, .authUserDelete, .authUserChangePassword,
       .authUserGrantRole, .authUserRevokeRole, .authUserList, .authRoleAdd, .authRoleDelete,
       .authRoleGrantPermission, .authRoleRevokePermission, .authRoleList:
@@ -88,12 +90,5 @@ extension StateMachine {
     case .signed: return .signedIn(caller, token: "")
     case .none: throw .authFailed
     }
-  }
-}
-
-extension AuthStore {
-  /// True if the user has the role. A user may read its own roles.
-  func has(_ caller: Credential, role: String) -> Bool {
-    users[Key(caller.user)]?.record.roles.contains { $0.utf8.elementsEqual(role.utf8) } ?? false
   }
 }

@@ -12,9 +12,7 @@ package struct V2AuthRefusal: Error, Sendable, Equatable {
 }
 
 /// The JSON of a user, role or flag cannot be read.
-package struct V2AuthUnreadable: Error, Sendable, Equatable {
-  package init() {}
-}
+package struct V2AuthUnreadable: Error, Sendable, Equatable {}
 
 /// Fields of a record, read as Go's encoding/json does: names match in any case, the last one counts, null means
 /// missing.
@@ -23,12 +21,8 @@ struct V2AuthFields {
 
   /// Go reads null as a record without fields.
   init(_ json: JSONValue) throws(V2AuthUnreadable) {
-    if json.isNull {
-      members = []
-    } else {
-      guard let members = json.members else { throw V2AuthUnreadable() }
-      self.members = members
-    }
+    guard let members: [JSONValue.Member] = json.isNull ? [] : json.members else { throw V2AuthUnreadable() }
+    self.members = members
   }
 
   subscript(name: String) -> JSONValue? {
@@ -46,12 +40,10 @@ struct V2AuthFields {
   func texts(_ name: String) throws(V2AuthUnreadable) -> [String]? {
     guard let value = self[name] else { return nil }
     guard let values = value.array else { throw V2AuthUnreadable() }
-    var texts: [String] = []
-    for value in values {
+    return try values.map { value throws(V2AuthUnreadable) in
       guard let text = value.isNull ? "" : value.string else { throw V2AuthUnreadable() }
-      texts.append(text)
+      return text
     }
-    return texts
   }
 }
 

@@ -6,10 +6,6 @@ package struct V2Role: Sendable, Equatable {
   package struct Permissions: Sendable, Equatable {
     package var read: [String]?
     package var write: [String]?
-    package init(read: [String]? = nil, write: [String]? = nil) {
-      self.read = read
-      self.write = write
-    }
     package var isEmpty: Bool { (read ?? []).isEmpty && (write ?? []).isEmpty }
   }
 
@@ -31,9 +27,7 @@ package struct V2Role: Sendable, Equatable {
   package init(_ json: JSONValue) throws(V2AuthUnreadable) {
     let fields = try V2AuthFields(json)
     name = try fields.text("role")
-    permissions =
-      try fields["permissions"].map { json throws(V2AuthUnreadable) in try Permissions(json) }
-      ?? Permissions()
+    permissions = try Permissions(fields["permissions"] ?? .null)
     grant = try fields["grant"].map { json throws(V2AuthUnreadable) in try Permissions(json) }
     revoke = try fields["revoke"].map { json throws(V2AuthUnreadable) in try Permissions(json) }
   }
