@@ -8,10 +8,9 @@ package enum DNSEndpoints {
   package static func find(domain: String, serviceName: String, acceptsInsecure: Bool) throws(Failure)
     -> [String]
   {
-    let found: SRVEndpoints
-    do throws(SRVFailure) {
-      found = try SRVEndpoints.lookUp(.clients, domain: domain, serviceName: serviceName)
-    } catch { throw Failure(.error, error.description) }
+    let found: SRVEndpoints = try Failure.describing {
+      try SRVEndpoints.lookUp(.clients, domain: domain, serviceName: serviceName)
+    }
     if acceptsInsecure { return found.endpoints.map(\.url) }
     for endpoint in found.endpoints where !endpoint.isSecure {
       Output.errorLine("ignoring discovered insecure endpoint \(goQuoted(endpoint.url))")

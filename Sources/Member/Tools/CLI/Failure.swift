@@ -24,4 +24,11 @@ package struct Failure: Error, Equatable {
   package static func badArguments(_ text: String) -> Failure { Failure(.badArguments, text) }
   /// The command has already printed the error.
   package static let reported = Failure(.error, "")
+
+  /// Turns any error of `body` into a failure with its description.
+  package static func describing<Value>(code: ExitCode = .error, _ body: () throws -> Value) throws(Failure)
+    -> Value
+  {
+    do { return try body() } catch { throw error as? Failure ?? Failure(code, "\(error)") }
+  }
 }

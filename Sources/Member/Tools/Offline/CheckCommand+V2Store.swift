@@ -19,8 +19,7 @@ extension Command {
     guard access(directory.wal, F_OK) == 0 else {
       throw Failure(.error, "open \(directory.wal): \(systemText(errno))")
     }
-    let log: ReplayedLog
-    do { log = try ReplayedLog(directory, through: .max) } catch { throw Failure(.error, "\(error)") }
+    let log: ReplayedLog = try Failure.describing { try ReplayedLog(directory, through: .max) }
     if log.tree.hasClientKeys { throw Failure(.error, "detected custom content in v2store") }
     Output.line("No custom content found in v2store.")
   }

@@ -30,10 +30,7 @@ extension Command {
 private func fileHash(_ path: String, at revision: Int64) throws(Failure) -> (
   hash: UInt32, revision: Int64, compacted: Int64
 ) {
-  let backend: ImageBackend
-  do throws(SnapshotError) { backend = try ImageBackend(SnapshotFile(path: path)) } catch {
-    throw Failure(.error, error.description)
-  }
+  let backend: ImageBackend = try Failure.describing { try ImageBackend(SnapshotFile(path: path)) }
   let store = Store(backend: backend, leases: Lessor(backend: backend, options: LessorOptions()))
   do throws(RPCStatus) {
     let hash = try HashComputation(store: store, revision: revision, isFile: true).finish()

@@ -27,16 +27,10 @@ package enum LegacyBackup {
     if WAL.exists(disk, in: target.wal) {
       throw Failure(.error, "\(target.wal) holds a log already: name another directory")
     }
-    do {
+    try Failure.describing {
       let directory = try NewDataDirectory(disk, target)
-      do {
-        try copy(disk, source, directory, withKeys: flags.bool("with-v3"))
-        try directory.install()
-      } catch {
-        directory.discard()
-        throw error
-      }
-    } catch { throw Failure(.error, "\(error)") }
+      try directory.install { try copy(disk, source, directory, withKeys: flags.bool("with-v3")) }
+    }
   }
 
   private static func copy(

@@ -23,6 +23,7 @@ struct Restore {
   private let clusterID: ClusterID
   /// Sorted by ID.
   private let members: [MemberRecord]
+  private let disk: SystemDisk = SystemDisk()
 
   /// - Parameter standardBump: used unless the flags say something else.
   init(path: String, _ flags: FlagValues, standardBump: Int64 = 0) throws(Failure) {
@@ -77,7 +78,6 @@ struct Restore {
   }
 
   func run() throws(Failure) {
-    let disk = SystemDisk()
     try refuseUsedDirectories()
     let target = DataDirectory(dataDirectory, wal: walDirectory)
     let details = [
@@ -90,40 +90,26 @@ struct Restore {
     if isTooLarge || bumped > Int64(Limits.Raft.index) {
       throw .badArguments("--bump-revision \(bump) is too large for revision \(revision)")
     }
-    let v2: V2TreeCopy?
-    do {
-      v2 = try file.v2Tree()
-      try write(file, v2, compactedAt: bump > 0 ? bumped : nil, to: NewDataDirectory(disk, target), disk)
-    } catch { throw Failure(.error, "\(error)") }
+    let v2: V2TreeCopy? = try Failure.describing { try file.v2Tree() }
+    try Failure.describing {
+      let directory: NewDataDirectory = try NewDataDirectory(disk, target)
+      try directory.install {
+        try file.restore(
+          to: directory.snap + "/db", consistentIndex: UInt64(members.count),
+          members: Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.json) }),
+          compactedAt: bump > 0 ? bumped : nil)
+        try writeLog(directory, v2)
+      }
+    }
     let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
     Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues)
   }
 
   /// Refuses directories in use. An empty directory is accepted, because it may be a mount point.
   func refuseUsedDirectories() throws(Failure) {
-    let disk = SystemDisk()
     for (kind, directory) in [("data", dataDirectory), ("wal", walDirectory)] {
-      let isFree: Bool
-      do throws(DiskError) { isFree = try NewDataDirectory.isFree(disk, directory) } catch {
-        throw Failure(.error, "\(error)")
-      }
+      let isFree: Bool = try Failure.describing { try NewDataDirectory.isFree(disk, directory) }
       if !isFree { throw Failure(.error, "\(kind)-dir \(goQuoted(directory)) exists") }
-    }
-  }
-
-  private func write(
-    _ file: SnapshotFile, _ v2: V2TreeCopy?, compactedAt: Int64?, to directory: NewDataDirectory,
-    _ disk: SystemDisk
-  ) throws {
-    do {
-      try file.restore(
-        to: directory.snap + "/db", consistentIndex: UInt64(members.count),
-        members: Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.json) }), compactedAt: compactedAt)
-      try writeLog(disk, directory, v2)
-      try directory.install()
-    } catch {
-      directory.discard()
-      throw error
     }
   }
 
@@ -158,7 +144,7 @@ struct Restore {
 
   // MARK: Log and raft snapshot
 
-  private func writeLog(_ disk: SystemDisk, _ directory: NewDataDirectory, _ v2: V2TreeCopy?) throws {
+  private func writeLog(_ directory: NewDataDirectory, _ v2: V2TreeCopy?) throws {
     guard let own = members.first(where: { $0.name == name }) else {
       broken("a restored member is not in its cluster")
     }

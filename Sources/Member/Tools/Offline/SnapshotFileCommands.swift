@@ -51,15 +51,12 @@ private func status(_ invocation: Invocation) throws(Failure) {
   let path = try invocation.expectArguments(1, "snapshot status requires exactly one argument")[0]
   let printer = try invocation.printer()
   if access(path, F_OK) != 0 { throw Failure(.error, "stat \(path): \(systemText(errno))") }
-  let status: SnapshotStatus
-  let v2: V2TreeCopy?
-  do throws(SnapshotError) {
+  let (status, v2): (SnapshotStatus, V2TreeCopy?) = try Failure.describing {
     let file = try SnapshotFile(path: path)
     // etcd 3.4 checks only the pages, which misses a changed byte in a value.
     if file.hasDigest { try file.checkDigest() }
-    status = try file.status()
-    v2 = try file.v2Tree()
-  } catch { throw Failure(.error, error.description) }
+    return (try file.status(), try file.v2Tree())
+  }
   try print(status, printer)
   if let v2 {
     // On standard error, because programs parse the output.

@@ -55,7 +55,7 @@ struct StoreMigration {
   }
 
   func run() throws(Failure) {
-    do {
+    try Failure.describing {
       let lock = try directory.lock(SystemDisk())
       defer { lock.close() }
       let store = try SnapshotFile(path: directory.snap + "/db")
@@ -70,7 +70,7 @@ struct StoreMigration {
       if !isForced { try check(log, at: index) }
       try saveRaftSnapshot(log, at: index)
       try OfflineStore.export(store, setting: rows(log, at: index), emptying: [.members, .membersRemoved])
-    } catch let failure as Failure { throw failure } catch { throw Failure(.error, "\(error)") }
+    }
   }
 
   /// A cluster of one member has nobody else to agree with.

@@ -41,10 +41,13 @@ struct V2Invocation {
   /// A client that uses the URLs advertised by the members, unless `--no-sync` is given.
   func client() throws(V2Failure) -> V2Client {
     let client = try unsyncedClient()
-    if global.bool("no-sync") { return logged(client) }
-    if isDebugging {
-      Output.errorLine("start to sync cluster using endpoints(\(client.endpoints.joined(separator: ",")))")
-    }
+    if !global.bool("no-sync") { try sync(client) }
+    debug("Cluster-Endpoints: \(client.endpoints.joined(separator: ", "))")
+    return client
+  }
+
+  private func sync(_ client: V2Client) throws(V2Failure) {
+    debug("start to sync cluster using endpoints(\(client.endpoints.joined(separator: ",")))")
     do throws(V2Fault) { try client.sync() } catch {
       if case .other(V2Fault.noEndpoints.description) = error {
         throw V2Failure(
@@ -55,18 +58,10 @@ struct V2Invocation {
       }
       if error.isConnection { throw .error(.badConnection, error) }
     }
-    if isDebugging {
-      Output.errorLine("got endpoints(\(client.endpoints.joined(separator: ","))) after sync")
-    }
-    return logged(client)
+    debug("got endpoints(\(client.endpoints.joined(separator: ","))) after sync")
   }
 
-  private func logged(_ client: V2Client) -> V2Client {
-    if isDebugging { Output.errorLine("Cluster-Endpoints: \(client.endpoints.joined(separator: ", "))") }
-    return client
-  }
-
-  private var isDebugging: Bool { global.bool("debug") }
+  private func debug(_ line: String) { if global.bool("debug") { Output.errorLine(line) } }
 
   /// A client that uses the endpoints as given.
   func unsyncedClient() throws(V2Failure) -> V2Client {
@@ -77,7 +72,7 @@ struct V2Invocation {
       loop: loop, resolver: Resolver(loop), tls: try tls(isNeeded: endpoints.contains { $0.scheme.isSecure }),
       dialTimeout: dialTimeout)
     let client = V2Client(dialer, endpoints, headerTimeout: global.duration("timeout"), totalTimeout: total)
-    client.isDebugging = isDebugging
+    client.isDebugging = global.bool("debug")
     client.credentials = try credentials()
     client.explain = advice
     return client

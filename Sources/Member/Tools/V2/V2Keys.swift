@@ -46,54 +46,41 @@ enum V2Keys {
   // MARK: Writing
 
   @Sendable static func set(_ run: V2Invocation) throws(V2Failure) {
-    let key = try run.key()
-    try write(run, key, conditions(run, "swap-with"), try run.valueOrInput(1))
+    try write(run, conditions(run, "swap-with"))
   }
 
   @Sendable static func make(_ run: V2Invocation) throws(V2Failure) {
-    let key = try run.key()
-    let value = try run.valueOrInput(1)
-    guard run.flags.bool("in-order") else {
-      return try write(run, key, [("prevExist", "false")], value, isOneShot: true)
-    }
-    let query = V2Client.Query(
-      method: "POST", path: path(key), body: body(value, ttl: run.flags.integer("ttl")), contentType: form)
-    try response(run, query).show(as: run.format)
+    if run.flags.bool("in-order") { return try write(run, [], method: "POST") }
+    try write(run, [("prevExist", "false")], isOneShot: true)
   }
 
   @Sendable static func update(_ run: V2Invocation) throws(V2Failure) {
-    let key = try run.key()
-    try write(run, key, [("prevExist", "true")], try run.valueOrInput(1))
-  }
-
-  private static func write(
-    _ run: V2Invocation, _ key: Argument, _ parameters: [(name: String, value: String)], _ value: Bytes,
-    isOneShot: Bool = false
-  ) throws(V2Failure) {
-    let query = V2Client.Query(
-      method: "PUT", path: path(key), parameters: parameters, body: body(value, ttl: run.flags.integer("ttl")),
-      contentType: form, isOneShot: isOneShot)
-    try response(run, query).show(as: run.format)
+    try write(run, [("prevExist", "true")])
   }
 
   @Sendable static func makeDirectory(_ run: V2Invocation) throws(V2Failure) {
-    try writeDirectory(run, [("prevExist", "false")], isOneShot: true)
+    try write(run, [("prevExist", "false")], isDirectory: true, isOneShot: true)
   }
 
-  @Sendable static func setDirectory(_ run: V2Invocation) throws(V2Failure) { try writeDirectory(run, []) }
+  @Sendable static func setDirectory(_ run: V2Invocation) throws(V2Failure) {
+    try write(run, [], isDirectory: true)
+  }
 
   @Sendable static func updateDirectory(_ run: V2Invocation) throws(V2Failure) {
-    try writeDirectory(run, [("prevExist", "true")])
+    try write(run, [("prevExist", "true")], isDirectory: true)
   }
 
-  private static func writeDirectory(
-    _ run: V2Invocation, _ parameters: [(name: String, value: String)], isOneShot: Bool = false
+  private static func write(
+    _ run: V2Invocation, _ parameters: [(name: String, value: String)], method: String = "PUT",
+    isDirectory: Bool = false, isOneShot: Bool = false
   ) throws(V2Failure) {
-    let query = V2Client.Query(
-      method: "PUT", path: path(try run.key()), parameters: [("dir", "true")] + parameters,
-      body: body(nil, ttl: run.flags.integer("ttl")), contentType: form, isOneShot: isOneShot)
+    var query = V2Client.Query(
+      method: method, path: path(try run.key()), parameters: parameters, contentType: form, isOneShot: isOneShot
+    )
+    if isDirectory { query.parameters.append(("dir", "true")) }
+    query.body = body(isDirectory ? nil : try run.valueOrInput(1), ttl: run.flags.integer("ttl"))
     let response = try response(run, query)
-    if run.format != "simple" { response.show(as: run.format) }
+    if !isDirectory || run.format != "simple" { response.show(as: run.format) }
   }
 
   /// What the flags `PREFIX-value` and `PREFIX-index` demand of the key.

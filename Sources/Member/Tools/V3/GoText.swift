@@ -24,18 +24,15 @@ enum GoText {
     return nil
   }
 
+  private static let escapes: [Unicode.Scalar: UInt8] = [
+    "a": 7, "b": 8, "t": 9, "n": 10, "v": 11, "f": 12, "r": 13, "\"": 0x22, "\\": 0x5C,
+  ]
+
   private static func readEscape(_ rest: inout Substring) -> Bytes? {
     guard let letter = rest.unicodeScalars.first else { return nil }
     rest = Substring(rest.unicodeScalars.dropFirst())
+    if let byte: UInt8 = escapes[letter] { return [byte] }
     switch letter {
-    case "a": return [7]
-    case "b": return [8]
-    case "f": return [12]
-    case "n": return [10]
-    case "r": return [13]
-    case "t": return [9]
-    case "v": return [11]
-    case "\\", "\"": return String(letter).bytes
     case "x": return digits(&rest, 2, 16).map { [UInt8($0)] }
     case "u", "U":
       return digits(&rest, letter == "u" ? 4 : 8, 16).flatMap { Unicode.Scalar($0) }.map { String($0).bytes }

@@ -14,10 +14,7 @@ enum Help {
       for (name, short) in runnable(below: command, "") { text += "\t\(name)\t\(short)\n" }
     }
     if !command.long.isEmpty {
-      text += "\nDESCRIPTION:\n"
-      for line in command.long.split(separator: "\n", omittingEmptySubsequences: false) {
-        text += "\t\(line)\n"
-      }
+      text += "\nDESCRIPTION:\n\t" + command.long.replacing("\n", with: "\n\t") + "\n"
     }
     text += "\nOPTIONS:\n" + lines(path.localFlags)
     if !isRoot { text += "\nGLOBAL OPTIONS:\n" + lines(path.inheritedFlags) }

@@ -3,23 +3,14 @@
 enum TabWriter {
   static func format(_ text: String) -> String {
     var out = ""
-    var block: [[Substring]] = []
-    var widths: [Int] = []
-    for line in text.split(separator: "\n", omittingEmptySubsequences: false).map({ line in
-      line.split(separator: "\t", omittingEmptySubsequences: false)
-    }) {
-      block.append(line)
-      // A line without tabs ends all columns, so the lines before it can be written.
-      if line.count == 1 {
-        layOut(block[...], &widths, &out)
-        block = []
-      }
+    let lines: [[Substring]] = text.split(separator: "\n", omittingEmptySubsequences: false).map {
+      $0.split(separator: "\t", omittingEmptySubsequences: false)
     }
-    layOut(block[...], &widths, &out)
+    layOut(lines[...], [], &out)
     return String(out.dropLast())
   }
 
-  private static func layOut(_ lines: ArraySlice<[Substring]>, _ widths: inout [Int], _ out: inout String) {
+  private static func layOut(_ lines: ArraySlice<[Substring]>, _ widths: [Int], _ out: inout String) {
     let column = widths.count
     var start = lines.startIndex
     var index = start
@@ -35,9 +26,7 @@ enum TabWriter {
         width = max(width, lines[index][column].unicodeScalars.count + 1)
         index += 1
       }
-      widths.append((width + 7) / 8 * 8)
-      layOut(lines[start..<index], &widths, &out)
-      widths.removeLast()
+      layOut(lines[start..<index], widths + [(width + 7) / 8 * 8], &out)
       start = index
     }
     write(lines[start...], widths, &out)

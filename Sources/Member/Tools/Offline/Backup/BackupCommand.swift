@@ -37,20 +37,18 @@ extension Command {
 
 extension Invocation {
   func backupTarget(_ place: String) throws(Failure) -> any BackupTarget {
-    do throws(BackupError) {
-      return try BackupLocation(
+    try Failure.describing(code: .badArguments) {
+      try BackupLocation(
         place, endpoint: flags.text("s3-endpoint"), region: flags.text("s3-region"),
         credentialsFile: flags.text("s3-credentials-file")
       ).open()
-    } catch { throw .badArguments(error.description) }
+    }
   }
 
   fileprivate func listedTarget(_ command: String) throws(Failure) -> (any BackupTarget, [BackupObject]) {
     let target = try backupTarget(
       expectArguments(1, "backup \(command) needs one directory or s3://BUCKET/PREFIX")[0])
-    do throws(BackupError) { return (target, try target.list("")) } catch {
-      throw Failure(.error, error.description)
-    }
+    return (target, try Failure.describing { try target.list("") })
   }
 }
 

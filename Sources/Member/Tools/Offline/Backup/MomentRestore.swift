@@ -45,11 +45,11 @@ struct MomentRestore {
     let restore = try Restore(path: image, invocation.flags, standardBump: Limits.Backup.skippedRevisions)
     try restore.refuseUsedDirectories()
     defer { try? disk.removeTree(scratch) }
-    do {
+    try Failure.describing {
       try disk.removeTree(scratch)
       try disk.makeDirectories(scratch)
       try makeSnapshot(image)
-    } catch { throw Failure(.error, "\(error)") }
+    }
     try restore.run()
   }
 

@@ -9,20 +9,19 @@ extension Command {
   static let downgrade: Command = Command(
     use: "downgrade <TARGET_VERSION>", short: "Downgrade related commands",
     commands: [
-      Command(
-        use: "validate <TARGET_VERSION>", short: "Validate downgrade capability before starting downgrade"
-      ) { invocation throws(Failure) in
-        try call(invocation, .validate, "validate", to: try target(invocation))
-      },
-      Command(use: "enable <TARGET_VERSION>", short: "Start a downgrade action to cluster") {
-        invocation throws(Failure) in
-        try call(invocation, .enable, "enable", to: try target(invocation))
-      },
-      Command(use: "cancel", short: "Cancel the ongoing downgrade action to cluster") {
-        invocation throws(Failure) in
-        try call(invocation, .cancel, "cancel")
-      },
+      step(.validate, "validate <TARGET_VERSION>", "Validate downgrade capability before starting downgrade"),
+      step(.enable, "enable <TARGET_VERSION>", "Start a downgrade action to cluster"),
+      step(.cancel, "cancel", "Cancel the ongoing downgrade action to cluster"),
     ], isOurs: true)
+}
+
+private func step(_ action: DowngradeRequest.DowngradeAction, _ use: String, _ short: String) -> Command {
+  Command(use: use, short: short) { invocation throws(Failure) in
+    let query = DowngradeRequest(action: action, version: action == .cancel ? "" : try target(invocation))
+    let printer = try invocation.printer()
+    let reply = try invocation.reply(EtcdRPC.downgrade, query)
+    try printer.show(reply, "Downgrade \(use.prefix { $0 != " " }) success, cluster version \(reply.version)")
+  }
 }
 
 private func target(_ invocation: Invocation) throws(Failure) -> String {
@@ -32,13 +31,4 @@ private func target(_ invocation: Invocation) throws(Failure) -> String {
   if invocation.arguments.count > 1 { throw .badArguments("too many arguments") }
   if target.isEmpty { throw .badArguments("target version not provided") }
   return target
-}
-
-private func call(
-  _ invocation: Invocation, _ action: DowngradeRequest.DowngradeAction, _ name: String, to version: String = ""
-) throws(Failure) {
-  let query = DowngradeRequest(action: action, version: version)
-  let printer = try invocation.printer()
-  let reply = try invocation.reply(EtcdRPC.downgrade, query)
-  try printer.show(reply, "Downgrade \(name) success, cluster version \(reply.version)")
 }

@@ -59,7 +59,7 @@ private final class Download {
   let path: String
   let part: String
   private(set) var size = 0
-  private var descriptor: Int32
+  private let descriptor: Int32
   private var problem: String?
   private let progress = Progress()
 
@@ -73,8 +73,7 @@ private final class Download {
   }
 
   func discard() {
-    if descriptor >= 0 { close(descriptor) }
-    descriptor = -1
+    close(descriptor)
     unlink(part)
   }
 

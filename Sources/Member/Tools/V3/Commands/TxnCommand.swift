@@ -88,28 +88,17 @@ enum TxnLines {
   private static func compare(
     _ line: String, _ target: String, _ key: Bytes, _ result: Compare.CompareResult, _ value: Bytes
   ) throws(Failure) -> Compare {
-    var compare = Compare(result: result, key: key)
-    switch target {
-    case "ver", "version":
-      compare.target = .version
-      compare.targetUnion = .version(try number(line, value))
-    case "c", "create":
-      compare.target = .create
-      compare.targetUnion = .createRevision(try number(line, value))
-    case "m", "mod":
-      compare.target = .mod
-      compare.targetUnion = .modRevision(try number(line, value))
-    case "val", "value":
-      compare.target = .value
-      compare.targetUnion = .value(value)
-    case "lease":
-      compare.target = .lease
+    let (kind, operand): (Compare.CompareTarget, Compare.TargetUnion) =
+      switch target {
+      case "ver", "version": (.version, .version(try number(line, value)))
+      case "c", "create": (.create, .createRevision(try number(line, value)))
+      case "m", "mod": (.mod, .modRevision(try number(line, value)))
+      case "val", "value": (.value, .value(value))
       // In hex, as in all commands. "0" means no lease.
-      compare.targetUnion = .lease(try number(line, value, base: 16))
-    default:
-      throw Failure(.invalidInput, "malformed comparison: \(line) (unknown target \(target))")
-    }
-    return compare
+      case "lease": (.lease, .lease(try number(line, value, base: 16)))
+      default: throw Failure(.invalidInput, "malformed comparison: \(line) (unknown target \(target))")
+      }
+    return Compare(result: result, target: kind, key: key, targetUnion: operand)
   }
 
   private static func number(_ line: String, _ value: Bytes, base: Int = 10) throws(Failure) -> Int64 {
@@ -126,13 +115,11 @@ enum TxnLines {
     guard case .run(let path, let flags, let arguments) = CommandLineParser.parse(words, root: root) else {
       throw Failure(.invalidInput, "invalid txn request: \(line)")
     }
-    var operation = RequestOp()
     switch path.command.name {
-    case "put": operation.request = .requestPut(try KeyQueries.put(arguments, flags))
-    case "get": operation.request = .requestRange(try KeyQueries.get(arguments, flags))
-    default: operation.request = .requestDeleteRange(try KeyQueries.delete(arguments, flags))
+    case "put": return RequestOp(request: .requestPut(try KeyQueries.put(arguments, flags)))
+    case "get": return RequestOp(request: .requestRange(try KeyQueries.get(arguments, flags)))
+    default: return RequestOp(request: .requestDeleteRange(try KeyQueries.delete(arguments, flags)))
     }
-    return operation
   }
 }
 

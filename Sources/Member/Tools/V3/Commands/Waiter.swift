@@ -16,8 +16,6 @@ struct Waiter {
   /// The revision that created the key. 0 before `enter`.
   private var revision: Int64 = 0
   private(set) var header = ResponseHeader()
-  /// No older key existed, so there is nothing to wait for.
-  private var isFirst = false
 
   init(_ invocation: Invocation, name: Bytes, _ session: Session) {
     self.invocation = invocation
@@ -30,8 +28,7 @@ struct Waiter {
   /// Joins the queue, and waits until this key is the oldest. Leaves the queue after a failure.
   mutating func acquire(_ value: Bytes, ifLost text: String) throws(Failure) {
     do throws(Failure) {
-      try enter(value)
-      if isFirst { return }
+      if try enter(value) { return }
       try wait()
       try verify(ifLost: text)
     } catch {
@@ -54,8 +51,8 @@ struct Waiter {
       key: prefix, rangeEnd: RangeEnd.ofPrefix(prefix), limit: 1, sortOrder: .ascend, sortTarget: .create)
   }
 
-  /// Creates the key and reads the oldest one. The session is new, so its key cannot exist yet.
-  private mutating func enter(_ value: Bytes) throws(Failure) {
+  /// Creates the key, and returns whether it is the oldest one. The session is new, so its key cannot exist yet.
+  private mutating func enter(_ value: Bytes) throws(Failure) -> Bool {
     let put = PutRequest(key: key, value: value, lease: session.lease)
     let query = TxnRequest(
       compare: [Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(0))],
@@ -68,7 +65,7 @@ struct Waiter {
     else { throw Failure(.error, "the key of a new lease is taken") }
     header = reply.header ?? ResponseHeader()
     revision = header.revision
-    isFirst = first.kvs.first.map { $0.createRevision == revision } ?? true
+    return first.kvs.first.map { $0.createRevision == revision } ?? true
   }
 
   /// Waits until no older key is left. Watches only the next older key, so that a deletion wakes one client and not

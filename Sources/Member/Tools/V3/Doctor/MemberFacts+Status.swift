@@ -21,13 +21,11 @@ extension MemberFacts {
     store.sizeBytes = status.dbSize
     store.inUseBytes = status.dbSizeInUse
     store.quotaBytes = status.quotaBytes
-    if let metrics { read(metrics, &store) }
+    if let metrics {
+      store.quotaBytes = store.quotaBytes ?? ClusterPlaces.metric(ClusterPlaces.quotaMetric, in: metrics)
+      residentBytes = ClusterPlaces.metric("process_resident_memory_bytes", in: metrics)
+    }
     self.store = store
-  }
-
-  private mutating func read(_ metrics: Bytes, _ store: inout StoreFacts) {
-    store.quotaBytes = store.quotaBytes ?? ClusterPlaces.metric(ClusterPlaces.quotaMetric, in: metrics)
-    residentBytes = ClusterPlaces.metric("process_resident_memory_bytes", in: metrics)
   }
 }
 

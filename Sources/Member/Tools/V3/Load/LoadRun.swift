@@ -26,7 +26,6 @@ final class LoadRun {
   /// Puts that wait for an idle client. At most one per client; then no more are created.
   private var queued = 0
   private var made = 0
-  private var underWay = 0
   private var began = Instant(nanoseconds: 0)
   private var nextDue = Instant(nanoseconds: 0)
   private var isMade = false
@@ -58,11 +57,10 @@ final class LoadRun {
   func run() -> LoadStats {
     began = loop.now
     nextDue = began
-    let timer = Timer(loop) { [unowned self] in make() }
-    self.timer = timer
+    timer = Timer(loop) { [unowned self] in make() }
     make()
-    while !isMade || queued > 0 || underWay > 0 { loop.turn(waits: true) }
-    self.timer = nil
+    while !isMade || queued > 0 || idle.count < clients.count { loop.turn(waits: true) }
+    timer = nil
     return LoadStats(seconds: latencies, errors: errors, total: (loop.now - began).seconds)
   }
 
@@ -101,7 +99,6 @@ final class LoadRun {
   private func start() {
     while queued > 0, let client = idle.popLast() {
       queued -= 1
-      underWay += 1
       put(client)
     }
   }
@@ -110,7 +107,6 @@ final class LoadRun {
     let sent = loop.now
     clients[client].call(EtcdRPC.put, PutRequest(key: prefix + nextKey(), value: value), deadline: nil) {
       [unowned self] result in
-      underWay -= 1
       idle.append(client)
       switch result {
       case .success: latencies.append((loop.now - sent).seconds)

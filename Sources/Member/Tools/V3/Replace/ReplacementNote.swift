@@ -17,9 +17,8 @@ struct ReplacementNote {
   }
 
   func read() -> MemberRecord? {
-    guard let path, let file = try? disk.open(path, .read) else { return nil }
-    defer { file.close() }
-    return (try? file.readAll()).flatMap { MemberRecord.readList($0) }?.first
+    guard let path, let bytes: Bytes = try? disk.contents(of: path) else { return nil }
+    return MemberRecord.readList(bytes)?.first
   }
 
   /// Returns false if the note cannot be kept.
@@ -27,12 +26,7 @@ struct ReplacementNote {
     guard let path else { return false }
     do throws(DiskError) {
       try disk.makeDirectories(parentPath(of: path))
-      let file = try disk.open(path, .create)
-      defer { file.close() }
-      let bytes = "[".bytes + member.json + "]\n".bytes
-      try file.truncate(to: 0)
-      try file.write(bytes, at: 0)
-      try file.sync()
+      try disk.write("[".bytes + member.json + "]\n".bytes, to: path)
       return true
     } catch { return false }
   }

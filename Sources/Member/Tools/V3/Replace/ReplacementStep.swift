@@ -24,9 +24,9 @@ enum ReplacementStep: Equatable {
     if let old {
       let step = next(after: old, peerURLs: peerURLs.isEmpty ? old.peerURLs : peerURLs, members)
       if old.name == wanted || old.id.rawValue == id(wanted) { return step }
-      if case .finished = step {
-      } else if case .remove = step {
-      } else {
+      switch step {
+      case .remove, .finished: break
+      case .add, .promote:
         throw Failure(
           .error,
           "the replacement of \(old.shownName) is not finished: run `etcdctl member replace \(old.shownName)` first"

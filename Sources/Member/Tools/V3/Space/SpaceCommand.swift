@@ -47,7 +47,7 @@ private func show(_ invocation: Invocation) throws(Failure) {
     report.keysProblem = "--no-keys"
   } else {
     do throws(Failure) {
-      report.keys = try SpaceSurvey(invocation).run(places)
+      report.keys = try SpaceSurvey(invocation: invocation).run(places)
     } catch { report.keysProblem = error.text }
   }
   try printer.show(json: report.json.serialized(), table: report.table) { Output.write(report.text) }
@@ -77,16 +77,8 @@ private func members(
 }
 
 /// Reads the keys and adds up their sizes.
-private final class SpaceSurvey {
-  private let invocation: Invocation
-  private let depth: Int
-  private let top: Int
-
-  init(_ invocation: Invocation) {
-    self.invocation = invocation
-    depth = Int(clamping: invocation.flags.integer("depth"))
-    top = max(0, Int(clamping: invocation.flags.integer("top")))
-  }
+private struct SpaceSurvey {
+  let invocation: Invocation
 
   func run(_ places: [ClusterPlaces.Place]) throws(Failure) -> SpaceReport.Keys {
     guard let pager = RangePager(RangeRequest(key: [0], rangeEnd: RangeEnd.open)) else {
@@ -94,7 +86,7 @@ private final class SpaceSurvey {
     }
     let reader = RangeReader(invocation, pager)
     let progress = Progress()
-    var sizes = PrefixSizes(depth: depth)
+    var sizes = PrefixSizes(depth: Int(clamping: invocation.flags.integer("depth")))
     var history = History()
     var pages = 0
     while sizes.total.keys < Limits.Etcdctl.spaceKeys {
@@ -131,7 +123,7 @@ private final class SpaceSurvey {
   private func summed(
     _ sizes: PrefixSizes, _ total: Int64, _ history: History, _ places: [ClusterPlaces.Place]
   ) -> SpaceReport.Keys {
-    let (prefixes, rest) = sizes.largest(top)
+    let (prefixes, rest) = sizes.largest(max(0, Int(clamping: invocation.flags.integer("top"))))
     let counted = sizes.total.keys
     var live = sizes.total.bytes(otherwise: sizes.average)
     if counted > 0, counted < total { live = Int64(Double(live) * Double(total) / Double(counted)) }

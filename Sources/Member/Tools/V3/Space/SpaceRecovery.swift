@@ -61,11 +61,10 @@ private final class SpaceRecovery {
     let client = try invocation.client(for: [endpoint])
     let result = try invocation.call(
       EtcdRPC.defragment, DefragmentRequest(), on: client, deadline: invocation.longDeadline)
-    guard case .success = result, case .success(let after) = try ClusterPlaces.status(invocation, endpoint)
-    else {
-      if case .failure(let failure) = result {
-        return fail("Failed to defragment etcd member[\(endpoint)] (\(failure))")
-      }
+    if case .failure(let failure) = result {
+      return fail("Failed to defragment etcd member[\(endpoint)] (\(failure))")
+    }
+    guard case .success(let after) = try ClusterPlaces.status(invocation, endpoint) else {
       return fail("etcd member[\(endpoint)] was defragmented and does not answer since")
     }
     done[place.member.id] = after
