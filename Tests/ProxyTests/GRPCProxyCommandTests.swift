@@ -28,6 +28,25 @@ import Wire
     #expect(run(loop) { refusal == ViaMark.refusal }, "\(refusal)")
   }
 
+  @Test func `a write is not sent again when its member refuses the stream after the head of its reply`() throws
+  {
+    let setup = GRPCProxies()
+    defer { withExtendedLifetime(setup) {} }
+    let member = try setup.members(1)[0]
+    let client = try setup.start(["--endpoints", "10.0.0.1:2379"])
+    member.holdsCalls = true
+    var result: Result<PutResponse, RPCFailure>?
+    client.call(EtcdRPC.put, PutRequest(key: "k".bytes), deadline: nil) { result = $0 }
+    try #require(run(setup.loop) { member.held.count == 1 })
+    member.holdsCalls = false
+    member.held[0].startGRPC()
+    member.flush()
+    member.held[0].reset(.refusedStream)
+    #expect(run(setup.loop) { result != nil })
+    #expect(member.requests == ["/etcdserverpb.KV/Put"])
+    #expect(throws: RPCFailure(RPCStatus(.connectionLost))) { try result?.get() }
+  }
+
   /// Replies of a proxy with these flags to `PUT` and `GET` of a v2 key, and to `GET /health`.
   private func replies(_ flags: [String]) throws -> [String] {
     let setup = GRPCProxies()

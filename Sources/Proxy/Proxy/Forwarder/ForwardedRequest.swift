@@ -272,6 +272,8 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
 
   final func callFailed(_ call: HTTP.Call, _ failure: CallFailure) {
     guard call === self.call else { return }
+    // A member that began its reply has seen the request, whatever it says now. Nobody may send a write again.
+    let failure: CallFailure = failure == .notProcessed && call.didReceiveHead ? .connectionLost : failure
     dropCall()
     // Over HTTP/2 the member itself reset this call. Over HTTP/1.1 its connection ended, which says less.
     let isReset: Bool = if case .reset = failure { isGRPC } else { false }
