@@ -86,6 +86,23 @@ import Wire
     #expect(count == 1 && failure.means(.noLeader))
   }
 
+  @Test func `a call that was repeated after a pause is freed at its end`() throws {
+    var count = 0
+    let server = try LocalServer(loop) { exchange, _, _ in
+      count += 1
+      count == 1
+        ? exchange.replyError(14, "etcdserver: no leader") : exchange.replyUnary(RangeResponse().encoded())
+    }
+    weak var freed: Client?
+    do {
+      let client = try client([server.endpoint])
+      freed = client
+      _ = try call(client, EtcdRPC.range, RangeRequest())?.get()
+    }
+    turn { freed == nil }
+    #expect(count == 2 && freed == nil)
+  }
+
   @Test func `a write that a learner refuses goes on to the next endpoint`() throws {
     let learner = try LocalServer(loop) { exchange, _, _ in
       exchange.replyError(14, "etcdserver: rpc not supported for learner")

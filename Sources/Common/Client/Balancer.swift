@@ -1,6 +1,7 @@
 import Base
 import Event
 import HTTP
+import TLS
 import Wire
 
 /// The connections to all endpoints of a cluster, one to each. Calls make the connections, and go to the ready ones in turn.
@@ -10,7 +11,8 @@ package final class Balancer: CallRouter {
   package private(set) var isClosed = false
 
   private let resolver: Resolver
-  private let tls: EndpointTLS
+  /// For all endpoints, or with `mixesSchemes` for those with `https`.
+  private var tls: TLSContext?
   private var channels: [Channel] = []
   /// Connections that received a GOAWAY and still have calls.
   private var retiring: [Channel] = []
@@ -24,15 +26,20 @@ package final class Balancer: CallRouter {
   private var waiting: [(call: RPC, since: Instant)] = []
   private var waitTimer: Timer?
 
+  /// Reads the files for TLS at once, so that errors show at the start.
   package init(_ loop: EventLoop, _ settings: ClientSettings) throws(ClientError) {
-    tls = try EndpointTLS(settings)
+    guard !settings.endpoints.isEmpty else { throw .noEndpoints }
+    let endpoints: [ClientEndpoint] = settings.endpoints.map { ClientEndpoint($0) }
+    if let deciding = endpoints.first(where: { !settings.mixesSchemes || $0.scheme == .https }) {
+      tls = try Client.context(settings, deciding)
+    }
     self.loop = loop
     self.settings = settings
     resolver = Resolver(loop)
     ring = EndpointRing(count: settings.endpoints.count)
     random = SeededRandom(seed: settings.seed)
     failures = EndpointFailures(loop, resolver, probes: settings.failsFast)
-    channels = settings.endpoints.enumerated().map { channel($0, to: $1) }
+    channels = endpoints.enumerated().map { channel($0, to: $1) }
   }
 
   deinit { close() }
@@ -102,12 +109,11 @@ package final class Balancer: CallRouter {
 
   // MARK: Connections
 
-  private func channel(_ index: Int, to text: String) -> Channel {
-    let endpoint = ClientEndpoint(text)
+  private func channel(_ index: Int, to endpoint: ClientEndpoint) -> Channel {
     let interval: TimeSpan =
       settings.keepaliveTime > .zero ? max(settings.keepaliveTime, Limits.Client.pingInterval) : .zero
     return Channel(
-      index, endpoint, loop, resolver, tls: tls.context(for: endpoint),
+      index, endpoint, loop, resolver, tls: settings.mixesSchemes && endpoint.scheme != .https ? nil : tls,
       keepalive: Keepalive(interval: interval, timeout: settings.keepaliveTimeout, onlyWithStreams: true),
       owner: self)
   }
@@ -116,7 +122,7 @@ package final class Balancer: CallRouter {
   private func retire(_ index: Int) {
     let former = channels[index]
     retiring.append(former)
-    channels[index] = channel(index, to: former.endpoint.text)
+    channels[index] = channel(index, to: former.endpoint)
     ring.disconnected(index)
   }
 

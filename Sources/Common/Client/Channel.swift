@@ -90,9 +90,7 @@ package final class Channel: CallConnection {
     isReady = false
     connectTimer = nil
     ticker = nil
-    let connection = connection
-    self.connection = nil
-    connection?.close()
+    connection.take()?.close()
   }
 
   private func end(_ reason: String, _ cause: EndpointFailure.Cause) {

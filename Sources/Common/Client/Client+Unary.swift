@@ -8,8 +8,7 @@ package struct Unary<Query: WireMessage, Reply: WireMessage>: Sendable {
   package let policy: RetryPolicy
 
   init(_ path: String, _ policy: RetryPolicy = .once) {
-    guard let method = Wire.Method.at("/" + path) else { broken("no method \(path)") }
-    self.method = method
+    method = EtcdRPC.method("/" + path)
     self.policy = policy
   }
 }
@@ -27,13 +26,7 @@ extension Client {
       return loop.post { done(.failure(RPCFailure(RPCStatus(.resourceExhausted, text)))) }
     }
     let options = RPCOptions(deadline: deadline, receiveBytes: receiveBytes)
-    let retrying = RetryingCall(self, unary.method, bytes, unary.policy, options) { result in
-      switch result {
-      case .failure(let failure): done(.failure(failure))
-      case .success(let reply): done(Client.decode(reply))
-      }
-    }
-    retrying.start()
+    RetryingCall(self, unary.method, bytes, unary.policy, options) { done($0.flatMap(Client.decode)) }.start()
   }
 
   /// Makes one attempt of a unary call. Calls `done` once, after this method has returned.
@@ -151,6 +144,10 @@ private final class RetryingCall {
   private func startLater() {
     let quorum = client.router.endpointCount / 2 + 1
     guard attempt % quorum == 0 else { return start() }
-    timer = Timer(client.loop, after: client.retryWait()) { self.start() }
+    timer = Timer(client.loop, after: client.retryWait()) { [self] in
+      // The timer holds this call, so the call must let go of the timer.
+      timer = nil
+      start()
+    }
   }
 }

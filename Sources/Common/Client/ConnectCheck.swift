@@ -58,9 +58,7 @@ package final class ConnectCheck: ChannelOwner {
   }
 
   private func end() {
-    let done = done
-    self.done = nil
     timer = nil
-    done?(failures.sorted { $0.key < $1.key }.map(\.value))
+    done.take()?(failures.sorted { $0.key < $1.key }.map(\.value))
   }
 }

@@ -83,9 +83,7 @@ final class SchemeProbe: ChannelOwner {
   func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) { end(channel.didMeetTLS) }
 
   private func end(_ responds: Bool) {
-    let channel = channel
-    self.channel = nil
-    channel?.close()
+    channel.take()?.close()
     done(responds)
   }
 }

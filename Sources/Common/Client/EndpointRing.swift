@@ -13,6 +13,8 @@ package struct EndpointRing: Sendable {
     var state = State.idle
     /// Failures since the last success.
     var failures = 0
+    /// Nil unless it waits for its next attempt.
+    var retryAt: Instant? { if case .waiting(let until) = state { until } else { nil } }
   }
 
   private var places: [Place]
@@ -23,12 +25,7 @@ package struct EndpointRing: Sendable {
 
   package var hasReady: Bool { places.contains { $0.state == .ready } }
   /// Every endpoint has failed and none is being tried.
-  package var hasFailed: Bool {
-    places.allSatisfy {
-      if case .waiting = $0.state { return true }
-      return false
-    }
-  }
+  package var hasFailed: Bool { places.allSatisfy { $0.retryAt != nil } }
 
   /// The ready endpoint for the next call.
   package mutating func next() -> Int? {
@@ -41,31 +38,17 @@ package struct EndpointRing: Sendable {
 
   /// The endpoints to connect now. Marks them as connecting.
   package mutating func takeDue(at now: Instant) -> [Int] {
-    var due: [Int] = []
-    for index in places.indices {
-      switch places[index].state {
-      case .idle: break
-      case .waiting(let until) where until <= now: break
-      default: continue
-      }
-      places[index].state = .connecting
-      due.append(index)
+    let due: [Int] = places.indices.filter { index in
+      places[index].retryAt.map { $0 <= now } ?? (places[index].state == .idle)
     }
+    for index in due { places[index].state = .connecting }
     return due
   }
 
   /// When `takeDue` will return endpoints again; nil if only an event can cause that.
-  package var nextDeadline: Instant? {
-    places.compactMap { place -> Instant? in
-      if case .waiting(let until) = place.state { return until }
-      return nil
-    }.min()
-  }
+  package var nextDeadline: Instant? { places.compactMap(\.retryAt).min() }
 
-  package mutating func connected(_ index: Int) {
-    places[index].state = .ready
-    places[index].failures = 0
-  }
+  package mutating func connected(_ index: Int) { places[index] = Place(state: .ready) }
 
   /// A ready connection ended: reconnect at once.
   package mutating func disconnected(_ index: Int) {

@@ -76,12 +76,13 @@ package enum EtcdRPC {
     Unary<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>(
       "etcdserverpb.Auth/RoleRevokePermission")
 
-  package static let snapshot = streamed("etcdserverpb.Maintenance/Snapshot")
-  package static let watch = streamed("etcdserverpb.Watch/Watch")
-  package static let leaseKeepAlive = streamed("etcdserverpb.Lease/LeaseKeepAlive")
+  package static let snapshot = method("/etcdserverpb.Maintenance/Snapshot")
+  package static let watch = method("/etcdserverpb.Watch/Watch")
+  package static let leaseKeepAlive = method("/etcdserverpb.Lease/LeaseKeepAlive")
 
-  private static func streamed(_ path: String) -> Wire.Method {
-    guard let method = Wire.Method.at("/" + path) else { broken("no method \(path)") }
+  /// The method at a path that our own code names.
+  package static func method(_ path: String) -> Wire.Method {
+    guard let method = Wire.Method.at(path) else { broken("no method \(path)") }
     return method
   }
 }

@@ -30,8 +30,7 @@ package final class LeaseKeeper {
 
   package func cancel() {
     isOver = true
-    stream?.cancel()
-    stream = nil
+    stream.take()?.cancel()
     renewalTimer = nil
     expiryTimer = nil
   }
@@ -71,10 +70,7 @@ package final class LeaseKeeper {
   }
 
   private func later(_ span: TimeSpan, _ work: @escaping (LeaseKeeper) -> Void) -> Timer {
-    let timer: Timer = Timer(client.loop, after: span) { [weak self] in
-      if let self { work(self) }
-    }
-    return timer
+    Timer(client.loop, after: span) { [weak self] in if let self { work(self) } }
   }
 
   private func finish() {

@@ -4,18 +4,17 @@ import HTTP
 import TLS
 
 /// Fetches one page of a member over HTTP/1.1. Pages have values that no RPC returns.
-package final class PageFetch {
+package final class PageFetch: ChannelOwner {
   private let resolver: Resolver
-  private let channel: Channel
+  private var channel: Channel?
   private let request: Request
-  private let timer: Timer
+  private var timer: Timer?
   private var body = Bytes()
   /// The validity of the server's certificate; nil without one, and until it is connected.
   package private(set) var certificate: CertificateValidity?
   /// Set to nil after the call.
   private var done: ((CallOutcome<Bytes>) -> Void)?
   private var call: Call?
-  private let owner = Owner()
 
   /// Calls `done` once, after `init` has returned. `token`: of a user; empty for none.
   package init(
@@ -35,34 +34,25 @@ package final class PageFetch {
     channel = Channel(
       0, endpoint, loop, resolver, tls: tls,
       keepalive: Keepalive(interval: .zero, timeout: timeout, onlyWithStreams: true), version: .http1,
-      owner: owner)
-    let owner = owner
-    timer = Timer(loop) { owner.fetch?.end(.noAnswer("i/o timeout")) }
-    owner.fetch = self
-    timer.once(after: timeout)
-    channel.connect()
+      owner: self)
+    timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }
+    channel?.connect()
   }
 
-  private func begin() {
+  package func channelReady(_ channel: Channel) {
     certificate = channel.certificate
     call = channel.open(request, self)
     if call == nil { end(.noAnswer("the connection ended")) }
   }
 
-  private func end(_ page: CallOutcome<Bytes>) {
-    let done = done
-    self.done = nil
-    call = nil
-    timer.cancel()
-    channel.close()
-    done?(page)
-  }
+  package func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) { end(.noAnswer(reason)) }
 
-  /// Needed because the channel requires an owner before `self` is initialised.
-  private final class Owner: ChannelOwner {
-    weak var fetch: PageFetch?
-    func channelReady(_ channel: Channel) { fetch?.begin() }
-    func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) { fetch?.end(.noAnswer(reason)) }
+  private func end(_ page: CallOutcome<Bytes>) {
+    let done: ((CallOutcome<Bytes>) -> Void)? = done.take()
+    call = nil
+    timer?.cancel()
+    channel?.close()
+    done?(page)
   }
 }
 

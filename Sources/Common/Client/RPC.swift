@@ -90,15 +90,13 @@ package final class RPC {
   }
 
   private func deadlinePassed() {
-    guard let call else { return foundNoConnection() }
-    self.call = nil
+    guard let call = call.take() else { return foundNoConnection() }
     call.cancel()
     end(RPCFailure(RPCStatus(.deadlineExceeded, "context deadline exceeded"), isPastDeadline: true))
   }
 
   func end(_ failure: RPCFailure?) {
-    let done = onEnd
-    onEnd = nil
+    let done: ((RPCFailure?) -> Void)? = onEnd.take()
     release()
     done?(failure)
   }
