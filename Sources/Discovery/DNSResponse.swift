@@ -10,13 +10,6 @@ package struct SRVRecord: Hashable, Sendable {
   package var port: UInt16
   /// Without a dot at the end.
   package var target: String
-
-  package init(priority: UInt16, weight: UInt16, port: UInt16, target: String) {
-    self.priority = priority
-    self.weight = weight
-    self.port = port
-    self.target = target
-  }
 }
 
 /// A name server's response to a query for service records. glibc parses it.

@@ -76,13 +76,10 @@ package struct DiscoveryProtocol {
       state = .own(createdIndex: node.createdIndex)
       return wait(ownKey, node.createdIndex, recursive: false)
     case (.registering, .error(105, _)): return fail(.duplicateID)
-    case (.own, .node):
-      isRegistered = true
-      return requestSize()
     case (.others(let size, let nodes, let next), .node(let node, let action, _)):
       return handleEvent(node, action, size: size, nodes, next: next)
     // Error 401: the service no longer holds events that old. Read the current registrations instead.
-    case (.own, .error(401, _)), (.others, .error(401, _)):
+    case (.own, .node), (.own, .error(401, _)), (.others, .error(401, _)):
       isRegistered = true
       return requestSize()
     case (.own, .empty), (.others, .empty):
@@ -105,15 +102,10 @@ package struct DiscoveryProtocol {
   private mutating func handleRegistrations(_ children: [RegistryNode], size: Int, index: UInt64) -> Step {
     let nodes = children.filter { $0.name != "_config" }.sorted { $0.createdIndex < $1.createdIndex }
     let isFull = nodes.count >= size && !nodes.prefix(size).contains { $0.name == ownName }
-    switch role {
-    case .member(_, let registration):
-      if isFull { return fail(.full) }
-      guard isRegistered else {
-        state = .registering
-        return put(registration)
-      }
-    case .observer:
-      if isFull { return finish(Array(nodes.prefix(size)), size: size) }
+    if isFull { return role == .observer ? finish(Array(nodes.prefix(size)), size: size) : fail(.full) }
+    if case .member(_, let registration) = role, !isRegistered {
+      state = .registering
+      return put(registration)
     }
     for node in nodes.prefix(size) { announce(node) }
     return waitOrFinish(Array(nodes.prefix(size)), size: size, next: index &+ 1)
@@ -234,7 +226,7 @@ package struct DiscoveryProtocol {
   private func get(_ path: String) -> Step {
     .ask(
       FetchRequest(
-        method: "GET", url: url.service + path + "?quorum=false&recursive=false&sorted=false", body: nil,
+        method: "GET", url: url.service + path + "?quorum=false&recursive=false&sorted=false",
         timeout: Limits.Discovery.requestTimeout))
   }
 
@@ -250,7 +242,6 @@ package struct DiscoveryProtocol {
     .ask(
       FetchRequest(
         method: "GET", url: "\(url.service)\(path)?recursive=\(recursive)&wait=true&waitIndex=\(index)",
-        body: nil,
         timeout: nil))
   }
 }

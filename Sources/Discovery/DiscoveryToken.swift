@@ -17,16 +17,14 @@ package enum DiscoveryToken {
   /// Creates the token at the first endpoint that accepts it. Returns the URL for `--discovery`. Blocks.
   ///
   /// - Parameter token: 32 random hex digits.
-  package static func make(
-    _ token: String, size: Int, endpoints: [String], cancellation: Cancellation = Cancellation()
-  ) throws(DiscoveryFailure) -> String {
+  package static func make(_ token: String, size: Int, endpoints: [String]) throws(DiscoveryFailure) -> String {
     let fetch = try CurlFetch(proxy: "")
     var reasons: [String] = []
     for endpoint in endpoints {
       let request = FetchRequest(
         method: "PUT", url: "\(endpoint)/v2/keys\(sizeKey(token))?prevExist=false", body: "value=\(size)",
         timeout: Limits.Discovery.requestTimeout)
-      switch fetch.send(request, cancellation) {
+      switch fetch.send(request, Cancellation()) {
       case .cancelled: throw .cancelled
       case .unreachable(let reason): reasons.append(reason)
       case .answered(let status, let index, let body):

@@ -15,20 +15,12 @@ package struct SRVEndpoints: Hashable, Sendable {
     package var host: String
     package var port: UInt16
     /// Lowest first. Use endpoints of a higher number only if none of a lower number works.
-    package var priority: UInt16
+    package var priority: UInt16 = 0
     /// Share of the clients among endpoints of the same priority. If all are 0, the shares are equal.
-    package var weight: UInt16
+    package var weight: UInt16 = 0
     /// `https://host:port`.
     package var url: String { "\(isSecure ? "https" : "http")://\(host):\(port)" }
     package var authority: String { "\(host):\(port)" }
-
-    package init(isSecure: Bool, host: String, port: UInt16, priority: UInt16 = 0, weight: UInt16 = 0) {
-      self.isSecure = isSecure
-      self.host = host
-      self.port = port
-      self.priority = priority
-      self.weight = weight
-    }
   }
 
   /// TLS endpoints first, then by priority.
@@ -37,13 +29,9 @@ package struct SRVEndpoints: Hashable, Sendable {
   package var timeToLive: TimeSpan
   /// Why the lookup of one of the two services failed. Its endpoints are missing here. Nil: both succeeded.
   package var partialFailure: String?
+}
 
-  package init(endpoints: [Endpoint], timeToLive: TimeSpan, partialFailure: String? = nil) {
-    self.endpoints = endpoints
-    self.timeToLive = timeToLive
-    self.partialFailure = partialFailure
-  }
-
+extension SRVEndpoints {
   /// Queries the name servers for both services, with and without TLS. Blocks its thread.
   /// As etcd 3.4: pkg/srv/srv.go, GetClient.
   package static func lookUp(

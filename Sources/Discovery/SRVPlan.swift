@@ -78,11 +78,10 @@ struct SRVPlan {
       switch failure {
       case .temporary: throw .temporary("error querying DNS SRV records for \(text)")
       case .malformed: throw .invalid("error querying DNS SRV records for \(text)")
-      case .noSuchHost, .noRecords: texts.append(text)
-      case .refused:
-        texts.append(text)
-        isRefused = true
+      case .noSuchHost, .noRecords: break
+      case .refused: isRefused = true
       }
+      texts.append(text)
     }
     if texts.count == responses.count {
       let text = "error querying DNS SRV records for \(texts.joined(separator: " and for "))"

@@ -34,9 +34,7 @@ package final class SRVWatcher: Sendable {
   ) {
     self.init(
       look: {
-        do throws(SRVFailure) {
-          return .success(try SRVEndpoints.lookUp(service, domain: domain, serviceName: serviceName))
-        } catch { return .failure(error) }
+        Result { () throws(SRVFailure) in try .lookUp(service, domain: domain, serviceName: serviceName) }
       }, report)
   }
 

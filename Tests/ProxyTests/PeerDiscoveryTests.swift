@@ -1,7 +1,7 @@
 import Base
-import Discovery
 import Testing
 
+@testable import Discovery
 @testable import Upstream
 
 @Suite struct PeerDiscoveryTests {
