@@ -166,7 +166,7 @@ let package = Package(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "Upstream", "TCPGateway", "Proxy",
+        "TCPGateway", "Proxy",
       ]),
     module(
       "CLI", "Member/Tools/CLI",

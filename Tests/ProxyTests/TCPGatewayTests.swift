@@ -65,7 +65,8 @@ import Transport
     let clients = (0..<4).map { RawClient(loop, to: address, "hello \($0)") }
     #expect(run(loop) { clients.indices.allSatisfy { clients[$0].text == "hello \($0)" } })
     #expect(gateway.connectionCount == 4 && gateway.bytesUpstream == 28)
-    #expect(gateway.endpoints.all.map(\.isActive) == [false, true])
+    #expect(
+      gateway.endpoints.choice.endpoints.map { gateway.endpoints.choice.isActive($0.name) } == [false, true])
     for client in clients { client.finishSending() }
     #expect(run(loop) { clients.allSatisfy(\.didEnd) && gateway.connectionCount == 0 })
   }
@@ -96,6 +97,6 @@ import Transport
     gateway.endpoints.replace([.init(host: "127.0.0.1", port: address.port)])
     let client = RawClient(loop, to: address, "hello")
     #expect(run(loop) { client.didEnd })
-    #expect(gateway.counts.refused == 1 && gateway.counts.accepted == 1 && !gateway.endpoints.hasActive)
+    #expect(gateway.counts.refused == 1 && gateway.counts.accepted == 1 && !gateway.endpoints.choice.hasActive)
   }
 }

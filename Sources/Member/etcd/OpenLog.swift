@@ -3,10 +3,8 @@ import Config
 import Telemetry
 
 /// Opens the log and writes the notes from before it existed.
-func openLog(_ settings: Settings, notes: [ConfigNote]) -> Result<Log, LogSinkFailure> {
-  do throws(LogSinkFailure) {
-    let sink = try DescriptorLogSink(settings)
-    sink.write(notes)
-    return .success(Log(sink, package: "etcdmain"))
-  } catch { return .failure(error) }
+func openLog(_ settings: Settings, notes: [ConfigNote]) throws(LogSinkFailure) -> Log {
+  let sink = try DescriptorLogSink(settings)
+  sink.write(notes)
+  return Log(sink, package: "etcdmain")
 }

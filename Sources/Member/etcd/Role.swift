@@ -4,7 +4,6 @@ import Proxy
 import Server
 import Storage
 import Telemetry
-import Upstream
 
 /// Runs a member or a proxy. The data directory decides; if it is empty, the flags do.
 /// As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.
@@ -29,9 +28,7 @@ func run(_ settings: Settings, _ log: Log, seed: UInt64) -> ProgramEnd {
     }
   }
 
-  func proxy() -> ProgramEnd {
-    runProxy(settings, log: log, seed: seed) { try discoverPeers(settings, seed: seed, log) }
-  }
+  func proxy() -> ProgramEnd { runProxy(settings, log: log, seed: seed) }
 }
 
 private func announceUse(_ use: DataDirectory.Use, _ settings: Settings, _ log: Log) {

@@ -45,7 +45,7 @@ func end(_ end: ProgramEnd) -> Never {
 
 /// The log of the gateway or the gRPC proxy.
 func proxyLog(_ name: String, debug: Bool) -> Log {
-  guard case .success(let log) = openLog(.forProxyLog(debug: debug), notes: []) else { end(.code(1)) }
+  guard let log = try? openLog(.forProxyLog(debug: debug), notes: []) else { end(.code(1)) }
   return log.named(name)
 }
 
@@ -82,10 +82,10 @@ case .token(let settings):
     exit(1)
   }
 case .run(let settings, let notes):
-  switch openLog(settings, notes: notes) {
-  case .failure(let problem):
-    complain(problem.text)
+  do throws(LogSinkFailure) {
+    end(run(settings, try openLog(settings, notes: notes), seed: randomNumbers.next()))
+  } catch {
+    complain(error.text)
     exit(1)
-  case .success(let log): end(run(settings, log, seed: randomNumbers.next()))
   }
 }

@@ -29,7 +29,7 @@ package struct V2ReplyHead: Equatable, Sendable {
   }
 }
 
-package enum V2MirrorFailure: Equatable, Sendable {
+package enum V2MirrorFailure: Error, Equatable {
   case unreachable
   /// Members do not serve the v2 API, have its authentication enabled, or the tree is too large.
   case refused

@@ -11,14 +11,15 @@ final class GatewayEndpoints {
   private unowned let loop: EventLoop
   private let log: Log
   private let resolver: Resolver
-  private var choice: EndpointChoice
+  private(set) var choice: EndpointChoice
   private let retryDelay: TimeSpan
   private let prefersNearest: Bool
   private var retryTimer: Timer?
   /// Runs while every endpoint is inactive.
   private var outageTimer: Timer?
   private var probes: [String: Connector] = [:]
-  private var failures: [String: UInt64] = [:]
+  /// Failed attempts to connect, by the endpoint's name.
+  private(set) var failures: [String: UInt64] = [:]
   /// The gateway listens here, so no endpoint may lead here.
   var ownAddresses: [SocketAddress] = []
 
@@ -39,18 +40,6 @@ final class GatewayEndpoints {
     }
     if prefersNearest { probe(choice.endpoints) }
   }
-
-  struct Status {
-    let name: String
-    let isActive: Bool
-    let failureCount: UInt64
-  }
-  var all: [Status] {
-    choice.endpoints.map {
-      Status(name: $0.name, isActive: choice.isActive($0.name), failureCount: failures[$0.name] ?? 0)
-    }
-  }
-  var hasActive: Bool { choice.hasActive }
 
   func pick(without tried: [Endpoint]) -> Endpoint? { choice.pick(without: tried) }
 

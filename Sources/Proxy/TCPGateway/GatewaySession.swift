@@ -84,8 +84,7 @@ final class GatewaySession: Listed {
   func close() {
     guard !isClosed else { return }
     isClosed = true
-    connector?.cancel()
-    connector = nil
+    connector.take()?.cancel()
     switch pair {
     case .here(let pair): pair.close()
     case .at(let thread, let number): thread.close(number)

@@ -76,7 +76,7 @@ private final class GatewayProgram: ProxyProgram {
     do { url = try EndpointURL(parsing: "http://" + address) } catch {
       throw ProxyFailure("failed to validate metrics address \(goQuoted(address)): it must be host:port")
     }
-    let pages = StatusPages(metrics, health: { $0(gateway.endpoints.hasActive) })
+    let pages = StatusPages(metrics, health: { $0(gateway.endpoints.choice.hasActive) })
     try server.http.listen(url, context: server.makeContext(pages), tls: nil, isReserved: true)
     loop.onTurnEnd = { server.http.flush() }
     server.start()
@@ -149,16 +149,14 @@ extension TCPGateway {
     text.begin("etcd_gateway_bytes_total", .counter, "Bytes copied, by direction.")
     text.sample("direction=\"to_member\"", UInt64(bytesUpstream))
     text.sample("direction=\"to_client\"", UInt64(bytesDownstream))
-    let endpoints = endpoints.all
+    let names: [String] = endpoints.choice.endpoints.map(\.name)
     text.begin(
       "etcd_gateway_endpoint_active", .gauge, "Whether an endpoint gets connections. 1 is yes, 0 is no.")
-    for endpoint in endpoints {
-      text.sample("endpoint=\(MetricsText.quoted(endpoint.name))", endpoint.isActive ? 1 : UInt64(0))
+    for name in names {
+      text.sample("endpoint=\(MetricsText.quoted(name))", endpoints.choice.isActive(name) ? 1 : UInt64(0))
     }
     text.begin(
       "etcd_gateway_dial_failures_total", .counter, "Failed attempts to connect to an endpoint.")
-    for endpoint in endpoints {
-      text.sample("endpoint=\(MetricsText.quoted(endpoint.name))", endpoint.failureCount)
-    }
+    for name in names { text.sample("endpoint=\(MetricsText.quoted(name))", endpoints.failures[name] ?? 0) }
   }
 }

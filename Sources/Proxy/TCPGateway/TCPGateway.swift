@@ -26,7 +26,7 @@ final class TCPGateway: ProxyProgram {
   private var threads: [GatewayThread] = []
   private unowned let loop: EventLoop
   private let log: Log
-  private var listeners: [Listener] = []
+  private var listener: Listener?
   private let budget: ConnectionBudget
   /// Each connection to a member begins with a header of the PROXY protocol.
   let sendsProxyProtocol: Bool
@@ -59,13 +59,13 @@ final class TCPGateway: ProxyProgram {
     let listener = try Listener(loop, address, budget: budget)
     listener.onAccept = { [unowned self] in accept($0) }
     listener.onError = { [log] in log(.warning, "\($0)") }
-    listeners.append(listener)
+    self.listener = listener
     endpoints.ownAddresses.append(listener.address)
   }
 
   func start() {
-    for listener in listeners { listener.start() }
-    let names = endpoints.all.map(\.name)
+    listener?.start()
+    let names = endpoints.choice.endpoints.map(\.name)
     log(.info, "ready to proxy client requests", LogField("endpoints", .texts(names)))
   }
 
@@ -83,8 +83,7 @@ final class TCPGateway: ProxyProgram {
   }
 
   func drain(_ done: @escaping () -> Void) {
-    for listener in listeners { listener.close() }
-    listeners = []
+    listener.take()?.close()
     endpoints.stop()
     guard !sessions.isEmpty else { return done() }
     let timer: Timer = Timer(loop, after: Limits.HTTPProxy.drainTime) { [weak self] in self?.closeAll() }

@@ -12,12 +12,8 @@ package struct ClusterFile: Sendable {
 
   package init(dataDirectory: String) { directory = dataDirectory + "/proxy" }
 
-  package struct Failure: Error, Equatable, CustomStringConvertible {
-    package let description: String
-  }
-
   /// Creates the directory and checks that it can be written.
-  package func prepare() throws(Failure) {
+  package func prepare() throws(ProxyFailure) {
     var made = directory.hasPrefix("/") ? "/" : ""
     for part in directory.split(separator: "/") {
       made += part
@@ -30,7 +26,7 @@ package struct ClusterFile: Sendable {
   }
 
   /// The kept peer URLs; nil without a file.
-  package func read() throws(Failure) -> [EndpointURL]? {
+  package func read() throws(ProxyFailure) -> [EndpointURL]? {
     let descriptor = cshim_open(path, O_RDONLY | O_CLOEXEC, 0)
     if descriptor < 0, errno == ENOENT { return nil }
     guard descriptor >= 0 else { throw failure("open", path) }
@@ -44,30 +40,27 @@ package struct ClusterFile: Sendable {
       if count == 0 { break }
       bytes += chunk[..<count]
       if bytes.count > Limits.HTTPProxy.clusterFileBytes {
-        throw Failure(
-          description: "\(path) is longer than \(Limits.HTTPProxy.clusterFileBytes) bytes: \(advice)")
+        throw ProxyFailure("\(path) is longer than \(Limits.HTTPProxy.clusterFileBytes) bytes: \(advice)")
       }
     }
-    return try Self.parse(bytes, path, advice)
+    return try parse(bytes)
   }
 
   private var advice: String { "remove it to find the cluster by --initial-cluster or discovery again" }
 
-  private static func parse(_ bytes: Bytes, _ path: String, _ advice: String) throws(Failure) -> [EndpointURL] {
+  private func parse(_ bytes: Bytes) throws(ProxyFailure) -> [EndpointURL] {
     let json: JSONValue
     do throws(JSONError) { json = try JSONValue(parsing: bytes) } catch {
-      throw Failure(description: "\(path) is damaged (\(error)): \(advice)")
+      throw ProxyFailure("\(path) is damaged (\(error)): \(advice)")
     }
     guard let texts = json["PeerURLs"]?.strings, !texts.isEmpty else {
-      throw Failure(description: "\(path) names no peer URLs: \(advice)")
+      throw ProxyFailure("\(path) names no peer URLs: \(advice)")
     }
-    var urls: [EndpointURL] = []
-    for text in texts {
-      do throws(EndpointURL.Failure) { urls.append(try EndpointURL(parsing: text)) } catch {
-        throw Failure(description: "\(path) is damaged (\(error.text)): \(advice)")
-      }
+    do throws(EndpointURL.Failure) {
+      return try texts.map { text throws(EndpointURL.Failure) in try EndpointURL(parsing: text) }
+    } catch {
+      throw ProxyFailure("\(path) is damaged (\(error.text)): \(advice)")
     }
-    return urls
   }
 
   static func content(_ urls: [EndpointURL]) -> Bytes {
@@ -75,13 +68,13 @@ package struct ClusterFile: Sendable {
   }
 
   /// Blocks until the file is on the disk, so it must not be called on the event loop.
-  package func write(_ urls: [EndpointURL]) throws(Failure) {
+  package func write(_ urls: [EndpointURL]) throws(ProxyFailure) {
     let beside = path + ".bak"
     try write(Self.content(urls), to: beside)
     guard rename(beside, path) == 0 else { throw failure("rename", path) }
   }
 
-  private func write(_ content: Bytes, to file: String) throws(Failure) {
+  private func write(_ content: Bytes, to file: String) throws(ProxyFailure) {
     let descriptor = cshim_open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw failure("open", file) }
     defer { close(descriptor) }
@@ -90,7 +83,7 @@ package struct ClusterFile: Sendable {
     }
   }
 
-  private func failure(_ action: String, _ path: String) -> Failure {
-    Failure(description: "\(action) \(path): \(systemText(errno))")
+  private func failure(_ action: String, _ path: String) -> ProxyFailure {
+    ProxyFailure("\(action) \(path): \(systemText(errno))")
   }
 }

@@ -13,16 +13,11 @@ package struct Director {
     package var preference = EndpointPreference()
     /// The proxy stays connected to all endpoints, and probes them often, with gRPC calls.
     package var staysConnected: Bool = false
-    package init(failureWait: TimeSpan, refreshInterval: TimeSpan) {
-      self.failureWait = failureWait
-      self.refreshInterval = refreshInterval
-    }
   }
 
   /// Identifies an endpoint while it is in the cluster. One that comes back gets a new ID.
   package struct ID: Hashable, Sendable {
     package let rawValue: Int
-    package init(rawValue: Int) { self.rawValue = rawValue }
   }
 
   /// To be carried out in order.
@@ -92,6 +87,8 @@ package struct Director {
     var isConnected: Bool?
     /// The last probe that passed a connection, and since when probes find the same.
     var health: (found: Health, since: Instant)?
+
+    var isFailed: Bool { if case .failed = state { true } else { false } }
   }
 
   private let rules: Rules
@@ -243,7 +240,7 @@ package struct Director {
   }
 
   /// The endpoint failed, or has left the cluster. It is used only when no other is left.
-  package func isFailed(_ id: ID) -> Bool { index(of: id).map { isFailed(endpoints[$0]) } ?? true }
+  package func isFailed(_ id: ID) -> Bool { index(of: id).map { endpoints[$0].isFailed } ?? true }
 
   package func endpoint(at url: EndpointURL) -> ID? { endpoints.first { $0.url == url }?.id }
 
@@ -258,7 +255,7 @@ package struct Director {
   package mutating func failed(_ id: ID, _ reason: String, at now: Instant) -> [Effect] {
     guard let index = index(of: id) else { return [] }
     fetchSoon(at: now)
-    guard !isFailed(endpoints[index]) else { return [] }
+    guard !endpoints[index].isFailed else { return [] }
     let pause = min(Limits.HTTPProxy.firstRetryInterval, rules.failureWait)
     endpoints[index].state = .failed(pause: pause)
     if endpoints[index].nextProbe != nil { endpoints[index].nextProbe = now + pause }
@@ -281,7 +278,7 @@ package struct Director {
 
   /// An endpoint that had failed replied to a request.
   package mutating func recovered(_ id: ID, at now: Instant) -> [Effect] {
-    guard let index = index(of: id), isFailed(endpoints[index]) else { return [] }
+    guard let index = index(of: id), endpoints[index].isFailed else { return [] }
     endpoints[index].state = .ready
     if endpoints[index].nextProbe != nil { endpoints[index].nextProbe = now }
     return [.log(.info, "marked endpoint \(endpoints[index].url.text) available, it answers again")]
@@ -383,14 +380,9 @@ package struct Director {
   // MARK: Figures
 
   /// The endpoints that requests may go to now.
-  package var available: [EndpointURL] { endpoints.filter { !isFailed($0) }.map(\.url) }
+  package var available: [EndpointURL] { endpoints.filter { !$0.isFailed }.map(\.url) }
   package var healthyCount: Int { endpoints.count { $0.state == .ready } }
   package var openRequests: Int { endpoints.reduce(0) { $0 + $1.facts.openRequests } }
-
-  private func isFailed(_ endpoint: Endpoint) -> Bool {
-    if case .failed = endpoint.state { return true }
-    return false
-  }
 
   private func index(of id: ID) -> Int? { endpoints.firstIndex { $0.id == id } }
 

@@ -19,20 +19,16 @@ package struct MemberList: Equatable, Sendable {
   /// The members' names by their client URLs.
   package var names: [EndpointURL: String] = [:]
 
-  package struct Failure: Error, Equatable, CustomStringConvertible {
-    package let description: String
-  }
-
   /// - Parameter clusterHeader: the value of `X-Etcd-Cluster-ID`.
-  package init(body: Bytes, clusterHeader: String?) throws(Failure) {
+  package init(body: Bytes, clusterHeader: String?) throws(ProxyFailure) {
     let json: JSONValue
     do throws(JSONError) { json = try JSONValue(parsing: body) } catch {
-      throw Failure(description: "the answer is no list of members: \(error)")
+      throw ProxyFailure("the answer is no list of members: \(error)")
     }
-    guard let members = json.array else { throw Failure(description: "the answer is no list of members") }
-    guard !members.isEmpty else { throw Failure(description: "the list of members is empty") }
+    guard let members = json.array else { throw ProxyFailure("the answer is no list of members") }
+    guard !members.isEmpty else { throw ProxyFailure("the list of members is empty") }
     guard let clusterHeader, let id = UInt64(clusterHeader, radix: 16) else {
-      throw Failure(description: "the answer has no X-Etcd-Cluster-ID that can be read")
+      throw ProxyFailure("the answer has no X-Etcd-Cluster-ID that can be read")
     }
     clusterID = id
     clientURLs = Self.urls(members, "clientURLs")
@@ -52,13 +48,7 @@ package struct MemberList: Equatable, Sendable {
 
   /// Leaves out URLs that cannot be read: one odd member must not hide the others.
   private static func urls(_ members: [JSONValue], _ name: String) -> [EndpointURL] {
-    var urls: Set<EndpointURL> = []
-    for member in members {
-      for text in member[name]?.strings ?? [] {
-        if let url = try? EndpointURL(parsing: text) { urls.insert(url) }
-      }
-    }
-    return urls.sorted()
+    Set(members.flatMap { $0[name]?.strings ?? [] }.compactMap { try? EndpointURL(parsing: $0) }).sorted()
   }
 }
 

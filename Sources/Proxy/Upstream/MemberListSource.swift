@@ -27,7 +27,7 @@ final class MemberListSource {
     writer = ClusterFileWriter(ClusterFile(dataDirectory: settings.dataDirectory), log)
   }
 
-  typealias Done = (Result<MemberList, MemberList.Failure>) -> Void
+  typealias Done = (Result<MemberList, ProxyFailure>) -> Void
 
   /// Fetches the list from the first peer that has one. Calls `done` once, never from here.
   /// As etcd 3.4: etcdserver/cluster_util.go, GetClusterFromRemotePeers.
@@ -54,7 +54,7 @@ final class MemberListSource {
       do {
         let reply: PeerFetch.Reply = try result.get()
         guard reply.status == 200 else {
-          throw MemberList.Failure(description: "GET /members was answered with status \(reply.status)")
+          throw ProxyFailure("GET /members was answered with status \(reply.status)")
         }
         done(.success(try MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"])))
       } catch { self?.ask(peers.dropFirst(), dialer, reasons: reasons + ["\(peer.text): \(error)"], done) }
@@ -62,7 +62,7 @@ final class MemberListSource {
   }
 
   private func fail(_ reason: String, _ done: @escaping Done) {
-    loop.post { done(.failure(MemberList.Failure(description: reason))) }
+    loop.post { done(.failure(ProxyFailure(reason))) }
   }
 
   /// The members' endpoints, without the proxy's own.
@@ -103,7 +103,7 @@ final class ClusterFileWriter {
     thread = Thread(name: "cluster-file") { [pending, file, log] in
       while let waiting = pending.waitForAll() {
         guard let newest = waiting.last else { continue }
-        do throws(ClusterFile.Failure) { try file.write(newest) } catch {
+        do throws(ProxyFailure) { try file.write(newest) } catch {
           log(.warning, "proxy: could not keep the peer URLs for the next start: \(error)")
         }
       }
@@ -113,7 +113,6 @@ final class ClusterFileWriter {
   /// Waits until the last URLs are written.
   func close() {
     pending.close()
-    thread?.join()
-    thread = nil
+    thread.take()?.join()
   }
 }

@@ -46,11 +46,9 @@ package final class UpstreamMembers {
   ) {
     self.log = log
     proxyLog = logsAsHTTPProxy ? log.named("proxy/httpproxy") : .silent
-    var rules = Director.Rules(
+    let rules: Director.Rules = Director.Rules(
       failureWait: min(standing?.failureWait ?? settings.proxyFailureWait, settings.proxyFailureWait),
-      refreshInterval: settings.proxyRefreshInterval)
-    rules.preference = preference
-    rules.staysConnected = standing != nil
+      refreshInterval: settings.proxyRefreshInterval, preference: preference, staysConnected: standing != nil)
     director = Director(
       rules, peers: peers?.urls ?? [], saved: peers?.isFromFile == true ? peers?.urls : nil)
     dialer = UpstreamDialer(loop, settings, tls: tls, via: via, standing: standing, http1Limit: connectionLimit)

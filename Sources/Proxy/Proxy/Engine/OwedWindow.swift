@@ -9,8 +9,7 @@ struct OwedWindow {
 
   /// The bytes to give back now. Nothing is owed afterwards.
   mutating func settle() -> Int {
-    let count = byteCount
-    byteCount = 0
-    return count
+    defer { byteCount = 0 }
+    return byteCount
   }
 }

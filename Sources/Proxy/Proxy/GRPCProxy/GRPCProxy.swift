@@ -25,7 +25,7 @@ final class GRPCProxy {
   private(set) lazy var watches = SharedWatches(self)
   /// Nil without `--mirror`.
   let mirror: MirrorHost?
-  private lazy var invalidator = CacheInvalidator(self)
+  private(set) lazy var invalidator = CacheInvalidator(self)
   private(set) lazy var authentication = AuthenticationMonitor(self)
   /// One for streams that require a leader, one for the others.
   private lazy var keepAliveHubs = [
@@ -132,9 +132,6 @@ final class GRPCProxy {
 
   // MARK: Cache
 
-  /// No reply to a serializable read of this range was kept.
-  func missed(_ range: KeyRange) { invalidator.missed(range) }
-
   /// The lowest revision that a serializable read may return; 0 where any may.
   var orderingFloor: Int64 { features.ordersReads ? newest : 0 }
 
@@ -146,7 +143,7 @@ final class GRPCProxy {
   // MARK: Rights
 
   /// Anonymous clients get replies or events that no member has judged.
-  var sharesAnything: Bool { cache.rangeCount > 0 || watches.watcherCount > 0 }
+  var sharesAnything: Bool { cache.rangeCount > 0 || watches.table.watcherCount > 0 }
 
   /// Users, roles or authentication itself may have been changed through this proxy.
   func rightsChanged() {
@@ -188,8 +185,7 @@ extension Client {
     _ path: String, _ message: some WireMessage, metadata: HeaderList = HeaderList(), timeout: TimeSpan,
     _ done: @escaping (Result<Bytes, RPCStatus>) -> Void
   ) {
-    guard let method = Wire.Method.at(path) else { broken("no method \(path)") }
-    attempt(method, message.encoded(), RPCOptions(deadline: now + timeout, metadata: metadata)) {
+    attempt(EtcdRPC.method(path), message.encoded(), RPCOptions(deadline: now + timeout, metadata: metadata)) {
       done($0.mapError(\.status))
     }
   }

@@ -12,7 +12,6 @@ final class GRPCProxyDispatcher: ProxyPart {
   /// Nil where the proxy forwards no pages.
   private let forwarder: Forwarder?
   private let access: AccessControl
-  private let log: Log
   private var routes: [Key: Wire.Method] = [:]
   /// Calls by `Wire.Method.id`.
   private var counts = Array(repeating: UInt64(0), count: Wire.Method.all.count)
@@ -33,7 +32,6 @@ final class GRPCProxyDispatcher: ProxyPart {
     self.proxy = proxy
     forwarder = parts.forwardsPages ? parts.forwarder : nil
     access = parts.access
-    log = proxy.log
     for method in Wire.Method.all where Self.services.contains(method.service) {
       routes[Key(method.path)] = method
     }
@@ -88,13 +86,15 @@ final class GRPCProxyDispatcher: ProxyPart {
     if exchange.path == HealthProbe.callPath { proxy.members.probed(with: exchange.headers) }
     let isHealth: Bool = exchange.path.hasPrefix("/grpc.health.")
     if let forwarder, isHealth || !proxy.changesCalls { return forwarder.requestBegan(exchange) }
-    if isHealth || proxy.changesCalls { return refuseUnknown(exchange) }
+    if isHealth || proxy.changesCalls { return exchange.refuseUnknownMethod { Self.services.contains($0) } }
     exchange.userData = forward(exchange, nil)
   }
 
   private func beginOther(_ exchange: Exchange) {
     // The other parts check requests of browsers themselves.
-    if json != nil, exchange.target.starts(with: Self.gatewayPath), !access.admits(exchange, log) { return }
+    if json != nil, exchange.target.starts(with: Self.gatewayPath), !access.admits(exchange, proxy.log) {
+      return
+    }
     next?.requestBegan(exchange)
   }
   private static let gatewayPath = "/v3".bytes
@@ -137,10 +137,6 @@ final class GRPCProxyDispatcher: ProxyPart {
     call.start()
     return call
   }
-
-  private func refuseUnknown(_ exchange: Exchange) {
-    exchange.refuseUnknownMethod { Self.services.contains($0) }
-  }
 }
 
 /// Answers `MemberList` with the proxies instead of the members, so that clients that follow the list stay with the proxies.
@@ -156,13 +152,9 @@ private final class MemberListCall: PendingRequest {
   override var awaitsBody: Bool { !exchange.didReceiveAll }
 
   override func requestEnded() {
-    var reply = MemberListResponse()
-    reply.members = (proxy.registration?.proxies ?? []).map {
-      ClusterMember(name: $0.name, clientURLs: [$0.address])
-    }
-    if reply.members.isEmpty {
-      reply.members = [ClusterMember(name: hostName(), clientURLs: [proxy.advertisedURL])]
-    }
-    exchange.replyUnary(reply.encoded())
+    var proxies: [Registration.Proxy] = proxy.registration?.proxies ?? []
+    if proxies.isEmpty { proxies = [Registration.Proxy(address: proxy.advertisedURL, name: hostName())] }
+    let members: [ClusterMember] = proxies.map { ClusterMember(name: $0.name, clientURLs: [$0.address]) }
+    exchange.replyUnary(MemberListResponse(members: members).encoded())
   }
 }

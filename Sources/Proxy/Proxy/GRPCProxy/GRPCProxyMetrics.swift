@@ -6,14 +6,14 @@ extension GRPCProxy {
   func appendMetrics(to text: inout MetricsText, calls: [(method: Wire.Method, count: UInt64)]) {
     appendOriginal(to: &text)
     text.begin("etcd_grpc_proxy_watchers", .gauge, "Watches of clients, and of ranges whose replies are kept.")
-    text.sample(UInt64(watches.watcherCount))
+    text.sample(UInt64(watches.table.watcherCount))
     text.begin("etcd_grpc_proxy_member_watches", .gauge, "Watches at members that they share.")
-    text.sample(UInt64(watches.groupCount))
+    text.sample(UInt64(watches.table.groupCount))
     text.begin(
       "etcd_grpc_proxy_keepalives_coalescing_total", .counter,
       "Lease renewals that the proxy answered without a member.")
     text.sample(sharedKeepAlives)
-    if let leasing = leasing?.figures { append(leasing, to: &text) }
+    if let leasing = leasing?.table { append(leasing, to: &text) }
     mirror?.appendMetrics(to: &text)
     text.begin(
       "etcd_grpc_proxy_member_connected", .gauge, "Whether an endpoint is connected. 1 is yes, 0 is no.")
@@ -38,15 +38,15 @@ extension GRPCProxy {
     text.sample(watches.coalescedEvents)
     text.begin(
       "etcd_grpc_proxy_watchers_coalescing_total", .gauge, "Total number of current watchers coalescing")
-    text.sample(UInt64(max(0, watches.watcherCount - watches.groupCount)))
+    text.sample(UInt64(max(0, watches.table.watcherCount - watches.table.groupCount)))
   }
 
-  private func append(_ leasing: LeasingHub.Figures, to text: inout MetricsText) {
+  private func append(_ leasing: LeasingTable, to text: inout MetricsText) {
     text.begin(
       "etcd_grpc_proxy_leasing_session", .gauge, "Whether keys may be owned. 1 is yes, 0 is no.")
-    text.sample(leasing.hasSession ? 1 : UInt64(0))
+    text.sample(leasing.session != 0 ? 1 : UInt64(0))
     text.begin("etcd_grpc_proxy_leasing_keys", .gauge, "Keys that this proxy owns.")
-    text.sample(leasing.keys)
+    text.sample(UInt64(leasing.count))
     text.begin(
       "etcd_grpc_proxy_leasing_hits_total", .counter, "Reads answered without a member, from what is owned.")
     text.sample(leasing.hits)

@@ -95,7 +95,7 @@ class KVCall: ForwardedCall {
     guard request.serializable, request.revision <= 0 else { return }
     let range = KeyRange(request.key, request.rangeEnd)
     caching = Caching(request: key, range: range)
-    proxy.missed(range)
+    proxy.invalidator.missed(range)
   }
 
   // MARK: The member
@@ -129,19 +129,21 @@ class KVCall: ForwardedCall {
   /// times and then gives up.
   private func readElsewhere() {
     passOverMember()
-    guard attempts < max(Limits.GRPCProxy.readAttempts, 2 * proxy.members.pools.count) else {
+    let wanted: Int = max(Limits.GRPCProxy.readAttempts, 2 * proxy.members.pools.count)
+    // The route itself gives up at its limit, with a text that would not tell why.
+    guard attempts < min(wanted, Limits.HTTPProxy.attempts) else {
       return fail(
         RPCStatus(
           .unavailable,
           "etcdclient: no cluster members have a revision higher than the previously received revision"))
     }
-    let timer = Timer(proxy.loop) { [self] in
+    // The other endpoints get the read at once. After a round through all of them there is a pause.
+    let pause: TimeSpan =
+      attempts % max(1, proxy.members.pools.count) == 0 ? Limits.Client.retryInterval : .zero
+    retryTimer = Timer(proxy.loop, after: pause) { [self] in
       retryTimer = nil
       if !isOver { sendToMember() }
     }
-    // The other endpoints get the read at once. After a round through all of them there is a pause.
-    timer.once(after: attempts % max(1, proxy.members.pools.count) == 0 ? Limits.Client.retryInterval : .zero)
-    retryTimer = timer
   }
 
   private func pass(_ bytes: UnsafeRawBufferPointer) {
@@ -161,8 +163,7 @@ class KVCall: ForwardedCall {
   }
 
   private func keep(_ reply: Bytes) {
-    guard let caching else { return }
-    self.caching = nil
+    guard let caching = caching.take() else { return }
     proxy.cache.keep(reply, to: caching.request, caching.range, revision: caching.revision, at: proxy.loop.now)
   }
 
@@ -203,13 +204,5 @@ enum ReplyHeader {
     let begin = bytes.startIndex + 2
     guard bytes.endIndex >= begin + length else { return nil }
     return (try? ResponseHeader(decoding: bytes[begin..<begin + length]))?.revision
-  }
-
-  /// The header of a complete reply; nil where there is none.
-  static func whole(in bytes: Bytes) -> ResponseHeader? {
-    guard bytes.count >= 2, bytes[0] == 0x0A, bytes[1] < 0x80, bytes.count >= 2 + Int(bytes[1]) else {
-      return nil
-    }
-    return try? ResponseHeader(decoding: bytes[2..<2 + Int(bytes[1])])
   }
 }

@@ -21,6 +21,7 @@ final class Registration {
   private var lease: Int64 = 0
   private var keeper: LeaseKeeper?
   private var timer: Timer?
+  private var followTimer: Timer?
   private var watch: WatchStream?
   private var known: [Key: Proxy] = [:]
   private var isOver = false
@@ -77,7 +78,11 @@ final class Registration {
     guard !isOver else { return }
     log(.warning, problem, LogField("error", reason))
     keeper = nil
-    timer = Timer(loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in self?.register() }
+    timer = retryTimer { $0.register() }
+  }
+
+  private func retryTimer(_ work: @escaping (Registration) -> Void) -> Timer {
+    Timer(loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in self.map(work) }
   }
 
   private var deadline: Instant { loop.now + Limits.GRPCProxy.connectWaitTime }
@@ -91,8 +96,7 @@ final class Registration {
   /// Removes the registration, so that no new clients come. Calls `done` once.
   func revoke(_ done: @escaping () -> Void) {
     isOver = true
-    keeper?.cancel()
-    keeper = nil
+    keeper.take()?.cancel()
     timer = nil
     watch = nil
     guard lease != 0 else { return loop.post(done) }
@@ -109,17 +113,14 @@ final class Registration {
       [weak self] result in
       guard let self, !isOver else { return }
       guard case .success(let reply) = result else {
-        let timer: Timer = Timer(loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in
-          self?.follow()
-        }
-        return followTimer = timer
+        followTimer = retryTimer { $0.follow() }
+        return
       }
       known = [:]
       for pair in reply.kvs { known[Key(pair.key)] = Self.proxy(pair.value) }
       watch(key, end, from: (reply.header?.revision ?? 0) + 1)
     }
   }
-  private var followTimer: Timer?
 
   private func watch(_ key: Bytes, _ end: Bytes, from revision: Int64) {
     let stream = WatchStream(client) { [weak self] _, news in
@@ -138,13 +139,9 @@ final class Registration {
   }
 
   static func proxy(_ value: Bytes) -> Proxy? {
-    guard let json = try? JSONValue(parsing: value), case .string(let address)? = json["Addr"] else {
-      return nil
-    }
-    guard case .string(let text)? = json["Metadata"], let inner = try? JSONValue(parsing: text),
-      case .string(let name)? = inner["name"]
-    else { return Proxy(address: address, name: "") }
-    return Proxy(address: address, name: name)
+    guard let json = try? JSONValue(parsing: value), let address = json["Addr"]?.string else { return nil }
+    let metadata: JSONValue? = json["Metadata"]?.string.flatMap { try? JSONValue(parsing: $0) }
+    return Proxy(address: address, name: metadata?["name"]?.string ?? "")
   }
 }
 

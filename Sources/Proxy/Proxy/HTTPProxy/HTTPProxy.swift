@@ -78,8 +78,9 @@ final class HTTPProxy {
     let forwarder: Forwarder = Forwarder(
       members, access: access, metrics: metrics, hasConsole: settings.clientPorts.enableConsole, features,
       log: log)
+    // `send` is the longest message that members with these settings accept.
     let limits: MessageLimits = MessageLimits(
-      send: settings.longestMessage, receive: Limits.Client.receiveBytes)
+      send: settings.maxRequestBytes + Limits.Request.grpcOverheadBytes, receive: Limits.Client.receiveBytes)
     let calls: GRPCProxy? =
       features.handlesCalls
       ? try GRPCProxy(
@@ -123,9 +124,4 @@ final class HTTPProxy {
     engine.setDate(context)
     return context
   }
-}
-
-extension Settings {
-  /// The longest message that members with these settings accept.
-  fileprivate var longestMessage: Int { maxRequestBytes + Limits.Request.grpcOverheadBytes }
 }

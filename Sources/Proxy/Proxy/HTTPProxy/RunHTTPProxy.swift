@@ -8,13 +8,8 @@ import Upstream
 
 /// Runs `etcd --proxy on|readonly` until a signal. As etcd 3.4: etcdmain/etcd.go, startProxy.
 ///
-/// - Parameters:
-///   - seed: for the random waits between connection attempts.
-///   - discover: finds the peer URLs when the data directory has none and the settings name a discovery service; nil where they
-///     name none. It may block: nothing else runs yet.
-package func runProxy(
-  _ settings: Settings, log: Log, seed: UInt64, discover: () throws -> [EndpointURL]? = { nil }
-) -> ProgramEnd {
+/// - Parameter seed: for the random waits between connection attempts.
+package func runProxy(_ settings: Settings, log: Log, seed: UInt64) -> ProgramEnd {
   signal(SIGUSR1, SIG_IGN)
   let log = log.named("etcdmain")
   if let problem = HTTPServer.tooFewDescriptors() {
@@ -31,7 +26,8 @@ package func runProxy(
   return runProgram(log: log, complain: { log(.critical, $0) }) { loop in
     let file = ClusterFile(dataDirectory: settings.dataDirectory)
     try file.prepare()
-    let peers = try InitialPeers(settings, file, log, discover)
+    // Discovery may block: nothing else runs yet.
+    let peers = try InitialPeers(settings, file, log) { try discoverPeers(settings, seed: seed, log) }
     let proxy = try HTTPProxy(
       loop, settings, peers: peers, tls: try UpstreamTLS(settings, log), seed: seed, log: log,
       threadCount: settings.clientPorts.threads.forProxy)

@@ -45,7 +45,7 @@ final class MirrorFiles {
         opened[ObjectIdentifier(backend)] = nil
         backend.close()
       }
-      remove(path(number))
+      try? disk.remove(path(number))
     }
     return kept
   }
@@ -92,5 +92,4 @@ final class MirrorFiles {
 
   private static let suffix = ".db"
   private func path(_ number: Int) -> String { "\(directory)/\(number)\(Self.suffix)" }
-  private func remove(_ path: String) { try? disk.remove(path) }
 }

@@ -226,11 +226,7 @@ final class MirrorHost {
     }
   }
 
-  private func closeWatch() {
-    let rpc = stream?.rpc
-    stream = nil
-    rpc?.cancel()
-  }
+  private func closeWatch() { stream.take()?.rpc.cancel() }
 
   private func received(_ message: UnsafeRawBufferPointer, _ number: UInt64) {
     guard var reply = try? WatchResponse(decoding: message) else { return }
@@ -260,11 +256,8 @@ final class MirrorHost {
       judging.callOnce("/etcdserverpb.KV/Range", range, metadata: metadata, timeout: Limits.Mirror.rightTime) {
         [weak link] result in
         guard let host = link?.host else { return }
-        if case .failure(let status) = result {
-          host.rights.replied(status, to: probe.number, now: host.now)
-        } else {
-          host.rights.replied(nil, to: probe.number, now: host.now)
-        }
+        let refusal: RPCStatus? = if case .failure(let status) = result { status } else { nil }
+        host.rights.replied(refusal, to: probe.number, now: host.now)
       }
     }
   }

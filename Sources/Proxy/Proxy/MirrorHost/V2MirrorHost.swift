@@ -88,7 +88,7 @@ final class V2MirrorHost {
         switch Self.head(status, headers) {
         case .success(let head) where status == 200: mirror.watchBegan(head, stream: number, now: now)
         case .success: failure = .refused
-        case .failure(let reason): failure = reason.failure
+        case .failure(let reason): failure = reason
         }
       case .body(let bytes):
         for byte in bytes where calls[number] != nil {
@@ -108,7 +108,7 @@ final class V2MirrorHost {
   }
 
   private func load(_ number: UInt64) {
-    var head = Result<V2ReplyHead, Refusal>.failure(Refusal(.unreachable))
+    var head = Result<V2ReplyHead, V2MirrorFailure>.failure(.unreachable)
     var body = Bytes()
     get("/v2/keys/?recursive=true&quorum=true", number, timeout: Limits.Mirror.pageTimeout) {
       [unowned self] event in
@@ -117,14 +117,14 @@ final class V2MirrorHost {
       case .body(let bytes):
         if body.count <= Limits.Mirror.treeBytes { body.append(contentsOf: bytes) }
       case .ended(let isComplete):
-        loaded(isComplete ? head : .failure(Refusal(.unreachable)), body, number)
+        loaded(isComplete ? head : .failure(.unreachable), body, number)
       }
     }
   }
 
-  private func loaded(_ head: Result<V2ReplyHead, Refusal>, _ body: Bytes, _ number: UInt64) {
+  private func loaded(_ head: Result<V2ReplyHead, V2MirrorFailure>, _ body: Bytes, _ number: UInt64) {
     switch head {
-    case .failure(let reason): mirror.callFailed(reason.failure, number: number, now: now)
+    case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
     case .success(let head):
       guard body.count <= Limits.Mirror.treeBytes, let reply = V2Event(clientLine: body, index: head.index)
       else {
@@ -136,7 +136,7 @@ final class V2MirrorHost {
   }
 
   private func confirm(_ number: UInt64) {
-    var head = Result<V2ReplyHead, Refusal>.failure(Refusal(.unreachable))
+    var head = Result<V2ReplyHead, V2MirrorFailure>.failure(.unreachable)
     // Any key has the index in its reply. This one does not exist, so the reply is short.
     get("/v2/keys/_etcd/mirror?quorum=true", number, timeout: Limits.Mirror.confirmationTimeout) {
       [unowned self] event in
@@ -146,7 +146,7 @@ final class V2MirrorHost {
       case .ended:
         switch head {
         case .success(let head): mirror.confirmed(head, number: number, now: now)
-        case .failure(let reason): mirror.callFailed(reason.failure, number: number, now: now)
+        case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
         }
       }
     }
@@ -154,19 +154,14 @@ final class V2MirrorHost {
 
   // MARK: Replies
 
-  private struct Refusal: Error {
-    let failure: V2MirrorFailure
-    init(_ failure: V2MirrorFailure) { self.failure = failure }
-  }
-
   /// A missing key has an index too.
-  private static func head(_ status: Int, _ headers: HeaderList) -> Result<V2ReplyHead, Refusal> {
+  private static func head(_ status: Int, _ headers: HeaderList) -> Result<V2ReplyHead, V2MirrorFailure> {
     // 508 comes from a proxy that stands in place of a member.
-    guard status < 500, status != 408 else { return .failure(Refusal(.unreachable)) }
+    guard status < 500, status != 408 else { return .failure(.unreachable) }
     guard status == 200 || status == 404, let index = headers["x-etcd-index"].flatMap({ UInt64($0) }),
       index <= Limits.Raft.index,
       let cluster = headers["x-etcd-cluster-id"].flatMap({ UInt64($0, radix: 16) })
-    else { return .failure(Refusal(.refused)) }
+    else { return .failure(.refused) }
     return .success(
       V2ReplyHead(
         clusterID: ClusterID(cluster), index: index,

@@ -73,7 +73,7 @@ struct DiscoveredEndpoints {
   }
 
   /// Checks the endpoints again that failed.
-  mutating func recheck() -> [Effect] { check(named.filter { isBad($0) && $0.isSecure }) }
+  mutating func recheck() -> [Effect] { check(named.filter { failure(of: $0) != nil && $0.isSecure }) }
 
   // MARK: Decisions
 
@@ -109,8 +109,9 @@ struct DiscoveredEndpoints {
     endpoints.filter { open.insert($0.url).inserted }.map { .check($0) }
   }
 
-  private func isBad(_ endpoint: Endpoint) -> Bool {
-    if case .bad = verdicts[endpoint.url] { true } else { false }
+  /// Why the endpoint failed its check; nil if it has not.
+  private func failure(of endpoint: Endpoint) -> String? {
+    if case .bad(let reason) = verdicts[endpoint.url] { reason } else { nil }
   }
 
   /// Uses the endpoints that passed. A start waits for every check: else the first one would get all clients.
@@ -118,10 +119,7 @@ struct DiscoveredEndpoints {
     let good = acceptsInsecure ? named : named.filter { verdicts[$0.url] == .good }
     if good.isEmpty || used.isEmpty, !open.isEmpty { return [] }
     guard !good.isEmpty else {
-      let reasons = named.map { endpoint in
-        if case .bad(let reason) = verdicts[endpoint.url] { return "\(endpoint.url): \(reason)" }
-        return endpoint.url
-      }
+      let reasons: [String] = named.map { each in failure(of: each).map { "\(each.url): \($0)" } ?? each.url }
       return keep(
         "none of the discovered endpoints can be used: \(reasons.joined(separator: ", "))", \.unusable)
     }

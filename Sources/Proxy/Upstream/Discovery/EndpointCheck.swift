@@ -64,11 +64,9 @@ final class EndpointCheck: SocketDelegate {
 
   private func close() {
     timer = nil
-    connector?.cancel()
-    connector = nil
+    connector.take()?.cancel()
     session = nil
-    socket?.close()
-    socket = nil
+    socket.take()?.close()
   }
 
   func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {

@@ -69,7 +69,8 @@ struct RangeCache {
     if tracked.count >= Limits.GRPCProxy.cachedRanges,
       let oldest = tracked.min(by: { $0.value.lastUse < $1.value.lastUse })
     {
-      effects += untrack(oldest.key)
+      watchEnded(oldest.key)
+      effects.append(.unwatch(oldest.key))
     }
     tracked[range] = Tracked(lastUse: clock)
     if !range.isSingle { wide.insert(range) }
@@ -78,18 +79,6 @@ struct RangeCache {
 
   /// Replies to this range may be kept.
   func wants(_ range: KeyRange) -> Bool { tracked[range]?.isWatched ?? false }
-
-  private mutating func untrack(_ range: KeyRange) -> [Effect] {
-    clear(range)
-    tracked[range] = nil
-    wide.remove(range)
-    return [.unwatch(range)]
-  }
-
-  private mutating func clear(_ range: KeyRange) {
-    for request in tracked[range]?.replies ?? [] { drop(request) }
-    tracked[range]?.replies = []
-  }
 
   private mutating func drop(_ request: Key) {
     guard let reply = replies.removeValue(forKey: request) else { return }
@@ -100,7 +89,6 @@ struct RangeCache {
 
   /// The watch of a range reports every change after `revision`.
   mutating func watchCreated(_ range: KeyRange, at revision: Int64) {
-    guard tracked[range] != nil else { return }
     tracked[range]?.isWatched = true
     raise(range, to: revision)
   }
@@ -121,8 +109,7 @@ struct RangeCache {
 
   /// The watch of a range was refused or has ended.
   mutating func watchEnded(_ range: KeyRange) {
-    clear(range)
-    tracked[range] = nil
+    for request in tracked.removeValue(forKey: range)?.replies ?? [] { drop(request) }
     wide.remove(range)
   }
 

@@ -186,9 +186,7 @@ extension TxnRequest {
 
   /// The reply, if the proxy knows every key that is compared and read; nil if a member must answer. The operations of the other branch do
   /// not matter. As etcd 3.4: clientv3/leasing/txn.go, eval.
-  func reply(
-    _ header: @autoclosure () -> ResponseHeader?, _ content: (Key) -> KeyValue??
-  ) -> TxnResponse? {
+  func reply(_ header: ResponseHeader?, _ content: (Key) -> KeyValue??) -> TxnResponse? {
     guard operationCost <= Limits.Leasing.txnOperations, !success.isEmpty || !failure.isEmpty else {
       return nil
     }
@@ -199,19 +197,14 @@ extension TxnRequest {
       else { return nil }
       holds = holds && result
     }
+    // As a member: the header of an operation in a transaction holds only the revision.
+    let inner: ResponseHeader = ResponseHeader(revision: header?.revision ?? 0)
     var responses: [ResponseOp] = []
     for operation in holds ? success : failure {
       guard case .requestRange(let range)? = operation.request, range.isForOwner,
         let pair = content(Key(range.key))
       else { return nil }
-      responses.append(ResponseOp(response: .responseRange(range.reply(pair, nil))))
-    }
-    let header = header()
-    for index in responses.indices {
-      // As a member: the header of an operation in a transaction holds only the revision.
-      guard case .responseRange(var range)? = responses[index].response else { continue }
-      range.header = ResponseHeader(revision: header?.revision ?? 0)
-      responses[index] = ResponseOp(response: .responseRange(range))
+      responses.append(ResponseOp(response: .responseRange(range.reply(pair, inner))))
     }
     return TxnResponse(header: header, succeeded: holds, responses: responses)
   }

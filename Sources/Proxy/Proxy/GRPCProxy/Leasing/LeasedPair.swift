@@ -62,12 +62,7 @@ enum LeasingChange: Equatable {
   case put(PutRequest)
   case delete(KeyRange)
 
-  func touches(_ key: Key) -> Bool {
-    switch self {
-    case .put(let put): put.key == key.bytes
-    case .delete(let range): range.overlaps(KeyRange(key.bytes, []))
-    }
-  }
+  func touches(_ key: Key) -> Bool { range.overlaps(KeyRange(key.bytes, [])) }
 
   var range: KeyRange {
     switch self {

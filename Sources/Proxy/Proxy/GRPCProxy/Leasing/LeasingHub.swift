@@ -10,7 +10,7 @@ import Wire
 final class LeasingHub {
   private unowned let proxy: GRPCProxy
   let keys: LeasingKeys
-  private var table: LeasingTable
+  private(set) var table: LeasingTable
   private var session: LeasingSession?
   private lazy var watches = LeasingWatches(proxy, self)
   /// Keys whose leasing keys are still to be deleted.
@@ -156,10 +156,6 @@ final class LeasingHub {
     perform(table.end(ticket, outcome, at: proxy.loop.now))
   }
 
-  func plan(_ write: GuardedWrite, listed: Int64) -> GuardedWrite.Plan {
-    write.transaction(listed: listed) { table.standing(of: $0) }
-  }
-
   /// A write found another leasing key than ours, or none.
   func found(_ key: Key, born: Int64, ticket: LeasingTable.Ticket) {
     guard let expected = ticket[key], expected != born else { return }
@@ -194,18 +190,19 @@ final class LeasingHub {
     var request = request
     proxy.namespace.into(&request)
     let namespace = proxy.namespace
-    call("/etcdserverpb.KV/Txn", request, caller, out: { namespace.out(&$0) }, done)
+    call("/etcdserverpb.KV/Txn", request, caller, header: { $0.header }, out: { namespace.out(&$0) }, done)
   }
 
   private func range(_ request: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCStatus>) -> Void) {
     var request = request
     proxy.namespace.into(&request)
     let namespace = proxy.namespace
-    call("/etcdserverpb.KV/Range", request, HeaderList(), out: { namespace.out(&$0) }, done)
+    call("/etcdserverpb.KV/Range", request, [:], header: { $0.header }, out: { namespace.out(&$0) }, done)
   }
 
   private func call<Reply: WireMessage>(
-    _ path: String, _ request: some WireMessage, _ caller: HeaderList, out: @escaping (inout Reply) -> Void,
+    _ path: String, _ request: some WireMessage, _ caller: HeaderList,
+    header: @escaping (Reply) -> ResponseHeader?, out: @escaping (inout Reply) -> Void,
     _ done: @escaping (Result<Reply, RPCStatus>) -> Void
   ) {
     proxy.client.callOnce(path, request, metadata: caller, timeout: Limits.Leasing.callTimeout) {
@@ -215,7 +212,7 @@ final class LeasingHub {
           guard var reply = try? Reply(decoding: bytes) else {
             return .failure(RPCStatus(.internalError, "grpc: failed to unmarshal the received message"))
           }
-          if let header = ReplyHeader.whole(in: bytes) { self?.saw(header) }
+          if let header = header(reply) { self?.saw(header) }
           out(&reply)
           return .success(reply)
         })
@@ -279,18 +276,5 @@ final class LeasingHub {
     guard status.message == RPCStatus.tooManyOperations.message, batch > 1 else { return false }
     batch /= 2
     return true
-  }
-
-  // MARK: Figures
-
-  struct Figures {
-    var keys: UInt64
-    var hits: UInt64
-    var revoked: UInt64
-    var hasSession: Bool
-  }
-  var figures: Figures {
-    Figures(
-      keys: UInt64(table.count), hits: table.hits, revoked: table.revoked, hasSession: table.session != 0)
   }
 }

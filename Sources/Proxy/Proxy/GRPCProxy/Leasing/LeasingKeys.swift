@@ -14,9 +14,8 @@ struct LeasingKeys: Sendable {
 
   /// The leasing keys of a range. Go's client finds none for a range without an end.
   func of(_ range: KeyRange) -> KeyRange {
-    let end = range.rangeEnd
-    return KeyRange(
-      prefix + range.key, end.isEmpty ? [] : end == [0] ? RangeEnd.ofPrefix(prefix) : prefix + end)
+    let (key, end) = Namespace(prefix).into(range.key, range.rangeEnd)
+    return KeyRange(key, end)
   }
 
   /// All leasing keys.

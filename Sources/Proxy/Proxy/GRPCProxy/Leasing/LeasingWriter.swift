@@ -59,10 +59,7 @@ final class LeasingWriter {
     done(result)
   }
 
-  private func leaveWait() {
-    if let wait { hub.leave(wait) }
-    wait = nil
-  }
+  private func leaveWait() { if let wait = wait.take() { hub.leave(wait) } }
 
   private func next() {
     leaveWait()
@@ -126,7 +123,7 @@ final class LeasingWriter {
   private func commit(listed: Int64) {
     let wait = listen(for: write.isWide ? [] : write.single)
     let ticket = hub.begin(write)
-    let plan = hub.plan(write, listed: listed)
+    let plan = write.transaction(listed: listed) { hub.table.standing(of: $0) }
     // The table learns the outcome even if the client is gone.
     hub.txn(plan.request, caller: caller) { [self, hub, write] result in
       switch result {
@@ -203,8 +200,6 @@ final class LeasingWait {
 
   func freed(_ key: Key, at revision: Int64) {
     freedAt[key] = max(freedAt[key] ?? 0, revision)
-    guard let done, revision > since, missing.remove(key) != nil, missing.isEmpty else { return }
-    self.done = nil
-    done()
+    if revision > since, missing.remove(key) != nil, missing.isEmpty { done.take()?() }
   }
 }

@@ -54,7 +54,7 @@ final class SharedWatchStream: SharedStream {
 
   override func opened() {
     unconfirmed = []
-    for (group, start) in hub.openings(requiresLeader: requiresLeader) where groups.contains(group) {
+    for (group, start) in hub.table.openings(requiresLeader: requiresLeader) where groups.contains(group) {
       sendCreate(group, start: start)
     }
     sendProgressRequest()

@@ -25,7 +25,7 @@ extension WatchOwner {
 /// The watches that clients, the cache and leasing share. `WatchTable` decides, the hub carries it out.
 final class SharedWatches {
   private unowned let proxy: GRPCProxy
-  private var table = WatchTable()
+  private(set) var table = WatchTable()
   private var owners: [WatchTable.WatcherID: any WatchOwner] = [:]
   /// One stream for watches that require a leader, one for the others.
   private lazy var streams = [
@@ -44,9 +44,6 @@ final class SharedWatches {
   private(set) var coalescedEvents: UInt64 = 0
 
   init(_ proxy: GRPCProxy) { self.proxy = proxy }
-
-  var watcherCount: Int { table.watcherCount }
-  var groupCount: Int { table.groupCount }
 
   private func stream(_ requiresLeader: Bool) -> SharedWatchStream { streams[requiresLeader ? 1 : 0] }
 
@@ -155,11 +152,6 @@ final class SharedWatches {
 
   /// The mirror serves these watches no longer. They go on at a member, where they stand.
   func move(_ groups: [WatchTable.GroupID]) { for group in groups { perform(table.move(group)) } }
-
-  /// The watches to create on a new stream.
-  func openings(requiresLeader: Bool) -> [(group: WatchTable.GroupID, start: Int64)] {
-    table.openings(requiresLeader: requiresLeader)
-  }
 
   /// The member ended the stream. Its clients receive the status.
   func failed(requiresLeader: Bool, _ status: RPCStatus) {
