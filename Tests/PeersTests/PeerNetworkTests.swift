@@ -58,6 +58,7 @@ import Wire
     var versions: [MemberID: PeerVersion]?
     bench.one.transport.fetchVersions { versions = $0 }
     #expect(versions?.isEmpty == true)
+    #expect(bench.one.transport.url(of: MemberID(2)) == nil)
   }
 
   @Test func `a member that its peer has removed is told to end`() throws {

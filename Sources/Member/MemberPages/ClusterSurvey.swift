@@ -54,13 +54,15 @@ final class ClusterSurvey {
   }
 
   private func ask(_ row: ClusterFacts.Member) {
-    let url: String = transport.url(of: row.id)?.text ?? ""
+    let address: EndpointURL? = transport.url(of: row.id)
+    let url: String = address?.text ?? ""
     let began = member.loop.clock
     let wall = member.loop.wallNanoseconds
     fetch("/diagnosis", row.id) { [unowned self] result in
       var row = row
       let roundTrip = member.loop.clock - began
-      row.roundTrip = roundTrip
+      // Without an address nothing was sent.
+      if address != nil { row.roundTrip = roundTrip }
       switch result.read({ MemberFacts(json: $0) }) {
       case .noAnswer(let reason): row.error = reason
       case .refused, .notUnderstood: return askVersion(row, url)

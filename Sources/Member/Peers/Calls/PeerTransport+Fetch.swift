@@ -29,14 +29,14 @@ package struct PeerPage {
 extension PeerTransport {
   package typealias Reply = Result<PeerFetch.Reply, PeerFetchFailure>
 
-  /// Asks a member for a page. Fails at once behind an obstacle: the replies of another cluster's member must not count.
+  /// Asks a member for a page. Fails at once if `url(of:)` has no address.
   package func fetch(_ page: PeerPage, from id: MemberID, _ done: @escaping (Reply) -> Void) {
-    guard let peer = peers[id], peer.obstacle == nil else {
+    guard let url = url(of: id) else {
       return done(.failure(PeerFetchFailure(text: peers[id]?.obstacle ?? "its peer URL cannot be read")))
     }
     lastFetch += 1
     fetches[lastFetch] = PeerFetch(
-      dialer, peer.url, page.request(at: peer.url), timeout: page.timeout, limit: page.limit, isRepeatable: true
+      dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit, isRepeatable: true
     ) { [unowned self, lastFetch] reply in
       withExtendedLifetime(fetches.removeValue(forKey: lastFetch)) { done(reply) }
     }
@@ -58,8 +58,8 @@ extension PeerTransport {
     }
   }
 
-  /// The address that a member's links use.
-  package func url(of id: MemberID) -> EndpointURL? { peers[id]?.url }
+  /// The address that a member's links use. Nil behind an obstacle: the replies of another cluster's member must not count.
+  package func url(of id: MemberID) -> EndpointURL? { peers[id].flatMap { $0.obstacle == nil ? $0.url : nil } }
 }
 
 extension Request {
