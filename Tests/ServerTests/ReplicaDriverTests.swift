@@ -33,7 +33,10 @@ private final class DriverBench {
       start, settings, wake: wake, longWork: LongWork(Completions(wake)), metrics: Metrics(), loop: loop,
       log: .silent)
     requests = OwnRequests(driver.replica, ClusterReleases(own: driver.id, start.stateMachine), loop: loop)
-    watch = wake.watch(on: loop) { [unowned self] in driver.receiveReports(handle) }
+    watch = wake.watch(on: loop) { [unowned self] in
+      driver.receiveReports(handle)
+      driver.receiveInstalls(handle)
+    }
     wait { driver.isLeader && !driver.replica.isBusy }
   }
 

@@ -20,6 +20,7 @@ extension Member {
   func handleWake() {
     driver.receiveReports(handle)
     services.finishDefragment()
+    driver.receiveInstalls(handle)
     context.completions.deliver()
   }
 

@@ -52,7 +52,7 @@ final class ReplicaDriver {
   private var snapshotEncoding = TimeSpan.zero
   private(set) var isInstallWaiting: Bool = false
 
-  /// Whoever watches `wake` must call `receiveReports`.
+  /// Whoever watches `wake` must call `receiveReports` and `receiveInstalls`.
   init(
     _ start: MemberStart, _ settings: Settings, wake: Wake, longWork: LongWork, metrics: Metrics,
     loop: EventLoop, log: Log
@@ -157,10 +157,14 @@ final class ReplicaDriver {
 
   // MARK: The disk
 
-  /// Handles what other threads report. Call when the loop is woken.
+  /// Handles what the threads of the log and the store report. Call when the loop is woken.
   func receiveReports(_ handler: Handler) {
     for report in reports.takeAll() { handle(report, handler) }
     if store.isCommitting || store.isDefragmenting { reapCommit() }
+  }
+
+  /// Installs a received store once it is open. Take the result of a defragmentation first: it is lost with the old store.
+  func receiveInstalls(_ handler: Handler) {
     for report in installs.takeAll() {
       switch report {
       case .waits(let error): installWaits(error)
