@@ -61,52 +61,31 @@ package final class V2API: V2KeyServer {
   package func install(in table: inout PageTable) {
     let formLimit =
       member.settings.maxRequestBytes * Limits.V2.formBytesPerRequestByte + Limits.V2.formOverheadBytes
-    let keys = V2Page([.head, .get, .put, .post, .delete], bodyLimit: formLimit) { [unowned self] in
-      self.keys.handle($0)
-    }
-    for path in [V2Keys.prefix, V2Keys.prefix + "/"] { table[path] = Self.route(keys) }
-    installMembers(in: &table)
-    installStats(in: &table)
-    installAuth(in: &table)
-    if member.settings.servesDiscovery { V2DiscoveryService(self, bodyLimit: formLimit).install(in: &table) }
-  }
-
-  private func installMembers(in table: inout PageTable) {
-    let members = V2Page([.get, .post, .delete, .put], bodyLimit: Limits.Page.bodyBytes) { [unowned self] in
-      V2MembersPage(api: self).handle($0)
-    }
-    for path in [V2MembersPage.prefix, V2MembersPage.prefix + "/"] { table[path] = Self.route(members) }
-    table["/v2/machines"] = Self.route(
-      V2Page([.get, .head]) { [unowned self] in V2MembersPage(api: self).listClientURLs($0) })
-  }
-
-  private func installStats(in table: inout PageTable) {
-    table["/v2/stats/store"] = Self.route(
-      V2Page([.get]) { [unowned self] in V2StatsPages(api: self).store($0) })
-    table["/v2/stats/self"] = Self.route(V2Page([.get]) { [unowned self] in V2StatsPages(api: self).own($0) })
-    table["/v2/stats/leader"] = Self.route(
-      V2Page([.get]) { [unowned self] in V2StatsPages(api: self).leader($0) })
-  }
-
-  private func installAuth(in table: inout PageTable) {
-    // The allowed methods depend on the rest of the path, so these pages check them.
+    let members: V2MembersPage = V2MembersPage(api: self)
+    let stats: V2StatsPages = V2StatsPages(api: self)
+    let auth: V2AuthPages = V2AuthPages(api: self)
+    // The allowed methods of users and roles depend on the rest of the path, so these pages check them.
     let any: [HTTP.Method] = [.get, .head, .put, .post, .delete, .options, .patch, .other]
-    let prefix = V2AuthPages.prefix
-    let users = V2Page(any, bodyLimit: Limits.V2.authBodyBytes) { [unowned self] in
-      V2AuthPages(api: self).users($0)
+    let trees: [String: V2Page] = [
+      V2Keys.prefix: V2Page([.head, .get, .put, .post, .delete], bodyLimit: formLimit, keys.handle),
+      V2MembersPage.prefix: V2Page(
+        [.get, .post, .delete, .put], bodyLimit: Limits.Page.bodyBytes, members.handle),
+      V2AuthPages.prefix + "/users": V2Page(any, bodyLimit: Limits.V2.authBodyBytes, auth.users),
+      V2AuthPages.prefix + "/roles": V2Page(any, bodyLimit: Limits.V2.authBodyBytes, auth.roles),
+    ]
+    for (path, page) in trees {
+      table[path] = page.route
+      table[path + "/"] = page.route
     }
-    let roles = V2Page(any, bodyLimit: Limits.V2.authBodyBytes) { [unowned self] in
-      V2AuthPages(api: self).roles($0)
+    table["/v2/machines"] = V2Page([.get, .head], members.listClientURLs).route
+    table["/v2/stats/store"] = V2Page([.get], stats.store).route
+    table["/v2/stats/self"] = V2Page([.get], stats.own).route
+    table["/v2/stats/leader"] = V2Page([.get], stats.leader).route
+    table[V2AuthPages.prefix + "/enable"] = V2Page([.get, .put, .delete], auth.enable).route
+    if member.settings.servesDiscovery {
+      V2DiscoveryService(api: self).install(in: &table, bodyLimit: formLimit)
     }
-    for end in ["", "/"] {
-      table[prefix + "/users" + end] = Self.route(users)
-      table[prefix + "/roles" + end] = Self.route(roles)
-    }
-    table[prefix + "/enable"] = Self.route(
-      V2Page([.get, .put, .delete]) { [unowned self] in V2AuthPages(api: self).enable($0) })
   }
-
-  private static func route(_ page: V2Page) -> Route { Route(method: nil, answer: .handler(page)) }
 
   // MARK: The tree
 

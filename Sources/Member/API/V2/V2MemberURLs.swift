@@ -12,7 +12,7 @@ enum V2MemberURLs {
     if json.isNull { return [] }
     guard let members = json.members else {
       throw ParseError(
-        description: "json: cannot unmarshal \(kind(json)) into Go value of type "
+        description: "json: cannot unmarshal \(json.typeName) into Go value of type "
           + "struct { PeerURLs []string \"json:\\\"peerURLs\\\"\" }")
     }
     guard let urls = members.last(where: { $0.name.lowercased() == "peerurls" })?.value, !urls.isNull else {
@@ -28,17 +28,7 @@ enum V2MemberURLs {
 
   private static func mismatch(_ value: JSONValue, _ type: String) -> ParseError {
     ParseError(
-      description: "json: cannot unmarshal \(kind(value)) into Go struct field .peerURLs of type \(type)")
+      description: "json: cannot unmarshal \(value.typeName) into Go struct field .peerURLs of type \(type)")
   }
 
-  private static func kind(_ value: JSONValue) -> String {
-    switch value {
-    case .null: "null"
-    case .bool: "bool"
-    case .number: "number"
-    case .string: "string"
-    case .array: "array"
-    case .object: "object"
-    }
-  }
 }

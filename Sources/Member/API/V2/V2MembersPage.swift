@@ -19,10 +19,7 @@ struct V2MembersPage {
 
   func handle(_ call: V2Call) {
     if call.method == .get { return route(call) }
-    api.authorizer.authorizeRoot(call) { isRoot in
-      guard isRoot else { return call.refuse(401, "Insufficient credentials") }
-      route(call)
-    }
+    api.authorizer.requireRoot(call) { route(call) }
   }
 
   private func route(_ call: V2Call) {
@@ -40,19 +37,13 @@ struct V2MembersPage {
   private func show(_ call: V2Call) {
     switch call.path(after: Self.prefix) {
     case "":
-      var writer = JSONWriter()
-      writer.raw("{\"members\":[")
-      for (place, record) in api.member.stateMachine.membership.members.enumerated() {
-        if place > 0 { writer.raw(",") }
-        writer.raw(record.clientJSON)
-      }
-      writer.raw("]}\n")
-      call.replyJSON(200, writer.bytes)
+      let members: JSONValue = .array(api.member.stateMachine.membership.members.map(\.clientJSON))
+      call.replyJSON(200, JSONValue.object([.init("members", members)]).serialized() + [0x0a])
     case "leader":
       guard let leader = api.member.stateMachine.membership[MemberID(api.member.status.leaderID)] else {
         return call.refuse(503, "During election")
       }
-      call.replyJSON(200, leader.clientJSON + [0x0a])
+      call.replyJSON(200, leader.clientJSON.serialized() + [0x0a])
     default: call.refuse(404, "Not found")
     }
   }
@@ -65,7 +56,7 @@ struct V2MembersPage {
     let record = MemberRecord(name: "", peerURLs: urls, clusterToken: "", unixSeconds: seconds)
     api.members.addMember(record) { result in
       switch result {
-      case .success: call.replyJSON(201, record.clientJSON + [0x0a])
+      case .success: call.replyJSON(201, record.clientJSON.serialized() + [0x0a])
       case .failure(.memberExists): call.refuse(409, MembershipError.idExists.text)
       case .failure(.peerURLExists): call.refuse(409, MembershipError.peerURLExists.text)
       case .failure(let status): fail(call, "error adding member \(record.id.hex)", status)
@@ -135,8 +126,7 @@ struct V2MembersPage {
       return nil
     }
     do {
-      var texts: [String] = []
-      for text in try V2MemberURLs.texts(in: call.body) { texts.append(try EndpointURL(parsing: text).text) }
+      let texts: [String] = try V2MemberURLs.texts(in: call.body).map { try EndpointURL(parsing: $0).text }
       if texts.isEmpty { throw V2MemberURLs.ParseError(description: "no valid URLs given") }
       return texts.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     } catch let error as EndpointURL.Failure {
@@ -154,17 +144,11 @@ struct V2MembersPage {
 
 extension MemberRecord {
   /// As etcd 3.4: v2http/httptypes/member.go.
-  fileprivate var clientJSON: Bytes {
-    var writer = JSONWriter()
-    writer.raw("{\"id\":")
-    writer.string(id.hex)
-    writer.raw(",\"name\":")
-    writer.string(name)
-    writer.raw(",\"peerURLs\":")
-    writer.value(.array(peerURLs.map { .string($0) }))
-    writer.raw(",\"clientURLs\":")
-    writer.value(.array(clientURLs.map { .string($0) }))
-    writer.raw("}")
-    return writer.bytes
+  fileprivate var clientJSON: JSONValue {
+    .object([
+      .init("id", .string(id.hex)), .init("name", .string(name)),
+      .init("peerURLs", .array(peerURLs.map { .string($0) })),
+      .init("clientURLs", .array(clientURLs.map { .string($0) })),
+    ])
   }
 }

@@ -1,5 +1,6 @@
 import HTTP
 import Services
+import Telemetry
 
 /// One page of the v2 API: collects the request's body, then calls `handle`.
 final class V2Page: ExchangeHandler {
@@ -7,22 +8,28 @@ final class V2Page: ExchangeHandler {
   private let allow: String
   /// Bytes of the body that are kept; the rest is counted and dropped.
   private let bodyLimit: Int
+  /// Other requests get 404.
+  private let serves: (Exchange) -> Bool
   /// Maps the path of the request to the path that the page serves.
   private let rewrite: (String) -> String
   private let handle: (V2Call) -> Void
 
   init(
-    _ methods: [HTTP.Method], bodyLimit: Int = 0, rewrite: @escaping (String) -> String = { $0 },
-    _ handle: @escaping (V2Call) -> Void
+    _ methods: [HTTP.Method], bodyLimit: Int = 0, serves: @escaping (Exchange) -> Bool = { _ in true },
+    rewrite: @escaping (String) -> String = { $0 }, _ handle: @escaping (V2Call) -> Void
   ) {
     self.methods = methods
+    self.serves = serves
     self.rewrite = rewrite
     self.bodyLimit = bodyLimit
     self.handle = handle
-    allow = methods.map(\.v2Name).joined(separator: ",")
+    allow = methods.map { "\($0)".uppercased() }.joined(separator: ",")
   }
 
+  var route: Route { Route(method: nil, answer: .handler(self)) }
+
   func requestBegan(_ exchange: Exchange) {
+    guard serves(exchange) else { return PlainText.notFound(exchange) }
     guard methods.contains(exchange.method) else { return PlainText.methodNotAllowed(exchange, allow: allow) }
     guard let target = RequestTarget(exchange.target) else { return exchange.respond(400) }
     exchange.userData = V2Call(exchange, target, path: rewrite(target.text))
@@ -58,20 +65,4 @@ final class V2Page: ExchangeHandler {
 
   func requestCancelled(_ exchange: Exchange) { (exchange.userData as? V2Call)?.cancelled() }
   func exchangeDrained(_ exchange: Exchange) { (exchange.userData as? V2Call)?.whenDrained?() }
-}
-
-extension HTTP.Method {
-  /// The name in `Allow`.
-  fileprivate var v2Name: String {
-    switch self {
-    case .get: "GET"
-    case .head: "HEAD"
-    case .put: "PUT"
-    case .post: "POST"
-    case .delete: "DELETE"
-    case .options: "OPTIONS"
-    case .patch: "PATCH"
-    case .other: ""
-    }
-  }
 }

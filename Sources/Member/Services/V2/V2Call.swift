@@ -81,17 +81,12 @@ package final class V2Call {
 
   /// As etcd 3.4: v2http/httptypes/errors.go.
   package func refuse(_ status: Int, _ message: String) {
-    var writer = JSONWriter()
-    writer.raw("{\"message\":")
-    writer.string(message)
-    writer.raw("}")
-    replyJSON(status, writer.bytes)
+    replyJSON(status, JSONValue.object([.init("message", .string(message))]).serialized())
   }
 
   /// As etcd 3.4: v2error/error.go, WriteTo.
   package func fail(_ error: V2Error) {
-    var body = error.json
-    body.append(0x0a)
+    let body: Bytes = error.json + [0x0a]
     reply(error.status, ["content-type": "application/json", "x-etcd-index": String(error.index)], body)
   }
 

@@ -23,5 +23,5 @@ package struct V2RequestMetrics {
 
 extension Buckets {
   /// As etcd 3.4: v2http/metrics.go.
-  package static let v2Requests = Buckets(start: 0.0005, factor: 2, count: 13)
+  static let v2Requests = Buckets(start: 0.0005, factor: 2, count: 13)
 }

@@ -26,8 +26,7 @@ struct V2AuthPages {
   }
 
   private func asRoot(_ call: V2Call, _ body: @escaping () -> Void) {
-    api.authorizer.authorizeRoot(call) { isRoot in
-      guard isRoot else { return call.refuse(401, "Insufficient credentials") }
+    api.authorizer.requireRoot(call) {
       call.clusterID = api.clusterID
       body()
     }
@@ -59,14 +58,7 @@ struct V2AuthPages {
   }
 
   private func roleList() throws(V2AuthStore.Failure) -> Bytes {
-    var writer = JSONWriter()
-    writer.raw("{\"roles\":[")
-    for (place, name) in store.roleNames.enumerated() {
-      if place > 0 { writer.raw(",") }
-      writer.raw(try store.role(name).json)
-    }
-    writer.raw("]}")
-    return writer.bytes
+    Self.listJSON("roles", try store.roleNames.map(store.role).map(\.json))
   }
 
   private func putRole(_ name: String, _ call: V2Call) {
@@ -100,24 +92,17 @@ struct V2AuthPages {
 
   private func userWithRoles(_ name: String) throws(V2AuthStore.Failure) -> Bytes {
     let user = try store.user(name)
-    var roles: [V2Role] = []
-    for role in user.roles ?? [] { roles.append(try store.role(role)) }
-    return V2User.json(user.name, roles: roles)
+    return V2User.json(user.name, roles: try (user.roles ?? []).map(store.role))
   }
 
   /// Leaves out roles that no longer exist.
   private func userList() throws(V2AuthStore.Failure) -> Bytes {
     let names = store.userNames
     if names.isEmpty { return "{\"users\":null}".bytes }
-    var writer = JSONWriter()
-    writer.raw("{\"users\":[")
-    for (place, name) in names.enumerated() {
-      if place > 0 { writer.raw(",") }
-      let user = try store.user(name)
-      writer.raw(V2User.json(user.name, roles: (user.roles ?? []).compactMap { try? store.role($0) }))
+    let users: [Bytes] = try names.map(store.user).map { user in
+      V2User.json(user.name, roles: (user.roles ?? []).compactMap { try? store.role($0) })
     }
-    writer.raw("]}")
-    return writer.bytes
+    return Self.listJSON("users", users)
   }
 
   private func putUser(_ name: String, _ call: V2Call) {
@@ -150,6 +135,10 @@ struct V2AuthPages {
   private func list(_ call: V2Call, _ make: @escaping () throws(V2AuthStore.Failure) -> Bytes) {
     guard call.method == .get else { return call.refusePlainly(405, "Method Not Allowed\n", ["allow": "GET"]) }
     asRoot(call) { reply(call, Result(catching: make)) }
+  }
+
+  private static func listJSON(_ name: String, _ values: [Bytes]) -> Bytes {
+    "{\"\(name)\":[".bytes + Bytes(values.joined(separator: ",".bytes)) + "]}".bytes
   }
 
   private func allows(_ call: V2Call) -> Bool {

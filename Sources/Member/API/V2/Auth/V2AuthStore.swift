@@ -78,18 +78,13 @@ final class V2AuthStore {
     if user.password.isEmpty {
       return done(.refused(400, "Cannot create user \(user.name) with an empty password"))
     }
-    hash(user.password) { [self] hashed in
-      switch hashed {
-      case .failure(let failure): done(.failure(failure))
-      case .success(let hash):
-        user.password = hash
-        let created = user
-        set("users", created.name, created.json, exists: false) { [self] in
-          if case .failure(.store(let error)) = $0, error.code == .nodeExists {
-            return done(.refused(409, "User \(created.name) already exists."))
-          }
-          done(logged($0.map { created }, "created user \(created.name)"))
+    hash(user.password, orFail: done) { [self] hash in
+      user.password = hash
+      set("users", user.name, user.json, exists: false) { [self] in
+        if case .failure(.store(let error)) = $0, error.code == .nodeExists {
+          return done(.refused(409, "User \(user.name) already exists."))
         }
+        done(logged($0.map { user }, "created user \(user.name)"))
       }
     }
   }
@@ -106,12 +101,7 @@ final class V2AuthStore {
     committedUser(change.name) { [self] found in
       guard case .success(let old) = found else { return done(found) }
       if change.password.isEmpty { return merge(old, change, hash: nil, done) }
-      hash(change.password) { [self] hashed in
-        switch hashed {
-        case .failure(let failure): done(.failure(failure))
-        case .success(let hash): merge(old, change, hash: hash, done)
-        }
-      }
+      hash(change.password, orFail: done) { [self] in merge(old, change, hash: $0, done) }
     }
   }
 
@@ -220,30 +210,25 @@ final class V2AuthStore {
 
   /// The user after all earlier writes. An unreadable one counts as missing, as in Go.
   private func committedUser(_ name: String, _ done: @escaping (Outcome<V2User>) -> Void) {
-    read("users", name) { text in
-      do throws(Failure) {
-        guard let text = try text.get() else { throw .noUser(name) }
-        done(.success(try Self.readUser(text)))
-      } catch { done(.failure(error)) }
-    }
+    read("users", name, missing: .noUser(name), Self.readUser, done)
   }
 
   private func committedRole(_ name: String, _ done: @escaping (Outcome<V2Role>) -> Void) {
     if name == V2Role.root.name { return done(.success(.root)) }
-    read("roles", name) { text in
-      do throws(Failure) {
-        guard let text = try text.get() else { throw .noRole(name) }
-        done(.success(try Self.readRole(text)))
-      } catch { done(.failure(error)) }
-    }
+    read("roles", name, missing: .noRole(name), Self.readRole, done)
   }
 
-  /// The text stored under a name; nil if there is none.
-  private func read(_ kind: String, _ name: String, _ done: @escaping (Outcome<String?>) -> Void) {
+  /// Decodes the text that is stored under a name.
+  private func read<Value>(
+    _ kind: String, _ name: String, missing: Failure, _ decode: @escaping (String) throws(Failure) -> Value,
+    _ done: @escaping (Outcome<Value>) -> Void
+  ) {
     api.execute(V2Request(method: "QGET", path: Self.path(kind, name))) { outcome in
       switch outcome {
-      case .success(let event): done(.success(event.node.value))
-      case .failure(let error) where error.code == .keyNotFound: done(.success(nil))
+      case .success(let event):
+        guard let text = event.node.value else { return done(.failure(missing)) }
+        done(Result { () throws(Failure) in try decode(text) })
+      case .failure(let error) where error.code == .keyNotFound: done(.failure(missing))
       case .failure(let error): done(.failure(.store(error)))
       }
     }
@@ -252,22 +237,19 @@ final class V2AuthStore {
   private func set(
     _ kind: String, _ name: String, _ value: Bytes, exists: Bool, _ done: @escaping (Outcome<Void>) -> Void
   ) {
-    afterDirectories { [self] failure in
-      if let failure { return done(.failure(failure)) }
-      let path = Self.path(kind, name)
-      put(V2Request(method: "PUT", path: path, val: String(utf8: value), prevExist: exists), done)
-    }
+    write(
+      V2Request(method: "PUT", path: Self.path(kind, name), val: String(utf8: value), prevExist: exists), done)
   }
 
   private func delete(_ kind: String, _ name: String, _ done: @escaping (Outcome<Void>) -> Void) {
-    afterDirectories { [self] failure in
-      if let failure { return done(.failure(failure)) }
-      put(V2Request(method: "DELETE", path: Self.path(kind, name), prevExist: true), done)
-    }
+    write(V2Request(method: "DELETE", path: Self.path(kind, name), prevExist: true), done)
   }
 
-  private func put(_ request: V2Request, _ done: @escaping (Outcome<Void>) -> Void) {
-    api.execute(request) { done($0.map { _ in }.mapError { .store($0) }) }
+  private func write(_ request: V2Request, _ done: @escaping (Outcome<Void>) -> Void) {
+    afterDirectories { [self] failure in
+      if let failure { return done(.failure(failure)) }
+      api.execute(request) { done($0.map { _ in }.mapError { .store($0) }) }
+    }
   }
 
   /// Creates missing directories and the `enabled` flag first. As etcd 3.4: v2auth/auth_requests.go, ensureAuthDirectories.
@@ -299,7 +281,9 @@ final class V2AuthStore {
   /// As Go's bcrypt.DefaultCost.
   private static let hashCost = 10
 
-  private func hash(_ password: String, _ done: @escaping (Outcome<String>) -> Void) {
+  private func hash(
+    _ password: String, orFail done: @escaping (Outcome<V2User>) -> Void, then next: @escaping (String) -> Void
+  ) {
     // With authentication on, only root gets here, and need not wait behind clients that guess names.
     let isRoot = isEnabled || api.member.stateMachine.auth.isEnabled
     passwords.begin(
@@ -307,7 +291,7 @@ final class V2AuthStore {
     ) { outcome in
       guard case .hashed(let result) = outcome else { return done(.failure(.busy)) }
       switch result {
-      case .success(let hash): done(.success(String(utf8: hash)))
+      case .success(let hash): next(String(utf8: hash))
       case .failure(let failure): done(.refused(400, RPCStatus(failure).message))
       }
     }

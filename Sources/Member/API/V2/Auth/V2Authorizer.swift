@@ -62,21 +62,19 @@ final class V2Authorizer {
     }
   }
 
-  /// Checks access to pages that are for root only.
-  func authorizeRoot(_ call: V2Call, _ done: @escaping (Bool) -> Void) {
-    guard store.isEnabled || isV3Enabled && call.isWrite else { return done(true) }
+  /// Runs `serve` for a page that is for root only, or refuses the call.
+  func requireRoot(_ call: V2Call, _ serve: @escaping () -> Void) {
+    guard store.isEnabled || isV3Enabled && call.isWrite else { return serve() }
     caller(of: call) { [self] caller in
       switch caller {
-      case .busy: call.refuse(503, "etcdserver: too many requests")
-      case .root: done(true)
-      case .nobody, .impostor: done(false)
+      case .busy: return call.refuse(503, "etcdserver: too many requests")
+      case .root: return serve()
+      case .nobody, .impostor: break
       case .user(let user):
-        let isRoot = user.roles?.contains(V2Role.root.name) ?? false
-        if !isRoot {
-          log(.warning, "auth: user \(user.name) does not have the root role for resource \(call.path).")
-        }
-        done(isRoot)
+        if user.roles?.contains(V2Role.root.name) == true { return serve() }
+        log(.warning, "auth: user \(user.name) does not have the root role for resource \(call.path).")
       }
+      call.refuse(401, "Insufficient credentials")
     }
   }
 
