@@ -11,9 +11,9 @@ import Wire
 /// The gRPC services of a member and the parts that they share. The client port and the peer port each have a dispatcher over
 /// them.
 package final class ClientServices {
-  let deferredMessages: DeferredMessages
-  let watch: WatchService
-  let maintenance: MaintenanceService
+  private let deferredMessages: DeferredMessages
+  private let watch: WatchService
+  private let maintenance: MaintenanceService
   let locks: LockDispatcher
   let renewals: LeaseRenewals
   private let authorizer: Authorizer

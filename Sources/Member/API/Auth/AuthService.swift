@@ -112,10 +112,7 @@ final class AuthService: Service {
     ) { outcome in
       guard case .hashed(let result) = outcome else { return call.fail(.tooManyRequests) }
       do throws(RPCStatus) {
-        switch result {
-        case .success(let hash): try next(String(utf8: hash))
-        case .failure(let failure): throw RPCStatus(failure)
-        }
+        try next(String(utf8: result.mapError { RPCStatus($0) }.get()))
       } catch { call.fail(error) }
     }
   }

@@ -21,7 +21,6 @@ final class DeferredMessages: MessageDeferral {
   private let loop: EventLoop
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
-  private let usesSimpleTokens: Bool
   /// Bounded by `Limits.Auth.messagesAheadOfToken`.
   private var waiting: [Deferred] = []
 
@@ -30,7 +29,6 @@ final class DeferredMessages: MessageDeferral {
     proposer = member.proposer
     status = member.status
     loop = member.loop
-    if case .simple = authorizer.tokens.kind { usesSimpleTokens = true } else { usesSimpleTokens = false }
   }
 
   // MARK: Tokens
@@ -38,10 +36,8 @@ final class DeferredMessages: MessageDeferral {
   /// Defers a message whose token was made by an entry that is not applied here; true if it did. A simple token ends in the
   /// number of that entry, from 3.5 on in that of the entry before. As etcd 3.4: auth/simple_token.go, isValidSimpleToken.
   func deferUntilTokenIsKnown(_ message: UnsafeRawBufferPointer, _ call: ServerCall) throws(RPCStatus) -> Bool {
-    guard usesSimpleTokens, status.memberCount > 1, case .token(let token) = call.identity
-    else {
-      return false
-    }
+    guard case .simple = authorizer.tokens.kind, status.memberCount > 1, case .token(let token) = call.identity
+    else { return false }
     let parts = token.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count == 2, var index = UInt64(parts[1]) else { return false }
     if !authorizer.stateMachine.membership.isBefore35, index < .max { index += 1 }

@@ -186,10 +186,7 @@ final class PasswordPool {
     switch work {
     case .check(let password, let hash): return .checked(isGood: Passwords.matches(password, hash))
     case .hash(let password, let cost):
-      do throws(Passwords.Failure) { return .hashed(.success(try Passwords.hash(password, cost: cost))) } catch
-      {
-        return .hashed(.failure(error))
-      }
+      return .hashed(Result { () throws(Passwords.Failure) in try Passwords.hash(password, cost: cost) })
     case .sign(let user, let expiry):
       guard let key else { return .signed(token: nil) }
       let unsigned = WebToken.unsigned(user, algorithm: key.algorithm.rawValue, expiry: expiry)

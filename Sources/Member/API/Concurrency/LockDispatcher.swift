@@ -210,7 +210,7 @@ final class LockDispatcher {
     nextToken += 1
     guard waiting.count < Limits.Lock.waiters,
       queues.enqueue(lockCall.token, prefix: prefix, key: key, created: revision)
-    else { return perform(lockCall.waiter.refused(.tooManyRequests), lockCall) }
+    else { return perform(lockCall.waiter.refuse(.tooManyRequests), lockCall) }
     waiting[lockCall.token] = lockCall
     if lockCall.waiter.ownsLease { renewals.append((loop.now + Self.renewalInterval, lockCall.token)) }
   }

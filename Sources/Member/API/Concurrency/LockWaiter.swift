@@ -181,15 +181,13 @@ struct LockWaiter {
     }
   }
 
-  /// The wait queue is full.
-  mutating func refused(_ status: RPCStatus) -> [Effect] { refuse(status) }
-
   private mutating func grant(_ header: ResponseHeader) -> [Effect] {
     phase = .over
     return [.grant(Grant(header: header, key: key, revision: revision, lease: lease))]
   }
 
-  private mutating func refuse(_ status: RPCStatus) -> [Effect] { [.refuse(status)] + giveUp() }
+  /// Fails the call and removes its key.
+  mutating func refuse(_ status: RPCStatus) -> [Effect] { [.refuse(status)] + giveUp() }
 
   private mutating func refuseLost() -> [Effect] {
     phase = .over

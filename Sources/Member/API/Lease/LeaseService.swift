@@ -72,9 +72,7 @@ final class LeaseService: Service {
       try auth.checkLeaseWrite(user, LeaseID(request.id), lessor)
     }
     // The header comes before the renewal, so that its revision is not newer than what the client may rely on.
-    var reply = LeaseKeepAliveResponse()
-    reply.header = status.header()
-    reply.id = request.id
+    var reply: LeaseKeepAliveResponse = LeaseKeepAliveResponse(header: status.header(), id: request.id)
     let waiting: KeepAliveReplies? = call.state as? KeepAliveReplies
     if status.isLeader, status.isAlone, waiting?.isEmpty ?? true {
       reply.ttl = try proposer.renew(LeaseID(request.id)) ?? 0

@@ -3,7 +3,7 @@ import StateMachine
 import Wire
 
 /// With `--experimental-compact-hash-check-enabled`: hashes the keys at the revision of each compaction, before its rows go. All members
-/// do so, and the leader compares: see `CompactionHashCheck`. As etcd 3.5: mvcc/hash.go, hashStorage.
+/// do so, and the leader compares: see `CorruptionCheck`. As etcd 3.5: mvcc/hash.go, hashStorage.
 package final class CompactionHashes {
   private let store: Store
   private let isEnabled: Bool

@@ -58,20 +58,15 @@ package final class CostLog: ReadAccounting {
   /// Records a range or a read-only transaction.
   package func record(_ query: ReadQuery, bytes: Int, took: TimeSpan) {
     switch query {
-    case .range(let range): record(range, bytes: bytes, took: took)
+    case .range(let range):
+      metrics.ranges.observe(took)
+      topPrefixes.current.record(range.key, bytes: bytes, took: took)
+      if took > slowness { warnOfSlow("read-only range ", RequestText.of(range), "size:\(bytes)", took) }
     case .txn(let txn):
       if let key = txn.firstKey { topPrefixes.current.record(key, bytes: bytes, took: took) }
       if took > slowness {
         warnOfSlow("read-only range ", RequestText.of(txn), "size:\(bytes)", took)
       }
-    }
-  }
-
-  private func record(_ range: RangeRequest, bytes: Int, took: TimeSpan) {
-    metrics.ranges.observe(took)
-    topPrefixes.current.record(range.key, bytes: bytes, took: took)
-    if took > slowness {
-      warnOfSlow("read-only range ", RequestText.of(range), "size:\(bytes)", took)
     }
   }
 

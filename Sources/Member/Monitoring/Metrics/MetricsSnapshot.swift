@@ -19,7 +19,7 @@ package struct MetricsSnapshot {
 
   // This member and its cluster.
   package var id = MemberID.none
-  package var clusterVersion: SemanticVersion?
+  var clusterVersion: SemanticVersion?
   package var hasLeader = false
   package var isLeader = false
   package var isLearner = false
@@ -27,8 +27,8 @@ package struct MetricsSnapshot {
   package var appliedIndex: UInt64 = 0
   package var pendingProposals = 0
   package var replicaCounters = ReplicaCounters()
-  package var alarms: [AlarmMember] = []
-  package var authRevision: UInt64 = 0
+  var alarms: [AlarmMember] = []
+  var authRevision: UInt64 = 0
   package var diskFreeBytes: Int64 = 0
   package var diskBytes: Int64 = 0
 
@@ -39,26 +39,26 @@ package struct MetricsSnapshot {
   package var lastGoodBackup: Double = 0
 
   // The store.
-  package var store = StoreCounters()
-  package var keyCount = 0
-  package var currentRevision: Int64 = 0
-  package var compactRevision: Int64 = 0
+  var store = StoreCounters()
+  var keyCount = 0
+  var currentRevision: Int64 = 0
+  var compactRevision: Int64 = 0
   package var storeBytes: Int64 = 0
   package var storeBytesInUse: Int64 = 0
   package var storeReaders = 0
   package var quotaBytes: Int64 = 0
-  package var isQuotaNearlyUsed = false
+  var isQuotaNearlyUsed = false
 
   // Watches and leases.
-  package var watches = WatchCounters()
+  var watches = WatchCounters()
   /// Revisions between the store and its slowest watcher.
-  package var watchLag: Int64 = 0
-  package var leases = LeaseCounters()
+  var watchLag: Int64 = 0
+  var leases = LeaseCounters()
 
   // The v2 API.
   package var v2 = V2Metrics()
-  package var v2Stats = V2Stats()
-  package var v2Watchers = 0
+  var v2Stats = V2Stats()
+  var v2Watchers = 0
 
   // The network.
   package var clientPort = ClientPort()

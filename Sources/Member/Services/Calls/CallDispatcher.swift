@@ -106,7 +106,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   }
 
   private var isAuthenticationOn: Bool { rights?.enforced != nil }
-  package var acceptsCertificateUsers: Bool { options.acceptsCertificateUsers }
+  var acceptsCertificateUsers: Bool { options.acceptsCertificateUsers }
 
   // MARK: Requests
 
@@ -211,7 +211,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     end(call, .bodyStalled)
   }
 
-  package func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
+  func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
     guard !call.isFinished else { return }
     if call.didReceiveMessage {
       guard call.method.kind.streamsRequests else { return }
@@ -319,12 +319,12 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   // MARK: Events of calls
 
   /// As etcd 3.4, bytes are counted without gRPC's five-byte prefix: api/v3rpc/codec.go.
-  package func sent(_ call: ServerCall, bytes: Int) {
+  func sent(_ call: ServerCall, bytes: Int) {
     metrics.sentBytes += UInt64(bytes)
     metrics.lines[call.method.id].sent += 1
   }
 
-  package func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?) {
+  func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?) {
     if call.deadline != nil { timedCalls[ObjectIdentifier(call)] = nil }
     if !leaderBoundCalls.isEmpty { leaderBoundCalls[ObjectIdentifier(call)] = nil }
     if let bytes { sent(call, bytes: bytes) }

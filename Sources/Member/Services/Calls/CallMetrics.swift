@@ -58,5 +58,5 @@ package final class CallMetrics {
 
 extension Buckets {
   /// As Prometheus: DefBuckets, which grpc_prometheus uses.
-  package static let standard = Buckets([0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10])
+  static let standard = Buckets([0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10])
 }

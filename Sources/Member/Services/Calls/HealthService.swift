@@ -19,11 +19,7 @@ package final class HealthService: Service {
     return true
   }
 
-  private var reply: HealthCheckResponse {
-    var reply = HealthCheckResponse()
-    reply.status = isServing ? .serving : .notServing
-    return reply
-  }
+  private var reply: HealthCheckResponse { HealthCheckResponse(status: isServing ? .serving : .notServing) }
 
   package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
     let request = try decode(HealthCheckRequest.self, message)
@@ -34,11 +30,7 @@ package final class HealthService: Service {
 
   /// The stream of an unknown service stays open too, as in grpc-go.
   private func watch(_ service: String, _ call: ServerCall) {
-    guard service.isEmpty else {
-      var unknown = HealthCheckResponse()
-      unknown.status = .serviceUnknown
-      return call.send(unknown)
-    }
+    guard service.isEmpty else { return call.send(HealthCheckResponse(status: .serviceUnknown)) }
     if !watching.contains(where: { $0 === call }) { watching.append(call) }
     call.send(reply)
   }

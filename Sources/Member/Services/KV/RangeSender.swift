@@ -68,7 +68,7 @@ final class RangeSender: ResponseSender {
 
 extension RPCStatus {
   /// As grpc-go 1.26: server.go, sendResponse.
-  package static func sendTooLarge(_ count: Int) -> RPCStatus {
+  static func sendTooLarge(_ count: Int) -> RPCStatus {
     RPCStatus(
       .resourceExhausted,
       "grpc: trying to send message larger than max (\(count) vs. \(Limits.Request.replyBytes))")

@@ -70,26 +70,18 @@ package final class WatchService: Service {
   private func create(_ request: WatchCreateRequest, _ stream: StreamID, _ call: ServerCall) {
     // Earlier events go first: the header of the reply has a later revision.
     deliver()
-    var reply = WatchResponse()
-    reply.header = status.header()
-    reply.created = true
-    if let refusal = refusal(of: request, call) {
-      reply.watchID = -1
-      reply.canceled = true
-      reply.cancelReason = refusal.description
-      return call.send(reply)
+    let header: ResponseHeader = status.header()
+    func refuse(_ reason: String) {
+      call.send(WatchResponse(header: header, watchID: -1, created: true, canceled: true, cancelReason: reason))
     }
+    if let refusal = refusal(of: request, call) { return refuse(refusal.description) }
     do throws(WatchRefusal) {
-      reply.watchID = try hub.create(
+      let id: Int64 = try hub.create(
         on: stream, key: request.key, rangeEnd: request.rangeEnd, startRevision: request.startRevision,
         options: WatchOptions(request), requestedID: request.watchID)
       call.hold(Limits.Watch.watcherOverheadBytes + request.key.count + request.rangeEnd.count)
-    } catch {
-      reply.watchID = -1
-      reply.canceled = true
-      reply.cancelReason = error.reason
-    }
-    call.send(reply)
+      call.send(WatchResponse(header: header, watchID: id, created: true))
+    } catch { refuse(error.reason) }
   }
 
   /// Rights are checked once, when the watcher is created. As in etcd 3.4, a later change of rights does not end it.
@@ -106,11 +98,7 @@ package final class WatchService: Service {
     guard hub.cancel(watchID, on: stream) else { return }
     // Keys differ in length; on average this is right, and it ends at zero.
     call.hold(-(call.heldBytes / count))
-    var reply = WatchResponse()
-    reply.header = status.header()
-    reply.watchID = watchID
-    reply.canceled = true
-    call.send(reply)
+    call.send(WatchResponse(header: status.header(), watchID: watchID, canceled: true))
   }
 
   /// The reply has at least the newest revision of the time of the request. API servers of Kubernetes hold lists back until their caches have
@@ -169,12 +157,9 @@ package final class WatchService: Service {
         call.send(byteCount: message.size) { encoding.encode(message, to: &$0) }
       }
     case .tooLarge:
-      var reply = WatchResponse()
-      reply.header = status.header()
-      reply.watchID = delivery.watchID
-      reply.canceled = true
-      reply.cancelReason = "etcdserver: the changes of one revision are too large to be watched at once"
-      call.send(reply)
+      let reason: String = "etcdserver: the changes of one revision are too large to be watched at once"
+      call.send(
+        WatchResponse(header: status.header(), watchID: delivery.watchID, canceled: true, cancelReason: reason))
     }
   }
 
