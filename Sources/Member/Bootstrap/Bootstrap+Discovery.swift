@@ -5,19 +5,9 @@ import StateMachine
 
 // Finds the members of a new cluster by a discovery token or by DNS.
 extension Bootstrap {
-  /// Registers this member with the discovery service, and waits until the cluster is complete.
+  /// Waits until the discovery service knows the whole cluster. An observer only reads, a member registers first.
   /// As etcd 3.4: etcdserver/server.go, NewServer.
-  func discovered(_ own: MemberRecord) throws -> InitialCluster {
-    let registration = InitialCluster.text(name: settings.name, urls: settings.advertisePeerURLs)
-    return try readDiscovered(.member(id: own.id, registration: registration))
-  }
-
-  /// Only reads the cluster, for a member that has registered itself in an earlier run.
-  func discoveredAgain() throws -> InitialCluster {
-    try readDiscovered(.observer)
-  }
-
-  private func readDiscovered(_ role: DiscoveryProtocol.Role) throws -> InitialCluster {
+  func discovered(as role: DiscoveryProtocol.Role) throws -> InitialCluster {
     let text: String
     do throws(DiscoveryFailure) { text = try findFirstMembers(settings, as: role, seed: seed, log: log) } catch
     {

@@ -38,8 +38,11 @@ extension Bootstrap {
     let cluster = try checkInitialCluster()
     if !settings.isNewCluster { return try membershipOfRunningCluster(cluster) }
     if !settings.usesToken { return try membershipOfNewCluster(cluster) }
-    if isRepeated { return try membershipOfNewCluster(try discoveredAgain()) }
-    return try membershipOfNewCluster(try discovered(try own(of: records(cluster))))
+    // It has registered itself in the earlier run.
+    if isRepeated { return try membershipOfNewCluster(discovered(as: .observer)) }
+    let id: MemberID = try own(of: records(cluster)).id
+    let registration: String = InitialCluster.text(name: settings.name, urls: settings.advertisePeerURLs)
+    return try membershipOfNewCluster(discovered(as: .member(id: id, registration: registration)))
   }
 
   private func records(_ cluster: InitialCluster) -> [MemberRecord] {
@@ -115,8 +118,7 @@ extension Bootstrap {
 
   /// As etcd 3.4: etcdserver/cluster_util.go, isCompatibleWithCluster.
   private func checkVersions(_ others: [MemberRecord]) throws {
-    let versions = remoteCluster.clusterVersions(of: others, timeout: settings.peerDialTimeout)
-    let known = versions.compactMap { $0 }
+    let known = remoteCluster.clusterVersions(of: others, timeout: settings.peerDialTimeout)
     if known.isEmpty {
       throw BootstrapError.refused(
         "incompatible with current running cluster: none of its members tells the cluster's version yet; "

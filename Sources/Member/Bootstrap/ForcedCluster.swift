@@ -86,10 +86,7 @@ struct ForcedCluster {
   }
 
   private mutating func append(_ type: ConfChangeType, _ node: UInt64, _ context: Bytes? = nil) {
-    var change = ConfChange()
-    change.type = type
-    change.nodeID = node
-    change.context = context
+    let change: ConfChange = ConfChange(type: type, nodeID: node, context: context)
     let index = state.commit + 1
     let entry = Entry(type: .confChange, term: state.term, index: index, data: change.encoded())
     entries.append(entry)

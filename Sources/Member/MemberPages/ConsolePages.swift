@@ -80,25 +80,22 @@ final class ConsolePages {
   }
 
   private var load: Bytes {
-    var json = JSONWriter()
-    json.raw("{\"prefixes\":")
-    Self.write(costs.topPrefixes.recent(now: loop.now), to: &json)
-    json.raw(",\"clients\":")
-    Self.write(costs.topClients.recent(now: loop.now), to: &json)
-    json.raw("}")
-    return json.bytes
+    JSONValue.object([
+      .init("prefixes", recent(costs.topPrefixes)), .init("clients", recent(costs.topClients)),
+    ]).serialized()
   }
 
   /// Names are written in Base64, since keys may hold any bytes.
-  private static func write(_ recent: (span: TimeSpan, entries: [TopPrefixes.Entry]), to json: inout JSONWriter)
-  {
-    json.raw("{\"seconds\":\(max(1, Int64(recent.span.seconds))),\"rows\":[")
-    for (place, entry) in recent.entries.prefix(Limits.Page.consoleRows).enumerated() {
-      if place > 0 { json.raw(",") }
-      json.raw("{\"name\":\"\(Base64.encode(entry.prefix))\",\"requests\":\(entry.row.requests)")
-      json.raw(",\"bytes\":\(entry.row.bytes),\"microseconds\":\(entry.row.nanoseconds / 1_000)}")
+  private func recent(_ windows: TopPrefixWindows) -> JSONValue {
+    let (span, entries): (TimeSpan, [TopPrefixes.Entry]) = windows.recent(now: loop.now)
+    let rows: [JSONValue] = entries.prefix(Limits.Page.consoleRows).map { entry in
+      .object([
+        .init("name", .string(Base64.encode(entry.prefix))), .init("requests", .integer(entry.row.requests)),
+        .init("bytes", .integer(entry.row.bytes)),
+        .init("microseconds", .integer(entry.row.nanoseconds / 1_000)),
+      ])
     }
-    json.raw("]}")
+    return .object([.init("seconds", .integer(max(1, Int64(span.seconds)))), .init("rows", .array(rows))])
   }
 }
 

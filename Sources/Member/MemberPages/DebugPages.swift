@@ -1,26 +1,20 @@
+import API
 import Base
 import CShim
 import HTTP
 import Platform
 import Raft
+import Replica
 import Services
+import StateMachine
 import Telemetry
 import Wire
 
 /// `/debug/vars`, and with `--debug` `/debug/requests` and `/debug/events`.
 struct DebugPages {
-  /// Requests inside the member, by what they wait for.
-  struct Pending {
-    var proposals = 0
-    var reads = 0
-    var hashes = 0
-    var watchStreams = 0
-  }
-
   let calls: CallMetrics
-  let pending: () -> Pending
-  /// See `Node.statusJSON`.
-  let raftStatus: () -> JSONValue
+  let replica: Replica
+  let hashes: HashQueue
 
   /// As etcd 3.4: etcdserver/api/etcdhttp/base.go, serveVars. Has only those fields of Go's `memstats` that apply here.
   func variables(_ request: PageRequest) {
@@ -31,7 +25,7 @@ struct DebugPages {
     json.raw(",\n\"memstats\": ")
     json.value(Self.memory)
     json.raw(",\n\"raft.status\": ")
-    json.value(raftStatus())
+    json.value(replica.node.statusJSON)
     json.raw("\n}\n")
     request.exchange.respond(200, ["content-type": "application/json; charset=utf-8"], body: json.bytes)
   }
@@ -52,13 +46,12 @@ struct DebugPages {
       let ended = line.handled.reduce(0, +)
       text += "\(method.service)/\(method.name) \(line.started &- ended) (\(ended))\n"
     }
-    let pending = pending()
     text += """
 
-      proposals that wait to be applied: \(pending.proposals)
-      reads that wait for their index: \(pending.reads)
-      hashes under way: \(pending.hashes)
-      watch streams: \(pending.watchStreams)
+      proposals that wait to be applied: \(replica.proposals.count)
+      reads that wait for their index: \(replica.reads.count)
+      hashes under way: \(hashes.count)
+      watch streams: \(replica.stateMachine.hub.counters.streams)
 
       """
     PlainText.page(request.exchange, text)

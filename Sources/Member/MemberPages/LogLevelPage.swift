@@ -39,10 +39,7 @@ struct LogLevelPage {
   }
 
   private func refuse(_ request: PageRequest, _ text: String) {
-    var body = JSONWriter()
-    body.raw("{\"message\":")
-    body.string(text)
-    body.raw("}")
-    request.exchange.respond(400, ["content-type": "application/json"], body: body.bytes)
+    let body: Bytes = JSONValue.object([.init("message", .string(text))]).serialized()
+    request.exchange.respond(400, ["content-type": "application/json"], body: body)
   }
 }

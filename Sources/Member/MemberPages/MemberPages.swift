@@ -53,13 +53,7 @@ package struct MemberPages {
     table["/version"] = .get { VersionPage(membership: member.stateMachine.membership).handle($0) }
     DiagnosisPages(authorizer: authorizer, survey: ClusterSurvey(member, transport, facts: facts)).install(
       in: &table)
-    let debug: DebugPages = DebugPages(
-      calls: member.metrics.calls,
-      pending: {
-        DebugPages.Pending(
-          proposals: replica.proposals.count, reads: replica.reads.count, hashes: hashes.count,
-          watchStreams: member.stateMachine.hub.counters.streams)
-      }, raftStatus: { replica.node.statusJSON })
+    let debug: DebugPages = DebugPages(calls: member.metrics.calls, replica: replica, hashes: hashes)
     table["/debug/vars"] = .get { debug.variables($0) }
     table["/config/local/log"] = Route(
       method: .put,

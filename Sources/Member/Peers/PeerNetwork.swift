@@ -87,9 +87,5 @@ package final class PeerNetwork {
 
 extension MemberRecord {
   /// The peer URLs that can be read.
-  package var peerEndpoints: [EndpointURL] {
-    peerURLs.compactMap { text in
-      do throws(EndpointURL.Failure) { return try EndpointURL(parsing: text) } catch { return nil }
-    }
-  }
+  package var peerEndpoints: [EndpointURL] { peerURLs.compactMap { try? EndpointURL(parsing: $0) } }
 }

@@ -27,9 +27,5 @@ package final class CertificateProbe: PeerCallOwner {
   package func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList) { found = call.certificate }
   package func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {}
 
-  package func peerCallEnded(_ call: PeerCall, failure: String?) {
-    let done = done
-    self.done = nil
-    done?(found)
-  }
+  package func peerCallEnded(_ call: PeerCall, failure: String?) { done.take()?(found) }
 }

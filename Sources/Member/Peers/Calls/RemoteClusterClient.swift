@@ -25,7 +25,7 @@ package struct RemoteClusterClient {
   /// The list of members from the first peer that replies; nil if none does.
   package func members(from urls: [EndpointURL], timeout: TimeSpan) -> Found? {
     for url in urls {
-      switch get(url, "/members", timeout) {
+      switch fetch(PeerPage("/members", timeout: timeout), at: url) {
       case .failure(let failure):
         log(.warning, "could not get cluster response from \(url.text): \(failure)")
       case .success(let reply):
@@ -41,14 +41,15 @@ package struct RemoteClusterClient {
     return nil
   }
 
-  /// The cluster version that each member reports; nil if it knows none yet. Members without a reply are left out.
-  package func clusterVersions(of members: [MemberRecord], timeout: TimeSpan) -> [SemanticVersion?] {
+  /// The cluster version that each member reports. Members that know none yet, or do not reply, are left out.
+  package func clusterVersions(of members: [MemberRecord], timeout: TimeSpan) -> [SemanticVersion] {
     members.compactMap { member in
       for url in member.peerEndpoints {
-        if case .success(let reply) = get(url, "/version", timeout), reply.status == 200,
+        if case .success(let reply) = fetch(PeerPage("/version", timeout: timeout), at: url),
+          reply.status == 200,
           let json = try? JSONValue(parsing: reply.body)
         {
-          return .some(json["etcdcluster"]?.string.flatMap { SemanticVersion($0) })
+          return json["etcdcluster"]?.string.flatMap { SemanticVersion($0) }
         }
       }
       return nil
@@ -57,23 +58,14 @@ package struct RemoteClusterClient {
 
   /// The hash of a member's keys at a revision.
   package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> CallOutcome<PeerHash> {
-    fetch(url, PeerHash.page(revision: revision, timeout: timeout).request(at: url), timeout).outcome.read(
-      PeerHash.init)
+    fetch(PeerHash.page(revision: revision, timeout: timeout), at: url).outcome.read(PeerHash.init)
   }
 
-  private func get(
-    _ url: EndpointURL, _ path: String, _ timeout: TimeSpan
-  ) -> Result<PeerFetch.Reply, PeerFetchFailure> {
-    fetch(url, Request("GET", path, at: url), timeout)
-  }
-
-  private func fetch(
-    _ url: EndpointURL, _ request: Request, _ timeout: TimeSpan
-  ) -> Result<PeerFetch.Reply, PeerFetchFailure> {
+  private func fetch(_ page: PeerPage, at url: EndpointURL) -> PeerTransport.Reply {
     let loop = EventLoop()
-    let dialer = PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: timeout)
-    var result: Result<PeerFetch.Reply, PeerFetchFailure>?
-    let fetch = PeerFetch(dialer, url, request, timeout: timeout) {
+    let dialer = PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: page.timeout)
+    var result: PeerTransport.Reply?
+    let fetch = PeerFetch(dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit) {
       result = $0
       loop.stop()
     }

@@ -17,9 +17,7 @@ final class PeerStreamWriter {
 
   /// Returns false if the link does not drain. The message is then lost.
   func send(_ message: RaftMessage, _ transport: PeerTransport, to peer: MemberID) -> Bool {
-    guard let connection = exchange.connection, connection.output.count < Limits.Peer.outputBytes else {
-      return false
-    }
+    guard isDraining else { return false }
     encoder.encode(message, to: &scratch)
     transport.sent(scratch.count, to: peer)
     sendScratch()
@@ -27,12 +25,12 @@ final class PeerStreamWriter {
   }
 
   func heartbeat() {
-    guard let connection = exchange.connection, connection.output.count < Limits.Peer.outputBytes else {
-      return
-    }
+    guard isDraining else { return }
     encoder.encodeHeartbeat(to: &scratch)
     sendScratch()
   }
+
+  private var isDraining: Bool { (exchange.connection?.output.count ?? .max) < Limits.Peer.outputBytes }
 
   private func sendScratch() {
     scratch.withUnsafeBytes { exchange.send($0) }

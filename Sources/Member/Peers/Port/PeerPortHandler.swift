@@ -243,6 +243,11 @@ package final class PeerPortHandler: ExchangeHandler {
 
   // MARK: Forwarded requests
 
+  private func reply(_ exchange: Exchange, json: Bytes) {
+    exchange.respond(
+      200, ["content-type": "application/json", "x-etcd-cluster-id": identity.clusterID.hex], body: json)
+  }
+
   private func promote(_ exchange: Exchange) {
     let digits = exchange.path.dropFirst("/members/promote/".utf8.count)
     guard let number = UInt64(digits) else {
@@ -250,18 +255,12 @@ package final class PeerPortHandler: ExchangeHandler {
     }
     changes.promote(MemberID(number)) { [unowned self] result in
       switch result {
-      case .success(let members):
-        exchange.respond(
-          200, ["content-type": "application/json", "x-etcd-cluster-id": identity.clusterID.hex],
-          body: MemberRecord.list(members) + "\n".bytes)
-      case .failure(let error):
-        switch error {
-        case .memberNotFound: refuse(exchange, 404, "membership: ID not found")
-        case .memberNotLearner: refuse(exchange, 412, "membership: can only promote a learner member")
-        case .learnerNotReady:
-          refuse(exchange, 412, "etcdserver: can only promote a learner member which is in sync with leader")
-        default: refuse(exchange, 500, error.message)
-        }
+      case .success(let members): reply(exchange, json: MemberRecord.list(members) + "\n".bytes)
+      case .failure(.memberNotFound): refuse(exchange, 404, "membership: ID not found")
+      case .failure(.memberNotLearner): refuse(exchange, 412, "membership: can only promote a learner member")
+      case .failure(.learnerNotReady):
+        refuse(exchange, 412, "etcdserver: can only promote a learner member which is in sync with leader")
+      case .failure(let error): refuse(exchange, 500, error.message)
       }
     }
   }
@@ -276,9 +275,7 @@ package final class PeerPortHandler: ExchangeHandler {
         let text =
           "{\"header\":{\"revision\":\(hash.currentRevision)},"
           + "\"hash\":\(hash.hash),\"compact_revision\":\(hash.compactRevision)}\n"
-        exchange.respond(
-          200, ["content-type": "application/json", "x-etcd-cluster-id": identity.clusterID.hex],
-          body: text.bytes)
+        reply(exchange, json: text.bytes)
       case .failure(let error): refuse(exchange, 400, error.message)
       }
     }

@@ -138,23 +138,14 @@ final class SnapshotReceiver {
 
   // MARK: The writing thread
 
+  private static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
+
+  /// Writes pieces until the end.
   private static func write(
     _ pieces: Mailbox<Piece>, _ snapshots: SnapStore, _ snapshot: RaftSnapshot, written: (Int) -> Void
   ) -> Outcome {
-    let began = clock
-    var outcome = Outcome()
-    outcome.problem = write(pieces, snapshots, snapshot, &outcome.syncTime, written: written)
-    outcome.saveTime = clock - began
-    return outcome
-  }
-
-  private static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
-
-  /// Writes pieces until the end; nil when the file is durable under its name.
-  private static func write(
-    _ pieces: Mailbox<Piece>, _ snapshots: SnapStore, _ snapshot: RaftSnapshot, _ syncTime: inout TimeSpan?,
-    written: (Int) -> Void
-  ) -> String? {
+    let start: Instant = clock
+    var outcome: Outcome = Outcome()
     let index = snapshot.metadata.index
     let path = snapshots.databasePartPath(index: index)
     let disk: SystemDisk = SystemDisk()
@@ -171,16 +162,17 @@ final class SnapshotReceiver {
         throw Problem(
           description: "installing it takes \(needed) bytes, and \(free) are free in \(snapshots.directory)")
       }
-      syncTime = clock - began
+      outcome.syncTime = clock - began
       do { try SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: path))) } catch {
         throw Problem(description: "it cannot be used: \(error)")
       }
       try snapshots.adoptDatabase(index: index)
-      return nil
     } catch {
       try? disk.remove(path)
-      return "\(error)"
+      outcome.problem = "\(error)"
     }
+    outcome.saveTime = clock - start
+    return outcome
   }
 
   /// Returns the size of the file.

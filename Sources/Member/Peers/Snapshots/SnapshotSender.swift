@@ -118,9 +118,7 @@ final class SnapshotSender: PeerCallOwner {
   }
 
   private func end(_ failure: String?) {
-    let done = done
-    self.done = nil
     call = nil
-    done?(failure)
+    done.take()?(failure)
   }
 }

@@ -141,21 +141,19 @@ final class BackupThreads: Sendable {
         case .begin(let spool): uploader = opened(spool)
         case .entries: hasEntries = true
         case .snapshot(let file, let view, let v2):
-          perform(.copying, uploader) { (uploader) throws(BackupError) in
-            .copied(try uploader.copyEntries(now: now))
-          }
+          copyEntries(with: uploader)
           perform(.snapshot, uploader) { (uploader) throws(BackupError) in
             .savedSnapshot(try uploader.save(file, view, v2: v2, now: now))
           }
         }
       }
       // One pass takes everything, however many requests there are for it.
-      if hasEntries {
-        perform(.copying, uploader) { (uploader) throws(BackupError) in
-          .copied(try uploader.copyEntries(now: now))
-        }
-      }
+      if hasEntries { copyEntries(with: uploader) }
     }
+  }
+
+  private func copyEntries(with uploader: BackupUploader?) {
+    perform(.copying, uploader) { uploader throws(BackupError) in .copied(try uploader.copyEntries(now: now)) }
   }
 
   private var now: BackupTime { BackupTime(roundingUp: cshim_realtime_now()) }

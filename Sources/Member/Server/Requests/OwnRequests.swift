@@ -37,13 +37,6 @@ final class OwnRequests: Proposer {
     }
   }
 
-  /// Proposes an encoded request of the member itself. `id` is the number inside it.
-  private func proposeOwn(_ data: Bytes, id: UInt64, _ done: @escaping (ApplyResult) -> Void) {
-    do throws(RPCStatus) {
-      try replica.propose(data, id: id, by: ProposalCallback(done), isOwn: true, now: loop.now)
-    } catch { done(.failed(error)) }
-  }
-
   /// Proposes a request of the v2 API. Requests that the log does not accept or apply in time fail with v2's code for it.
   /// As etcd 3.4: etcdserver/v2_server.go, processRaftRequest.
   func propose(_ request: V2Request, isOwn: Bool, _ done: @escaping (V2Outcome) -> Void) {
@@ -57,13 +50,16 @@ final class OwnRequests: Proposer {
     if data.count > replica.options.maxRequestBytes, !isOwn {
       return done(.failure(V2Error(.raftInternal, cause: RPCStatus.requestTooLarge.message)))
     }
-    proposeOwn(data, id: request.id) { result in
+    let caller: ProposalCallback = ProposalCallback { result in
       switch result {
       case .v2(let outcome): done(outcome)
       case .failed(let status): done(.failure(V2Error(.raftInternal, cause: status.message)))
       default: done(.done)
       }
     }
+    do throws(RPCStatus) {
+      try replica.propose(data, id: request.id, by: caller, isOwn: true, now: loop.now)
+    } catch { caller.failed(error) }
   }
 
   /// Proposes a change of members.

@@ -1,4 +1,5 @@
 import Base
+import Interfaces
 import Monitoring
 import Peers
 import Replica
@@ -10,9 +11,7 @@ import Wire
 // As etcd 3.5: etcdserver/v3_server.go, Downgrade. The version goes down at once, as in 3.6; 3.5 waits for the first such member.
 
 extension Reconfiguration {
-  func downgrade(
-    _ request: DowngradeRequest, _ done: @escaping (Result<DowngradeResponse, RPCStatus>) -> Void
-  ) {
+  func downgrade(_ request: DowngradeRequest, _ done: @escaping DowngradeCompletion) {
     switch request.action {
     case .validate, .enable:
       check(request.version) { [unowned self] result in
@@ -73,41 +72,32 @@ extension Reconfiguration {
     }
   }
 
-  private func enable(
-    _ target: SemanticVersion, _ done: @escaping (Result<DowngradeResponse, RPCStatus>) -> Void
-  ) {
-    let response = response
-    if target >= PeerIdentity.version.clusterVersion {
-      let request = DowngradeInfoSetRequest(enabled: true, ver: target.text)
-      return requests.proposeOwn(.downgradeInfoSet(request)) { done(Self.result($0, response)) }
-    }
-    setVersion(target, isHeld: true) { done($0.map { response }) }
+  private func enable(_ target: SemanticVersion, _ done: @escaping DowngradeCompletion) {
+    if target < PeerIdentity.version.clusterVersion { return setVersion(target, isHeld: true, done) }
+    setTarget(DowngradeInfoSetRequest(enabled: true, ver: target.text), done)
   }
 
-  private func cancel(_ done: @escaping (Result<DowngradeResponse, RPCStatus>) -> Void) {
+  private func cancel(_ done: @escaping DowngradeCompletion) {
     requests.awaitReadIndex { [unowned self] failure in
       if let failure { return done(.failure(failure)) }
       guard let current = membership.version, membership.downgradeTarget != nil else {
         return done(.failure(.noInflightDowngrade))
       }
-      let response = response
-      if membership.isHeld { return setVersion(current, isHeld: false) { done($0.map { response }) } }
-      requests.proposeOwn(.downgradeInfoSet(DowngradeInfoSetRequest())) { done(Self.result($0, response)) }
+      if membership.isHeld { return setVersion(current, isHeld: false, done) }
+      setTarget(DowngradeInfoSetRequest(), done)
     }
   }
 
-  private static func result(
-    _ result: ApplyResult, _ response: DowngradeResponse
-  ) -> Result<DowngradeResponse, RPCStatus> {
-    if case .failed(let error) = result { .failure(error) } else { .success(response) }
+  private func setTarget(_ request: DowngradeInfoSetRequest, _ done: @escaping DowngradeCompletion) {
+    requests.proposeOwn(.downgradeInfoSet(request)) { [response] result in
+      if case .failed(let error) = result { done(.failure(error)) } else { done(.success(response)) }
+    }
   }
 
-  private func setVersion(
-    _ version: SemanticVersion, isHeld: Bool, _ done: @escaping (Result<Void, RPCStatus>) -> Void
-  ) {
-    requests.propose(.clusterVersion(version, isHeld: isHeld), isOwn: true) { outcome in
+  private func setVersion(_ version: SemanticVersion, isHeld: Bool, _ done: @escaping DowngradeCompletion) {
+    requests.propose(.clusterVersion(version, isHeld: isHeld), isOwn: true) { [response] outcome in
       if case .failure(let error) = outcome { return done(.failure(.unmapped(error.cause))) }
-      done(.success(()))
+      done(.success(response))
     }
   }
 }
