@@ -124,7 +124,7 @@ def two_learners(score):
     server = Server(OURS, flags=["--experimental-max-learners", "2"])
     client = Client(server.endpoint)
     for _ in range(3):
-        client.call("Cluster/MemberAdd", peerURLs=["http://127.0.0.1:%d" % free_port()], isLearner=True)
+        client.attempt("Cluster/MemberAdd", peerURLs=["http://127.0.0.1:%d" % free_port()], isLearner=True)
     server.stop()
     migrated(score, server)
     server = handed(server, OURS)
