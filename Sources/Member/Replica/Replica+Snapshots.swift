@@ -60,7 +60,7 @@ extension Replica {
   /// As etcd 3.4: etcdserver/server.go, triggerSnapshot.
   func snapshotIfDue() {
     let applied = node.log.applied
-    let isLong = snapshots.logBytes > Limits.Replica.singleMemberLogBytes
+    let isLong = snapshots.logBytes > Limits.Replica.snapshotLogBytes
     guard !snapshots.isSaving, !snapshots.isInstalling,
       isLong || snapshots.replacesLog && applied > snapshots.index
         || applied > snapshots.index + options.snapshotCount

@@ -24,9 +24,8 @@ extension Limits {
     package static let catchUpEntries: UInt64 = 5_000
     /// Applied entries that a cluster of one keeps in memory before it drops them, many at once.
     package static let singleMemberEntries: UInt64 = 1_000
-    /// Log bytes after which a cluster of one makes a raft snapshot: two segments, which a start reads in a fifth of a
-    /// second.
-    package static let singleMemberLogBytes = 2 * Limits.WAL.segmentBytes
+    /// Log bytes after which a member makes a raft snapshot: two segments, which a start reads in a fifth of a second.
+    package static let snapshotLogBytes = 2 * Limits.WAL.segmentBytes
     /// A leader that transferred its leadership and stops stays for this long, for messages on their way to it: several
     /// round trips.
     package static let transferGraceTime = TimeSpan.milliseconds(100)
