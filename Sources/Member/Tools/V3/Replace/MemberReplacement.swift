@@ -29,8 +29,9 @@ private final class MemberReplacement {
   private lazy var interruption = Interruption(invocation.loop)
   private var note = ReplacementNote(cluster: 0)
   private var old: MemberRecord?
-  /// Calls all healthy members but the one that goes.
-  private var cluster: Client!
+  /// Of all healthy members but the one that goes. Empty until the first change.
+  private var endpoints: [String] = []
+  private var client: Client?
 
   init(_ invocation: Invocation) throws(Failure) {
     guard let name = invocation.arguments.first?.text else {
@@ -59,10 +60,10 @@ private final class MemberReplacement {
         try remove(member, places)
         members.removeAll { $0.id == member.id }
       case .add(let name, let urls):
-        try connect(places, without: old?.id.rawValue)
+        connect(places, without: old?.id.rawValue)
         members = try add(name, urls)
       case .promote(let member):
-        try connect(places, without: old?.id.rawValue)
+        connect(places, without: old?.id.rawValue)
         printCommand(for: member, members)
         guard invocation.flags.bool("wait") else {
           return Output.line(
@@ -71,7 +72,7 @@ private final class MemberReplacement {
         let endpoints = Dictionary(
           places.compactMap { place in place.response.map { (place.member.id, $0.endpoint) } }
         ) { $1 }
-        try LearnerWait(invocation, cluster, endpoints, member, name: name(of: member), interruption).run()
+        try LearnerWait(invocation, cluster(), endpoints, member, name: name(of: member), interruption).run()
         note.remove()
         return Output.line("\(name(of: member)) (\(hex16(member.id))) is level and votes")
       case .finished(let member):
@@ -88,11 +89,16 @@ private final class MemberReplacement {
     return old?.name ?? wanted
   }
 
-  private func connect(_ places: [ClusterPlaces.Place], without gone: UInt64?) throws(Failure) {
-    guard cluster == nil else { return }
-    let endpoints = places.filter { $0.member.id != gone && !$0.member.isLearner }.compactMap(
-      \.response?.endpoint)
-    cluster = try invocation.client(for: endpoints.isEmpty ? invocation.endpoints() : endpoints)
+  private func connect(_ places: [ClusterPlaces.Place], without gone: UInt64?) {
+    endpoints = places.filter { $0.member.id != gone && !$0.member.isLearner }.compactMap(\.response?.endpoint)
+  }
+
+  /// Made once, for the endpoints of the first change.
+  private func cluster() throws(Failure) -> Client {
+    if let client { return client }
+    let made: Client = try invocation.client(for: endpoints.isEmpty ? invocation.endpoints() : endpoints)
+    client = made
+    return made
   }
 
   // MARK: Removing
@@ -118,7 +124,7 @@ private final class MemberReplacement {
           + record.peerURLs.joined(separator: ","))
     }
     old = record
-    try connect(places, without: member.id)
+    connect(places, without: member.id)
     try change(
       "remove \(name)", EtcdRPC.memberRemove, MemberRemoveRequest(id: member.id), isDone: .memberNotFound)
     Output.line("removed \(name) (\(hex16(member.id)))")
@@ -145,7 +151,7 @@ private final class MemberReplacement {
       isDone: .peerURLExists)
     if let id = reply?.member?.id { Output.line("added \(name) again as a learner (\(hex16(id)))") }
     if let reply { return reply.members }
-    return try LearnerWait.members(invocation, cluster)
+    return try LearnerWait.members(invocation, cluster())
   }
 
   private func printCommand(for member: ClusterMember, _ members: [ClusterMember]) {
@@ -169,7 +175,7 @@ private final class MemberReplacement {
   ) throws(Failure) -> Reply? {
     let limit = invocation.loop.now + Limits.Etcdctl.membershipPatience
     while true {
-      switch try invocation.call(unary, query, on: cluster, deadline: invocation.deadline) {
+      switch try invocation.call(unary, query, on: cluster(), deadline: invocation.deadline) {
       case .success(let reply): return reply
       case .failure(let failure) where failure.means(isDone): return nil
       case .failure(let failure):
