@@ -19,7 +19,9 @@ import Wire
     (settings.name, settings.dataDirectory) = (name, "/data")
     settings.advertisePeerURLs = [try EndpointURL(parsing: "http://127.0.0.1:2380")]
     settings.initialCluster = "\(name)=http://127.0.0.1:2380"
-    return try Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent).openOrAdvise()
+    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
+    bootstrap.walOptions.segmentBytes = 8192
+    return try bootstrap.openOrAdvise()
   }
 
   private func close(_ start: MemberStart) {

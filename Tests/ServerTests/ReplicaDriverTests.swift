@@ -1,5 +1,4 @@
 import Base
-import Bootstrap
 import Config
 import Event
 import Interfaces
@@ -11,6 +10,7 @@ import Storage
 import Testing
 import Wire
 
+@testable import Bootstrap
 @testable import Server
 
 /// A member alone with its threads, on a disk and a store in memory.
@@ -26,8 +26,9 @@ private final class DriverBench {
     (settings.name, settings.dataDirectory) = ("a", "/data")
     settings.advertisePeerURLs = [try EndpointURL(parsing: "http://127.0.0.1:2380")]
     settings.initialCluster = "a=http://127.0.0.1:2380"
-    let start = try Bootstrap(settings, peerTLS: nil, disk: disk, engine: MemoryEngine(), log: .silent)
-      .openOrAdvise()
+    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: MemoryEngine(), log: .silent)
+    bootstrap.walOptions.segmentBytes = 8192
+    let start = try bootstrap.openOrAdvise()
     let wake = Wake()
     driver = ReplicaDriver(
       start, settings, wake: wake, longWork: LongWork(Completions(wake)), metrics: Metrics(), loop: loop,

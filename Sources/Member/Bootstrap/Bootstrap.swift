@@ -53,6 +53,7 @@ package struct Bootstrap {
   package var tokens: TokenKind = .none
   /// Hashes a password that a member of 3.4 wrote into the log as clear text.
   package var hashPassword: @Sendable (String) -> Bytes? = { _ in nil }
+  var walOptions: WALOptions = WALOptions()
   /// Called on any thread when the store has committed.
   package var onCommitted: @Sendable () -> Void = {}
 
@@ -67,6 +68,9 @@ package struct Bootstrap {
     self.engine = engine
     self.log = log
     remoteCluster = RemoteClusterClient(tls: peerTLS, log: log)
+    walOptions.syncs = !settings.skipsSync
+    walOptions.log = log.named("wal")
+    walOptions.now = { Instant(nanoseconds: cshim_monotonic_now()) }
   }
 
   var storePath: String { directory.snap + "/db" }
@@ -315,14 +319,6 @@ package struct Bootstrap {
   private var minimumLeaseTTL: Int64 {
     let nanoseconds = settings.electionTicks * Int(settings.heartbeatInterval.nanoseconds) * 3 / 2
     return Int64((nanoseconds + 999_999_999) / 1_000_000_000)
-  }
-
-  private var walOptions: WALOptions {
-    var options = WALOptions()
-    options.syncs = !settings.skipsSync
-    options.log = log.named("wal")
-    options.now = { Instant(nanoseconds: cshim_monotonic_now()) }
-    return options
   }
 
   private func raftConfig(_ id: MemberID) -> Node.Config {
