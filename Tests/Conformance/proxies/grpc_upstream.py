@@ -112,8 +112,10 @@ def left(score, fault):
     for watch in watches:
         watch.create(b"b")
         watch.next()
+    # A member may have had no leader for a moment above.
+    earlier = set(front.tail().splitlines())
     switch(True)
-    score.check("the log names it", until(lambda: "gets no calls" in front.tail(), 10))
+    score.check("the log names it", until(lambda: any("gets no calls" in line for line in set(front.tail().splitlines()) - earlier), 10))
     score.equal("the others serve", serving(), set(ids[:2]))
     client.call("KV/Put", key=b"b")
     score.check("each watch gets the event, or ends", all(watch.next(8) for watch in watches))
