@@ -1,17 +1,17 @@
-/// A heap with the smallest element first.
-package struct BinaryHeap<Element: Comparable> {
-  private var elements: [Element] = []
+/// A heap with the smallest element first. Inlinable: unspecialised, each call would cost hundreds of instructions.
+@usableFromInline package struct BinaryHeap<Element: Comparable> {
+  @usableFromInline var elements: [Element] = []
 
-  package init() {}
-  package init(_ elements: [Element]) {
+  @inlinable package init() {}
+  @inlinable package init(_ elements: [Element]) {
     self.elements = elements
     for index in stride(from: elements.count / 2 - 1, through: 0, by: -1) { sink(index) }
   }
 
-  package var count: Int { elements.count }
-  package var first: Element? { elements.first }
+  @inlinable package var count: Int { elements.count }
+  @inlinable package var first: Element? { elements.first }
 
-  package mutating func push(_ element: Element) {
+  @inlinable package mutating func push(_ element: Element) {
     elements.append(element)
     var child = elements.count - 1
     while child > 0, elements[child] < elements[(child - 1) / 2] {
@@ -21,7 +21,7 @@ package struct BinaryHeap<Element: Comparable> {
   }
 
   @discardableResult
-  package mutating func pop() -> Element? {
+  @inlinable package mutating func pop() -> Element? {
     guard let last = elements.popLast() else { return nil }
     guard let first = elements.first else { return last }
     elements[0] = last
@@ -29,7 +29,7 @@ package struct BinaryHeap<Element: Comparable> {
     return first
   }
 
-  private mutating func sink(_ start: Int) {
+  @inlinable mutating func sink(_ start: Int) {
     var parent = start
     while true {
       var child = 2 * parent + 1
@@ -44,10 +44,12 @@ package struct BinaryHeap<Element: Comparable> {
 
 extension BinaryHeap {
   /// About `count` elements, evenly spread over the heap.
-  package func sample(_ count: Int) -> [Element] {
+  @inlinable package func sample(_ count: Int) -> [Element] {
     stride(from: 0, to: elements.count, by: max(1, elements.count / count)).map { elements[$0] }
   }
 
   /// Drops the elements that do not pass.
-  package mutating func keep(_ isWanted: (Element) -> Bool) { self = BinaryHeap(elements.filter(isWanted)) }
+  @inlinable package mutating func keep(_ isWanted: (Element) -> Bool) {
+    self = BinaryHeap(elements.filter(isWanted))
+  }
 }

@@ -1,17 +1,17 @@
 /// Knows its place in an array without an order, so that its removal takes constant time.
-package protocol Listed: AnyObject {
+@usableFromInline package protocol Listed: AnyObject {
   /// Only the array's `add` and `remove` set it.
   var place: Int { get set }
 }
 
 extension Array where Element: Listed {
-  package mutating func add(_ element: Element) {
+  @inlinable package mutating func add(_ element: Element) {
     element.place = count
     append(element)
   }
 
   /// The last element moves to the free place.
-  package mutating func remove(_ element: Element) {
+  @inlinable package mutating func remove(_ element: Element) {
     let last = removeLast()
     guard last !== element else { return }
     self[element.place] = last

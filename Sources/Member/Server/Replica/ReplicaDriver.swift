@@ -108,22 +108,23 @@ final class ReplicaDriver {
   }
 
   /// Carries out the replica's output. Repeats, because a caller that gets its result may make new requests.
-  func carryOut(_ handler: Handler) {
-    while !replica.output.isEmpty {
-      // A local one: a caller may stop the member, which carries out what is left.
-      var output = ReplicaOutput()
-      swap(&output, &spareOutput)
-      swap(&output, &replica.output)
-      write(output.diskTasks)
-      if !output.messages.isEmpty { handler(.send(output.messages)) }
-      for failure in output.failures {
-        metrics.proposalsFailed += 1
-        failure.caller.failed(failure.status)
-      }
-      for event in output.events { handle(event, handler) }
-      output.removeAll()
-      swap(&output, &spareOutput)
+  func carryOut(_ handler: Handler) { while !replica.output.isEmpty { carryOutOnce(handler) } }
+
+  /// Not inlined: most calls of `carryOut` find nothing, and should not pay for this function's stack.
+  @inline(never) private func carryOutOnce(_ handler: Handler) {
+    // A local one: a caller may stop the member, which carries out what is left.
+    var output = ReplicaOutput()
+    swap(&output, &spareOutput)
+    swap(&output, &replica.output)
+    write(output.diskTasks)
+    if !output.messages.isEmpty { handler(.send(output.messages)) }
+    for failure in output.failures {
+      metrics.proposalsFailed += 1
+      failure.caller.failed(failure.status)
     }
+    for event in output.events { handle(event, handler) }
+    output.removeAll()
+    swap(&output, &spareOutput)
   }
 
   private func write(_ tasks: [DiskTask]) {

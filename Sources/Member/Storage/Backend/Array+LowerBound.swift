@@ -1,6 +1,6 @@
 extension Array {
   /// Position of the first element for which `isBelow` is false. The elements must be ordered accordingly.
-  package func lowerBound(_ isBelow: (Element) -> Bool) -> Int {
+  @inlinable package func lowerBound(_ isBelow: (Element) -> Bool) -> Int {
     var low = 0
     var high = count
     while low < high {
