@@ -12,7 +12,7 @@ from support.lib import *
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
 CASES = []
-UNTOLD = ("Date", "Content-Length", "Transfer-Encoding", "Connection")
+UNTOLD = ("Date", "Content-Length", "Transfer-Encoding", "Connection", "X-Etcd-Member")
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 JSON = {"Content-Type": "application/json"}
 
