@@ -24,6 +24,10 @@ prepare() {
   for file in "$mutations"/*.patch; do
     patch -d "$fresh" -p1 -s --no-backup-if-mismatch < "$file" || { echo "$file does not apply"; exit 1; }
   done
+  # The switch is in Base, which not every file imports.
+  grep -rl 'isMutant' "$fresh/Sources/Member" "$fresh/Sources/Proxy" | while read -r file; do
+    grep -qx 'import Base' "$file" || sed -i '1i import Base' "$file"
+  done
   (cd "$source" && find . -path ./.build -prune -o -type f -print) | while read -r file; do
     [ -e "$fresh/$file" ] || rm "$source/$file"
   done
