@@ -46,6 +46,7 @@ package final class EventLoop {
 
   /// The wall clock in nanoseconds since 1970, read now.
   package var wallNanoseconds: Int64 { cshim_realtime_now() }
+  package var wallSeconds: Int64 { wallNanoseconds / 1_000_000_000 }
 
   /// Runs until `stop`, even while no event is registered.
   package func run() {

@@ -127,6 +127,4 @@ package enum HTTP1Writer {
     output.append("\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n")
     output.append(fault.status == 501 ? fault.detail : text)
   }
-
-  package static func reason(_ status: Int) -> String { reasonPhrase(status) }
 }

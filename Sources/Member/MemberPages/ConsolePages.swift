@@ -76,7 +76,7 @@ final class ConsolePages {
 
   private func activity(since: Int64) -> Bytes {
     costs.activity.json(
-      since: since, unixSeconds: loop.wallNanoseconds / 1_000_000_000, clock: loop.now)
+      since: since, unixSeconds: loop.wallSeconds, clock: loop.now)
   }
 
   private var load: Bytes {

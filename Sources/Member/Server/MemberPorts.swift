@@ -61,7 +61,7 @@ final class MemberPorts {
     context.maxConcurrentStreams = min(settings.maxConcurrentStreams, Limits.HTTP2.concurrentStreams)
     context.pingPolicy = PingPolicy(minTime: settings.keepAliveMinTime)
     context.keepalive = Keepalive(interval: settings.keepAliveInterval, timeout: settings.keepAliveTimeout)
-    context.setDate(unixSeconds: loop.wallNanoseconds / 1_000_000_000)
+    context.setDate(unixSeconds: loop.wallSeconds)
     contexts.append(context)
     for url in urls { try server.listen(url, context: context, tls: tls, isReserved: isReserved) }
   }
@@ -100,7 +100,7 @@ final class MemberPorts {
 
   /// Call it once a second.
   func tick(now: Instant) {
-    for context in contexts { context.setDate(unixSeconds: loop.wallNanoseconds / 1_000_000_000) }
+    for context in contexts { context.setDate(unixSeconds: loop.wallSeconds) }
     for server in servers { server.tick(at: now) }
   }
 }

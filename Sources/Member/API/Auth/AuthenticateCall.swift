@@ -82,7 +82,7 @@ final class AuthenticateCall {
     guard service.authorizer.tokens.key?.canSign == true else {
       return call.fail(.unmapped("auth: token signing attempted with verify-only key"))
     }
-    let now = service.loop.wallNanoseconds / 1_000_000_000
+    let now = service.loop.wallSeconds
     let expiry = now + service.authorizer.tokens.signedTTL.nanoseconds / 1_000_000_000
     service.authorizer.passwords.begin(.sign(user, expiry: expiry)) { [self] outcome in
       guard case .signed(let token?) = outcome else {

@@ -47,7 +47,7 @@ package final class Authorizer: RightsChecks {
   func credential(ofToken token: String, for exchange: Exchange) -> Credential? {
     guard signedTokens != nil else { return auth.credential(ofToken: token, now: loop.now) }
     let before = signedTokens?.checkCount
-    let found = signedTokens?.credential(of: token, unixSeconds: loop.wallNanoseconds / 1_000_000_000)
+    let found = signedTokens?.credential(of: token, unixSeconds: loop.wallSeconds)
     if signedTokens?.checkCount != before { exchange.noteMessage(weight: Limits.Auth.signatureWeight) }
     return found
   }

@@ -67,7 +67,7 @@ final class ClusterService: Service {
 
   private func add(_ request: MemberAddRequest, _ call: ServerCall) throws(RPCStatus) {
     let urls = try checked(request.peerURLs)
-    let now = loop.wallNanoseconds / 1_000_000_000
+    let now = loop.wallSeconds
     let record = MemberRecord(
       name: "", peerURLs: urls, clusterToken: "", unixSeconds: now, isLearner: request.isLearner)
     changes.addMember(record) { [unowned self] in

@@ -52,7 +52,7 @@ struct V2MembersPage {
 
   private func add(_ call: V2Call) {
     guard let urls = urls(call) else { return }
-    let seconds = api.loop.wallNanoseconds / 1_000_000_000
+    let seconds = api.loop.wallSeconds
     let record = MemberRecord(name: "", peerURLs: urls, clusterToken: "", unixSeconds: seconds)
     api.members.addMember(record) { result in
       switch result {

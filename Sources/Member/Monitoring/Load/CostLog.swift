@@ -105,7 +105,7 @@ package final class CostLog: ReadAccounting {
     metrics.compactionTotal.observe((loop.clock - first).milliseconds)
     metrics.lastCompactionTook = loop.clock - first
     metrics.compactionBegan = nil
-    metrics.lastCompactionSeconds = loop.wallNanoseconds / 1_000_000_000
+    metrics.lastCompactionSeconds = loop.wallSeconds
   }
 }
 

@@ -76,7 +76,7 @@ final class CertificateWatch {
   }
 
   private func warn() {
-    let now = loop.wallNanoseconds / 1_000_000_000
+    let now = loop.wallSeconds
     let own = own
     // Members may share one certificate.
     let others = others.filter { other in !own.contains { $0.isSame(as: other.certificate) } }

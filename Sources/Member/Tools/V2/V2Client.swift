@@ -101,7 +101,7 @@ final class V2Client {
         reasons.append(
           reply.status == 500 || reply.status == 503
             ? "client: etcd member \(member.text) has no leader"
-            : "client: etcd member \(member.text) returns server error [\(HTTP1Writer.reason(reply.status))]")
+            : "client: etcd member \(member.text) returns server error [\(reasonPhrase(reply.status))]")
       case .failure(let failure):
         // As etcd 3.4: only failures to connect or to read count as connection errors.
         isConnection = isConnection && (failure.text.hasPrefix("dial ") || failure.text.hasPrefix("read"))

@@ -141,7 +141,7 @@ final class ProxyEngine: ProxyProgram {
     ProgramPages.releaseAfterStart(loop)
   }
 
-  func setDate(_ context: ServerContext) { context.setDate(unixSeconds: loop.wallNanoseconds / 1_000_000_000) }
+  func setDate(_ context: ServerContext) { context.setDate(unixSeconds: loop.wallSeconds) }
 
   /// Sends what this turn produced. Bytes for one side may make the other side produce more, so it takes several rounds.
   private func flush() {
