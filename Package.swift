@@ -262,7 +262,7 @@ let package = Package(
     tests(
       "ServerTests",
       uses: [
-        "Base", "Wire", "Config", "Diagnosis", "Event", "Storage", "V2Tree", "StateMachine", "Replica",
+        "Base", "Wire", "Config", "Diagnosis", "Event", "Raft", "Storage", "V2Tree", "StateMachine", "Replica",
         "Backup", "Monitoring", "Interfaces", "API", "Bootstrap", "Server", "MemoryNetwork", "MemoryStore",
         "MemoryMember",
       ]),

@@ -4,10 +4,12 @@ import Event
 import Interfaces
 import MemoryStore
 import Monitoring
+import Raft
 import Replica
 import StateMachine
 import Storage
 import Testing
+import V2Tree
 import Wire
 
 @testable import Bootstrap
@@ -17,6 +19,7 @@ import Wire
 private final class DriverBench {
   let driver: ReplicaDriver
   private(set) var hasFailed = false
+  let engine = MemoryEngine()
   private let loop = EventLoop()
   private let requests: OwnRequests
   private var watch: WakeWatch?
@@ -26,24 +29,22 @@ private final class DriverBench {
     (settings.name, settings.dataDirectory) = ("a", "/data")
     settings.advertisePeerURLs = [try EndpointURL(parsing: "http://127.0.0.1:2380")]
     settings.initialCluster = "a=http://127.0.0.1:2380"
-    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: MemoryEngine(), log: .silent)
+    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
     bootstrap.walOptions.segmentBytes = 8192
-    let start = try bootstrap.openOrAdvise()
     let wake = Wake()
+    bootstrap.onCommitted = { wake.signal() }
+    let start = try bootstrap.openOrAdvise()
     driver = ReplicaDriver(
       start, settings, wake: wake, longWork: LongWork(Completions(wake)), metrics: Metrics(), loop: loop,
       log: .silent)
     requests = OwnRequests(driver.replica, ClusterReleases(own: driver.id, start.stateMachine), loop: loop)
-    watch = wake.watch(on: loop) { [unowned self] in
-      driver.receiveReports(handle)
-      driver.receiveInstalls(handle)
-    }
+    watch = wake.watch(on: loop) { [unowned self] in driver.receiveReports(handle) }
     wait { driver.isLeader && !driver.replica.isBusy }
   }
 
   private func handle(_ event: ReplicaDriver.Event) { if case .diskFailed = event { hasFailed = true } }
 
-  private func wait(_ isDone: () -> Bool) {
+  func wait(_ isDone: () -> Bool) {
     let timer = Timer(loop) {}
     timer.every(.milliseconds(10))
     let deadline = loop.clock + .seconds(30)
@@ -65,6 +66,28 @@ private final class DriverBench {
     wait { isApplied || hasFailed }
     return isApplied
   }
+
+  /// Another member joins, leads a later term, and sends a snapshot of an empty store.
+  func receiveSnapshot(at index: UInt64) throws {
+    let other = MemberRecord(id: MemberID(2), peerURLs: ["http://b:1"], isLearner: true)
+    var change = ConfChange()
+    (change.type, change.nodeID, change.context) = (.addLearnerNode, 2, other.json)
+    try driver.replica.propose(change, by: Unheard(), now: loop.now)
+    wait { driver.memberCount == 2 }
+    engine.offer(MemoryStore().frozenView(), as: driver.files.snapshots.databasePath(index: index))
+    let metadata = SnapshotMetadata(
+      confState: ConfState(voters: [2, driver.id.rawValue]), index: index, term: 9)
+    var message = RaftMessage(type: .snap, to: driver.id.rawValue, from: 2, term: 9)
+    message.snapshot = RaftSnapshot(data: driver.replica.stateMachine.v2.save(), metadata: metadata)
+    try driver.replica.receive(message, now: loop.now)
+    wait { driver.appliedIndex == index || hasFailed }
+  }
+}
+
+private final class Unheard: ReplicaCaller {
+  func applied(_ result: ApplyResult) {}
+  func canRead() {}
+  func failed(_ status: RPCStatus) {}
 }
 
 @Suite struct ReplicaDriverTests {
@@ -78,6 +101,23 @@ private final class DriverBench {
     let second = try DriverBench(disk.afterPowerCut(&random))
     #expect(second.driver.replica.stateMachine.store.currentRevision == 2)
     second.driver.close(keepsStore: true)
+  }
+
+  @Test(arguments: [false, true])
+  func `a defragmentation reports its end once, also if a snapshot replaces its store`(isReplaced: Bool) throws
+  {
+    let bench = try DriverBench(MemoryDisk())
+    var results: [Bool] = []
+    let store = try #require(bench.driver.store as? MemoryStore)
+    // With a shortage, the copy never ends.
+    if isReplaced { store.shortage = .damaged(path: "db", rule: "no space") }
+    try #require(bench.driver.beginDefragment { results.append((try? $0.get()) != nil) })
+    #expect(!bench.driver.beginDefragment { _ in results.append(false) })
+    if isReplaced { try bench.receiveSnapshot(at: 100) }
+    bench.wait { !results.isEmpty }
+    #expect(results == [true] && !bench.hasFailed)
+    #expect(bench.driver.beginDefragment { _ in })
+    bench.driver.close(keepsStore: true)
   }
 
   @Test func `a put that the disk refuses is not acknowledged, and the member is told to stop`() throws {

@@ -126,9 +126,6 @@ package final class ClientServices {
   /// Call it when entries were applied, and once a second.
   package func releaseDeferredMessages() { deferredMessages.release() }
 
-  /// Call it when the store's thread has reported.
-  package func finishDefragment() { maintenance.finishDefragment() }
-
   package func stop() {
     locks.failWaiting(.stopped)
     authorizer.passwords.stop()

@@ -11,10 +11,8 @@ package protocol StoreMaintenance: AnyObject {
   /// The reason why the disk has no space for a copy of the store; nil if it has.
   var lackOfSpaceForCopy: String? { get }
 
-  /// False while a defragmentation is under way.
-  func beginDefragment() -> Bool
-  /// The result of a defragmentation that has ended, once.
-  func takeDefragmentResult() -> Result<Void, BackendError>?
+  /// Begins a defragmentation, and calls `done` at its end. False while one is under way.
+  func beginDefragment(_ done: @escaping (Result<Void, BackendError>) -> Void) -> Bool
 
   /// Runs `work` once everything written so far is on disk.
   func whenDurable(_ work: @escaping () -> Void)

@@ -19,8 +19,6 @@ extension Member {
   /// Handles the reports and results of other threads.
   func handleWake() {
     driver.receiveReports(handle)
-    services.finishDefragment()
-    driver.receiveInstalls(handle)
     context.completions.deliver()
   }
 

@@ -95,11 +95,10 @@ extension MemoryReplica: StoreMaintenance {
   var storeSizeBytes: Int64 { stateMachine.backend.sizeBytes }
   var storeSizeInUseBytes: Int64 { stateMachine.backend.sizeInUseBytes }
   var storeShortage: String? { nil }
-  func beginDefragment() -> Bool {
+  func beginDefragment(_ done: @escaping (Result<Void, BackendError>) -> Void) -> Bool {
     defragmentations += 1
     return false
   }
-  func takeDefragmentResult() -> Result<Void, BackendError>? { nil }
   func whenDurable(_ work: @escaping () -> Void) { work() }
   func frozenView() -> any FrozenView { stateMachine.backend.frozenView() }
   func captureState(_ done: @escaping (CapturedState) -> Void) { broken("a state in memory has no snapshot") }

@@ -26,7 +26,7 @@ package final class MemoryStore: DurableStore {
   package private(set) var commits: UInt64 = 0
   package private(set) var isDefragmenting: Bool = false
   package private(set) var isClosed: Bool = false
-  /// Set it to act a full disk: no commit ends until it is nil again and `completeCommit` is called.
+  /// Set it to act a full disk: no commit or defragmentation ends until it is nil again and `completeCommit` is called.
   package var shortage: BackendError?
 
   package init(commits: Commits = .immediately, onCommitted: @escaping @Sendable () -> Void = {}) {
@@ -146,7 +146,7 @@ package final class MemoryStore: DurableStore {
   }
 
   package func reapCommit() {
-    if isDefragmenting { (isDefragmenting, defragmentResult) = (false, .success(())) }
+    if isDefragmenting, shortage == nil { (isDefragmenting, defragmentResult) = (false, .success(())) }
     guard isReported else { return }
     (sealed, isReported) = (nil, false)
     commits += 1

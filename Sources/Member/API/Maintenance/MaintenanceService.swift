@@ -133,16 +133,15 @@ final class MaintenanceService: Service {
   }
 
   private func beginDefragment() {
-    guard !defragmentCalls.isEmpty, maintenance.beginDefragment() else { return }
+    guard !defragmentCalls.isEmpty, maintenance.beginDefragment({ [unowned self] in finishDefragment($0) })
+    else { return }
     defragmentBegan = loop.now
     metrics.defragmentsUnderWay = 1
     log(
       .notice, "starting to defragment the storage backend...", zap: ZapLine(.info, "starting defragment"))
   }
 
-  /// Replies once the defragmentation has ended. Call it when the backend reports progress.
-  func finishDefragment() {
-    guard let result = maintenance.takeDefragmentResult() else { return }
+  private func finishDefragment(_ result: Result<Void, BackendError>) {
     let calls = defragmentCalls
     defragmentCalls = []
     metrics.defragmentsUnderWay = 0

@@ -34,8 +34,6 @@ extension ReplicaDriver: StoreMaintenance {
   var storeSizeBytes: Int64 { store.sizeBytes }
   var storeSizeInUseBytes: Int64 { store.sizeInUseBytes }
   var storeShortage: String? { store.shortage.map { "\($0)" } }
-  func beginDefragment() -> Bool { store.beginDefragment() }
-  func takeDefragmentResult() -> Result<Void, BackendError>? { store.takeDefragmentResult() }
   func frozenView() -> any FrozenView { store.frozenView() }
   func whenDurable(_ work: @escaping () -> Void) { replica.whenDurable(work) }
   func captureState(_ done: @escaping (CapturedState) -> Void) { replica.captureState(done) }

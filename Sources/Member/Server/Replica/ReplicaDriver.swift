@@ -50,9 +50,10 @@ final class ReplicaDriver {
   private var loneWrites = LoneWrites()
   private var knownCommits: UInt64 = 0
   private var snapshotEncoding = TimeSpan.zero
+  private var onDefragmented: ((Result<Void, BackendError>) -> Void)?
   private(set) var isInstallWaiting: Bool = false
 
-  /// Whoever watches `wake` must call `receiveReports` and `receiveInstalls`.
+  /// Whoever watches `wake` must call `receiveReports`.
   init(
     _ start: MemberStart, _ settings: Settings, wake: Wake, longWork: LongWork, metrics: Metrics,
     loop: EventLoop, log: Log
@@ -161,11 +162,19 @@ final class ReplicaDriver {
   /// Handles what the threads of the log and the store report. Call when the loop is woken.
   func receiveReports(_ handler: Handler) {
     for report in reports.takeAll() { handle(report, handler) }
-    if store.isCommitting || store.isDefragmenting { reapCommit() }
+    if store.isCommitting || onDefragmented != nil { reapCommit() }
+    if onDefragmented != nil, let result = store.takeDefragmentResult() { onDefragmented.take()?(result) }
+    receiveInstalls(handler)
   }
 
-  /// Installs a received store once it is open. Take the result of a defragmentation first: it is lost with the old store.
-  func receiveInstalls(_ handler: Handler) {
+  func beginDefragment(_ done: @escaping (Result<Void, BackendError>) -> Void) -> Bool {
+    guard onDefragmented == nil, store.beginDefragment() else { return false }
+    onDefragmented = done
+    return true
+  }
+
+  /// Installs a received store once it is open.
+  private func receiveInstalls(_ handler: Handler) {
     for report in installs.takeAll() {
       switch report {
       case .waits(let error): installWaits(error)
@@ -287,6 +296,8 @@ final class ReplicaDriver {
       return handler(.diskFailed)
     }
     metrics.isApplyingSnapshot = false
+    // The copy of the old store is given up. The new one was just written, and is as dense.
+    onDefragmented.take()?(.success(()))
     handler(.snapshotInstalled)
     log(
       .info, "finished applying incoming snapshot at index \(index)", zap: zapLine("applied snapshot", snapshot)
