@@ -4,7 +4,7 @@ usage: run.py [--proof] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
 
   --proof    the long ones, side by side, then those that hold a time or a count against a bound, each alone
   -k WORD    only cases whose name, or whose script's name, holds this word, in any case
-  -j COUNT   so many processes at a time
+  -j COUNT   at most so many processes at a time
   -v         print everything, not only what the failed ones say
   SCRIPT     all of this script, also its part of --proof: `auth`
   FOLDER     all scripts of this folder: `storage`
@@ -20,6 +20,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 FOLDERS = {os.path.basename(path)[:-3]: os.path.dirname(path) for path in glob.glob("*/*.py", root_dir=HERE) if not path.startswith("support/")}
 # A case waits for servers, time-outs and elections most of its time.
 SIDE_BY_SIDE = 5 * (os.cpu_count() or 1)
+# Beyond so many jobs, the next one waits while more threads than this want a processor or the disk. On a slow machine leases would end, and
+# calls time out, between two steps of a case.
+CROWD = 2 * (os.cpu_count() or 1)
 # A process that takes longer is stuck.
 SECONDS_A_PROCESS = 600
 # Each case of these is a process of its own. Longest first, so that none is left alone at the end.
@@ -106,6 +109,33 @@ class Job:
         said = self.output if verbose or self.failed else ""
         print("%s%-4s %-30s %5d checks %5.1f s, %5.1f s of processor time"
               % (said, "FAIL" if self.failed else "ok", self.name, self.passed + self.failed, self.seconds, self.processor), flush=True)
+
+
+class Admission:
+    """Starts one job at a time, when the machine can carry it."""
+
+    def __init__(self):
+        self.turn, self.running, self.is_closed = threading.Lock(), set(), False
+
+    def run(self, job):
+        with self.turn:
+            while len(self.running) >= CROWD and waiting_threads() > CROWD and not self.is_closed:
+                pass
+            self.running.add(job)
+        try:
+            return job if self.is_closed else job.run()
+        finally:
+            self.running.discard(job)
+
+
+def waiting_threads():
+    """How many other threads run, or wait for a processor or the disk: the mean of a fifth of a second."""
+    counts = []
+    for _ in range(5):
+        time.sleep(0.04)
+        with open("/proc/stat") as stat:
+            counts.append(sum(int(line.split()[1]) for line in stat if line.startswith("procs_")) - 1)
+    return sum(counts) / len(counts)
 
 
 def path_of(script):
@@ -199,11 +229,12 @@ def run(lines, words, side_by_side, options):
     """Runs the jobs of these lines, and returns them."""
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         jobs = [job for found in pool.map(lambda line: jobs_of(line, words), lines) for job in found]
-    pool = concurrent.futures.ThreadPoolExecutor(side_by_side)
+    pool, admission = concurrent.futures.ThreadPoolExecutor(side_by_side), Admission()
     try:
-        for done in concurrent.futures.as_completed([pool.submit(job.run) for job in jobs]):
+        for done in concurrent.futures.as_completed([pool.submit(admission.run, job) for job in jobs]):
             done.result().report(options.v or options.proof)
     except (KeyboardInterrupt, SystemExit):
+        admission.is_closed = True
         pool.shutdown(wait=False, cancel_futures=True)
         for job in jobs:
             job.stop()

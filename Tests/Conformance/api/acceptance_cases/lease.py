@@ -4,6 +4,7 @@ from support.table import *
 lane = Lane("lease")
 case = lane.case
 HUGE = (1 << 63) - 1
+NO_PUTS = 0
 
 
 def grant(number, ttl):
@@ -26,10 +27,23 @@ def listed():
     return run_listed
 
 
+def renewed_until_event(number):
+    """Renews a lease twice a second until the watch has an event: the times that the renewals gave, and that event."""
+    def run_renewed(side):
+        times = set()
+        for _ in range(40):
+            times |= {reply.get("TTL") for reply in keep_alive(number)(side)}
+            event = side.stream("w").next(0.5)
+            if event != "nothing came":
+                return times, event
+        raise AssertionError("no event in 20 s")
+    return run_renewed
+
+
 case("LEASE-01 numbers given and chosen", grant(11, 100), grant(0, 100), lambda side: side.last.ID > 0, grant(0, 100), grant(HUGE, 100), grant(-5, 100), lambda side: len(side.ask("Lease/LeaseLeases", {})["leases"]), state(-5), revoke(-5), state(HUGE))
 case("LEASE-01, ERR-11 a number that is taken", grant(11, 100), grant(11, 100), grant(11, 5), state(11), revoke(11), grant(11, 300), state(11), grant(11, 9000000001))
 case("LEASE-01, ERR-12 the longest time", grant(11, 9000000000), grant(12, 9000000001), grant(13, HUGE), grant(0, HUGE), listed())
-case("LEASE-02 the shortest time", grant(11, 1), grant(12, 0), grant(13, -1), grant(14, -HUGE), grant(15, 2), grant(16, 3), [state(n) for n in (11, 12, 13, 14, 15, 16)])
+case("LEASE-02 the shortest time", [(grant(number, ttl), state(number)) for number, ttl in enumerate((1, 0, -1, -HUGE, 2, 3), 11)])
 case("LEASE-03, ERR-10 revoking", grant(11, 100), put("a", "1", lease=11), put("b", "1", lease=11), put("c", "1"), revoke(11), get("a", "z"), revoke(11), revoke(0), revoke(-1), revoke(404), state(11), put("a", "1", lease=11))
 case("LEASE-03 a lease without keys makes no revision", grant(11, 100), revoke(11), put("a"), grant(12, 100), put("b", lease=12), delete("b"), revoke(12), put("c"))
 case("LEASE-04 keeping alive", grant(21, 50), keep_alive(21, 404, 21, 0, -1, HUGE, 21), state(21))
@@ -43,9 +57,9 @@ case("LEASE-09 keys keep, leave and return", grant(31, 100), put("k", "1", lease
 case("LEASE-03 many keys at once, in the order of their names", grant(31, 100), silently([put("k%d" % (i * 7 % 10), lease=31) for i in range(10)]), create("k", "l"), revoke(31), take(), quiet())
 
 ends = Lane("lease ends")
-ends.case("LEASE-02, 08 an ended lease takes its keys in one revision", grant(41, 1), put("e2", "1", lease=41), put("e1", "1", lease=41), put("f", "1"), create("e", "f"), take(1, seconds=9), quiet(), state(41), get("e", "g"), revoke(41), keep_alive(41))
-ends.case("LEASE-04, 08 a lease kept alive does not end", grant(42, 6), grant(43, 6), put("e1", "1", lease=42), put("e2", "2", lease=43), create("e", "f"), wait(2.4), keep_alive(42), wait(2.4), keep_alive(42), wait(2.4), keep_alive(42), take(1, seconds=4), quiet(), get("e", "f"))
-ends.case("LEASE-08 what is detached in time stays", grant(44, 2), put("e1", "1", lease=44), put("e2", "2", lease=44), put("e1", "3"), create("e", "f"), take(1, seconds=9), get("e", "f"))
+ends.case("LEASE-02, 08 an ended lease takes its keys in one revision", put("f", "1"), create("e", "f", filters=[NO_PUTS]), grant(41, 1), txn(then=[op.put("e2", "1", lease=41), op.put("e1", "1", lease=41)]), take(1, seconds=9), quiet(), state(41), get("e", "g"), revoke(41), keep_alive(41))
+ends.case("LEASE-04, 08 a lease kept alive does not end", create("e", "f", filters=[NO_PUTS]), grant(42, 6), put("e1", "1", lease=42), grant(43, 6), put("e2", "2", lease=43), renewed_until_event(42), quiet(), get("e", "f"))
+ends.case("LEASE-08 what is detached in time stays", create("e", "f", filters=[NO_PUTS]), grant(44, 2), txn(then=[op.put("e1", "1", lease=44), op.put("e2", "2", lease=44)]), put("e1", "3"), take(1, seconds=9), get("e", "f"))
 
 
 restart = Lane("restart")

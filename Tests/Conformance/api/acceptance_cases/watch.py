@@ -81,8 +81,10 @@ case("WATCH-11 nothing to split", create("s", fragment=True), put("s", "1"), tak
 idle = Lane("idle watchers", "--experimental-watch-progress-notify-interval", "400ms")
 idle.case("WATCH-07 progress to the idle", create("i", progress_notify=True), take(2), put("other"), take(), create("j"), quiet(on="none"))
 idle.case("WATCH-07 none to who did not ask", create("i"), quiet(seconds=1.2))
-idle.case("WATCH-07 an interval with events has none", create("i", progress_notify=True), lambda side: [time.sleep(0.2) or put("i", str(n))(side) for n in range(6)] and None,
-          lambda side: ["events" in side.stream().next(2) for _ in range(6)])
+# Events for more than two intervals. The interval is long, so that a busy machine leaves none of them empty.
+busy = Lane("busy watchers", "--experimental-watch-progress-notify-interval", "2s")
+busy.case("WATCH-07 an interval with events has none", create("i", progress_notify=True), lambda side: [put("i", str(n))(side) and time.sleep(0.2) for n in range(24)] and None,
+          lambda side: ["events" in side.stream().next(2) for _ in range(24)])
 
 fast = Lane("slow readers")
 fast.case("WATCH-17 a reader that stops reading gets everything later", create("s", "t"), silently([put("s%d" % (i % 10), "x" * 20000) for i in range(1500)]), lambda side: [len(e) for e in [[x.kv.mod_revision - side.base for x in gather(side, 1500)]] if e == list(range(1, 1501))])
