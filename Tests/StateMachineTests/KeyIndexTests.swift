@@ -1,4 +1,5 @@
 import Base
+import Glibc
 import Testing
 
 @testable import StateMachine
@@ -14,6 +15,28 @@ private func exampleIndex() -> KeyIndex {
   _ = index.put(key, at: Revision(main: 8))
   _ = index.tombstone(key, at: Revision(main: 10))
   return index
+}
+
+@Test func `old versions of a key are found without visiting the newer ones`() {
+  /// Of this thread: other tests run beside it.
+  func processorTime(of work: () -> Void) -> Int {
+    var (began, end) = (timespec(), timespec())
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &began)
+    work()
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &end)
+    return (end.tv_sec - began.tv_sec) * 1_000_000_000 + end.tv_nsec - began.tv_nsec
+  }
+  var index = KeyIndex()
+  let key = "foo".bytes
+  let puts = processorTime {
+    for main in 1...20_000 as ClosedRange<Int64> { _ = index.put(key, at: Revision(main: main)) }
+  }
+  var versions: [Int64?] = []
+  let reads = processorTime {
+    for main in 1...1_000 as ClosedRange<Int64> { versions.append(index.state(key, at: main)?.version) }
+  }
+  #expect(versions == Array(1...1_000 as ClosedRange<Int64>))
+  #expect(reads < puts)
 }
 
 @Test func `a key's state follows its lives`() {

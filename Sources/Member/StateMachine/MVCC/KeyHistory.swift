@@ -59,22 +59,27 @@ struct KeyHistory {
   /// As `KeyRecord.state(at:)`, for changes below the newest one. `created` and `version` are those of the newest
   /// life.
   func state(at: Int64, created: Int64, version: Int64) -> KeyState? {
-    var created = created
-    var version = version
-    var index = head.pointee.count - 1
-    while index >= 0 {
-      let slot = slots[index]
-      index -= 1
-      if slot.isLife {
-        created = slot.first
-        version = slot.version + 1  // the tombstone below takes it back
-        continue
-      }
-      version -= 1
-      if slot.first > at { continue }
-      return slot.isTombstone ? nil : KeyState(modified: slot.revision, created: created, version: version)
+    guard let index: Int = newestChange(notAbove: at), !slots[index].isTombstone else { return nil }
+    let count: Int = head.pointee.count
+    // The slot that ends the change's life. The newest life has none.
+    var end: Int = at >= created ? count : index + 1
+    while end < count, !slots[end].isLife { end += 1 }
+    let (modified, later): (Revision, Int64) = (slots[index].revision, Int64(end - index))
+    if end == count { return KeyState(modified: modified, created: created, version: version - later) }
+    return KeyState(
+      modified: modified, created: slots[end].first, version: slots[end].version + 1 - later)
+  }
+
+  /// Finds its slot by halving: a key may have millions of versions.
+  private func newestChange(notAbove at: Int64) -> Int? {
+    /// The slot of a life counts as the tombstone before it.
+    func change(_ index: Int) -> Int { slots[index].isLife ? index - 1 : index }
+    var (low, high): (Int, Int) = (0, head.pointee.count)
+    while low < high {
+      let middle: Int = (low + high) / 2
+      if slots[change(middle)].first > at { high = middle } else { low = middle + 1 }
     }
-    return nil
+    return low == 0 ? nil : change(low - 1)
   }
 
   func forEachRevision(_ visit: (Revision, _ isTombstone: Bool) -> Void) {
@@ -86,9 +91,7 @@ struct KeyHistory {
   /// Drops the changes before the newest one that is not above `at`, and that one too if it is a tombstone below
   /// `at`. Returns the block to use from now on, or nil if nothing is left.
   func compact(at: Int64, dropped: (Revision, _ isTombstone: Bool) -> Void) -> UnsafeMutableRawPointer? {
-    var cut = head.pointee.count - 1
-    while cut >= 0, slots[cut].isLife || slots[cut].first > at { cut -= 1 }
-    if cut < 0 { return UnsafeMutableRawPointer(head) }
+    guard var cut: Int = newestChange(notAbove: at) else { return UnsafeMutableRawPointer(head) }
     if slots[cut].isTombstone, slots[cut].first < at { cut += 2 }  // with the slot of its life
     for index in 0..<cut where !slots[index].isLife {
       dropped(slots[index].revision, slots[index].isTombstone)
