@@ -149,12 +149,13 @@ import Wire
   test.leases.known = [7]
   for key in ["c", "a", "b"] { test.put(key, "1", lease: 7) }
   test.changes = []
-  let revision = test.store.delete(keys: ["b", "missing", "c", "a"].map { Key($0) }, into: &test.changes)
+  let revision = test.store.delete(
+    keysOfRevokedLease: ["a", "b", "bb", "c"].map { Key($0) }, into: &test.changes)
   #expect(revision == 5)
   #expect(test.changes.map(\.key) == ["a", "b", "c"].map(\.bytes))
   #expect(test.changes.map(\.revision.sub) == [0, 1, 2])
-  #expect(test.leases.attached.isEmpty)
-  #expect(test.store.delete(keys: [Key("a")], into: &test.changes) == 5)
+  #expect(test.leases.attached.count == 3, "no row is read to detach a key from a lease that is gone")
+  #expect(test.store.delete(keysOfRevokedLease: [Key("a")], into: &test.changes) == 5)
 }
 
 @Test func `a restart finds the same keys, revisions and versions`() throws {

@@ -208,7 +208,7 @@ package final class StateMachine {
   private func revoke(_ id: LeaseID) throws(RPCStatus) -> ApplyResult {
     do throws(LeaseError) {
       let keys = try lessor.revoke(id)
-      store.delete(keys: keys, into: &changes)
+      store.delete(keysOfRevokedLease: keys, into: &changes)
       return .leaseRevoke(LeaseRevokeResponse(header: ResponseHeader(revision: store.currentRevision)))
     } catch { throw RPCStatus(error) }
   }

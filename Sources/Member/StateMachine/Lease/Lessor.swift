@@ -153,7 +153,7 @@ package final class Lessor {
     leases[id]?.keys.insert(key)
   }
 
-  /// Detaches a key from a lease. The lease may be gone: a revoke removes it before its keys.
+  /// Detaches a key from a lease. The lease may be gone, as for `attach`.
   package func detach(_ id: LeaseID, key: Key) { leases[id]?.keys.remove(key) }
 
   // MARK: Leadership

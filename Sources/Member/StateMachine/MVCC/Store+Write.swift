@@ -43,14 +43,14 @@ extension Store {
     return result
   }
 
-  /// Deletes these keys in bytewise order in one transaction, when their lease ends. Missing keys are skipped. As
-  /// etcd 3.4: lease/lessor.go, Revoke.
+  /// Deletes the keys of a revoked lease in one transaction, in the given order. Missing keys are skipped. As etcd
+  /// 3.4: lease/lessor.go, Revoke.
   @discardableResult
-  package func delete(keys: [Key], into changes: inout [Change]) -> Int64 {
-    for key in keys.sorted() {
+  package func delete(keysOfRevokedLease keys: [Key], into changes: inout [Change]) -> Int64 {
+    for key in keys {
       txnOperations += 1
       counters.deletes += 1
-      deleteKey(key.bytes, into: &changes)
+      deleteKey(key.bytes, detaches: false, into: &changes)
     }
     endTxn()
     return currentRevision
@@ -127,17 +127,18 @@ extension Store {
       }
       if previousBytes > limit { previous = [] }
     }
-    for key in keys { deleteKey(key, into: &changes) }
+    for key in keys { deleteKey(key, detaches: true, into: &changes) }
     counters.deletes += 1
     txnOperations += 1
     return DeleteResult(
       revision: readRevision, deleted: Int64(keys.count), previous: previous, previousBytes: previousBytes)
   }
 
-  private func deleteKey(_ key: Bytes, into changes: inout [Change]) {
+  /// - Parameter detaches: false if the key's lease is gone. That saves reading its row.
+  private func deleteKey(_ key: Bytes, detaches: Bool, into changes: inout [Change]) {
     let revision = Revision(main: currentRevision + 1, sub: Int64(txnChanges))
     guard let ended = key.withUnsafeBytes({ index.tombstone($0, at: revision) }) else { return }
-    if ended.wasLeased { detach(key, recordAt: ended.previous) }
+    if detaches, ended.wasLeased { detach(key, recordAt: ended.previous) }
     backend.appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
     changes.append(Self.deletion(of: key, at: revision))
     txnChanges += 1
