@@ -89,39 +89,45 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(lessor.nextExpiry == nil)
   }
 
-  @Test func `a storm of leases is cut into slices`() throws {
+  @Test func `a storm of leases is revoked in slices, without a pause between them`() throws {
     let lessor = lessor()
     for id in 1...2_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 2, now: at(0)) }
-    #expect(lessor.expiring(now: at(2)).count == 16, "sixteen at once")
-    #expect(lessor.expiring(now: at(2)).isEmpty)
-    var perHalf: [Int: Int] = [:]
-    var waiting: [LeaseID] = (1...16).map { LeaseID($0) }
-    var now = 2.0
-    while lessor.count > 0 {
-      for id in waiting {
-        _ = try lessor.revoke(id)
-        lessor.revokeEnded(id)
-      }
-      now += 0.001
-      waiting = lessor.expiring(now: at(now))
-      #expect(waiting.count <= 16)
-      perHalf[Int((now - 2) / 0.5), default: 0] += waiting.count
-    }
-    #expect(perHalf.values.allSatisfy { $0 <= 516 })
-    #expect(now > 3.4 && now < 3.7)
+    var slices: [Int] = []
+    repeat {
+      let due = lessor.expiring(now: at(2))
+      #expect(lessor.expiring(now: at(2)).isEmpty && !lessor.hasExpiring, "the next ones wait for these")
+      for id in due { _ = try lessor.revoke(id) }
+      slices.append(due.count)
+    } while lessor.hasExpiring && slices.count < 100
+    #expect(slices == Array(repeating: 256, count: 7) + [208])
   }
 
-  @Test func `a new leader spreads leases that would expire together`() throws {
+  @Test func `leases with many keys are revoked few at a time`() throws {
+    let lessor = lessor()
+    for id in (1...3).map({ LeaseID($0) }) {
+      _ = try lessor.grant(id, ttl: 2, now: at(0))
+      for key in 0..<3_000 { lessor.attach(id, key: Key("\(id.rawValue)/\(key)")) }
+    }
+    #expect(lessor.expiring(now: at(2)) == [LeaseID(1), LeaseID(2)])
+    lessor.revokeEnded(LeaseID(1))
+    #expect(lessor.expiring(now: at(2)) == [LeaseID(3)])
+  }
+
+  @Test func `the deadlines of renewed leases are checked in slices`() throws {
+    let lessor = lessor()
+    let renewed = Int64(Limits.Lease.deadlinesPerTurn)
+    for id in 1...renewed + 1 { _ = try lessor.grant(LeaseID(id), ttl: 2, now: at(0)) }
+    for id in 1...renewed { _ = try lessor.renew(LeaseID(id), now: at(1)) }
+    #expect(lessor.expiring(now: at(2)).isEmpty && lessor.hasExpiring)
+    #expect(lessor.expiring(now: at(2)) == [LeaseID(renewed + 1)] && !lessor.hasExpiring)
+  }
+
+  @Test func `a new leader gives all leases their time and one election timeout, however many they are`() throws
+  {
     let lessor = lessor(primary: false)
     for id in 1...3_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 5, now: at(0)) }
     lessor.promote(now: at(10), extension: .seconds(1))
-    var perSecond: [Int64: Int] = [:]
-    for id in lessor.leaseList.sorted {
-      perSecond[lessor.state(of: id, now: at(10))?.remaining ?? -1, default: 0] += 1
-    }
-    #expect(perSecond.keys.min() == 6, "nobody loses time")
-    #expect((perSecond.keys.max() ?? 0) >= 9)
-    #expect(perSecond.values.allSatisfy { $0 <= 1_000 })
+    #expect(lessor.leaseList.sorted.allSatisfy { lessor.state(of: $0, now: at(10))?.remaining == 6 })
   }
 
   @Test func `checkpoints carry the remaining time to the next leader`() throws {
@@ -199,7 +205,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
         _ = try lessor.revoke(id)
         deadlines[id] = nil
       }
-      if due.count < 16 { #expect(deadlines.values.allSatisfy { $0 > now }) }
+      #expect(deadlines.values.allSatisfy { $0 > now })
     }
   }
 }

@@ -1,19 +1,32 @@
 import Base
 
+/// The revocations that a leader has proposed and not applied yet.
+struct PendingRevocations {
+  private var costs: [LeaseID: Int] = [:]
+  private var totalCost: Int = 0
+
+  var isFull: Bool { totalCost >= Limits.Lease.pendingRevokeCost }
+
+  /// False if the lease is there already.
+  mutating func insert(_ id: LeaseID, keyCount: Int) -> Bool {
+    guard costs[id] == nil else { return false }
+    costs[id] = Limits.Lease.revokeCost + keyCount
+    totalCost += Limits.Lease.revokeCost + keyCount
+    return true
+  }
+
+  mutating func remove(_ id: LeaseID) { totalCost -= costs.removeValue(forKey: id) ?? 0 }
+}
+
 extension Lessor {
   /// Expired leases to revoke now. Call it on every turn of the loop: it is cheap if nothing has expired.
   ///
-  /// The list is short however many leases expire at once: at most `Limits.Lease.revokesPerSecond` a second, in
-  /// halves, and `Limits.Lease.pendingRevokes` that `revokeEnded` has not reported. As etcd 3.4:
-  /// lessor.revokeExpiredLeases and etcdserver/server.go, maxPendingRevokes.
+  /// The list is short however many leases expire at once: see `Limits.Lease.pendingRevokeCost`. The next ones follow
+  /// when `revokeEnded` has reported these. etcd 3.4 revokes 1,000 a second: lessor.revokeExpiredLeases.
   package func expiring(now: Instant) -> [LeaseID] {
-    guard isPrimary else { return [] }
-    if now - windowStart >= .milliseconds(500) {
-      windowStart = now
-      windowUsed = 0
-    }
     var result: [LeaseID] = []
-    while windowUsed < Limits.Lease.revokesPerSecond / 2, let due = expiries.first, due.at <= now {
+    for _ in 0..<Limits.Lease.deadlinesPerTurn {
+      guard !revoking.isFull, let due: Due = expiries.first, due.at <= now else { break }
       guard let lease = leases[due.id], lease.queuedAt == due.at, let expiry = lease.expiry else {
         expiries.pop()
         continue
@@ -22,40 +35,29 @@ extension Lessor {
         requeue(due.id, at: expiry)
         continue
       }
-      if !revoking.contains(due.id), revoking.count >= Limits.Lease.pendingRevokes { break }
       // Queue it again in case the revocation is lost.
       requeue(due.id, at: now + Limits.Lease.revokeRetryInterval)
-      if revoking.insert(due.id).inserted { counters.expired += 1 }
-      windowUsed += 1
+      if revoking.insert(due.id, keyCount: lease.keys.count) { counters.expired += 1 }
       result.append(due.id)
     }
+    isBehind = nextExpiry.map { $0 <= now } ?? false
     return result
   }
+
+  /// `expiring` has left deadlines that are due, and would go on with them now.
+  package var hasExpiring: Bool { isBehind && !revoking.isFull }
 
   /// The proposal to revoke has succeeded or failed, so another one may follow. A lease that still exists is returned
   /// again.
   package func revokeEnded(_ id: LeaseID) { revoking.remove(id) }
 
   /// The earliest time at which `expiring` may return something. Nil if nothing can expire.
-  package var nextExpiry: Instant? { isPrimary ? expiries.first?.at : nil }
+  package var nextExpiry: Instant? { expiries.first?.at }
 
   private func requeue(_ id: LeaseID, at instant: Instant) {
     expiries.pop()
     leases[id]?.queuedAt = instant
     expiries.push(Due(at: instant, id: id))
-  }
-
-  /// Rebuilds both queues after all deadlines changed.
-  func requeue(now: Instant) {
-    var dues: [Due] = []
-    dues.reserveCapacity(leases.count)
-    checkpoints = BinaryHeap()
-    for (id, lease) in leases {
-      dues.append(Due(at: lease.expiry ?? now, id: id))
-      scheduleCheckpoint(id, now: now)
-    }
-    expiries = BinaryHeap(dues)
-    for due in dues { leases[due.id]?.queuedAt = due.at }
   }
 
   // MARK: Checkpoints

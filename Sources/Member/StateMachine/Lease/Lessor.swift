@@ -38,12 +38,12 @@ package final class Lessor {
   package static let maximumTTL: Int64 = 9_000_000_000
 
   var leases: [LeaseID: Lease] = [:]
+  /// Empty unless this lessor is primary.
   var expiries = BinaryHeap<Due>()
   var checkpoints = BinaryHeap<Due>()
-  /// Leases whose revocation is being proposed.
-  var revoking: Set<LeaseID> = []
-  var windowStart = Instant(nanoseconds: .min / 2)
-  var windowUsed = 0
+  var revoking: PendingRevocations = PendingRevocations()
+  /// The last call of `expiring` left deadlines that were due.
+  var isBehind: Bool = false
   private(set) var backend: any Backend
   package var options: LessorOptions
   package private(set) var isPrimary = false
@@ -159,55 +159,34 @@ package final class Lessor {
   // MARK: Leadership
 
   /// This member leads from now on. Every lease gets its full (or checkpointed) time and `extension`, the election
-  /// timeout. Leases that would expire together are spread, so that they do not exhaust the revoke rate.
+  /// timeout. etcd 3.4 also spreads the deadlines, for its limit on revocations per second: lessor.Promote.
   package func promote(now: Instant, extension extend: TimeSpan) {
     isPrimary = true
-    revoking.removeAll()
-    for id in Array(leases.keys) {
-      let ttl = leases[id]?.effectiveTTL ?? 0
-      leases[id]?.expiry = now + extend + .seconds(ttl)
-    }
-    if leases.count >= Limits.Lease.revokesPerSecond { spread(now: now, extend: extend) }
-    requeue(now: now)
+    let dues: [Due] = setDeadlines { now + extend + .seconds($0.effectiveTTL) }
+    if options.checkpoints { for due in dues { scheduleCheckpoint(due.id, now: now) } }
+    expiries = BinaryHeap(dues)
   }
 
   /// Another member leads, so nothing expires here.
   package func demote() {
     isPrimary = false
-    expiries = BinaryHeap()
-    checkpoints = BinaryHeap()
-    revoking.removeAll()
-    for id in Array(leases.keys) {
-      leases[id]?.expiry = nil
-      leases[id]?.queuedAt = nil
-    }
+    _ = setDeadlines { _ in nil }
   }
 
-  /// As etcd 3.4: lessor.Promote, the part against pile-ups.
-  private func spread(now: Instant, extend: TimeSpan) {
-    let order = leases.map { Due(at: $1.expiry ?? now, id: $0) }.sorted()
-    guard let first = order.first else { return }
-    let second = TimeSpan.seconds(1)
-    let target = 3 * Limits.Lease.revokesPerSecond / 4
-    var base = first.at - now
-    var next = base + second
-    var expires = 0
-    for due in order {
-      let remaining = due.at - now
-      if remaining > next {
-        base = remaining
-        next = base + second
-        expires = 1
-        continue
-      }
-      expires += 1
-      if expires <= target { continue }
-      let share = TimeSpan(nanoseconds: Int64(Double(second.nanoseconds) * Double(expires) / Double(target)))
-      let delay = share - (remaining - base)
-      next = base + delay
-      let ttl = leases[due.id]?.effectiveTTL ?? 0
-      leases[due.id]?.expiry = now + (extend + delay) + .seconds(ttl)
+  /// Empties the queues, and gives each lease a new deadline. One pass, without a look-up or a sort: there may be a million.
+  private func setDeadlines(_ deadline: (Lease) -> Instant?) -> [Due] {
+    (expiries, checkpoints) = (BinaryHeap(), BinaryHeap())
+    (revoking, isBehind) = (PendingRevocations(), false)
+    var dues: [Due] = []
+    var index: Dictionary<LeaseID, Lease>.Index = leases.startIndex
+    while index != leases.endIndex {
+      let at: Instant? = deadline(leases[index].value)
+      leases.values[index].expiry = at
+      leases.values[index].queuedAt = at
+      if let at { dues.append(Due(at: at, id: leases[index].key)) }
+      leases.formIndex(after: &index)
     }
+    return dues
   }
 
   // MARK: Small parts
