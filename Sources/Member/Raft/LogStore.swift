@@ -45,12 +45,14 @@ package protocol LogStore: AnyObject {
 
 /// Recent entries in memory. The log on disk is only read at start.
 ///
-/// As etcd 3.4: raft/storage.go, MemoryStorage. The owner bounds its size: it compacts after each snapshot and leaves
-/// `Limits.Replica.catchUpEntries` for slow followers. Not for use from two threads.
+/// As etcd 3.4: raft/storage.go, MemoryStorage. The owner bounds its entries and their bytes. Not for use from two
+/// threads.
 package final class MemoryLog: LogStore {
   /// `entries[0]` stands for the last compacted entry. It has an index and a term, but no data.
   private var entries: [Entry]
   private var newest = RaftSnapshot()
+  /// Size of the entries' data.
+  package private(set) var dataBytes: Int = 0
 
   package init() { entries = [Entry()] }
 
@@ -80,13 +82,18 @@ package final class MemoryLog: LogStore {
     let kept = first.index < firstIndex ? new.dropFirst(Int(firstIndex - first.index)) : new
     let place = Int(kept[kept.startIndex].index - entries[0].index)
     invariant(place <= entries.count, "a gap in the log: last \(lastIndex), appended at \(first.index)")
-    entries.removeSubrange(place...)
+    if place < entries.count {
+      dataBytes -= entries[place...].dataBytes
+      entries.removeSubrange(place...)
+    }
+    dataBytes += kept.dataBytes
     entries.append(contentsOf: kept)
   }
 
   package func apply(_ snapshot: RaftSnapshot) throws(LogStoreError) {
     if newest.metadata.index >= snapshot.metadata.index { throw .snapshotOutOfDate }
     newest = snapshot
+    dataBytes = 0
     entries = [Entry(term: snapshot.metadata.term, index: snapshot.metadata.index)]
   }
 
@@ -107,13 +114,26 @@ package final class MemoryLog: LogStore {
   package func compact(through index: UInt64) throws(LogStoreError) {
     if index <= entries[0].index { throw .compacted }
     if index > lastIndex { throw .unavailable }
+    dataBytes -= entries[...Int(index - entries[0].index)].dataBytes
     entries.removeFirst(Int(index - entries[0].index))
     entries[0].data = nil
     entries[0].type = .normal
   }
+
+  /// The index through which `compact` must drop entries to leave at most `bytes` of data, but no higher than `limit`.
+  package func indexToCompact(leaving bytes: Int, atMost limit: UInt64) -> UInt64 {
+    var (place, left): (Int, Int) = (0, dataBytes)
+    while left > bytes, entries[place].index < limit {
+      place += 1
+      left -= entries[place].data?.count ?? 0
+    }
+    return entries[place].index
+  }
 }
 
 extension ArraySlice<Entry> {
+  fileprivate var dataBytes: Int { indices.reduce(0) { $0 + (self[$1].data?.count ?? 0) } }
+
   /// The longest prefix that fits into `maxBytes` (encoded), but at least one entry.
   func limited(to maxBytes: Int) -> ArraySlice<Entry> {
     if maxBytes == .max || count <= 1 { return self }

@@ -22,7 +22,7 @@ extension Replica {
     if isFirstOfTerm { newLeaderHasCommitted(now: now) }
     if applying.isEmpty {
       node.applied(through: entry.index)
-      forgetAppliedEntries()
+      forgetAppliedEntries(now: now)
       snapshotIfDue()
     }
     let caller = applied.requestID == 0 ? nil : proposals.remove(applied.requestID)?.caller

@@ -110,13 +110,25 @@ extension Replica {
   /// The cluster has no other member.
   package var isAlone: Bool { confState.voters.count == 1 && confState.learners.isEmpty }
 
-  /// In a cluster of one member, memory holds only entries that are not applied yet. A member that joins later gets a snapshot.
-  func forgetAppliedEntries() {
-    guard isAlone else { return }
-    let applied = min(node.log.applied, node.stableIndex)
-    if applied >= entries.firstIndex + Limits.Replica.singleMemberEntries {
-      forget(through: applied, snapshotAt: applied)
+  /// Bounds the applied entries in memory. A cluster of one member needs none: a member that joins later gets a snapshot.
+  func forgetAppliedEntries(now: Instant) {
+    let applied: UInt64 = min(node.log.applied, node.stableIndex)
+    if isAlone {
+      let isLong: Bool = applied >= entries.firstIndex + Limits.Replica.singleMemberEntries
+      if isLong || entries.dataBytes > Limits.Replica.singleMemberLogBytes {
+        replaceBySnapshot(through: applied)
+      }
+    } else if entries.dataBytes > options.keptLogBytes, !isLogHeld(now: now) {
+      // A quarter at a time: dropping entries moves all others.
+      let limit: UInt64 = min(applied, slowestFollowerIndex)
+      replaceBySnapshot(through: entries.indexToCompact(leaving: options.keptLogBytes / 4 * 3, atMost: limit))
     }
+  }
+
+  /// The last entry that all followers have for which the log still waits.
+  private var slowestFollowerIndex: UInt64 {
+    guard entries.dataBytes <= options.keptLogBytes * Limits.Replica.slowFollowerLogFactor else { return .max }
+    return node.progress.reduce(.max) { $1.state == .replicate ? min($0, $1.match) : $0 }
   }
 
   /// Other members may be behind by `catchUpEntries` before they need a snapshot.

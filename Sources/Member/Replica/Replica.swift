@@ -237,6 +237,8 @@ package struct ReplicaOptions: Sendable {
   package var snapshotCount: UInt64
   /// Entries that stay in memory behind a snapshot, for followers that are a little behind.
   package var catchUpEntries = Limits.Replica.catchUpEntries
+  /// Bytes of entries above which the oldest applied ones leave the memory, also those of `catchUpEntries`.
+  package var keptLogBytes: Int = Limits.Replica.keptLogBytes
   /// Largest entry that a client may propose.
   package var maxRequestBytes: Int
 

@@ -55,6 +55,8 @@ final class SimulatedMember {
       electionTimeout: election, heartbeatInterval: TimeSpan(nanoseconds: World.tickNanoseconds),
       snapshotCount: world.plan.snapshotCount, maxRequestBytes: 1 << 20)
     options.catchUpEntries = world.plan.catchUpEntries
+    // No simulated log reaches the usual bound.
+    if world.seed % 5 == 0 { options.keptLogBytes = 4096 }
     replica = Replica(start, options: options, log: .silent)
     replica.isLinked = { [unowned self] in isLinked(to: $0) }
     // Watchers that are behind get the history in slices. With the usual ones no simulated history would need two.

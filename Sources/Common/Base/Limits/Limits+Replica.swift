@@ -22,8 +22,14 @@ extension Limits {
     /// Entries kept behind a snapshot, so that a slow follower can catch up from the log. As etcd 3.4:
     /// etcdserver/server.go, DefaultSnapshotCatchUpEntries.
     package static let catchUpEntries: UInt64 = 5_000
-    /// Applied entries that a cluster of one keeps in memory before it drops them, many at once.
+    /// Bytes of entries above which a member drops the oldest applied ones, whatever their number: at 100 MB/s, half a
+    /// second of writes for a follower that restarts.
+    package static let keptLogBytes: Int = 64 * 1024 * 1024
+    /// A leader keeps up to so many times that for a follower that is slow but receives entries. A snapshot would slow it more.
+    package static let slowFollowerLogFactor: Int = 4
+    /// Applied entries, and their bytes, that a cluster of one keeps in memory before it drops them, many at once.
     package static let singleMemberEntries: UInt64 = 1_000
+    package static let singleMemberLogBytes: Int = 4 * 1024 * 1024
     /// Log bytes after which a member makes a raft snapshot: two segments, which a start reads in a fifth of a second.
     package static let snapshotLogBytes = 2 * Limits.WAL.segmentBytes
     /// A leader that transferred its leadership and stops stays for this long, for messages on their way to it: several
