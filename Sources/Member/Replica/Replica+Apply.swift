@@ -6,6 +6,9 @@ import Wire
 // Applies committed entries, and does what follows: changes of members, leases, snapshots.
 
 extension Replica {
+  /// Whether `applyNext` has an entry.
+  package var hasCommitted: Bool { !applying.isEmpty }
+
   /// Applies the next committed entry; nil when all are applied. The owner replies to `caller`.
   package func applyNext(now: Instant) -> AppliedEntry? {
     guard let entry = applying.popFirst() else { return nil }

@@ -64,18 +64,18 @@ extension Member {
 
   /// Applies the committed entries, and gives each caller its result.
   private func applyCommitted(now: Instant) {
+    guard driver.replica.hasCommitted else { return }
+    // An entry may take long. Followers must hear of its commit first, or they would apply it only after this member.
+    ports.peers.flush()
     stateMachine.v2.unixNow = loop.wallNanoseconds
     var began: Instant = loop.clock
-    var hasApplied: Bool = false
     while let entry = driver.replica.applyNext(now: now) {
-      hasApplied = true
       applied(entry)
       entry.caller?.applied(entry.applied.result)
       let end: Instant = loop.clock
       costs.record(entry.applied, entry.entry, changes: stateMachine.changes, took: end - began)
       began = end
     }
-    guard hasApplied else { return }
     backups?.finishedApplying()
     changeLog.finishedApplying()
     housekeeping.finishedApplying()

@@ -4,6 +4,7 @@ usage: followers.py [part ...]    `long` renews 10,000 leases for five minutes
 """
 import concurrent.futures
 import queue
+import signal
 import threading
 import time
 
@@ -157,4 +158,30 @@ def swallowed_snapshot(score):
     score.check("the follower has the keys", cluster.is_equal())
 
 
-Score("followers").run([floods, elections, crowd, swallowed_snapshot, cost], also={"long": lambda score: elections(score, 10000, 5, 58, 10)})
+def long_entry(score):
+    """Followers hear of a commit before their leader applies the entry, so that all apply a long one at the same time."""
+    cluster = Cluster([OURS] * 3, ["--max-txn-ops", "1000", "--heartbeat-interval", "500", "--election-timeout", "5000"])
+    leader = cluster.leader()
+    client = Client(leader.endpoint)
+    for part in range(150):
+        puts = [message("RequestOp")(request_put=message("PutRequest")(key=b"k%03d%03d" % (part, n))) for n in range(1000)]
+        revision = client.call("KV/Txn", success=puts, timeout=60).header.revision
+
+    def loop_seconds():
+        return dict(thread_times(leader.process.pid))["loop"]
+
+    first_term, began = leader.status().raftTerm, loop_seconds()
+    deletion = concurrent.futures.ThreadPoolExecutor(1).submit(client.attempt, "KV/DeleteRange", key=b"k", range_end=b"l", timeout=60)
+    # Nothing else takes the leader's loop so long: it is in the middle of the deletion then.
+    while loop_seconds() - began < 0.03 and not deletion.done():
+        time.sleep(0.002)
+    leader.process.send_signal(signal.SIGSTOP)
+    for follower in [member for member in cluster.members if member is not leader]:
+        until(lambda: follower.status().header.revision > revision)
+        header = follower.status().header
+        score.equal("a follower applies it while the leader still does, in the same term", (header.revision, header.raft_term), (revision + 1, first_term))
+    cluster.kill()
+
+
+Score("followers").run([floods, elections, crowd, swallowed_snapshot, long_entry, cost],
+                       also={"long": lambda score: elections(score, 10000, 5, 58, 10)})
