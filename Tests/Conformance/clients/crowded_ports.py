@@ -331,6 +331,11 @@ def unfinished(score):
     member = with_both_schemes(Narrow, own_pair())(OURS)
     context = open_to_all()
     first = hello(context)[3]
+    # A handshake takes 1 to 25 ms: it depends on the machine, and on the curve that its OpenSSL prefers.
+    began = time.time()
+    for _ in range(130):
+        ask(member.client, context=context).close()
+    undisturbed = time.time() - began
     silent = [socket.create_connection(("127.0.0.1", member.client)) for _ in range(130)]
     for s in silent[::2]:
         try:
@@ -340,7 +345,7 @@ def unfinished(score):
     began = time.time()
     kept = [ask(member.client, context=context) for _ in range(130)]
     score.check("130 clients that do not finish their handshake let each newcomer in", all(kept), kept.count(None))
-    score.check("without delay", time.time() - began < 3, time.time() - began)
+    score.check("without delay", time.time() - began < max(3, 2 * undisturbed), (time.time() - began, undisturbed))
     member.kill()
 
 
