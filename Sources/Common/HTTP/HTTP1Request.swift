@@ -18,8 +18,8 @@ enum HTTP1Request {
   }
 
   private static func version(_ text: UnsafeRawBufferPointer) throws(HTTP1Fault) -> Bool {
-    if text.elementsEqual("HTTP/1.1".utf8) { return false }
-    if text.elementsEqual("HTTP/1.0".utf8) { return true }
+    if equal(text, "HTTP/1.1") { return false }
+    if equal(text, "HTTP/1.0") { return true }
     let isVersion =
       text.count == 8 && text.prefix(5).elementsEqual("HTTP/".utf8) && text[6] == 0x2E
       && (0x30...0x39).contains(text[5]) && (0x30...0x39).contains(text[7])

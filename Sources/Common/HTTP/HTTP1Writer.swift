@@ -72,23 +72,29 @@ package enum HTTP1Writer {
     }
   }
 
-  /// Writes one field. The name gets Go's capitals: at its start and after each dash.
   private static func field(
     _ output: OutputBuffer, _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
   ) {
     output.append(count: name.count + value.count + 4) { memory in
       guard let bytes = memory.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return }
-      var previous: UInt8 = 0x2D
-      for index in 0..<name.count {
-        let byte = name[index]
-        bytes[index] = previous == 0x2D && byte &- 0x61 < 26 ? byte & 0xDF : byte
-        previous = byte
-      }
+      memory.copyMemory(from: name)
+      capitalise(bytes, count: name.count)
       bytes[name.count] = 0x3A
       bytes[name.count + 1] = 0x20
       UnsafeMutableRawBufferPointer(rebasing: memory[(name.count + 2)...]).copyMemory(from: value)
       bytes[memory.count - 2] = 0x0D
       bytes[memory.count - 1] = 0x0A
+    }
+  }
+
+  /// Gives a name Go's capitals: at its start and after each dash.
+  private static func capitalise(_ name: UnsafeMutablePointer<UInt8>, count: Int) {
+    var next: UnsafeMutablePointer<UInt8> = name
+    let end: UnsafeMutablePointer<UInt8> = name + count
+    while next < end {
+      if next.pointee &- 0x61 < 26 { next.pointee &= 0xDF }
+      while next < end, next.pointee != 0x2D { next += 1 }
+      next += 1
     }
   }
 

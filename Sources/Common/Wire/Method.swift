@@ -1,7 +1,7 @@
 import Base
 
-/// An RPC method: its paths in gRPC and in the JSON gateway, and its kind of streaming.
-package struct Method: Sendable {
+/// An RPC method: its paths in gRPC and in the JSON gateway, and its kind of streaming. A class, because every call keeps its method.
+package final class Method: Sendable {
   package enum Kind: Sendable {
     case unary, serverStream, clientStream, bidi
     /// The client may send more than one message.

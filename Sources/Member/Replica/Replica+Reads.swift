@@ -28,7 +28,8 @@ extension Replica {
   /// Requests an index for the reads that gathered, unless one is requested already.
   func requestReadIndex(now: Instant) {
     guard !reads.isRequested, reads.hasGathered, node.lead != 0 else { return }
-    if !node.isOnlyVoter, reads.waitForMore(now: now) { return }
+    // Not `node.isOnlyVoter`, which would copy the node.
+    if !isLeader || confState.voters.count > 1, reads.waitForMore(now: now) { return }
     reads.beginRequest()
     sendReadIndex(now: now)
   }

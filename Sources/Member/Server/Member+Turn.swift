@@ -36,11 +36,7 @@ extension Member {
       services.deliverEvents()
       requests.compactions.step(hasWaitingCallers: replica.hasWaitingCallers)
       hashes.step()
-      if driver.store.pendingOperations >= context.settings.backendBatch.limit
-        || driver.store.pendingBytes >= Limits.Store.batchBytes
-      {
-        driver.store.seal()
-      }
+      housekeeping.commitIfFull()
     }
     services.deliverEvents()
     v2API?.watches.deliver()

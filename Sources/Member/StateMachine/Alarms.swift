@@ -60,5 +60,7 @@ package final class Alarms {
   }
 
   /// True if any member raised it.
-  package func isActive(_ type: AlarmType) -> Bool { raised.contains { $0.type == type.rawValue } }
+  package func isActive(_ type: AlarmType) -> Bool {
+    !raised.isEmpty && raised.contains { $0.type == type.rawValue }
+  }
 }

@@ -27,6 +27,8 @@ final class Housekeeping {
   private let leader: LeaderCalls
   private let costs: CostLog
   private let settings: Settings
+  /// From `settings`, which each turn would have to copy.
+  private let batchLimit: Int
   private let loop: EventLoop
   private var timers: [Timer] = []
 
@@ -43,6 +45,7 @@ final class Housekeeping {
     self.costs = costs
     leader = peers.leader
     settings = member.settings
+    batchLimit = member.settings.backendBatch.limit
     loop = member.loop
     compactions = requests.compactions
     space = SpaceMonitor(member, requests.admission, storage: driver, passLeadership: members.passLeadership)
@@ -84,6 +87,12 @@ final class Housekeeping {
   }
   private func every(_ span: TimeSpan, _ work: @escaping () -> Void) {
     timers.append(Timer(loop, every: span, work))
+  }
+
+  /// Commits the store's batch before its time if it is full.
+  func commitIfFull() {
+    let store: any DurableStore = driver.store
+    if store.pendingOperations >= batchLimit || store.pendingBytes >= Limits.Store.batchBytes { store.seal() }
   }
 
   // MARK: Timers

@@ -19,6 +19,8 @@ final class ForwardedHeaders {
   private let via: ViaMark
   private let tls: UpstreamTLS
   private var request = Request("", "", authority: "")
+  /// The method of `request`. Its text is made anew only for another one.
+  private var method: HTTP.Method = .other
   private var fields = HeaderList()
 
   init(_ via: ViaMark, _ tls: UpstreamTLS) {
@@ -50,7 +52,8 @@ final class ForwardedHeaders {
       }
       request.headers.add("te", "trailers")
     }
-    request.method = String(utf8: exchange.methodText)
+    if exchange.method != method || method == .other { request.method = String(utf8: exchange.methodText) }
+    method = exchange.method
     request.path = ownCall?.path ?? String(utf8: exchange.target)
     request.authority =
       ownCall != nil || exchange.authority.isEmpty ? member.authority : String(utf8: exchange.authority)
