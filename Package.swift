@@ -36,7 +36,8 @@ func support(_ name: String, uses: [String]) -> Target {
 func tests(_ name: String, uses: [String]) -> Target {
   .testTarget(
     name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Tests/\(name)",
-    swiftSettings: settings)
+    // One compiler for all files takes less time. No module waits for these, so little is lost after a change.
+    swiftSettings: settings + [.unsafeFlags(["-whole-module-optimization", "-num-threads", "2"])])
 }
 
 /// `pkgConfig` is nil where the headers lie in the usual place: then a program is linked with the library only if one of its

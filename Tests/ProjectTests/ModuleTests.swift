@@ -58,7 +58,9 @@ import Testing
   ])
   func `a C library is imported by one module`(library: String, folders: [String]) {
     for file in Project.sources
-    where file.lines.contains(where: { Project.code($0).hasSuffix("import \(library)") }) {
+    where file.holds("import \(library)")
+      && file.lines.contains(where: { Project.code($0).hasSuffix("import \(library)") })
+    {
       #expect(folders.contains { file.path.hasPrefix($0) }, "\(file.path) imports \(library)")
     }
   }

@@ -13,6 +13,7 @@ import Testing
 @Suite struct IOThreadTests {
   /// Sends bodies of all sizes to the echo, one after the other, and compares what comes back.
   private final class Client: OutgoingConnectionOwner, CallHandler {
+    private static let pattern = (0..<301_000).map { UInt8($0 % 251) }
     private(set) var replies = 0
     private(set) var failure: String?
     private var connection: OutgoingConnection?
@@ -34,7 +35,7 @@ import Testing
 
     private func next() {
       let count = (replies * 7_919 + number * 104_729) % 300_000 >> (replies % 3 * 4)
-      sent = (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ number) }
+      sent = Bytes(Self.pattern[number..<number + count])
       received = []
       var request = Request("POST", "/", authority: "a")
       request.body = .bytes(sent)

@@ -201,7 +201,7 @@ package final class DiskContent {
       if size < bytes.count {
         bytes.removeSubrange(size...)
       } else {
-        bytes.append(contentsOf: repeatElement(0, count: size - bytes.count))
+        bytes.append(contentsOf: Bytes(repeating: 0, count: size - bytes.count))
       }
     case .write(let offset, let data): overwrite(&bytes, at: offset, data[...])
     }
