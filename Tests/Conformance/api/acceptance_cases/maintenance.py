@@ -45,7 +45,8 @@ both.case("MAINT-02, 04 both alarms at once", alarm(RAISE, CORRUPT), alarm(RAISE
           ours={2: ("error", 15, "etcdserver: corrupt cluster"), 3: ("error", 15, "etcdserver: corrupt cluster"), 5: ("error", 8, "etcdserver: mvcc: database space exceeded"), 6: ("error", 8, "etcdserver: mvcc: database space exceeded")})
 case("MAINT-06 status", status, lambda side: (side.last.leader == side.member, side.last.header.member_id == side.member, side.last.raftIndex >= side.last.raftAppliedIndex > 0, side.last.dbSize >= side.last.dbSizeInUse > 0, side.last.raftTerm == side.last.header.raft_term, side.last.version[:2]),
      put("a"), status, lambda side: side.last.raftIndex == side.last.raftAppliedIndex, call("Maintenance/Status", timeout=0.5))
-case("MAINT-08 defragmentation", silently([put("k%d" % i, "x" * 1000) for i in range(100)]), call("Maintenance/Defragment"), get("k", "l", count_only=True), hash_at(), call("Maintenance/Defragment"), put("k1", "2"), delete("\0", "\0"), compact(rev(102), physical=True), call("Maintenance/Defragment"), everything())
+case("MAINT-08 defragmentation", silently([put("k%d" % i, "x" * 1000) for i in range(100)]), call("Maintenance/Defragment"), get("k", "l", count_only=True), hash_at(), call("Maintenance/Defragment"), put("k1", "2"), delete("\0", "\0"), compact(rev(102), physical=True), call("Maintenance/Defragment"), everything(),
+     put("so that the next case does not begin at a compacted revision"))
 case("MAINT-10 hashes at revisions", silently(put("a", "1"), put("b", "2"), put("a", "3"), delete("b"), put("c", "4")), [lambda side, n=n: hash_at(rev(n))(side)[0] for n in range(0, 6)], hash_at(rev(6)), hash_at(HUGE), hash_at(-1), compact(rev(3), physical=True), hash_at(rev(2)),
      hash_at(rev(1)), [hash_at(rev(n)) for n in (3, 4, 5)], hash_at(0), put("d"), hash_at(0), hash_at(rev(5)))
 
