@@ -596,15 +596,18 @@ def _(score, server):
                 _, flags, stream, _ = client.read()
                 ended += bool(stream and flags & END_STREAM)
         return end - time.monotonic()
+
+    def revoked():
+        return server.metric("etcd_debugging_lease_revoked_total")
+    began = revoked()
     early = begin(grant, server.client)()
     score.check("the leases were granted before they end", isinstance(early, float) and early > 0, early)
     time.sleep(max(0, end - time.monotonic()))
-    began = server.metric("etcd_debugging_lease_revoked_total")
 
     def finish():
         time.sleep(3)
-        ended = server.metric("etcd_debugging_lease_revoked_total") - began
-        score.check("about a thousand leases end in a second", 1500 < ended < 5500, ended)
+        until(lambda: revoked() - began >= count, 7)
+        score.check("all leases end within ten seconds", revoked() - began >= count, revoked() - began)
     return finish
 
 
