@@ -93,17 +93,22 @@ let package = Package(
       "Storage", "Member/Storage", uses: ["Base", "Platform", "Wire", "COpenSSL", "CLMDB", "CShim"],
       exclude: ["LMDB/CLMDB"]),
     module("V2Tree", "Member/V2Tree", uses: ["Base", "Wire"]),
-    module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree"]),
-    module("Replica", "Member/Replica", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine"]),
+    module("Watchers", "Member/Watchers", uses: ["Base", "Wire"]),
+    module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers"]),
+    module(
+      "Replica", "Member/Replica",
+      uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module(
       "Services", "Member/Services",
-      uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "StateMachine"]),
+      uses: [
+        "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "Watchers", "StateMachine",
+      ]),
     module("Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage"]),
     module(
       "Monitoring", "Member/Monitoring",
       uses: [
         "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "V2Tree",
-        "StateMachine", "Replica", "Services", "CShim",
+        "Watchers", "StateMachine", "Replica", "Services", "CShim",
       ]),
     module(
       "Interfaces", "Member/Interfaces",
@@ -115,7 +120,8 @@ let package = Package(
       "API", "Member/API",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
-        "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "CCrypt",
+        "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces",
+        "CCrypt",
       ]),
     module(
       "Peers", "Member/Peers",
@@ -127,7 +133,8 @@ let package = Package(
       "MemberPages", "Member/MemberPages",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
-        "Raft", "V2Tree", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "API", "Peers",
+        "Raft", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "API",
+        "Peers",
         "CShim",
       ]),
     module(
@@ -140,10 +147,11 @@ let package = Package(
       "Server", "Member/Server",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
-        "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Services", "Backup", "Monitoring",
+        "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
+        "Monitoring",
         "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "CShim",
       ]),
-    module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
+    module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module(
       "Upstream", "Proxy/Upstream",
       uses: [
@@ -161,7 +169,8 @@ let package = Package(
       "Proxy", "Proxy/Proxy",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Console", "Client", "Telemetry",
-        "Transport", "Storage", "V2Tree", "StateMachine", "Services", "Mirror", "Upstream", "Downstream",
+        "Transport", "Storage", "V2Tree", "Watchers", "StateMachine", "Services", "Mirror", "Upstream",
+        "Downstream",
       ]),
     program(
       "etcd", "Member/etcd",
@@ -220,12 +229,15 @@ let package = Package(
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage", "MemoryStore"]),
     tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
     tests("V2TreeTests", uses: ["Base", "Wire", "V2Tree", "Golden"]),
+    tests("WatchersTests", uses: ["Base", "Wire", "Watchers"]),
     tests(
-      "StateMachineTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Golden", "MemoryStore"]),
+      "StateMachineTests",
+      uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine", "Golden", "MemoryStore"]),
     tests(
       "ServicesTests",
       uses: [
-        "Base", "Wire", "Event", "HTTP", "Telemetry", "Storage", "StateMachine", "Services", "MemoryNetwork",
+        "Base", "Wire", "Event", "HTTP", "Telemetry", "Storage", "Watchers", "StateMachine", "Services",
+        "MemoryNetwork",
       ]),
     support(
       "MemoryMember",
@@ -241,7 +253,8 @@ let package = Package(
     tests(
       "APITests",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "V2Tree", "StateMachine",
+        "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "V2Tree", "Watchers",
+        "StateMachine",
         "Services", "Monitoring", "Interfaces", "API", "MemoryNetwork", "MemoryMember",
       ]),
     tests(
@@ -273,7 +286,9 @@ let package = Package(
         "Base", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery", "StateMachine",
         "Upstream", "Downstream", "TCPGateway", "Proxy", "MemoryNetwork",
       ]),
-    tests("MirrorTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Mirror", "MemoryStore"]),
+    tests(
+      "MirrorTests",
+      uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine", "Mirror", "MemoryStore"]),
     tests("ProjectTests", uses: []),
     .target(
       name: "FuzzTargets",
@@ -287,7 +302,8 @@ let package = Package(
     .executableTarget(
       name: "simulate",
       dependencies: [
-        "Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Mirror", "MemoryStore",
+        "Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Mirror",
+        "MemoryStore",
       ],
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),

@@ -8,6 +8,7 @@ import Services
 import StateMachine
 import Telemetry
 import Testing
+import Watchers
 import Wire
 
 @testable import API

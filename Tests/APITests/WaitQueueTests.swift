@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Testing
+import Watchers
 
 @testable import API
 

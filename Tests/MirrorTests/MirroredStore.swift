@@ -2,6 +2,7 @@ import Base
 import MemoryStore
 import StateMachine
 import Storage
+import Watchers
 import Wire
 
 @testable import Mirror

@@ -55,7 +55,8 @@ enum Project {
     .map { (String($0.2), String($0.3), $0.1 == "program") }
   /// Bytes and values in, values out.
   static let pure: Set<String> = [
-    "Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "StateMachine", "Replica", "Mirror",
+    "Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "Watchers", "StateMachine", "Replica",
+    "Mirror",
   ]
 
   /// A module's folder may be inside that of another.

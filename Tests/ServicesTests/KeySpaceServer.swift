@@ -4,6 +4,7 @@ import HTTP
 import StateMachine
 import Storage
 import Telemetry
+import Watchers
 import Wire
 
 @testable import Services

@@ -2,6 +2,7 @@ import Base
 import MemoryStore
 import Storage
 import Testing
+import Watchers
 import Wire
 
 @testable import StateMachine

@@ -1,6 +1,7 @@
 import Base
 import Storage
 import Testing
+import Watchers
 import Wire
 
 @testable import StateMachine

@@ -1,6 +1,7 @@
 import Base
 import MemoryStore
 import Storage
+import Watchers
 import Wire
 
 @testable import StateMachine

@@ -1,5 +1,6 @@
 import Base
 import Testing
+import Watchers
 import Wire
 
 @testable import StateMachine

@@ -8,6 +8,7 @@ import Replica
 import Services
 import StateMachine
 import Telemetry
+import Watchers
 import Wire
 
 /// `/debug/vars`, and with `--debug` `/debug/requests` and `/debug/events`.

@@ -2,6 +2,7 @@ import Base
 import Raft
 import StateMachine
 import Storage
+import Watchers
 import Wire
 
 // Replica: one member's copy of the replicated state, without I/O.

@@ -11,6 +11,7 @@ import StateMachine
 import Storage
 import Transport
 import V2Tree
+import Watchers
 import Wire
 
 // One turn of the loop: requests that gathered are proposed, written, applied and replied to together.

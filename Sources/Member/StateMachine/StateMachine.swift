@@ -1,15 +1,16 @@
 import Base
 import Storage
 import V2Tree
+import Watchers
 import Wire
 
 // StateMachine: the replicated state, and how entries change it.
 //
-// Its main types are `StateMachine`, which applies entries, `Store` (keys and their history), `Lessor`, `WatchHub`,
+// Its main types are `StateMachine`, which applies entries, `Store` (keys and their history), `Lessor`,
 // `AuthStore` and `ClusterMembership`.
 //
 // The module is pure: the same entries in the same order give the same rows on every member. It may import Base, Wire,
-// V2Tree and Storage, and knows disks only as a `Backend`. It never reads a clock: the caller passes the time, and no stored
+// V2Tree, Watchers and Storage, and knows disks only as a `Backend`. It never reads a clock: the caller passes the time, and no stored
 // state depends on it.
 
 /// Everything that log entries change: keys, leases, alarms, members, users and the v2 tree. It also owns the

@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Storage
+import Watchers
 import Wire
 
 /// A new copy of the mirrored keys, page by page at one revision.

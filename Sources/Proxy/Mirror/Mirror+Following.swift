@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import Watchers
 import Wire
 
 // Following: one watch stream brings every change.

@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import Watchers
 import Wire
 
 /// How a read can be answered.

@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Storage
+import Watchers
 import Wire
 
 // Mirror: a copy of a cluster's keys in a proxy, which answers reads and watches itself.

@@ -1,6 +1,7 @@
 import Base
 import StateMachine
 import Storage
+import Watchers
 import Wire
 
 /// Cuts the mirror's history and writes its rows to disk.

@@ -2,6 +2,7 @@ import Base
 import Raft
 import Replica
 import StateMachine
+import Watchers
 import Wire
 
 // Clients' requests, as the server's services pass them to the replica.

@@ -5,6 +5,7 @@ import Replica
 import StateMachine
 import Storage
 import V2Tree
+import Watchers
 import Wire
 
 // One turn: carries out what the replica asks for, and holds it against what really happened.

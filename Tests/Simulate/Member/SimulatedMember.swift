@@ -4,6 +4,7 @@ import Raft
 import Replica
 import StateMachine
 import Storage
+import Watchers
 import Wire
 
 /// One process of a member, from its start to its end: the replica that ships, with a false disk, network and clock.

@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import Watchers
 import Wire
 
 /// Who gets the messages of a watch stream: a client of the simulation, or a proxy.

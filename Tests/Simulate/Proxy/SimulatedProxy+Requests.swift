@@ -1,6 +1,7 @@
 import Base
 import Mirror
 import StateMachine
+import Watchers
 import Wire
 
 // Clients' requests: reads are answered from the mirror where it can, everything else is passed on.

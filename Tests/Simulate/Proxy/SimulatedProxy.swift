@@ -3,6 +3,7 @@ import MemoryStore
 import Mirror
 import StateMachine
 import Storage
+import Watchers
 import Wire
 
 /// A proxy with the real `Mirror`. It carries out what the mirror asks for, with a false network and disk, as the module `Proxy`

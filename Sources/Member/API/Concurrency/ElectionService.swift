@@ -3,6 +3,7 @@ import HTTP
 import Interfaces
 import Services
 import StateMachine
+import Watchers
 import Wire
 
 /// The Election RPCs. As etcd 3.4: etcdserver/api/v3election/election.go.

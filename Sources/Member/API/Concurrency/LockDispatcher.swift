@@ -4,6 +4,7 @@ import Event
 import Interfaces
 import Services
 import StateMachine
+import Watchers
 import Wire
 
 /// Serves the calls of Lock and Election: proposes, reads, keeps the wait queues and replies.

@@ -4,6 +4,7 @@ import Event
 import Services
 import StateMachine
 import Telemetry
+import Watchers
 import Wire
 
 /// Records what requests cost: histograms, the most expensive key prefixes, the busiest clients, and warnings of slow requests.

@@ -2,6 +2,7 @@ import CShim
 import Glibc
 import StateMachine
 import Telemetry
+import Watchers
 
 // Rows MET-16 and MET-17: the process, the metrics page itself, and those of Go's runtime metrics that have a meaning here.
 

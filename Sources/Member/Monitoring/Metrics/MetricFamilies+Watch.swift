@@ -1,4 +1,5 @@
 import StateMachine
+import Watchers
 
 // Row MET-12: watchers and leases; and how far the slowest watcher is behind.
 

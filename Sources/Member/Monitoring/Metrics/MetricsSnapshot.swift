@@ -8,6 +8,7 @@ import StateMachine
 import Telemetry
 import Transport
 import V2Tree
+import Watchers
 import Wire
 
 /// All values of one `/metrics` page.

@@ -9,6 +9,7 @@ import Replica
 import StateMachine
 import Storage
 import Telemetry
+import Watchers
 
 /// What a member does from time to time: ticks of Raft, expiry of leases and calls, commits of the store, compactions, alarms,
 /// versions.

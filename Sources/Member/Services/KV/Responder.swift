@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import StateMachine
+import Watchers
 import Wire
 
 /// Replies to clients from the applied state: serves reads, and turns the results of entries into replies.

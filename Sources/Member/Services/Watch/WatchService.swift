@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import StateMachine
+import Watchers
 import Wire
 
 /// The Watch RPC: one stream carries many watchers. As etcd 3.4: etcdserver/api/v3rpc/watch.go.

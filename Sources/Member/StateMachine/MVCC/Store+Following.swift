@@ -1,5 +1,6 @@
 import Base
 import Storage
+import Watchers
 import Wire
 
 // A store that follows another one, as the mirror of a proxy does. It begins with a copy: all pairs of one revision. Then it

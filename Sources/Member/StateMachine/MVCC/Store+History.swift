@@ -1,5 +1,6 @@
 import Base
 import Storage
+import Watchers
 
 // Past changes, for watchers that are behind.
 

@@ -1,4 +1,5 @@
 import Base
+import Watchers
 import Wire
 
 // Transactions. Comparisons choose a branch, recursively and before anything is written. Then everything that could

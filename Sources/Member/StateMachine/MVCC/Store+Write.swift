@@ -1,5 +1,6 @@
 import Base
 import Storage
+import Watchers
 import Wire
 
 // Writes. Callers pass whole requests, each a transaction of its own. `Store+Txn` runs several operations in one.

@@ -1,5 +1,6 @@
 import Mirror
 import StateMachine
+import Watchers
 import Wire
 
 /// Serves shared watches from the mirror instead of from a member's stream.

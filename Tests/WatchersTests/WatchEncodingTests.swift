@@ -2,7 +2,7 @@ import Base
 import Testing
 import Wire
 
-@testable import StateMachine
+@testable import Watchers
 
 @Suite struct WatchEncodingTests {
   private func record(_ key: String, _ value: Int, revision: Int64) -> KeyValue {

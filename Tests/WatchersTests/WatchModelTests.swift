@@ -1,7 +1,7 @@
 import Base
 import Testing
 
-@testable import StateMachine
+@testable import Watchers
 
 /// The history as a simple list.
 final class ListedHistory: ChangeHistory {

@@ -1,7 +1,7 @@
 import Base
 import Testing
 
-@testable import StateMachine
+@testable import Watchers
 
 @Suite struct WatchHubTests {
   private let start = Instant(nanoseconds: 0)

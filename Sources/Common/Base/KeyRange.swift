@@ -1,0 +1,23 @@
+/// A range of keys as in a request: one key, `[key, end)`, or everything from `key` on. As etcd 3.4: an empty end
+/// means a single key, an end of one zero byte means no end.
+package struct KeyRange: Equatable, Sendable {
+  package enum End: Equatable, Sendable {
+    case single, open
+    case before(Bytes)
+  }
+  package var key: Bytes
+  package var end: End
+
+  package init(_ key: Bytes, _ rangeEnd: Bytes) {
+    self.key = key
+    if rangeEnd.isEmpty {
+      end = .single
+    } else if rangeEnd == [0] {
+      end = .open
+    } else {
+      end = .before(rangeEnd)
+    }
+  }
+  package static let everything = KeyRange([], [0])
+  package var isSingle: Bool { end == .single }
+}
