@@ -32,8 +32,8 @@ import Wire
   #expect(test.rows.map(\.main) == [6, 7])
   // A watcher may start at the compacted revision and must get the deletion there.
   var seen: [Change] = []
-  test.store.scan(from: 6, through: 7) {
-    seen.append($0)
+  test.store.scan(from: Revision(main: 6), through: 7) {
+    seen.append($0.copied)
     return true
   }
   #expect(seen.map(\.isDelete) == [true, false])

@@ -74,8 +74,8 @@ import Wire
       == KeyValue(key: "a".bytes, createRevision: 2, modRevision: 3, version: 2, value: "2".bytes))
   #expect(try KeyValue(decoding: test.changes[2].record) == KeyValue(key: "a".bytes, modRevision: 4))
   var again: [Change] = []
-  test.store.scan(from: 1, through: 10) {
-    again.append($0)
+  test.store.scan(from: Revision(main: 1), through: 10) {
+    again.append($0.copied)
     return true
   }
   #expect(again.map(\.record) == test.changes.map(\.record))

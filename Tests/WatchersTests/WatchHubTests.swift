@@ -1,5 +1,6 @@
 import Base
 import Testing
+import Wire
 
 @testable import Watchers
 
@@ -74,7 +75,7 @@ import Testing
 
   @Test func `a change for many watchers is told to the first at once and to all once`() throws {
     var world = WatchWorld()
-    world.hub.slice.fanOut = 3
+    world.hub.slice.watchers = 3
     let stream = world.hub.openStream(now: start)
     for _ in 0..<10 {
       _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: "c".bytes, startRevision: 0)
@@ -166,9 +167,10 @@ import Testing
     for _ in 0..<3 { world.put("a", "b", "c") }
     let stream = world.hub.openStream(now: start)
     _ = try world.hub.create(on: stream, key: [], rangeEnd: [0], startRevision: 2)
+    for _ in 0..<2 { world.hub.catchUp(from: world.history, into: &world.output) }
+    #expect(world.output.isEmpty, "the scan stops inside the revision")
     world.hub.catchUp(from: world.history, into: &world.output)
-    #expect(world.output.deliveries.count == 1)
-    #expect(world.output.deliveries[0].picks.count == 3)
+    #expect(world.output.deliveries.map(world.output.eventCount) == [3])
     #expect(world.output.deliveries[0].revision == 4)
     world.take()
     world.catchUpFully()
@@ -220,17 +222,117 @@ import Testing
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 4, 5, 6, 7])
   }
 
-  @Test func `many watchers behind are served by one scan`() throws {
+  @Test func `many watchers behind are served by one scan, a thousand at a time`() throws {
     var world = WatchWorld()
-    for _ in 0..<100 { world.put("a") }
+    for n in 0..<100 { world.put(n == 50 ? "a" : "k\(n)") }
     let stream = world.hub.openStream(now: start)
-    for _ in 0..<300 {
-      _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 2)
+    for n in 0..<5_000 {
+      _ = try world.hub.create(
+        on: stream, key: (n < 2_500 ? "a" : "k\(n - 2_500)").bytes, rangeEnd: [], startRevision: 2)
     }
-    world.hub.slice.events = .max
-    world.catchUpFully()
+    while world.hub.hasCatchingUp {
+      world.hub.catchUp(from: world.history, into: &world.output)
+      #expect(world.output.deliveries.count <= Limits.Watch.watchersPerChange)
+      world.take()
+    }
     #expect(world.history.scannedRows == 100)
-    #expect(world.received.values.allSatisfy { $0.count == 100 })
+    #expect(world.received.count == 2_599 && world.received.values.allSatisfy { $0.count == 1 })
+  }
+
+  @Test func `a batch that never reaches the newest revision lets other watchers in`() throws {
+    var world = WatchWorld()
+    world.hub.slice.watchers = 1
+    world.put("a")
+    let stream = world.hub.openStream(now: start)
+    for _ in 0..<3 { _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 2) }
+    for round in 0..<30 {
+      if round == 5 { _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 2) }
+      world.put("a")
+      world.catchUp()
+    }
+    #expect(world.received["0/3"]?.first?.main == 2)
+  }
+
+  @Test func `many changes for many watchers are left to history`() throws {
+    var world = WatchWorld()
+    world.hub.slice.matches = 5
+    let stream = world.hub.openStream(now: start)
+    for key in ["a", "a", "a", "x"] {
+      _ = try world.hub.create(on: stream, key: key.bytes, rangeEnd: "z".bytes, startRevision: 0)
+    }
+    world.put("c", "b", "d")
+    #expect(world.received.isEmpty && world.hub.counters.slowWatchers == 3)
+    world.catchUpFully()
+    #expect(world.received.mapValues(\.count) == ["0/0": 3, "0/1": 3, "0/2": 3])
+  }
+
+  @Test func `watchers of a revision that is not complete wait for it, and others go on`() throws {
+    var world = WatchWorld()
+    let stream = world.hub.openStream(now: start)
+    for (key, end) in [("c", ""), ("a", "c\0"), ("a", "b"), ("e", "")] {
+      _ = try world.hub.create(on: stream, key: key.bytes, rangeEnd: end.bytes, startRevision: 0)
+    }
+    world.hub.leaveToHistory(Key("b")...Key("d"))
+    world.write([("b", true), ("c", true), ("d", true)], publish: false)
+    world.history.incomplete = 2
+    world.put("a", "c", "e")
+    for _ in 0..<3 { world.catchUp() }
+    #expect(world.received.keys.sorted() == ["0/2", "0/3"])
+    world.history.incomplete = nil
+    world.catchUpFully()
+    #expect(
+      world.received["0/0"]?.map(\.main) == [2, 3] && world.received["0/1"]?.map(\.main) == [2, 2, 3, 3])
+  }
+
+  @Test func `only watchers whose own response is too large are cancelled`() throws {
+    var world = WatchWorld()
+    world.hub.slice.responseBytes = 40
+    world.put("a", "b", "c", "d", "e", "f")
+    let stream = world.hub.openStream(now: start)
+    for (key, end) in [("a", "z"), ("a", "d"), ("b", "e"), ("f", "")] {
+      _ = try world.hub.create(on: stream, key: key.bytes, rangeEnd: end.bytes, startRevision: 2)
+    }
+    world.catchUpFully()
+    #expect(world.cancelledAt == ["0/0": -1])
+    #expect(world.received.mapValues(\.count) == ["0/1": 3, "0/2": 3, "0/3": 1])
+  }
+
+  @Test func `a compacted previous pair cancels only the watchers that need it`() throws {
+    var world = WatchWorld()
+    for _ in 0..<3 { world.put("a") }
+    world.history.pairsCompacted = 2
+    let stream = world.hub.openStream(now: start)
+    for (revision, options) in [(2, .previousPair), (3, .previousPair), (2, [])] as [(Int64, WatchOptions)] {
+      _ = try world.hub.create(
+        on: stream, key: "a".bytes, rangeEnd: [], startRevision: revision, options: options)
+    }
+    world.catchUpFully()
+    #expect(world.cancelledAt == ["0/0": 3] && world.received.mapValues(\.count) == ["0/1": 2, "0/2": 3])
+  }
+
+  @Test(arguments: [60, 100, 10_000])
+  func `events from history are sent as they would have been at once`(limit: Int) throws {
+    var world = WatchWorld()
+    let stream = world.hub.openStream(now: start)
+    let options: WatchOptions = [.previousPair, .fragment]
+    func messages() -> [Bytes] {
+      defer { world.output.removeAll() }
+      return world.output.deliveries.flatMap { delivery in
+        let encoding = WatchEncoding(
+          delivery, of: world.output, header: ResponseHeader(), previous: world.history.previousRecord)
+        return encoding.messages(limit: limit).map(encoding.encoded)
+      }
+    }
+    _ = try world.hub.create(
+      on: stream, key: [], rangeEnd: [0], startRevision: 0, options: options, requestedID: 1)
+    world.write((0..<9).map { (String(repeating: "k", count: 1 + $0 * 20), $0 % 2 == 0) }, publish: false)
+    world.hub.publish(world.history.changes, into: &world.output)
+    let atOnce = messages()
+    #expect(world.hub.cancel(1, on: stream))
+    _ = try world.hub.create(
+      on: stream, key: [], rangeEnd: [0], startRevision: 2, options: options, requestedID: 1)
+    world.hub.catchUp(from: world.history, into: &world.output)
+    #expect(messages() == atOnce && (atOnce.count > 1) == (limit < 10_000))
   }
 
   @Test func `a progress request waits for watchers that are behind`() throws {
@@ -244,7 +346,7 @@ import Testing
     world.take()
     #expect(world.progress.isEmpty)
     world.hub.catchUp(from: world.history, into: &world.output)
-    #expect(world.output.deliveries.map(\.kind) == [.events, .progress])
+    #expect(world.output.deliveries.map(\.kind) == [.history(0), .progress])
     world.take()
     #expect(world.progress.map(\.id) == [-1] && world.progress.last?.revision == 4)
     _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 40)

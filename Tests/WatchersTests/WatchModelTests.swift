@@ -1,5 +1,6 @@
 import Base
 import Testing
+import Wire
 
 @testable import Watchers
 
@@ -9,22 +10,38 @@ final class ListedHistory: ChangeHistory {
   var scannedRows = 0
   var compacted: Int64 = 0
 
-  func scan(from: Int64, through: Int64, _ visit: (Change) -> Bool) {
-    // Rows come in order of revision, so a binary search finds the first one.
-    var low = 0
-    var high = changes.count
-    while low < high {
-      let middle = (low + high) / 2
-      if changes[middle].revision.main < from { low = middle + 1 } else { high = middle }
-    }
-    for change in changes[low...] where change.revision.main >= compacted {
+  /// Set while later revisions cannot be scanned yet.
+  var incomplete: Int64?
+  /// Changes of this revision have lost their previous pairs.
+  var pairsCompacted: Int64 = 0
+
+  var completeRevision: Int64 { incomplete.map { $0 - 1 } ?? .max }
+
+  func scan(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) {
+    for change in changes[changes.lowerBound { $0.revision < from }...] where change.revision.main >= compacted
+    {
       if change.revision.main > through { return }
       scannedRows += 1
-      if !visit(change) { return }
+      let goesOn = change.key.withUnsafeBytes { key in
+        change.record.withUnsafeBytes {
+          visit(
+            StoredChange(
+              revision: change.revision, isDelete: change.isDelete, isCreate: false, key: key, record: $0))
+        }
+      }
+      if !goesOn { return }
     }
   }
 
-  func previousBytes(of change: Change) -> Int { 0 }
+  func previousRecord(of change: Change) -> Bytes? {
+    change.revision.main == pairsCompacted ? nil : KeyValue(key: change.key, value: "old".bytes).encoded()
+  }
+
+  /// The whole revision of a change that was delivered.
+  func revision(of change: Change) -> Revision? {
+    changes[changes.lowerBound { $0.revision.main < change.revision.main }...].first { $0.key == change.key }?
+      .revision
+  }
 }
 
 /// A hub, its history, and the events of every watcher.
@@ -47,7 +64,7 @@ struct WatchWorld {
     let changes = keys.enumerated().map { sub, change in
       Change(
         revision: Revision(main: main, sub: Int64(sub)), isDelete: change.isDelete, isCreate: false,
-        key: change.0.bytes, record: change.0.bytes)
+        key: change.0.bytes, record: KeyValue(key: change.0.bytes, modRevision: main).encoded())
     }
     history.changes += changes
     if publish {
@@ -71,18 +88,19 @@ struct WatchWorld {
     for delivery in output.deliveries {
       let name = WatchWorld.name(delivery.stream, delivery.watchID)
       switch delivery.kind {
-      case .events:
+      case .events, .history:
         let changes = output.changes(of: delivery)
         #expect(!changes.isEmpty)
         #expect(delivery.revision >= changes.last?.revision.main ?? 0)
         if let last = received[name]?.last, let first = changes.first {
           #expect(last.main < first.revision.main, "a revision is never split over responses")
         }
-        received[name, default: []] += changes.map(\.revision)
+        received[name, default: []] += changes.compactMap(history.revision)
       case .progress: progress.append((delivery.stream.index, delivery.watchID, delivery.revision))
       case .compacted(let revision):
         #expect(cancelledAt[name] == nil)
         cancelledAt[name] = revision
+      case .tooLarge: cancelledAt[name] = -1
       }
     }
     output.removeAll()
@@ -124,6 +142,10 @@ private struct ModelRun {
     world.hub.slice.events = 1 + random.below(20)
     world.hub.slice.batchSize = 1 + random.below(6)
     world.hub.slice.removals = 1 + Int(seed % 3)
+    world.hub.slice.watchers = [1, 2, 5, 1_000][Int(seed % 4)]
+    world.hub.slice.matches = [3, 1_000, 1_000][Int(seed / 3 % 3)]
+    // One slice of one watcher fits, but not those of all.
+    if seed % 5 == 0 { world.hub.slice.responseBytes = 200 }
     for _ in 0..<3 { streams.append(world.hub.openStream(now: Instant(nanoseconds: 0))) }
   }
 
@@ -222,6 +244,7 @@ private struct ModelRun {
     if isComplete && world.cancelledAt[watcher.name] == nil {
       #expect(received == expected, "watcher \(watcher)")
     } else {
+      #expect(world.cancelledAt[watcher.name] != -1, "too large: \(watcher)")
       #expect(Array(expected.prefix(received.count)) == received, "watcher \(watcher)")
     }
   }

@@ -24,12 +24,7 @@ extension WireMessage {
         return Bytes(UnsafeRawBufferPointer(memory))
       }
     }
-    return Bytes(unsafeUninitializedCapacity: size) { buffer, count in
-      var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
-      encode(to: &writer)
-      writer.finish()
-      count = size
-    }
+    return Bytes(encoding: size) { encode(to: &$0) }
   }
 
   private static var shortBytes: Int { 1024 }

@@ -121,3 +121,15 @@ package enum WireSize {
   @inline(__always)
   package static func delimited(_ count: Int) -> Int { varint(UInt64(count)) + count }
 }
+
+extension Bytes {
+  /// Exactly `size` bytes that `write` encodes in place.
+  @inline(__always) package init(encoding size: Int, _ write: (inout WireWriter) -> Void) {
+    self.init(unsafeUninitializedCapacity: size) { buffer, count in
+      var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
+      write(&writer)
+      writer.finish()
+      count = size
+    }
+  }
+}

@@ -1,4 +1,5 @@
 import Base
+import Wire
 
 /// One change of one key, as a write transaction made it and watchers receive it.
 package struct Change: Sendable {
@@ -15,5 +16,18 @@ package struct Change: Sendable {
     self.isCreate = isCreate
     self.key = key
     self.record = record
+  }
+
+  /// The row of a deletion holds only the key, its event the revision too. As etcd 3.4: mvcc/watchable_store.go, kvsToEvents.
+  package init(deleting key: Bytes, at revision: Revision) {
+    let record: Bytes = KeyValue(key: key, modRevision: revision.main).encoded()
+    self.init(revision: revision, isDelete: true, isCreate: false, key: key, record: record)
+  }
+
+  init(_ event: KVEvent) {
+    let pair: KeyValue = event.kv ?? KeyValue()
+    self.init(
+      revision: Revision(main: pair.modRevision), isDelete: event.type == .delete,
+      isCreate: pair.createRevision == pair.modRevision, key: pair.key, record: pair.encoded())
   }
 }

@@ -3,8 +3,8 @@ import Wire
 
 /// One message of a watch response: the whole of it, or a fragment.
 package struct WatchMessage: Sendable, Equatable {
-  /// The part of the output's `picks` that it carries.
-  package var picks: Range<Int>
+  /// Its events: a part of the output's `picks`, or of the bytes of events from history.
+  var part: Range<Int>
   package var isFragment: Bool
   /// Length of the encoded WatchResponse.
   package var size: Int
@@ -19,6 +19,8 @@ package struct WatchEncoding {
   private let header: ResponseHeader
   /// The record before each picked change, empty if there was none. The list is empty if none is wanted.
   private var previous: [Bytes] = []
+  /// The events of a delivery from history. They have their previous pairs already.
+  private var history: ArraySlice<UInt8>?
   /// Set if the response cannot be sent as the watcher wants it. Then there are no messages.
   package private(set) var fault: Fault?
 
@@ -40,6 +42,8 @@ package struct WatchEncoding {
     var header = header
     header.revision = delivery.revision
     self.header = header
+    if case .history(let place) = delivery.kind { history = output.encoded[place].bytes }
+    if delivery.kind == .tooLarge { fault = .tooLarge }
     if delivery.options.contains(.previousPair) { gather(previous) }
     if fault == nil, delivery.picks.count > 1, wholeSize > Limits.Watch.responseBytes { fault = .tooLarge }
   }
@@ -62,7 +66,9 @@ package struct WatchEncoding {
     }
   }
 
-  private var wholeSize: Int { baseSize + delivery.picks.reduce(0) { $0 + fieldSize($1) } }
+  private var wholeSize: Int {
+    baseSize + (history?.count ?? delivery.picks.reduce(0) { $0 + event(at: $1).fieldSize })
+  }
 
   /// Splits the response if the watcher allows it and its size is not below `limit`. An event is never split. As etcd
   /// 3.4: api/v3rpc/watch.go, sendFragments. `limit` is max-request-bytes and 512 KiB.
@@ -70,24 +76,36 @@ package struct WatchEncoding {
     if fault != nil { return [] }
     let base = baseSize
     let whole = wholeSize
-    if !delivery.options.contains(.fragment) || whole < limit || delivery.picks.count < 2 {
-      return [WatchMessage(picks: delivery.picks, isFragment: false, size: whole)]
+    let all: Range<Int> = history?.indices ?? delivery.picks
+    if !delivery.options.contains(.fragment) || whole < limit || all.isEmpty {
+      return [WatchMessage(part: all, isFragment: false, size: whole)]
     }
     var result: [WatchMessage] = []
-    var start = delivery.picks.lowerBound
-    while start < delivery.picks.upperBound {
-      var next = start + 1
-      var size = base + 2 + fieldSize(start)
-      while next < delivery.picks.upperBound, size + fieldSize(next) < limit {
-        size += fieldSize(next)
-        next += 1
+    var start = all.lowerBound
+    while start < all.upperBound {
+      var (size, next): (Int, Int) = (base + 2, start)
+      while next < all.upperBound {
+        let event: (size: Int, next: Int) = extent(at: next)
+        if next > start, size + event.size >= limit { break }
+        (size, next) = (size + event.size, event.next)
       }
-      let isFragment = next < delivery.picks.upperBound
+      let isFragment = next < all.upperBound
       result.append(
-        WatchMessage(picks: start..<next, isFragment: isFragment, size: isFragment ? size : size - 2))
+        WatchMessage(part: start..<next, isFragment: isFragment, size: isFragment ? size : size - 2))
       start = next
     }
     return result
+  }
+
+  /// The bytes of the event at a position, and the position of the next one.
+  private func extent(at position: Int) -> (size: Int, next: Int) {
+    guard let history else { return (event(at: position).fieldSize, position + 1) }
+    let length: UInt64? = history[(position + 1)...].withUnsafeBytes {
+      var reader: ByteReader = ByteReader($0)
+      return reader.varint()
+    }
+    let size: Int = 1 + WireSize.delimited(Int(length ?? 0))
+    return (size, position + size)
   }
 
   package func encode(_ message: WatchMessage, to writer: inout WireWriter) {
@@ -107,17 +125,13 @@ package struct WatchEncoding {
       writer.byte(0x38)
       writer.bool(true)
     }
-    for pick in message.picks { encodeEvent(pick, to: &writer) }
+    if let history { return history[message.part].withUnsafeBytes { writer.raw($0) } }
+    for pick in message.part { event(at: pick).encode(to: &writer) }
   }
 
   /// The whole response as bytes, for callers that do not frame it.
   package func encoded(_ message: WatchMessage) -> Bytes {
-    Bytes(unsafeUninitializedCapacity: message.size) { buffer, count in
-      var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
-      encode(message, to: &writer)
-      writer.finish()
-      count = message.size
-    }
+    Bytes(encoding: message.size) { encode(message, to: &$0) }
   }
 
   private var baseSize: Int {
@@ -127,33 +141,9 @@ package struct WatchEncoding {
     return size
   }
 
-  private func fieldSize(_ pick: Int) -> Int { 1 + WireSize.delimited(eventSize(pick)) }
-
-  private func eventSize(_ pick: Int) -> Int {
-    let change = output.changes[Int(output.picks[pick])]
-    let before = previousRecord(pick)
-    return (change.isDelete ? 2 : 0) + 1 + WireSize.delimited(change.record.count)
-      + (before.isEmpty ? 0 : 1 + WireSize.delimited(before.count))
-  }
-
-  private func encodeEvent(_ pick: Int, to writer: inout WireWriter) {
-    let change = output.changes[Int(output.picks[pick])]
-    let before = previousRecord(pick)
-    writer.byte(0x5a)
-    writer.varint(UInt64(eventSize(pick)))
-    if change.isDelete {
-      writer.byte(0x08)
-      writer.byte(1)
-    }
-    writer.byte(0x12)
-    writer.bytes(change.record)
-    if !before.isEmpty {
-      writer.byte(0x1a)
-      writer.bytes(before)
-    }
-  }
-
-  private func previousRecord(_ pick: Int) -> Bytes {
-    previous.isEmpty ? [] : previous[pick - delivery.picks.lowerBound]
+  private func event(at pick: Int) -> WatchEvent {
+    WatchEvent(
+      output.changes[Int(output.picks[pick])],
+      previous: previous.isEmpty ? [] : previous[pick - delivery.picks.lowerBound])
   }
 }

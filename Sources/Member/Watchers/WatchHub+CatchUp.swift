@@ -1,31 +1,22 @@
 import Base
 
-/// Watchers that are served from history together, and their common position.
-struct WatchBatch: ~Copyable {
-  var index: WatchIndex
-  var members: [Int32] = []
-  /// History below this revision has been scanned for all members.
-  var position: Int64 = .max
-
-  init(seed: UInt64) { index = WatchIndex(seed: seed) }
-}
-
 extension WatchHub {
   /// True while a watcher is behind and can receive events, or watchers of closed streams remain. Then call `catchUp`
   /// again soon.
   package var hasCatchingUp: Bool { batch != nil || queue.first >= 0 || !settled.isEmpty || !closing.isEmpty }
 
-  /// Serves watchers that are behind: one slice of one scan over history, for up to `Limits.Watch.watchersPerScan` of
-  /// them.
+  /// Does one step for watchers that are behind, within the bounds of `slice`. All of them share one scan of the history.
   ///
-  /// Ends after `Limits.Watch.sliceRows` rows (or events, or bytes) at the next revision, so that the loop is not
-  /// blocked. Every revision must have been passed to `publish` before. As etcd 3.4: syncWatchers.
+  /// Every revision must have been passed to `publish` before. As etcd 3.4: syncWatchers.
   package func catchUp(from history: some ChangeHistory, into output: inout WatchOutput) {
     if !closing.isEmpty { removeClosingWatchers() }
-    if batch == nil { chooseBatch(into: &output) }
-    if batch != nil {
-      dropStaleMembers(into: &output)
-      serveSlice(from: history, into: &output)
+    // Gathering cancels the members that the compaction has overtaken.
+    if let batch, batch.start < compactedRevision { dissolveBatch(enqueue) }
+    if batch == nil, queue.first >= 0 { batch = WatchBatch(goal: revision, seed: random.next()) }
+    if let batch {
+      if batch.stage == .gathering { gather(batch, into: &output) }
+      if batch.memberCount > 0 { serve(batch, from: history, into: &output) }
+      if batch.memberCount == 0 { self.batch = nil }
     }
     settleProgress(into: &output)
   }
@@ -37,10 +28,7 @@ extension WatchHub {
   /// A leader's snapshot has replaced the store. Every watcher continues where it was, without gap or repetition. As
   /// etcd 3.4: watchableStore.Restore, without its step back in time (fixed in 3.4.25).
   package func restored(revision newRevision: Int64, compactedRevision newCompacted: Int64) {
-    if var old = batch.take() {
-      for watcher in old.members where watchers[Int(watcher)].state == .batched { enqueue(watcher) }
-      old.members = []
-    }
+    dissolveBatch(enqueue)
     let seen = revision
     revision = newRevision
     compactedRevision = newCompacted
@@ -50,116 +38,77 @@ extension WatchHub {
     }
   }
 
-  private func chooseBatch(into output: inout WatchOutput) {
-    var chosen = WatchBatch(seed: random.next())
-    while chosen.members.count < slice.batchSize, queue.first >= 0 {
-      let watcher = queue.first
+  // MARK: Members of the batch
+
+  private func gather(_ batch: WatchBatch, into output: inout WatchOutput) {
+    for _ in 0..<slice.watchers where queue.first >= 0 && batch.memberCount < slice.batchSize {
+      let watcher: Int32 = queue.first
+      let it: Watcher = watchers[Int(watcher)]
+      let isPaused: Bool = streams[Int(it.stream)].isPaused
+      if !isPaused, it.nextRevision < compactedRevision {
+        cancel(watcher, as: .compacted(compactedRevision), into: &output)
+        continue
+      }
       unlink(watcher, from: &queue)
-      if streams[Int(watchers[Int(watcher)].stream)].isPaused {
+      if isPaused {
         park(watcher)
-      } else if watchers[Int(watcher)].nextRevision > revision {
+      } else if it.nextRevision > revision {
         becomeSynced(watcher)
       } else {
-        watchers[Int(watcher)].state = .batched
-        chosen.position = min(chosen.position, watchers[Int(watcher)].nextRevision)
-        chosen.members.append(watcher)
-        _ = chosen.index.insert(watcher: watcher, like: watchers[Int(watcher)].entry, of: index)
+        join(batch, watcher)
       }
     }
-    if !chosen.members.isEmpty { batch = consume chosen }
+    if queue.first >= 0, batch.memberCount < slice.batchSize { return }
+    (batch.stage, batch.position) = (.scanning, Revision(main: batch.start))
   }
 
-  /// Removes watchers from the batch that were cancelled, whose stream is full, or whose position was compacted.
-  private func dropStaleMembers(into output: inout WatchOutput) {
-    guard var current = batch.take() else { return }
-    var kept: [Int32] = []
-    var position = Int64.max
-    for watcher in current.members {
-      let it = watchers[Int(watcher)]
-      guard it.state == .batched else { continue }
-      if it.nextRevision < compactedRevision, !streams[Int(it.stream)].isClosing {
-        cancelCompacted(watcher, into: &output)
-      } else if streams[Int(it.stream)].isPaused {
-        park(watcher)
-      } else {
-        kept.append(watcher)
-        position = min(position, it.nextRevision)
-      }
+  private func join(_ batch: WatchBatch, _ watcher: Int32) {
+    let it: Watcher = watchers[Int(watcher)]
+    let cohort: Int = batch.cohort(like: it.entry, of: index, options: it.options.ofEvents)
+    watchers[Int(watcher)].state = .batched
+    watchers[Int(watcher)].mark = Int32(cohort)
+    link(watcher, to: &batch.cohorts[cohort].members)
+    batch.cohorts[cohort].earliest = min(batch.cohorts[cohort].earliest, it.nextRevision)
+    batch.start = min(batch.start, it.nextRevision)
+    batch.memberCount += 1
+  }
+
+  /// The caller gives the watcher its next state.
+  func leaveBatch(_ watcher: Int32) {
+    guard let batch else { broken("a batched watcher without a batch") }
+    let it: Watcher = watchers[Int(watcher)]
+    if batch.cursor == watcher { batch.cursor = it.next }
+    unlink(watcher, from: &batch.cohorts[Int(it.mark)].members)
+    watchers[Int(watcher)].mark = -1
+    watchers[Int(watcher)].nextRevision = max(it.nextRevision, batch.start)
+    batch.memberCount -= 1
+  }
+
+  func dissolve(_ cohort: Int, of batch: WatchBatch, _ place: (Int32) -> Void) {
+    while batch.cohorts[cohort].members.first >= 0 {
+      let watcher: Int32 = batch.cohorts[cohort].members.first
+      leaveBatch(watcher)
+      place(watcher)
     }
-    if kept.isEmpty { return }
-    current.members = kept
-    current.position = max(current.position, position)
-    batch = consume current
   }
 
-  private func cancelCompacted(_ watcher: Int32, into output: inout WatchOutput) {
-    let it = watchers[Int(watcher)]
+  /// Ends the batch. `place` gives each member its next state.
+  func dissolveBatch(_ place: (Int32) -> Void) {
+    guard let batch else { return }
+    for cohort in batch.cohorts.indices { dissolve(cohort, of: batch, place) }
+    self.batch = nil
+  }
+
+  func cancel(_ watcher: Int32, as kind: WatchDelivery.Kind, into output: inout WatchOutput) {
+    let it: Watcher = watchers[Int(watcher)]
     output.deliveries.append(
       WatchDelivery(
-        stream: StreamID(Int(it.stream)), watchID: it.watchID, revision: 0, kind: .compacted(compactedRevision),
-        options: it.options, picks: 0..<0))
+        stream: StreamID(Int(it.stream)), watchID: it.watchID, revision: 0, kind: kind, options: it.options,
+        picks: 0..<0))
     remove(watcher)
   }
 
-  private func serveSlice(from history: some ChangeHistory, into output: inout WatchOutput) {
-    guard var current = batch.take() else { return }
-    let done = collect(from: history, &current, into: &output)
-    deliverMatches(at: revision, single: false, into: &output)
-    current.position = done + 1
-    for watcher in current.members {
-      watchers[Int(watcher)].nextRevision = max(watchers[Int(watcher)].nextRevision, done + 1)
-    }
-    if done < revision {
-      batch = consume current
-      return
-    }
-    for watcher in current.members { becomeSynced(watcher) }
-  }
-
-  /// Scans one slice and collects matches. Returns the last revision that was scanned completely.
-  private func collect(
-    from history: some ChangeHistory, _ current: inout WatchBatch, into output: inout WatchOutput
-  ) -> Int64 {
-    var rows = 0
-    var bytes = 0
-    var last = current.position - 1
-    var isCut = false
-    history.scan(from: current.position, through: revision) { change in
-      if change.revision.main != last {
-        if rows >= slice.rows || matches.count >= slice.events || bytes >= Limits.Watch.sliceBytes {
-          isCut = true
-          return false
-        }
-        last = change.revision.main
-      }
-      rows += 1
-      let before = matches.count
-      match(change, &current, at: Int32(output.changes.count))
-      if matches.count > before {
-        bytes += (matches.count - before) * change.record.count
-        let pairs = matches[before...].count { watchers[Int($0.watcher)].options.contains(.previousPair) }
-        if pairs > 0 { bytes += pairs * history.previousBytes(of: change) }
-        output.changes.append(change)
-      }
-      return true
-    }
-    return isCut ? last : revision
-  }
-
-  private func match(_ change: Change, _ current: inout WatchBatch, at place: Int32) {
-    hits.removeAll(keepingCapacity: true)
-    change.key.withUnsafeBytes { current.index.match($0, into: &hits) }
-    for watcher in hits {
-      let it = watchers[Int(watcher)]
-      // The slot may have been freed and reused since. The state shows it.
-      guard it.state == .batched, change.revision.main >= it.nextRevision, !it.options.excludes(change) else {
-        continue
-      }
-      matches.append(Match(watcher: watcher, change: place))
-    }
-  }
-
-  private func becomeSynced(_ watcher: Int32) {
+  func becomeSynced(_ watcher: Int32) {
     countCaughtUp(watcher)
     watchers[Int(watcher)].state = .synced
   }

@@ -11,21 +11,48 @@ extension WatchHub {
     revision = main
     if counters.watchers == 0 { return }
     let base = Int32(output.changes.count)
+    var hitCount: Int = 0
     for (offset, change) in changes.enumerated() {
+      if hitCount > slice.matches { return leaveToHistory(changes) }
       hits.removeAll(keepingCapacity: true)
       change.key.withUnsafeBytes { index.match($0, into: &hits) }
+      hitCount += hits.count
       for watcher in hits where isDue(watcher, change) {
         matches.append(Match(watcher: watcher, change: base + Int32(offset)))
       }
     }
     if matches.isEmpty { return }
-    if matches.count > slice.fanOut { keepFirstMatches() }
+    if matches.count > slice.watchers { keepFirstMatches() }
     output.changes.append(contentsOf: changes)
     deliverMatches(at: main, single: changes.count == 1, into: &output)
   }
 
-  /// No key changed up to `revision`, as far as this store knows: it follows another one, and holds only some of its keys.
+  /// Nothing is to be published up to `revision`: its changes are left to history, or the store holds none of their keys.
   package func follow(to revision: Int64) { self.revision = max(self.revision, revision) }
+
+  /// The next revision changes keys in `span` that `publish` will not get. Their watchers fall behind, and read it from history.
+  package func leaveToHistory(_ span: ClosedRange<Key>) { fallBehind(watchersOf: span, at: revision + 1) }
+
+  /// Changes times watchers are too many for one step.
+  private func leaveToHistory(_ changes: [Change]) {
+    matches.removeAll(keepingCapacity: true)
+    let keys: [Key] = changes.map { Key($0.key) }
+    if let first: Key = keys.min(), let last: Key = keys.max() {
+      fallBehind(watchersOf: first...last, at: revision)
+    }
+  }
+
+  private func fallBehind(watchersOf span: ClosedRange<Key>, at revision: Int64) {
+    span.lowerBound.bytes.withUnsafeBytes { first in
+      span.upperBound.bytes.withUnsafeBytes { last in
+        for slot in watchers.indices {
+          let it: Watcher = watchers[slot]
+          guard it.entry >= 0, it.state == .synced, it.nextRevision <= revision else { continue }
+          if index.watches(it.entry, from: first, through: last) { fallBehind(Int32(slot), at: revision) }
+        }
+      }
+    }
+  }
 
   /// Too many watchers match. The first ones get the change now. The others fall behind and read all changes of the
   /// revision from history.
@@ -33,7 +60,7 @@ extension WatchHub {
     var kept: Set<Int32> = []
     var first: [Match] = []
     for match in matches {
-      if kept.count < slice.fanOut || kept.contains(match.watcher) {
+      if kept.count < slice.watchers || kept.contains(match.watcher) {
         kept.insert(match.watcher)
         first.append(match)
       } else if watchers[Int(match.watcher)].state == .synced {
@@ -47,14 +74,14 @@ extension WatchHub {
   private func isDue(_ watcher: Int32, _ change: Change) -> Bool {
     let it = watchers[Int(watcher)]
     guard it.state == .synced, change.revision.main >= it.nextRevision else { return false }
-    guard !it.options.excludes(change) else { return false }
+    guard !it.options.excludes(isDelete: change.isDelete) else { return false }
     guard streams[Int(it.stream)].isPaused else { return true }
     fallBehind(watcher, at: change.revision.main)
     return false
   }
 
   /// Turns the collected matches into one delivery for each watcher, with its changes in order.
-  func deliverMatches(at headerRevision: Int64, single: Bool, into output: inout WatchOutput) {
+  private func deliverMatches(at headerRevision: Int64, single: Bool, into output: inout WatchOutput) {
     if single { return deliverSingle(at: headerRevision, into: &output) }
     let firstDelivery = output.deliveries.count
     for match in matches {
@@ -112,9 +139,4 @@ extension WatchHub {
 
   /// The service reports events that it has sent, or dropped with their stream.
   package func eventsSent(_ count: Int) { counters.pendingEvents -= count }
-}
-
-extension WatchOptions {
-  /// True if a filter hides the change from the watcher.
-  func excludes(_ change: Change) -> Bool { contains(change.isDelete ? .noDeletes : .noPuts) }
 }

@@ -8,13 +8,13 @@ import Base
 /// its watchers: they fall behind and catch up when the stream has drained. This one state replaces the unsynced and
 /// victim watchers of etcd 3.4, mvcc/watchable_store.go, and limits the memory of slow readers.
 ///
-/// A watcher costs about 200 bytes with a key of 32. Owned by the loop thread.
+/// Owned by the loop thread.
 package final class WatchHub {
   enum State: UInt8 {
     case synced
     /// Behind, in the queue for the next batch.
     case ready
-    /// Behind, and in the batch that is being served.
+    /// Behind, and in a cohort of the batch that is being served.
     case batched
     /// Behind, and in its stream's list until the stream has drained.
     case parked
@@ -27,10 +27,10 @@ package final class WatchHub {
     var stream: Int32
     /// Its entry in the index. -1 marks a free slot.
     var entry: Int32
-    // Links of the list that its state names (queue or parked). `next` also links free slots.
+    // Links of the list that its state names (queue, cohort or parked). `next` also links free slots.
     var previous: Int32
     var next: Int32
-    /// Index of its delivery while one call groups matches. Otherwise -1.
+    /// Its cohort while it is batched, or the index of its delivery while one call groups matches. Otherwise -1.
     var mark: Int32
     var state: State
     var options: WatchOptions
@@ -74,7 +74,9 @@ package final class WatchHub {
     package var rows: Int = Limits.Watch.sliceRows
     var events: Int = Limits.Watch.sliceEvents
     var batchSize: Int = Limits.Watch.watchersPerScan
-    var fanOut: Int = Limits.Watch.watchersPerChange
+    package var watchers: Int = Limits.Watch.watchersPerChange
+    package var matches: Int = Limits.Watch.matchesPerRevision
+    var responseBytes: Int = Limits.Watch.responseBytes
     var removals: Int = Limits.Watch.removalsPerCall
   }
 
@@ -167,7 +169,8 @@ package final class WatchHub {
     var slowest = revision + 1
     for slot in stride(from: 0, to: watchers.count, by: watchers.count / Limits.Watch.sampledWatchers + 1)
     where watchers[slot].entry >= 0 && watchers[slot].state != .synced {
-      slowest = min(slowest, watchers[slot].nextRevision)
+      let served: Int64 = watchers[slot].state == .batched ? batch?.start ?? 0 : 0
+      slowest = min(slowest, max(watchers[slot].nextRevision, served))
     }
     return revision + 1 - slowest
   }
@@ -285,11 +288,12 @@ package final class WatchHub {
     switch watchers[Int(watcher)].state {
     case .ready: unlink(watcher, from: &queue)
     case .parked: unlink(watcher, from: &streams[Int(watchers[Int(watcher)].stream)].parked)
-    case .synced, .batched: break
+    case .batched: leaveBatch(watcher)
+    case .synced: break
     }
   }
 
-  private func link(_ watcher: Int32, to list: inout List) {
+  func link(_ watcher: Int32, to list: inout List) {
     watchers[Int(watcher)].previous = list.last
     watchers[Int(watcher)].next = -1
     if list.last >= 0 { watchers[Int(list.last)].next = watcher } else { list.first = watcher }

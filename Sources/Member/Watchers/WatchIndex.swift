@@ -78,6 +78,27 @@ struct WatchIndex: ~Copyable {
       to: groupFor(key: other.keyBytes(model), end: other.endBytes(model), endLength: model.endLength))
   }
 
+  /// The first watcher that passes and has the key and extent of an entry of another index.
+  func firstWatcher(like entry: Int32, of other: borrowing WatchIndex, where passes: (Int32) -> Bool) -> Int32?
+  {
+    let model: Group = other.groups[Int(other.entries[Int(entry)].group)]
+    let place: Int = findPlace(
+      hash: model.hash, key: other.keyBytes(model), end: other.endBytes(model), endLength: model.endLength)
+    var next: Int32 = table[place] == Self.none ? Self.none : groups[Int(table[place])].head
+    while next != Self.none, !passes(entries[Int(next)].watcher) { next = entries[Int(next)].next }
+    return next == Self.none ? nil : entries[Int(next)].watcher
+  }
+
+  /// True if the entry watches any key from `first` through `last`.
+  func watches(_ entry: Int32, from first: UnsafeRawBufferPointer, through last: UnsafeRawBufferPointer) -> Bool
+  {
+    let group: Int32 = entries[Int(entry)].group
+    let key: UnsafeRawBufferPointer = keyBytes(groups[Int(group)])
+    if compareBytes(key, last) > 0 { return false }
+    return groups[Int(group)].endLength == Self.single
+      ? compareBytes(key, first) >= 0 : ends(group, after: first)
+  }
+
   mutating func remove(entry: Int32) {
     let old = entries[Int(entry)]
     if old.previous != Self.none {

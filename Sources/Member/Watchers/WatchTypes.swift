@@ -1,3 +1,6 @@
+import Base
+import Wire
+
 /// The watch stream of a client: an index into the hub's streams, reused after the stream is closed.
 package struct StreamID: Hashable, Sendable {
   package var index: Int
@@ -18,6 +21,12 @@ package struct WatchOptions: OptionSet, Sendable {
   package static let progressNotify = WatchOptions(rawValue: 8)
   /// Large responses may be split.
   package static let fragment = WatchOptions(rawValue: 16)
+
+  /// The options that decide which events a watcher gets, and their bytes.
+  var ofEvents: WatchOptions { intersection([.noPuts, .noDeletes, .previousPair]) }
+
+  /// True if a filter hides such a change from the watcher.
+  func excludes(isDelete: Bool) -> Bool { contains(isDelete ? .noDeletes : .noPuts) }
 }
 
 /// Why a watcher is not created. The reply has watch id -1, created, canceled and this text.
@@ -41,10 +50,14 @@ package struct WatchDelivery: Sendable {
   package enum Kind: Sendable, Equatable {
     /// The changes at `WatchOutput.picks[picks]`, in order of revision.
     case events
+    /// Events from history: those at this place of `WatchOutput.encoded`.
+    case history(Int)
     /// No events. Everything up to `revision` has been delivered. Watch id -1 stands for the whole stream.
     case progress
     /// The watcher is cancelled: its position was compacted. The header's revision is 0.
     case compacted(Int64)
+    /// The watcher is cancelled: its events of one revision exceed `Limits.Watch.responseBytes`.
+    case tooLarge
   }
   package var stream: StreamID
   package var watchID: Int64
@@ -75,6 +88,7 @@ package struct WatchOutput: Sendable {
   package var changes: [Change] = []
   /// Indices into `changes`. Deliveries refer to ranges of it, which several may share.
   package var picks: [Int32] = []
+  var encoded: [EncodedEvents] = []
   package var deliveries: [WatchDelivery] = []
   package init() {}
 
@@ -83,21 +97,31 @@ package struct WatchOutput: Sendable {
   package mutating func removeAll() {
     changes.removeAll(keepingCapacity: true)
     picks.removeAll(keepingCapacity: true)
+    encoded.removeAll(keepingCapacity: true)
     deliveries.removeAll(keepingCapacity: true)
   }
 
-  /// The changes of one delivery.
+  package func eventCount(of delivery: WatchDelivery) -> Int {
+    guard case .history(let place) = delivery.kind else { return delivery.picks.count }
+    return encoded[place].count
+  }
+
+  /// The changes of one delivery. Those from history are decoded, and have no sub revision.
   package func changes(of delivery: WatchDelivery) -> [Change] {
-    picks[delivery.picks].map { changes[Int($0)] }
+    guard case .history(let place) = delivery.kind else {
+      return picks[delivery.picks].map { changes[Int($0)] }
+    }
+    guard let response: WatchResponse = try? WatchResponse(decoding: Bytes(encoded[place].bytes)) else {
+      broken("events from history cannot be decoded")
+    }
+    return response.events.map(Change.init)
   }
 }
 
-/// The changes that are not compacted yet. Watchers that are behind are served from it.
-package protocol ChangeHistory {
-  /// Visits every change with `from <= revision.main <= through` in order until `visit` returns false.
-  func scan(from: Int64, through: Int64, _ visit: (Change) -> Bool)
-  /// Size of the record that a change replaced.
-  func previousBytes(of change: Change) -> Int
+/// Events as the fields of an etcdserverpb.WatchResponse. Watchers that get the same events share the bytes.
+struct EncodedEvents: Sendable {
+  var bytes: ArraySlice<UInt8>
+  var count: Int
 }
 
 /// Counters for metrics and logs.

@@ -104,7 +104,7 @@ final class WatchStreams {
     let header = header()
     var ended: Set<WatcherName> = []
     for delivery in output.deliveries {
-      hub.eventsSent(delivery.picks.count)
+      hub.eventsSent(output.eventCount(of: delivery))
       guard let line = lines[delivery.stream.index], !ended.contains(WatcherName(delivery)) else { continue }
       var encoding = WatchEncoding(delivery, of: output, header: header) { [store] in
         store.previousRecord(of: $0)

@@ -28,5 +28,7 @@ extension Limits {
     package static let expiriesPerRequest = 1_000
     /// Appends from which `/v2/stats/self` computes its rates. As etcd 3.4: v2stats/queue.go.
     package static let statisticsSamples = 200
+    /// Memory that a watcher counts for, besides its path.
+    package static let watcherOverheadBytes: Int = 300
   }
 }

@@ -3,14 +3,16 @@ extension Limits {
   package enum Watch {
     /// How often short progress intervals are checked: a quarter of the shortest one.
     package static let progressTickInterval: TimeSpan = .milliseconds(25)
-    /// Watchers that get a change at once. The others fall behind and read it from history, in slices.
+    /// Watchers that get a change at once. The others fall behind, and so many get events from history in one step.
     package static let watchersPerChange = 1_000
-    /// Watchers served by one scan over history. As etcd 3.4: mvcc/watchable_store.go, maxWatchersPerSync.
-    package static let watchersPerScan = 512
+    /// Changes of a revision times their watchers. Beyond it, all of them read the revision from history.
+    package static let matchesPerRevision: Int = 16_384
+    /// Watchers that share one scan of the history. They leave it in one step, of a few milliseconds.
+    package static let watchersPerScan = 131_072
     /// Rows of history read in one slice, so that the loop is not blocked. As etcd 3.4: mvcc/watcher_group.go,
     /// watchBatchMaxRevs.
     package static let sliceRows = 1_000
-    /// Events, and bytes of their records, that one slice gives to watchers.
+    /// Events that one step finds in history, and bytes that it finds or gives to watchers.
     package static let sliceEvents = 4_096
     package static let sliceBytes = 1024 * 1024
     /// Watchers of closed streams removed at once: two tenths of a millisecond.
@@ -20,7 +22,9 @@ extension Limits {
     /// Largest response. One transaction may change very many keys, and a watcher may want the pairs before it. A
     /// watcher with a larger response is cancelled, since a transaction is never told in part.
     package static let responseBytes = 128 * 1024 * 1024
-    /// Memory that a watcher counts for, besides its keys.
-    package static let watcherOverheadBytes = 300
+    /// Events of one response that a lock or an election decodes. Beyond it they read their keys anew.
+    package static let internalEvents: Int = 16_384
+    /// Memory that a watcher counts for, besides its keys, if no other one has the same keys.
+    package static let watcherOverheadBytes = 160
   }
 }

@@ -65,7 +65,7 @@ package final class ServerCall {
   package func reply(byteCount: Int, _ write: (inout WireWriter) -> Void) {
     guard !isFinished else { return }
     if byteCount > Limits.Request.replyBytes { return fail(.sendTooLarge(byteCount)) }
-    if json != nil { return Self.encoded(byteCount, write).withUnsafeBytes { reply(encoded: $0) } }
+    if json != nil { return Bytes(encoding: byteCount, write).withUnsafeBytes { reply(encoded: $0) } }
     exchange.replyUnary(count: byteCount) { memory in
       var writer = WireWriter(memory)
       write(&writer)
@@ -115,7 +115,7 @@ package final class ServerCall {
   /// Sends one message of `byteCount` bytes that `write` encodes in place.
   package func send(byteCount: Int, _ write: (inout WireWriter) -> Void) {
     guard !isFinished else { return }
-    if json != nil { return Self.encoded(byteCount, write).withUnsafeBytes { send(encoded: $0) } }
+    if json != nil { return Bytes(encoding: byteCount, write).withUnsafeBytes { send(encoded: $0) } }
     exchange.sendMessage { output in
       output.append(count: byteCount) { memory in
         var writer = WireWriter(memory)
@@ -135,15 +135,6 @@ package final class ServerCall {
       exchange.sendMessage { $0.append(message) }
     }
     owner.sent(self, bytes: message.count)
-  }
-
-  private static func encoded(_ count: Int, _ write: (inout WireWriter) -> Void) -> Bytes {
-    Bytes(unsafeUninitializedCapacity: count) { buffer, written in
-      var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
-      write(&writer)
-      writer.finish()
-      written = count
-    }
   }
 
   /// The store holds a damaged record. gRPC clients find that when they decode it; the gateway fails as they would.

@@ -38,7 +38,7 @@ package final class V2Watches {
     for event in start.past { call.send(event.clientLine()) }
     guard let watcher = start.watcher else { return call.finish() }
     open[watcher] = Watch(call)
-    call.exchange.noteKept(Limits.Watch.watcherOverheadBytes + request.path.utf8.count)
+    call.exchange.noteKept(Limits.V2.watcherOverheadBytes + request.path.utf8.count)
     call.whenGone = { [unowned self] in
       open[watcher] = nil
       server.tree.removeWatcher(watcher)

@@ -4,12 +4,12 @@ import StateMachine
 import Watchers
 
 /// Watches that the server itself needs: one for each contested prefix and each Observe call. They share a stream of the hub,
-/// whose events come here instead of to a client. The stream is never paused, so its watchers stay in step with the store.
+/// whose events come here instead of to a client. The stream is never paused.
 package final class InternalWatches {
   package enum Event {
     /// Changes in order: of one revision, or of several if the watch was behind.
     case changes([Change], revision: Int64)
-    /// The watch has ended, since a revision that it needed was compacted.
+    /// The watch has ended, since a revision that it needed was compacted or changed too many of its keys.
     case lost
   }
 
@@ -48,9 +48,11 @@ package final class InternalWatches {
   func receive(_ delivery: WatchDelivery, of output: WatchOutput) {
     guard delivery.stream == stream, let receive = receivers[delivery.watchID] else { return }
     switch delivery.kind {
-    case .events: receive(.changes(output.changes(of: delivery), revision: delivery.revision))
-    case .compacted:
-      receivers[delivery.watchID] = nil
+    case .events, .history:
+      if output.eventCount(of: delivery) > Limits.Watch.internalEvents { fallthrough }
+      receive(.changes(output.changes(of: delivery), revision: delivery.revision))
+    case .compacted, .tooLarge:
+      cancel(delivery.watchID)
       receive(.lost)
     case .progress: break
     }

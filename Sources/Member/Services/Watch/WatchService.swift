@@ -123,7 +123,7 @@ package final class WatchService: Service {
     let header = status.header()
     var ended: Set<WatcherName> = []
     for delivery in output.deliveries {
-      hub.eventsSent(delivery.picks.count)
+      hub.eventsSent(output.eventCount(of: delivery))
       guard let call = calls[delivery.stream.index] else {
         internalWatches.receive(delivery, of: output)
         continue

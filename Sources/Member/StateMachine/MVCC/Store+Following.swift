@@ -108,7 +108,7 @@ extension Store {
   private func followDeletion(of key: Bytes, at revision: Revision, into changes: inout [Change]) -> Bool {
     guard key.withUnsafeBytes({ index.tombstone($0, at: revision) }) != nil else { return false }
     backend.appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
-    changes.append(Self.deletion(of: key, at: revision))
+    changes.append(Change(deleting: key, at: revision))
     return true
   }
 }

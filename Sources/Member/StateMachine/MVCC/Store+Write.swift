@@ -141,15 +141,8 @@ extension Store {
     guard let ended = key.withUnsafeBytes({ index.tombstone($0, at: revision) }) else { return }
     if detaches, ended.wasLeased { detach(key, recordAt: ended.previous) }
     backend.appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
-    changes.append(Self.deletion(of: key, at: revision))
+    changes.append(Change(deleting: key, at: revision))
     txnChanges += 1
-  }
-
-  /// A deletion for watchers: the row holds only the key, the event its revision too. As etcd 3.4:
-  /// mvcc/watchable_store.go, kvsToEvents.
-  static func deletion(of key: Bytes, at revision: Revision) -> Change {
-    let record = KeyValue(key: key, modRevision: revision.main).encoded()
-    return Change(revision: revision, isDelete: true, isCreate: false, key: key, record: record)
   }
 
   private func detach(_ key: Bytes, recordAt revision: Revision) {

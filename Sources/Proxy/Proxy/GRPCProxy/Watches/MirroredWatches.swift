@@ -73,14 +73,14 @@ final class MirroredWatches {
     var output = WatchOutput()
     swap(&output, &mirror.hub.output)
     for delivery in output.deliveries {
-      mirror.hub.eventsSent(delivery.picks.count)
+      mirror.hub.eventsSent(output.eventCount(of: delivery))
       guard groups[delivery.watchID] != nil else { continue }
       var reply: WatchResponse = WatchResponse(header: mirror.header)
       reply.header?.revision = delivery.revision
       switch delivery.kind {
       case .progress: hub.delivered(delivery.watchID, reply)
-      case .compacted: passOn(delivery.watchID)
-      case .events:
+      case .compacted, .tooLarge: passOn(delivery.watchID)
+      case .events, .history:
         let events = output.changes(of: delivery).map(event)
         if events.contains(where: { $0 == nil }) {
           passOn(delivery.watchID)

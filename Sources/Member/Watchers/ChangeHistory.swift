@@ -1,0 +1,34 @@
+import Base
+
+/// The changes that are not compacted yet. Watchers that are behind are served from it.
+package protocol ChangeHistory {
+  /// The last revision whose changes can all be scanned. It lags behind the store during a large deletion.
+  var completeRevision: Int64 { get }
+  /// Visits the changes from `from` to the end of revision `through` in order, until `visit` returns false.
+  func scan(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool)
+  /// The record that a change replaced. Empty if the key did not exist, nil if the record is compacted.
+  func previousRecord(of change: Change) -> Bytes?
+}
+
+/// A change in its row, valid during one visit. Most rows concern no watcher, so nothing is copied yet.
+package struct StoredChange {
+  let revision: Revision
+  let isDelete: Bool
+  private let isCreate: Bool
+  let key: UnsafeRawBufferPointer
+  private let record: UnsafeRawBufferPointer
+
+  package init(
+    revision: Revision, isDelete: Bool, isCreate: Bool, key: UnsafeRawBufferPointer,
+    record: UnsafeRawBufferPointer
+  ) {
+    (self.revision, self.isDelete, self.isCreate) = (revision, isDelete, isCreate)
+    (self.key, self.record) = (key, record)
+  }
+
+  package var copied: Change {
+    if isDelete { return Change(deleting: Bytes(key), at: revision) }
+    return Change(
+      revision: revision, isDelete: false, isCreate: isCreate, key: Bytes(key), record: Bytes(record))
+  }
+}
