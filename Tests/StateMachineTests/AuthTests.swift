@@ -202,11 +202,11 @@ private final class Replica {
     replica.become("u")
     let request = TxnRequest(success: [op(get: "z"), op(put: "a", "v")])
     #expect(replica.refusal(.txn(request)) == .permissionDenied)
-    let (auth, lessor) = (replica.stateMachine.auth, replica.stateMachine.lessor)
-    let strict = refusal { () throws(RPCStatus) in try auth.check(replica.who, request, lessor) }
+    let (auth, store) = (replica.stateMachine.auth, replica.stateMachine.store)
+    let strict = refusal { () throws(RPCStatus) in try auth.check(replica.who, request, store) }
     #expect(strict == .permissionDenied)
     let lenient = refusal { () throws(RPCStatus) in
-      try auth.check(replica.who, request, lessor, skipsRanges: true)
+      try auth.check(replica.who, request, store, skipsRanges: true)
     }
     #expect(lenient == nil)
   }

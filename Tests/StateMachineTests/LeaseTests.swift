@@ -6,6 +6,10 @@ import Testing
 
 private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }
 
+extension Lessor {
+  fileprivate func expiring(now: Instant) -> [LeaseID] { expiring(now: now) { _ in 0 } }
+}
+
 @Suite struct LeaseTests {
   private let backend = MemoryBackend()
 
@@ -41,14 +45,10 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     #expect(again.state(of: LeaseID(5), now: at(0)) == nil)
   }
 
-  @Test func `revoking gives the keys in bytewise order and forgets the lease`() throws {
+  @Test func `revoking forgets the lease`() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 10, now: at(0))
-    for key in ["b", "a", "ab", "\u{1}", "a\u{0}"] { lessor.attach(LeaseID(1), key: Key(key)) }
-    lessor.detach(LeaseID(1), key: Key("ab"))
-    #expect(lessor.keys(of: LeaseID(1)) == ["\u{1}", "a", "a\u{0}", "b"].map { Key($0) })
-    #expect(try lessor.revoke(LeaseID(1)) == ["\u{1}", "a", "a\u{0}", "b"].map { Key($0) })
-    lessor.detach(LeaseID(1), key: Key("a"))
+    try lessor.revoke(LeaseID(1))
     #expect(backend.pairs(.lease).isEmpty)
     #expect(throws: LeaseError.notFound) { try lessor.revoke(LeaseID(1)) }
     #expect(throws: LeaseError.notFound) { try lessor.renew(LeaseID(1), now: at(1)) }
@@ -84,7 +84,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     lessor.revokeEnded(LeaseID(1))
     #expect(lessor.expiring(now: at(4)).isEmpty)
     #expect(lessor.expiring(now: at(5)) == [LeaseID(1)])
-    _ = try lessor.revoke(LeaseID(1))
+    try lessor.revoke(LeaseID(1))
     #expect(lessor.expiring(now: at(50)).isEmpty)
     #expect(lessor.nextExpiry == nil)
   }
@@ -96,7 +96,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     repeat {
       let due = lessor.expiring(now: at(2))
       #expect(lessor.expiring(now: at(2)).isEmpty && !lessor.hasExpiring, "the next ones wait for these")
-      for id in due { _ = try lessor.revoke(id) }
+      for id in due { try lessor.revoke(id) }
       slices.append(due.count)
     } while lessor.hasExpiring && slices.count < 100
     #expect(slices == Array(repeating: 256, count: 7) + [208])
@@ -104,13 +104,10 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
 
   @Test func `leases with many keys are revoked few at a time`() throws {
     let lessor = lessor()
-    for id in (1...3).map({ LeaseID($0) }) {
-      _ = try lessor.grant(id, ttl: 2, now: at(0))
-      for key in 0..<3_000 { lessor.attach(id, key: Key("\(id.rawValue)/\(key)")) }
-    }
-    #expect(lessor.expiring(now: at(2)) == [LeaseID(1), LeaseID(2)])
+    for id in 1...3 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 2, now: at(0)) }
+    #expect(lessor.expiring(now: at(2), keyCount: { _ in 3_000 }) == [LeaseID(1), LeaseID(2)])
     lessor.revokeEnded(LeaseID(1))
-    #expect(lessor.expiring(now: at(2)) == [LeaseID(3)])
+    #expect(lessor.expiring(now: at(2), keyCount: { _ in 3_000 }) == [LeaseID(3)])
   }
 
   @Test func `the deadlines of renewed leases are checked in slices`() throws {
@@ -128,6 +125,21 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
     for id in 1...3_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 5, now: at(0)) }
     lessor.promote(now: at(10), extension: .seconds(1))
     #expect(lessor.leaseList.sorted.allSatisfy { lessor.state(of: $0, now: at(10))?.remaining == 6 })
+  }
+
+  @Test func `a new leader queues its leases in slices, and each ends at its time`() throws {
+    let lessor = lessor(primary: false)
+    for id in 1...5_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 5, now: at(0)) }
+    lessor.promote(now: at(10), extension: .seconds(1))
+    #expect(lessor.expiries.count < 2_500 && lessor.nextExpiry == at(10))
+    for id in 1...100 { _ = try lessor.renew(LeaseID(Int64(id)), now: at(12)) }
+    func revokeAll(at time: Instant) throws {
+      repeat { for id in lessor.expiring(now: time) { try lessor.revoke(id) } } while lessor.hasExpiring
+    }
+    for (time, left) in [(15.9, 5_000), (16, 100), (17, 0)] {
+      try revokeAll(at: at(time))
+      #expect(lessor.count == left)
+    }
   }
 
   @Test func `checkpoints carry the remaining time to the next leader`() throws {
@@ -202,7 +214,7 @@ private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(secon
       let due = lessor.expiring(now: at(now))
       for id in due {
         #expect((deadlines[id] ?? .infinity) <= now)
-        _ = try lessor.revoke(id)
+        try lessor.revoke(id)
         deadlines[id] = nil
       }
       #expect(deadlines.values.allSatisfy { $0 > now })

@@ -6,13 +6,10 @@ import Wire
 
 @testable import StateMachine
 
-/// A lessor for the store, which records all calls.
-final class TestLeases: LeaseAttachments {
+/// A lessor for the store.
+final class TestLeases: KnownLeases {
   var known: Set<Int64> = []
-  var attached: [Key: LeaseID] = [:]
   func exists(_ id: LeaseID) -> Bool { known.contains(id.rawValue) }
-  func attach(_ id: LeaseID, key: Key) { attached[key] = id }
-  func detach(_ id: LeaseID, key: Key) { if attached[key] == id { attached[key] = nil } }
 }
 
 /// A store in memory with short helper functions.
@@ -29,7 +26,6 @@ final class TestStore {
 
   /// A restart with the durable state.
   func restart() {
-    leases.attached = [:]
     backend.commitAndWait()
     backend = backend.reopened()
     store = Store(backend: backend, leases: leases)
@@ -78,6 +74,8 @@ final class TestStore {
     try store.compact(at: revision)
     store.finishCompactions()
   }
+
+  func keys(ofLease id: Int64) -> [String] { store.keys(of: LeaseID(id)).map { String(utf8: $0) } }
 
   /// The revisions of all rows in the backend.
   var rows: [Revision] {

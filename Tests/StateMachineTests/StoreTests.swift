@@ -135,14 +135,13 @@ import Wire
   test.put("b", "1", lease: 7)
   test.put("c", "1", lease: 8)
   test.put("d", "1", lease: 8)
-  #expect(test.leases.attached[Key("a")] == LeaseID(7))
+  #expect(test.keys(ofLease: 7) == ["a", "b"])
   test.put("a", "2")
   test.put("b", "2", lease: 8)
   test.delete("c")
-  let expected = [Key("b"): LeaseID(8), Key("d"): LeaseID(8)]
-  #expect(test.leases.attached == expected)
+  #expect(test.keys(ofLease: 7).isEmpty && test.keys(ofLease: 8) == ["b", "d"])
   test.restart()
-  #expect(test.leases.attached == expected)
+  #expect(test.keys(ofLease: 7).isEmpty && test.keys(ofLease: 8) == ["b", "d"])
 }
 
 @Test func `the end of a lease deletes its keys in order in one revision`() {
@@ -150,13 +149,35 @@ import Wire
   test.leases.known = [7]
   for key in ["c", "a", "b"] { test.put(key, "1", lease: 7) }
   test.changes = []
-  let revision = test.store.delete(
-    keysOfRevokedLease: ["a", "b", "bb", "c"].map { Key($0) }, into: &test.changes)
-  #expect(revision == 5)
+  test.store.deleteKeys(of: LeaseID(7), into: &test.changes)
+  #expect(test.store.currentRevision == 5)
   #expect(test.changes.map(\.key) == ["a", "b", "c"].map(\.bytes))
   #expect(test.changes.map(\.revision.sub) == [0, 1, 2])
-  #expect(test.leases.attached.count == 3, "no row is read to detach a key from a lease that is gone")
-  #expect(test.store.delete(keysOfRevokedLease: [Key("a")], into: &test.changes) == 5)
+  test.store.deleteKeys(of: LeaseID(7), into: &test.changes)
+  #expect(test.store.currentRevision == 5 && test.keys(ofLease: 7).isEmpty)
+}
+
+@Test func `the keys of a large lease stay in order as they come and go`() {
+  let test = TestStore()
+  test.leases.known = [7]
+  var random = SeededRandom(seed: 1)
+  var expected: Set<String> = []
+  for step in 0..<4_000 {
+    let key = "k\(random.below(3_000))"
+    let isLeased = random.below(4) > 0
+    test.put(key, "", lease: isLeased ? 7 : 0)
+    if isLeased { expected.insert(key) } else { expected.remove(key) }
+    if step == 3_000 {
+      test.delete("k1", "k2".bytes)
+      expected = expected.filter { !$0.hasPrefix("k1") }
+    }
+  }
+  #expect(test.keys(ofLease: 7) == expected.sorted() && test.store.keyCount(of: LeaseID(7)) == expected.count)
+  for key in ["", "k15", "k7", "l"] {
+    #expect(test.store.firstKey(of: LeaseID(7), from: key.bytes) == expected.filter { $0 >= key }.min()?.bytes)
+  }
+  test.restart()
+  #expect(test.keys(ofLease: 7) == expected.sorted())
 }
 
 @Test func `a restart finds the same keys, revisions and versions`() throws {

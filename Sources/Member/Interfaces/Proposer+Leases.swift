@@ -18,13 +18,14 @@ extension Proposer {
 
   /// Looks at a lease as leader. `done` gets nil for an unknown one; `failed` is called if this member does not lead.
   package func timeToLive(
-    _ request: LeaseTimeToLiveRequest, _ lessor: Lessor, _ loop: EventLoop, failed: @escaping () -> Void,
+    _ request: LeaseTimeToLiveRequest, _ state: StateMachine, _ loop: EventLoop, failed: @escaping () -> Void,
     _ done: @escaping (LeaseTimeToLiveResponse?) -> Void
   ) {
+    let lessor: Lessor = state.lessor
     let look: (RPCStatus?) -> Void = { failure in
       guard failure == nil, lessor.isPrimary else { return failed() }
       guard let lease = lessor.state(of: LeaseID(request.id), now: loop.now) else { return done(nil) }
-      let keys: [Bytes] = request.keys ? (lessor.keys(of: lease.id) ?? []).map(\.bytes) : []
+      let keys: [Bytes] = request.keys ? state.store.keys(of: lease.id) : []
       done(
         LeaseTimeToLiveResponse(
           header: ResponseHeader(), id: request.id, ttl: lease.remaining, grantedTTL: lease.grantedTTL,

@@ -42,7 +42,7 @@ extension Replica {
   /// Only a leader revokes expired leases, and only through the log.
   func expireLeases(now: Instant) {
     guard isLeader else { return }
-    for lease in stateMachine.lessor.expiring(now: now) {
+    for lease in stateMachine.lessor.expiring(now: now, keyCount: stateMachine.store.keyCount(of:)) {
       let requestID = requestIDs.next()
       let revocation = LeaseRevocation(lease, stateMachine.lessor)
       do throws(RPCStatus) {

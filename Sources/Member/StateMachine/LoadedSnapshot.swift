@@ -19,6 +19,7 @@ package final class LoadedSnapshot {
   /// Frees the memory. After an install this object holds the old content of the state machine.
   package func empty() {
     store.index.removeAll()
-    lessor.leases.removeAll()
+    store.leasedKeys = LeaseTable()
+    lessor.leases = LeaseTable()
   }
 }

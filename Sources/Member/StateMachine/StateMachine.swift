@@ -208,8 +208,8 @@ package final class StateMachine {
   /// Removes the lease and its keys, in one revision and one batch.
   private func revoke(_ id: LeaseID) throws(RPCStatus) -> ApplyResult {
     do throws(LeaseError) {
-      let keys = try lessor.revoke(id)
-      store.delete(keysOfRevokedLease: keys, into: &changes)
+      try lessor.revoke(id)
+      store.deleteKeys(of: id, into: &changes)
       return .leaseRevoke(LeaseRevokeResponse(header: ResponseHeader(revision: store.currentRevision)))
     } catch { throw RPCStatus(error) }
   }

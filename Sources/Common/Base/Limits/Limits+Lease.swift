@@ -8,10 +8,10 @@ extension Limits {
     /// Memory of a renewal that waits for the leader. It counts for the client's connection.
     package static let waitingRenewalBytes: Int = 112
     /// Cost of the revocations that are proposed and not applied yet: 1 for each key, and `revokeCost` for each lease. Other
-    /// writes wait behind them, for a few milliseconds. One lease may cost more.
+    /// writes wait behind them. One lease may cost more.
     package static let pendingRevokeCost: Int = 4_096
     package static let revokeCost: Int = 16
-    /// Deadlines checked in one turn: a millisecond. Most belong to leases that were renewed since.
+    /// Deadlines checked in one turn, or set by a new leader. Most that are checked belong to leases that were renewed since.
     package static let deadlinesPerTurn: Int = 2_048
     /// An expired lease that still exists after this time is revoked again. As etcd 3.4: lease/lessor.go.
     package static let revokeRetryInterval = TimeSpan.seconds(3)

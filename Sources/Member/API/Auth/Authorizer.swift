@@ -87,7 +87,7 @@ package final class Authorizer: RightsChecks {
     switch query {
     case .range(let range):
       try auth.checkRead(user, key: range.key, rangeEnd: range.rangeEnd)
-    case .txn(let txn): try auth.check(user, txn, stateMachine.lessor)
+    case .txn(let txn): try auth.check(user, txn, stateMachine.store)
     }
     if user.revision > auth.revision { throw .authOldRevision }
   }

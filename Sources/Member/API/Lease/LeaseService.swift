@@ -13,7 +13,7 @@ final class LeaseService: Service {
   private unowned let status: any ReplicaStatus
   private let attempts: LeaderAttempts
   private let renewals: LeaseRenewals
-  private let lessor: Lessor
+  private let stateMachine: StateMachine
   private let authorizer: Authorizer
   private let loop: EventLoop
   private let longWork: LongWork
@@ -28,11 +28,13 @@ final class LeaseService: Service {
     status = member.status
     self.attempts = attempts
     self.renewals = renewals
-    lessor = member.stateMachine.lessor
+    stateMachine = member.stateMachine
     self.authorizer = authorizer
     loop = member.loop
     longWork = member.longWork
   }
+
+  private var lessor: Lessor { stateMachine.lessor }
 
   func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
@@ -68,8 +70,8 @@ final class LeaseService: Service {
   }
 
   private func keepAlive(_ request: LeaseKeepAliveRequest, _ call: ServerCall) throws(RPCStatus) {
-    try authorizer.require(call) { [lessor] auth, user throws(RPCStatus) in
-      try auth.checkLeaseWrite(user, LeaseID(request.id), lessor)
+    try authorizer.require(call) { [stateMachine] auth, user throws(RPCStatus) in
+      try auth.checkLeaseWrite(user, LeaseID(request.id), stateMachine.store)
     }
     // The header comes before the renewal, so that its revision is not newer than what the client may rely on.
     var reply: LeaseKeepAliveResponse = LeaseKeepAliveResponse(header: status.header(), id: request.id)
@@ -87,8 +89,8 @@ final class LeaseService: Service {
   // MARK: Time to live
 
   private func timeToLive(_ request: LeaseTimeToLiveRequest, _ call: ServerCall) throws(RPCStatus) {
-    try authorizer.require(call) { [lessor] auth, user throws(RPCStatus) in
-      if request.keys { try auth.checkLeaseRead(user, LeaseID(request.id), lessor) }
+    try authorizer.require(call) { [stateMachine] auth, user throws(RPCStatus) in
+      if request.keys { try auth.checkLeaseRead(user, LeaseID(request.id), stateMachine.store) }
     }
     attempts.run(for: call) { [unowned self] in timeToLive(request, call, again: $0) }
   }
@@ -96,7 +98,7 @@ final class LeaseService: Service {
   /// As etcd 3.4: etcdserver/v3_server.go, LeaseTimeToLive.
   private func timeToLive(_ request: LeaseTimeToLiveRequest, _ call: ServerCall, again: @escaping () -> Void) {
     if status.isLeader {
-      return proposer.timeToLive(request, lessor, loop, failed: again) { [unowned self] in
+      return proposer.timeToLive(request, stateMachine, loop, failed: again) { [unowned self] in
         reply($0, to: request, call)
       }
     }
@@ -126,8 +128,8 @@ final class LeaseService: Service {
   // MARK: Lists
 
   private func list(_ call: ServerCall) throws(RPCStatus) {
-    try authorizer.require(call) { [lessor] auth, user throws(RPCStatus) in
-      try auth.checkLeaseList(user, lessor)
+    try authorizer.require(call) { [stateMachine] auth, user throws(RPCStatus) in
+      try auth.checkLeaseList(user, stateMachine.store)
     }
     if lessor.count <= Limits.Lease.listedLeases {
       return call.reply(LeaseLeasesResponse(lessor.leaseList, status.header()))

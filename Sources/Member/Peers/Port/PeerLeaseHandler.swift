@@ -9,13 +9,13 @@ import Wire
 /// As etcd 3.4: lease/leasehttp/http.go.
 struct PeerLeaseHandler {
   unowned let proposer: any Proposer
-  let lessor: Lessor
+  let state: StateMachine
   let loop: EventLoop
 
   static let paths: [String] = ["/leases", "/leases/internal", LeaseBatch.path]
 
   func handle(_ exchange: Exchange, _ body: Bytes) {
-    guard lessor.isPrimary else { return refuseAsFollower(exchange) }
+    guard state.lessor.isPrimary else { return refuseAsFollower(exchange) }
     switch exchange.path {
     case "/leases": renew(exchange, body)
     case LeaseBatch.path: renewBatch(exchange, body)
@@ -49,7 +49,7 @@ struct PeerLeaseHandler {
         return PlainText.reply(exchange, 408, "waiting for node to catch up its applied index has timed out\n")
       }
       let failed: () -> Void = { refuseAsFollower(exchange) }
-      proposer.timeToLive(request, lessor, loop, failed: failed) { lease in
+      proposer.timeToLive(request, state, loop, failed: failed) { lease in
         reply(exchange, lease.map { LeaseInternalResponse(leaseTimeToLiveResponse: $0) })
       }
     }

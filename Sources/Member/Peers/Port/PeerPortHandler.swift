@@ -27,7 +27,7 @@ package final class PeerPortHandler: ExchangeHandler {
     self.network = network
     self.changes = changes
     self.hash = hash
-    leases = PeerLeaseHandler(proposer: member.proposer, lessor: member.stateMachine.lessor, loop: member.loop)
+    leases = PeerLeaseHandler(proposer: member.proposer, state: member.stateMachine, loop: member.loop)
     self.snapshots = snapshots
     self.pages = pages
   }

@@ -39,46 +39,45 @@ extension AuthStore {
     return users[Key(caller.user)]?.isRoot ?? false
   }
 
-  /// Every key must be accessible.
-  private func check(_ caller: Credential, _ access: Access, keys: some Sequence<Key>) throws(RPCStatus) {
-    guard let permissions = try permissions(of: caller) else { return }
-    let intervals = access == .read ? permissions.read : permissions.write
-    if intervals.holdsEverything { return }
-    for key in keys where !intervals.contains(key.bytes) { throw .permissionDenied }
-  }
-
   // MARK: Leases
 
   /// To revoke, renew or use a lease, a user needs write access to all its keys. As etcd 3.4.45:
   /// etcdserver/apply_auth.go, checkLeasePuts.
-  package func checkLeaseWrite(_ caller: Credential, _ id: LeaseID, _ lessor: Lessor) throws(RPCStatus) {
-    try checkKeys(of: id, caller, .write, lessor)
+  package func checkLeaseWrite(_ caller: Credential, _ id: LeaseID, _ store: Store) throws(RPCStatus) {
+    try checkKeys(of: id, caller, .write, store)
   }
 
   /// As etcd 3.4.45: etcdserver/v3_server.go, checkLeaseTimeToLive.
-  package func checkLeaseRead(_ caller: Credential, _ id: LeaseID, _ lessor: Lessor) throws(RPCStatus) {
-    try checkKeys(of: id, caller, .read, lessor)
+  package func checkLeaseRead(_ caller: Credential, _ id: LeaseID, _ store: Store) throws(RPCStatus) {
+    try checkKeys(of: id, caller, .read, store)
   }
 
   private func checkKeys(
-    of id: LeaseID, _ caller: Credential, _ access: Access, _ lessor: Lessor
+    of id: LeaseID, _ caller: Credential, _ access: Access, _ store: Store
   ) throws(RPCStatus) {
     if isAdmin(caller) { return }
-    guard let keys = lessor.leases[id]?.keys, !keys.isEmpty else { return }
-    try check(caller, access, keys: keys)
+    var next: Bytes? = store.firstKey(of: id, from: [])
+    guard next != nil, let permissions = try permissions(of: caller) else { return }
+    let intervals: KeyIntervals = access == .read ? permissions.read : permissions.write
+    if intervals.holdsEverything { return }
+    // One key for each permitted range, however many keys the lease has.
+    while let key: Bytes = next {
+      guard let interval = intervals.interval(of: key) else { throw .permissionDenied }
+      next = interval.end.flatMap { store.firstKey(of: id, from: $0) }
+    }
   }
 
   /// A list of leases shows which keys they have. As etcd 3.4.45: etcdserver/v3_server.go, checkLeaseLeases.
-  package func checkLeaseList(_ caller: Credential, _ lessor: Lessor) throws(RPCStatus) {
+  package func checkLeaseList(_ caller: Credential, _ store: Store) throws(RPCStatus) {
     if isAdmin(caller) { return }
-    for lease in lessor.leases.values where !lease.keys.isEmpty { try check(caller, .read, keys: lease.keys) }
+    for (id, _) in store.leasedKeys.parts.joined() { try checkKeys(of: id, caller, .read, store) }
   }
 
   // MARK: Requests
 
-  func check(_ caller: Credential, _ put: PutRequest, _ lessor: Lessor) throws(RPCStatus) {
+  func check(_ caller: Credential, _ put: PutRequest, _ store: Store) throws(RPCStatus) {
     try check(caller, .write, key: put.key)
-    if put.lease != 0 { try checkLeaseWrite(caller, LeaseID(put.lease), lessor) }
+    if put.lease != 0 { try checkLeaseWrite(caller, LeaseID(put.lease), store) }
     if put.prevKv { try check(caller, .read, key: put.key) }
   }
 
@@ -92,7 +91,7 @@ extension AuthStore {
   /// - Parameter skipsRanges: do not check the outermost ranges. Members of 3.4 do this if they did not propose the
   ///   transaction.
   package func check(
-    _ caller: Credential, _ txn: TxnRequest, _ lessor: Lessor, skipsRanges: Bool = false
+    _ caller: Credential, _ txn: TxnRequest, _ store: Store, skipsRanges: Bool = false
   ) throws(RPCStatus) {
     for compare in txn.compare { try check(caller, .read, key: compare.key, rangeEnd: compare.rangeEnd) }
     for operations in [txn.success, txn.failure] {
@@ -100,9 +99,9 @@ extension AuthStore {
         switch operation.request {
         case .requestRange(let range):
           if !skipsRanges { try check(caller, .read, key: range.key, rangeEnd: range.rangeEnd) }
-        case .requestPut(let put): try check(caller, put, lessor)
+        case .requestPut(let put): try check(caller, put, store)
         case .requestDeleteRange(let delete): try check(caller, delete)
-        case .requestTxn(let nested): try check(caller, nested, lessor)
+        case .requestTxn(let nested): try check(caller, nested, store)
         case nil: break
         }
       }

@@ -58,10 +58,13 @@ struct KeyIntervals: Equatable, Sendable {
     return !interval.ends(before: end)
   }
 
-  func contains(_ key: Bytes) -> Bool {
-    guard let interval = last(from: key) else { return false }
-    guard let end = interval.end else { return true }
-    return compareBytes(key, end) < 0
+  func contains(_ key: Bytes) -> Bool { interval(of: key) != nil }
+
+  /// The range that holds the key.
+  func interval(of key: Bytes) -> Interval? {
+    guard let interval = last(from: key) else { return nil }
+    guard let end = interval.end else { return interval }
+    return compareBytes(key, end) < 0 ? interval : nil
   }
 
   /// The last merged interval that begins at or before `key`.

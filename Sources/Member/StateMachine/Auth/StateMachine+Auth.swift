@@ -23,11 +23,11 @@ extension StateMachine {
     _ body: InternalRaftRequest.Body, by caller: Credential, skipsRanges: Bool = false
   ) throws(RPCStatus) {
     switch body {
-    case .put(let put): try auth.check(caller, put, lessor)
+    case .put(let put): try auth.check(caller, put, store)
     case .range(let range): try auth.checkRead(caller, key: range.key, rangeEnd: range.rangeEnd)
     case .deleteRange(let delete): try auth.check(caller, delete)
-    case .txn(let txn): try auth.check(caller, txn, lessor, skipsRanges: skipsRanges)
-    case .leaseRevoke(let revoke): try auth.checkLeaseWrite(caller, LeaseID(revoke.id), lessor)
+    case .txn(let txn): try auth.check(caller, txn, store, skipsRanges: skipsRanges)
+    case .leaseRevoke(let revoke): try auth.checkLeaseWrite(caller, LeaseID(revoke.id), store)
     case .authUserGet(let get):
       if !caller.user.utf8.elementsEqual(get.name.utf8) { try auth.checkAdmin(caller) }
     // A user may read its own roles.

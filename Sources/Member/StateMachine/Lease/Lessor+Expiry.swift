@@ -23,11 +23,12 @@ extension Lessor {
   ///
   /// The list is short however many leases expire at once: see `Limits.Lease.pendingRevokeCost`. The next ones follow
   /// when `revokeEnded` has reported these. etcd 3.4 revokes 1,000 a second: lessor.revokeExpiredLeases.
-  package func expiring(now: Instant) -> [LeaseID] {
+  package func expiring(now: Instant, keyCount: (LeaseID) -> Int) -> [LeaseID] {
+    queueOlderLeases()
     var result: [LeaseID] = []
     for _ in 0..<Limits.Lease.deadlinesPerTurn {
       guard !revoking.isFull, let due: Due = expiries.first, due.at <= now else { break }
-      guard let lease = leases[due.id], lease.queuedAt == due.at, let expiry = lease.expiry else {
+      guard let lease = leases[due.id], lease.queuedAt == due.at, let expiry = expiry(of: lease) else {
         expiries.pop()
         continue
       }
@@ -37,7 +38,7 @@ extension Lessor {
       }
       // Queue it again in case the revocation is lost.
       requeue(due.id, at: now + Limits.Lease.revokeRetryInterval)
-      if revoking.insert(due.id, keyCount: lease.keys.count) { counters.expired += 1 }
+      if revoking.insert(due.id, keyCount: keyCount(due.id)) { counters.expired += 1 }
       result.append(due.id)
     }
     isBehind = nextExpiry.map { $0 <= now } ?? false
@@ -51,8 +52,8 @@ extension Lessor {
   /// again.
   package func revokeEnded(_ id: LeaseID) { revoking.remove(id) }
 
-  /// The earliest time at which `expiring` may return something. Nil if nothing can expire.
-  package var nextExpiry: Instant? { expiries.first?.at }
+  /// The earliest time at which `expiring` has work. Nil if nothing can expire.
+  package var nextExpiry: Instant? { promotion.unqueued.isEmpty ? expiries.first?.at : promotion.at }
 
   private func requeue(_ id: LeaseID, at instant: Instant) {
     expiries.pop()
@@ -69,7 +70,7 @@ extension Lessor {
     var result: [(id: LeaseID, remainingTTL: Int64)] = []
     while result.count < Limits.Lease.checkpointsPerEntry, let due = checkpoints.first, due.at <= now {
       checkpoints.pop()
-      guard let lease = leases[due.id], let expiry = lease.expiry, expiry > now else { continue }
+      guard let lease = leases[due.id], let expiry = expiry(of: lease), expiry > now else { continue }
       let remaining = ((expiry - now).nanoseconds - 1) / 1_000_000_000 + 1
       if remaining < lease.grantedTTL { result.append((due.id, remaining)) }
     }

@@ -9,9 +9,9 @@ package struct LeaseList: Sendable {
   package var sorted: [LeaseID] { dues.sorted().map(\.id) }
 }
 
-/// Owns the leases: their remaining time and their keys.
+/// Owns the leases and their remaining time. The store knows their keys.
 ///
-/// Ids, TTLs, keys and checkpoints are replicated state and change by applied requests only. Only the leader's lessor
+/// Ids, TTLs and checkpoints are replicated state and change by applied requests only. Only the leader's lessor
 /// is *primary* and expires leases: its leases have a deadline. On other members they live until a revoke is applied.
 /// As etcd 3.4: lease/lessor.go. The caller passes the time. Owned by the loop thread.
 package final class Lessor {
@@ -19,13 +19,23 @@ package final class Lessor {
     var grantedTTL: Int64
     /// Remaining seconds by the last checkpoint. 0 means the full TTL.
     var remainingTTL: Int64 = 0
-    /// Nil means forever, as on every member but the leader.
-    var expiry: Instant?
+    /// The `Promotion.number` for which the two times below were set. They mean nothing for another.
+    var promotion: Int = 0
+    var expiry: Instant = Instant(nanoseconds: 0)
     /// The deadline of this lease's valid entry in the expiry queue. Older entries are ignored.
-    var queuedAt: Instant?
-    var keys: Set<Key> = []
+    var queuedAt: Instant = Instant(nanoseconds: 0)
 
     var effectiveTTL: Int64 { remainingTTL > 0 ? remainingTTL : grantedTTL }
+  }
+
+  /// The last time that this member became the leader. Leases get their deadlines over the following turns: there may be a million.
+  struct Promotion {
+    var number: Int = 0
+    var at: Instant = Instant(nanoseconds: 0)
+    /// The time to live of older leases counts from here.
+    var start: Instant = Instant(nanoseconds: 0)
+    /// The parts of the table whose leases are not in the queues yet.
+    var unqueued: Range<Int> = 0..<0
   }
 
   struct Due: Comparable, Sendable {
@@ -37,7 +47,8 @@ package final class Lessor {
   /// Longest TTL in seconds. As etcd 3.4: lease/lessor.go, MaxLeaseTTL.
   package static let maximumTTL: Int64 = 9_000_000_000
 
-  var leases: [LeaseID: Lease] = [:]
+  var leases: LeaseTable<Lease> = LeaseTable()
+  var promotion: Promotion = Promotion()
   /// Empty unless this lessor is primary.
   var expiries = BinaryHeap<Due>()
   var checkpoints = BinaryHeap<Due>()
@@ -49,7 +60,7 @@ package final class Lessor {
   package private(set) var isPrimary = false
   package internal(set) var counters = LeaseCounters()
 
-  /// Reads the leases of the backend. The store attaches their keys while it is restored.
+  /// Reads the leases of the backend.
   package init(backend: any Backend, options: LessorOptions) {
     self.backend = backend
     self.options = options
@@ -83,22 +94,17 @@ package final class Lessor {
     let lease = Lease(grantedTTL: max(ttl, options.minimumTTL))
     leases[id] = lease
     persist(LeaseRecord(id: id.rawValue, ttl: ttl))
-    if isPrimary {
-      refresh(id, now: now)
-      scheduleCheckpoint(id, now: now)
-    }
+    if isPrimary { setExpiry(of: id, from: now, now: now) }
     counters.granted += 1
     return lease.grantedTTL
   }
 
-  /// Applies a revoke: removes the lease and its row. Returns its keys in bytewise order. The caller must delete them
-  /// in that order, in one write transaction in the same batch: all members must number the deletions alike.
-  package func revoke(_ id: LeaseID) throws(LeaseError) -> [Key] {
-    guard let lease = leases.removeValue(forKey: id) else { throw .notFound }
+  /// Applies a revoke: removes the lease and its row. The caller must delete its keys in the same batch.
+  package func revoke(_ id: LeaseID) throws(LeaseError) {
+    guard leases[id].take() != nil else { throw .notFound }
     revoking.remove(id)
     backend.delete(.lease, Lessor.rowKey(id))
     counters.revoked += 1
-    return lease.keys.sorted()
   }
 
   /// Applies a checkpoint of the remaining seconds. Unknown leases are ignored.
@@ -122,83 +128,76 @@ package final class Lessor {
   package func renew(_ id: LeaseID, now: Instant) throws(LeaseError) -> LeaseRenewal {
     guard isPrimary else { throw .notPrimary }
     guard let lease = leases[id] else { throw .notFound }
-    if let expiry = lease.expiry, expiry <= now { throw .notFound }
+    if let expiry = expiry(of: lease), expiry <= now { throw .notFound }
     if options.checkpoints, lease.remainingTTL > 0 { return .needsCheckpointClear }
-    refresh(id, now: now)
+    setExpiry(of: id, from: now, now: now)
     counters.renewed += 1
     return .renewed(ttl: lease.grantedTTL)
   }
 
   package func state(of id: LeaseID, now: Instant) -> LeaseState? {
     guard let lease: Lease = leases[id] else { return nil }
-    let left = lease.expiry.map { ($0 - now).nanoseconds / 1_000_000_000 } ?? Int64.max / 1_000_000_000
+    let left = expiry(of: lease).map { ($0 - now).nanoseconds / 1_000_000_000 } ?? Int64.max / 1_000_000_000
     return LeaseState(id: id, grantedTTL: lease.grantedTTL, remaining: left)
   }
 
-  /// The keys of a lease in bytewise order. Nil if there is no such lease.
-  package func keys(of id: LeaseID) -> [Key]? { leases[id]?.keys.sorted() }
-
   /// All leases as they are now.
   package var leaseList: LeaseList {
-    LeaseList(dues: leases.map { Due(at: $1.expiry ?? Instant(nanoseconds: .max), id: $0) })
+    LeaseList(dues: leases.parts.joined().map { Due(at: expiry(of: $1) ?? Instant(nanoseconds: .max), id: $0) })
   }
-
-  // MARK: Keys
 
   package func exists(_ id: LeaseID) -> Bool { leases[id] != nil }
-
-  /// Attaches a key to a lease. The store has checked that the lease exists.
-  package func attach(_ id: LeaseID, key: Key) {
-    // Rows of a store written elsewhere may name a revoked lease. Their keys stay unattached.
-    leases[id]?.keys.insert(key)
-  }
-
-  /// Detaches a key from a lease. The lease may be gone, as for `attach`.
-  package func detach(_ id: LeaseID, key: Key) { leases[id]?.keys.remove(key) }
 
   // MARK: Leadership
 
   /// This member leads from now on. Every lease gets its full (or checkpointed) time and `extension`, the election
   /// timeout. etcd 3.4 also spreads the deadlines, for its limit on revocations per second: lessor.Promote.
   package func promote(now: Instant, extension extend: TimeSpan) {
+    demote()
     isPrimary = true
-    let dues: [Due] = setDeadlines { now + extend + .seconds($0.effectiveTTL) }
-    if options.checkpoints { for due in dues { scheduleCheckpoint(due.id, now: now) } }
-    expiries = BinaryHeap(dues)
+    promotion = Promotion(
+      number: promotion.number + 1, at: now, start: now + extend, unqueued: leases.parts.indices)
+    queueOlderLeases()
   }
 
   /// Another member leads, so nothing expires here.
   package func demote() {
     isPrimary = false
-    _ = setDeadlines { _ in nil }
-  }
-
-  /// Empties the queues, and gives each lease a new deadline. One pass, without a look-up or a sort: there may be a million.
-  private func setDeadlines(_ deadline: (Lease) -> Instant?) -> [Due] {
+    promotion.unqueued = 0..<0
     (expiries, checkpoints) = (BinaryHeap(), BinaryHeap())
     (revoking, isBehind) = (PendingRevocations(), false)
-    var dues: [Due] = []
-    var index: Dictionary<LeaseID, Lease>.Index = leases.startIndex
-    while index != leases.endIndex {
-      let at: Instant? = deadline(leases[index].value)
-      leases.values[index].expiry = at
-      leases.values[index].queuedAt = at
-      if let at { dues.append(Due(at: at, id: leases[index].key)) }
-      leases.formIndex(after: &index)
+  }
+
+  /// Queues a slice of the leases from before the promotion.
+  func queueOlderLeases() {
+    var left: Int = Limits.Lease.deadlinesPerTurn
+    while left > 0, let part: Int = promotion.unqueued.popFirst() {
+      let ids: [LeaseID] = leases.parts[part].compactMap { $1.promotion == promotion.number ? nil : $0 }
+      for id in ids { setExpiry(of: id, from: promotion.start, now: promotion.at) }
+      left -= ids.count
     }
-    return dues
   }
 
   // MARK: Small parts
 
-  func refresh(_ id: LeaseID, now: Instant) {
-    guard let lease = leases[id] else { return }
-    let expiry = now + .seconds(lease.effectiveTTL)
-    leases[id]?.expiry = expiry
+  /// Nil means never, as on every member but the leader.
+  func expiry(of lease: Lease) -> Instant? {
+    guard isPrimary else { return nil }
+    return lease.promotion == promotion.number ? lease.expiry : promotion.start + .seconds(lease.effectiveTTL)
+  }
+
+  /// Lets the lease's time to live begin at `start`.
+  private func setExpiry(of id: LeaseID, from start: Instant, now: Instant) {
+    guard var lease: Lease = leases[id] else { return }
+    let isFirst: Bool = lease.promotion != promotion.number
+    (lease.promotion, lease.expiry) = (promotion.number, start + .seconds(lease.effectiveTTL))
     // A later deadline needs no new entry: the old one checks the lease when it is due.
-    if let queued = lease.queuedAt, queued <= expiry { return }
-    leases[id]?.queuedAt = expiry
-    expiries.push(Due(at: expiry, id: id))
+    if isFirst || lease.expiry < lease.queuedAt {
+      lease.queuedAt = lease.expiry
+      expiries.push(Due(at: lease.expiry, id: id))
+    }
+    leases[id] = lease
+    if isFirst { scheduleCheckpoint(id, now: now) }
   }
 
   private func persist(_ record: LeaseRecord) {

@@ -91,6 +91,18 @@ extension KeyIndex {
     }
   }
 
+  /// The records from `key` on, of existing and deleted keys. The tree must keep its shape meanwhile.
+  func records(from key: Bytes) -> some Sequence<KeyRecord> {
+    sequence(state: key.withUnsafeBytes { seek($0) }) { (place: inout Place) -> KeyRecord? in
+      if place.position == place.leaf.count {
+        guard let next: KeyNode = place.leaf.next else { return nil }
+        place = Place(leaf: next, position: 0)
+      }
+      place.position += 1
+      return place.leaf.record(place.position - 1)
+    }
+  }
+
   private func visitSingle(_ key: Bytes, at: Int64?, _ visit: (Visited) -> Bool) {
     key.withUnsafeBytes { key in
       if let record = find(key), let state = Self.state(record, at) {

@@ -99,27 +99,29 @@ package struct KeyIndex: ~Copyable {
   /// Adds a row read at start. Rows come in ascending order of revision. `created` and `version` matter only for the
   /// first row of a key, whose older rows were compacted. A tombstone may come first. As etcd 3.4.36:
   /// mvcc/kvstore.go, restoreIntoIndex.
+  @discardableResult
   package mutating func restore(
     _ key: UnsafeRawBufferPointer, at revision: Revision, created: Int64, version: Int64, isTombstone: Bool,
     isLeased: Bool
-  ) {
+  ) -> KeyRecord {
     let (leaf, position, isFound) = descend(to: key)
     guard isFound else {
       let record = KeyRecord(
         key: key, modified: revision, created: isTombstone ? 0 : created, version: isTombstone ? 1 : version,
         isTombstone: isTombstone, isLeased: isLeased)
       insert(record, at: leaf, position, isLive: !isTombstone)
-      return
+      return record
     }
     let record = leaf.record(position)
     let wasDead = record.isDead
     if isTombstone {
-      if wasDead { return }
+      if wasDead { return record }
       record.tombstone(at: revision)
     } else {
       record.put(at: revision, isLeased: isLeased)
     }
     if wasDead != isTombstone { setLive(leaf, position, !isTombstone) }
+    return record
   }
 
   /// The newest state. Nil if the key does not exist now.

@@ -21,7 +21,7 @@ package struct KeyState: Equatable, Sendable {
 /// Most keys have one revision and no second allocation: 40 bytes and the key. Older revisions are in a `KeyHistory`.
 /// The block belongs to the leaf that points to it. `free` is called exactly once. Behaviour as etcd 3.4.45:
 /// mvcc/key_index.go.
-struct KeyRecord {
+package struct KeyRecord: Hashable {
   struct Head {
     /// Main revision of the newest change.
     var modifiedMain: Int64

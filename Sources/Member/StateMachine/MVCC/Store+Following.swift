@@ -11,11 +11,9 @@ import Wire
 // `place(of:)` translates.
 
 /// Names no leases: the other store takes care of them.
-package final class NoLeases: LeaseAttachments {
+package final class NoLeases: KnownLeases {
   package init() {}
   package func exists(_ id: LeaseID) -> Bool { false }
-  package func attach(_ id: LeaseID, key: Key) {}
-  package func detach(_ id: LeaseID, key: Key) {}
 }
 
 enum CopyKey {
@@ -50,7 +48,7 @@ extension Store {
       pair.version <= pair.modRevision - pair.createRevision + 1, index.keyCount < Limits.Mirror.copiedKeys
     else { return false }
     let number = Int64(index.keyCount)
-    pair.key.withUnsafeBytes {
+    _ = pair.key.withUnsafeBytes {
       index.restore(
         $0, at: Revision(main: pair.modRevision, sub: number), created: pair.createRevision,
         version: pair.version, isTombstone: false, isLeased: pair.lease != 0)

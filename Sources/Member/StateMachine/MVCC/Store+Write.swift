@@ -44,17 +44,14 @@ extension Store {
     return result
   }
 
-  /// Deletes the keys of a revoked lease in one transaction, in the given order. Missing keys are skipped. As etcd
-  /// 3.4: lease/lessor.go, Revoke.
-  @discardableResult
-  package func delete(keysOfRevokedLease keys: [Key], into changes: inout [Change]) -> Int64 {
-    for key in keys {
-      txnOperations += 1
-      counters.deletes += 1
-      deleteKey(key.bytes, detaches: false, into: &changes)
-    }
+  /// Deletes the keys of a revoked lease in one transaction. They go in bytewise order: all members must number the deletions
+  /// alike. As etcd 3.4: lease/lessor.go, Revoke.
+  package func deleteKeys(of lease: LeaseID, into changes: inout [Change]) {
+    guard let keys: LeasedKeys = leasedKeys[lease].take() else { return }
+    for record in keys.all { deleteKey(Bytes(record.key), detaches: false, into: &changes) }
+    txnOperations += txnChanges
+    counters.deletes += UInt64(txnChanges)
     endTxn()
-    return currentRevision
   }
 
   /// Ends the current transaction. If it changed anything, its changes become the newest revision.
@@ -98,8 +95,10 @@ extension Store {
       key: key, createRevision: outcome.created, modRevision: revision.main, version: outcome.version,
       value: value, lease: lease.rawValue
     ).encoded()
-    if outcome.wasLeased, let previous = outcome.previous { detach(key, recordAt: previous) }
-    if lease != .none { leases.attach(lease, key: Key(key)) }
+    key.withUnsafeBytes { key in
+      if outcome.wasLeased, let previous = outcome.previous { detach(key, recordAt: previous, unless: lease) }
+      if lease != .none, let indexed: KeyRecord = index.find(key) { attach(indexed, to: lease) }
+    }
     backend.appendRow(revision, isTombstone: false, record: record)
     changes.append(
       Change(
@@ -139,17 +138,10 @@ extension Store {
   private func deleteKey(_ key: Bytes, detaches: Bool, into changes: inout [Change]) {
     let revision = Revision(main: currentRevision + 1, sub: Int64(txnChanges))
     guard let ended = key.withUnsafeBytes({ index.tombstone($0, at: revision) }) else { return }
-    if detaches, ended.wasLeased { detach(key, recordAt: ended.previous) }
+    if detaches, ended.wasLeased { key.withUnsafeBytes { detach($0, recordAt: ended.previous) } }
     backend.appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
     changes.append(Change(deleting: key, at: revision))
     txnChanges += 1
-  }
-
-  private func detach(_ key: Bytes, recordAt revision: Revision) {
-    var lease = LeaseID.none
-    withRow(at: revision) { lease = StoredRecord($0).lease }
-    invariant(lease != .none, "the record at \(revision) is indexed with a lease and has none")
-    leases.detach(lease, key: Key(key))
   }
 
   /// The newest record of the key. Nil if the key does not exist.

@@ -9,8 +9,9 @@ import Storage
 /// etcdserver/apply.go.
 package final class Store {
   package private(set) var backend: any Backend
-  let leases: any LeaseAttachments
+  let leases: any KnownLeases
   var index = KeyIndex()
+  var leasedKeys: LeaseTable<LeasedKeys> = LeaseTable()
 
   /// Revision of the last finished transaction; 1 before the first.
   package internal(set) var currentRevision: Int64 = 1
@@ -35,7 +36,7 @@ package final class Store {
   var removedBelow: Int64 = -1
 
   /// Reads the content of the backend.
-  package init(backend: any Backend, leases: any LeaseAttachments) {
+  package init(backend: any Backend, leases: any KnownLeases) {
     self.backend = backend
     self.leases = leases
     restore()
@@ -47,6 +48,7 @@ package final class Store {
     backend = other.backend
     generation += 1
     swap(&index, &other.index)
+    swap(&leasedKeys, &other.leasedKeys)
     compaction = other.compaction
     copiedRevision = other.copiedRevision
     currentRevision = other.currentRevision
@@ -94,22 +96,25 @@ extension Store {
   }
 
   private func restoreRows() {
-    var leased: [Key: LeaseID] = [:]
+    var leased: [KeyRecord: LeaseID] = [:]
     backend.scanRows(from: Revision(main: isCopy ? 0 : 1), through: Revision(main: .max, sub: .max)) {
       place, isTombstone, record in
       let row = StoredRecord(record).summary
       let revision = place.main > 0 ? place : Revision(main: row.modified, sub: place.sub)
-      index.restore(
+      let indexed: KeyRecord = index.restore(
         row.key, at: revision, created: row.created, version: row.version, isTombstone: isTombstone,
         isLeased: row.lease != .none)
-      if row.lease != .none {
-        leased[Key(Bytes(row.key))] = row.lease
+      if row.lease != .none, leases.exists(row.lease) {
+        leased[indexed] = row.lease
       } else if !leased.isEmpty {
-        leased[Key(Bytes(row.key))] = nil
+        leased[indexed] = nil
       }
       currentRevision = max(currentRevision, revision.main)
       return true
     }
-    for (key, lease) in leased where leases.exists(lease) { leases.attach(lease, key: key) }
+    if leased.isEmpty { return }
+    for record in index.records(from: []) where record.isLeased {
+      if let lease: LeaseID = leased[record] { attach(record, to: lease) }
+    }
   }
 }

@@ -1,0 +1,45 @@
+import Base
+
+// Which keys belong to which lease. The lessor has the leases themselves.
+
+/// What the store needs of the lessor.
+package protocol KnownLeases: AnyObject {
+  func exists(_ id: LeaseID) -> Bool
+}
+
+extension Lessor: KnownLeases {}
+
+extension Store {
+  /// The keys of a lease in bytewise order.
+  package func keys(of lease: LeaseID) -> [Bytes] {
+    leasedKeys[lease]?.all.compactMap { exists($0) ? Bytes($0.key) : nil } ?? []
+  }
+
+  /// The first key of a lease that is not below `key`.
+  func firstKey(of lease: LeaseID, from key: Bytes) -> Bytes? {
+    leasedKeys[lease]?.records(from: key).first(where: exists).map { Bytes($0.key) }
+  }
+
+  /// For costs only: it still counts keys of a deletion that is being written.
+  package func keyCount(of lease: LeaseID) -> Int { leasedKeys[lease]?.count ?? 0 }
+
+  /// A key stays attached until its deletion is written. Members differ in that, so no result may depend on it.
+  private func exists(_ record: KeyRecord) -> Bool {
+    index.deferred.isEmpty || index.current(record.key) != nil
+  }
+
+  /// Rows of a store written elsewhere may name a revoked lease. Their keys stay unattached.
+  func attach(_ record: KeyRecord, to lease: LeaseID) {
+    guard leases.exists(lease) else { return }
+    if leasedKeys[lease] == nil { leasedKeys[lease] = LeasedKeys() }
+    leasedKeys[lease]?.insert(record)
+  }
+
+  /// Detaches a key from the lease that its record at `revision` names, unless that is `kept`. The lease may be gone.
+  func detach(_ key: UnsafeRawBufferPointer, recordAt revision: Revision, unless kept: LeaseID = .none) {
+    var lease: LeaseID = .none
+    withRow(at: revision) { lease = StoredRecord($0).lease }
+    invariant(lease != .none, "the record at \(revision) is indexed with a lease and has none")
+    if lease != kept { leasedKeys[lease]?.remove(key) }
+  }
+}
