@@ -32,6 +32,15 @@ extension Replica {
     return AppliedEntry(entry: entry, applied: applied, caller: caller, isFirstOfTerm: isFirstOfTerm)
   }
 
+  /// Writes a slice of the rows of large deletions. True while more are left: the next turn should come at once.
+  package func continueDeletions() -> Bool {
+    guard stateMachine.store.isDeleting else { return false }
+    stateMachine.store.continueDeletions()
+    if stateMachine.store.isDeleting { return true }
+    for work in exchange(&waiters.nextCommit, with: []) { whenDurable(work) }
+    return false
+  }
+
   private func changeMembers(_ verdict: CheckedConfigChange) {
     confState = node.applyConfigChange(.single(verdict.change))
     if verdict.isAccepted { syncState() }

@@ -125,7 +125,7 @@ extension Replica {
     }
   }
 
-  /// The last entry that all followers have for which the log still waits.
+  /// The log keeps the entries above this index for followers that are still receiving them. Beyond its larger bound it keeps none.
   private var slowestFollowerIndex: UInt64 {
     guard entries.dataBytes <= options.keptLogBytes * Limits.Replica.slowFollowerLogFactor else { return .max }
     return node.progress.reduce(.max) { $1.state == .replicate ? min($0, $1.match) : $0 }
@@ -196,7 +196,7 @@ extension Replica {
   /// store would be ahead of its log.
   var canCapture: Bool {
     !snapshots.captures.isEmpty && snapshots.sealed == nil && !snapshots.isInstalling && !backend.isCommitting
-      && node.log.applied >= backend.consistentIndex
+      && !stateMachine.store.isDeleting && node.log.applied >= backend.consistentIndex
   }
 
   /// Takes a raft snapshot of the current state, and seals the batch that ends with it.

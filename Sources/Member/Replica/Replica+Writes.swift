@@ -83,7 +83,7 @@ extension Replica {
 
   /// Runs `work` once everything applied so far is durable in the store.
   package func whenDurable(_ work: @escaping () -> Void) {
-    if backend.isCommitting {
+    if backend.isCommitting || stateMachine.store.isDeleting {
       waiters.nextCommit.append(work)
     } else if !backend.hasUnsealed {
       work()
@@ -130,7 +130,7 @@ extension Replica {
 struct ReplicaWaiters {
   /// For the commit under way.
   var commit: [() -> Void] = []
-  /// For the commit after the one under way.
+  /// For the commit after the one under way, or after a large deletion.
   var nextCommit: [() -> Void] = []
   var applied: [AppliedWaiter] = []
   var transfers: [LeadershipTransfer] = []

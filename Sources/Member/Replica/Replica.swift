@@ -15,7 +15,8 @@ import Wire
 /// One member's part in the cluster: Raft, its log and the state machine as one.
 ///
 /// The owner's turn: `beginTurn`, then `advance` until it returns false. After each `advance` it carries out `output`
-/// and calls `applyNext` until that returns nil. At the end of the turn it serves `removeReadyReads`.
+/// and calls `applyNext` until that returns nil. At the end of the turn it serves `removeReadyReads`, and calls
+/// `continueDeletions`.
 package final class Replica {
   package let id: MemberID
   package let options: ReplicaOptions
@@ -58,6 +59,7 @@ package final class Replica {
     reads = Reads(firstContext: requestIDs.next())
     self.options = options
     self.log = log
+    stateMachine.store.deletionSlice = options.deletionSlice
   }
 
   package var isLeader: Bool { node.role == .leader }
@@ -240,6 +242,8 @@ package struct ReplicaOptions: Sendable {
   package var catchUpEntries = Limits.Replica.catchUpEntries
   /// Bytes of entries above which the oldest applied ones leave the memory, also those of `catchUpEntries`.
   package var keptLogBytes: Int = Limits.Replica.keptLogBytes
+  /// Keys that are deleted in one step.
+  package var deletionSlice: Int = Limits.Store.deletionSliceKeys
   /// Largest entry that a client may propose.
   package var maxRequestBytes: Int
 

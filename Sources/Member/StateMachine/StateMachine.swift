@@ -32,7 +32,7 @@ package final class StateMachine {
   /// Term of the entry at the consistent index, as far as the backend knows it.
   var storedTerm: UInt64 = 0
   package let quota: Quota
-  /// Changes of the last applied entry.
+  /// Changes of the last applied entry, without those of large deletions.
   package private(set) var changes: [Change] = []
 
   /// Rule: no option may change what an entry writes. Members of one cluster may differ in their options, and tools
@@ -130,8 +130,16 @@ package final class StateMachine {
       if auth.isEnabled { try permit(body, request.header) }
       result = try apply(body, now: now, needsReply: needsReply(id))
     } catch { result = .failed(error) }
-    if !changes.isEmpty { hub.publish(changes, into: &hub.output) }
+    publishChanges()
     return Applied(requestID: id, result: result)
+  }
+
+  private func publishChanges() {
+    if store.isDeleting, let span: ClosedRange<Key> = store.deferredSpan.take() {
+      hub.leaveToHistory(span)
+      if changes.isEmpty { hub.follow(to: store.currentRevision) }
+    }
+    if !changes.isEmpty { hub.publish(changes, into: &hub.output) }
   }
 
   private func apply(

@@ -26,6 +26,7 @@ package final class MemoryStore: DurableStore {
   package private(set) var commits: UInt64 = 0
   package private(set) var isDefragmenting: Bool = false
   package private(set) var isClosed: Bool = false
+  package var holdsCommits: Bool = false
   /// Set it to act a full disk: no commit or defragmentation ends until it is nil again and `completeCommit` is called.
   package var shortage: BackendError?
 
@@ -60,6 +61,7 @@ package final class MemoryStore: DurableStore {
   package func load(_ view: any FrozenView) {
     (written, durable) = (Self.copy(of: view), Self.copy(of: view))
     (running, sealed, isReported, pendingBytes) = ([], nil, false, 0)
+    holdsCommits = false
   }
 
   private static func copy(of view: any FrozenView) -> MemoryBackend {
@@ -138,7 +140,7 @@ package final class MemoryStore: DurableStore {
   package var lastCommitSeconds: Double? { commits > 0 ? 0 : nil }
 
   @discardableResult package func seal() -> Bool {
-    if isCommitting { return false }
+    if isCommitting || holdsCommits { return false }
     if running.isEmpty { return true }
     (sealed, running, pendingBytes) = (running, [], 0)
     if mode == .immediately { completeCommit() }

@@ -105,6 +105,7 @@ final class ReplicaDriver {
     for read in readyReads { read.caller.canRead() }
     readyReads.removeAll(keepingCapacity: true)
     replica.settleWaiters(now: now)
+    if replica.continueDeletions() { loop.post {} }
     carryOut(handler)
   }
 
@@ -228,7 +229,10 @@ final class ReplicaDriver {
       logThread.post(.write(batch: 0, entries: [], state: state, mustSync: false))
     }
     logThread.stop()
-    if keepsStore { store.close() }
+    if keepsStore {
+      replica.stateMachine.store.finishDeletions()
+      store.close()
+    }
     files.lock.close()
   }
 

@@ -64,6 +64,7 @@ package final class HashComputation {
   /// passed the revision.
   package func step(budgetRows: Int) throws(RPCStatus) -> KVHash? {
     try noticeCompaction()
+    if store.completeRevision < revision { return nil }
     guard let keepsAny = searchKept(budget: budgetRows) else { return nil }
     guard feed(budgetRows, keepsAny: keepsAny) else { return nil }
     return KVHash(
@@ -73,6 +74,7 @@ package final class HashComputation {
 
   /// Hashes everything at once. For tests and tools.
   package func finish() throws(RPCStatus) -> KVHash {
+    store.finishDeletions()
     while true {
       if let hash = try step(budgetRows: 10_000) { return hash }
     }
@@ -120,7 +122,7 @@ package final class HashComputation {
       }
       left -= 1
       if isHashed(row, isTombstone: isTombstone, record, keepsAny: keepsAny) {
-        crc.update(RevisionKey.encode(row, isTombstone: isTombstone))
+        RevisionKey.withEncoded(row, isTombstone: isTombstone) { crc.update($0) }
         crc.update(record)
       }
       return true

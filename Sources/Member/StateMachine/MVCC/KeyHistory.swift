@@ -82,6 +82,15 @@ struct KeyHistory {
     return low == 0 ? nil : change(low - 1)
   }
 
+  /// As `KeyRecord.renumberTombstone`.
+  func renumberTombstone(at old: Revision, to new: Revision) -> Bool {
+    var index: Int = newestChange(notAbove: old.main) ?? -1
+    while index >= 0, slots[index].isLife || slots[index].revision > old { index -= 1 }
+    guard index >= 0, slots[index].revision == old else { return false }
+    slots[index] = .revision(new, isTombstone: true)
+    return true
+  }
+
   func forEachRevision(_ visit: (Revision, _ isTombstone: Bool) -> Void) {
     for index in 0..<head.pointee.count where !slots[index].isLife {
       visit(slots[index].revision, slots[index].isTombstone)

@@ -22,7 +22,11 @@ extension KeyIndex {
     checkOrder(node, from: from, before: before)
     if node.isLeaf {
       for index in 0..<node.count {
-        invariant(node.isLive(index) != node.record(index).isDead, "a live bit contradicts its record")
+        if node.isLive(index) {
+          invariant(!node.record(index).isDead, "a dead record is live")
+        } else if !node.record(index).isDead {
+          _ = deletion(of: node.record(index))
+        }
       }
       leaves.append(node)
       return (node.count, node.liveTotal)

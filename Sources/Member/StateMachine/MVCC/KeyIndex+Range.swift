@@ -5,6 +5,8 @@ extension KeyIndex {
   struct Place {
     var leaf: KeyNode
     var position: Int
+    /// The record behind it.
+    var record: KeyRecord { leaf.record(position) }
   }
 
   /// One visited key. The bytes are valid until the index changes.
@@ -78,16 +80,18 @@ extension KeyIndex {
       let stop = isLast ? end?.position ?? 0 : place.leaf.count
       left -= stop - place.position
       while place.position < stop {
-        let position = place.position
-        place.position += 1
-        if at == nil, !place.leaf.isLive(position) { continue }
-        let record = place.leaf.record(position)
-        guard let state = Self.state(record, at) else { continue }
-        if !visit(Visited(key: record.key, state: state, isLeased: record.isLeased)) { return nil }
+        defer { place.position += 1 }
+        guard let state = state(place, at: at) else { continue }
+        if !visit(Visited(key: place.record.key, state: state, isLeased: place.record.isLeased)) { return nil }
       }
       guard !isLast, let next = place.leaf.next else { return nil }
       if left <= 0 { return Bytes(next.record(0).key) }
       place = Place(leaf: next, position: 0)
+      guard at == nil, next.liveTotal == 0 else { continue }
+      // Millions of deleted keys may follow. The counts lead past them.
+      guard let key: Bytes = liveKey(rank: rank(Bytes(place.record.key))) else { return nil }
+      if case .before(let end) = range.end, compareBytes(key, end) >= 0 { return nil }
+      place = key.withUnsafeBytes { seek($0) }
     }
   }
 
@@ -105,15 +109,9 @@ extension KeyIndex {
 
   private func visitSingle(_ key: Bytes, at: Int64?, _ visit: (Visited) -> Bool) {
     key.withUnsafeBytes { key in
-      if let record = find(key), let state = Self.state(record, at) {
-        _ = visit(Visited(key: record.key, state: state, isLeased: record.isLeased))
-      }
+      guard let place: Place = place(of: key), let state: KeyState = state(place, at: at) else { return }
+      _ = visit(Visited(key: place.record.key, state: state, isLeased: place.record.isLeased))
     }
-  }
-
-  private static func state(_ record: KeyRecord, _ at: Int64?) -> KeyState? {
-    guard let at else { return record.isDead ? nil : record.current }
-    return record.state(at: at)
   }
 
   private func seek(_ key: UnsafeRawBufferPointer) -> Place {

@@ -12,7 +12,7 @@ package struct KeyIndex: ~Copyable {
   // Invariants, checked by `checkStructure` in tests:
   // - keys of leaves ascend along `next`; every leaf but a lone root holds a record;
   // - counts[i] of an inner node is the number of set live bits below child i;
-  // - a live bit is set exactly where the record is not dead.
+  // - a live bit is set exactly where the record is not dead, and not hidden by a deferred deletion.
 
   var root: KeyNode
   /// Inner nodes above the leaves.
@@ -22,7 +22,9 @@ package struct KeyIndex: ~Copyable {
   /// All keys, existing and deleted.
   package private(set) var keyCount = 0
   /// Keys that exist now.
-  package private(set) var liveCount = 0
+  package internal(set) var liveCount = 0
+  /// Oldest first. No record may be freed while there is one.
+  var deferred: [DeferredDeletion] = []
 
   struct Step {
     var node: KeyNode
@@ -49,13 +51,14 @@ package struct KeyIndex: ~Copyable {
     height = 0
     keyCount = 0
     liveCount = 0
+    deferred = []
   }
 
   /// The result of a put.
   package struct PutOutcome: Equatable, Sendable {
     package var created: Int64
     package var version: Int64
-    /// The change that was replaced, if the key existed, and whether it had a lease.
+    /// The put that was replaced, if it had no tombstone yet, and whether it had a lease.
     package var previous: Revision?
     package var wasLeased: Bool
   }
@@ -72,11 +75,13 @@ package struct KeyIndex: ~Copyable {
       return PutOutcome(created: revision.main, version: 1, previous: nil, wasLeased: false)
     }
     let record = leaf.record(position)
-    let wasDead = record.isDead
-    let previous = wasDead ? nil : record.modified
+    let previous = record.isDead ? nil : record.modified
     let wasLeased = record.isLeased
+    if !leaf.isLive(position) {
+      if !record.isDead { record.tombstone(at: deletion(of: record)) }
+      setLive(leaf, position, true)
+    }
     record.put(at: revision, isLeased: isLeased)
-    if wasDead { setLive(leaf, position, true) }
     return PutOutcome(
       created: record.head.pointee.created, version: record.head.pointee.version, previous: previous,
       wasLeased: wasLeased)
@@ -87,9 +92,8 @@ package struct KeyIndex: ~Copyable {
     -> (previous: Revision, wasLeased: Bool)?
   {
     let (leaf, position, isFound) = descend(to: key)
-    guard isFound else { return nil }
+    guard isFound, leaf.isLive(position) else { return nil }
     let record = leaf.record(position)
-    if record.isDead { return nil }
     let result = (previous: record.modified, wasLeased: record.isLeased)
     record.tombstone(at: revision)
     setLive(leaf, position, false)
@@ -126,20 +130,31 @@ package struct KeyIndex: ~Copyable {
 
   /// The newest state. Nil if the key does not exist now.
   package func current(_ key: UnsafeRawBufferPointer) -> KeyState? {
-    guard let record = find(key), !record.isDead else { return nil }
-    return record.current
+    place(of: key).flatMap { state($0, at: nil) }
   }
 
   /// The state at main revision `at`. Nil if the key did not exist then.
   package func state(_ key: UnsafeRawBufferPointer, at: Int64) -> KeyState? {
-    find(key)?.state(at: at)
+    place(of: key).flatMap { state($0, at: at) }
   }
 
-  func find(_ key: UnsafeRawBufferPointer) -> KeyRecord? {
+  /// - Parameter at: nil for now.
+  @inline(__always)
+  func state(_ place: Place, at: Int64?) -> KeyState? {
+    let isLive: Bool = place.leaf.isLive(place.position)
+    guard let at else { return isLive ? place.record.current : nil }
+    let record: KeyRecord = place.record
+    if !isLive, !record.isDead, deferred[0].revision.main <= at, deletion(of: record).main <= at { return nil }
+    return record.state(at: at)
+  }
+
+  func find(_ key: UnsafeRawBufferPointer) -> KeyRecord? { place(of: key)?.record }
+
+  func place(of key: UnsafeRawBufferPointer) -> Place? {
     var node = root
     for _ in 0..<height { node = node.child(node.childIndex(for: key)) }
     let (position, isEqual) = node.lowerBound(key)
-    return isEqual ? node.record(position) : nil
+    return isEqual ? Place(leaf: node, position: position) : nil
   }
 
   mutating func noteRemoved(_ count: Int) { keyCount -= count }
@@ -166,7 +181,7 @@ package struct KeyIndex: ~Copyable {
   }
 
   /// Adds `difference` to the counts along the path of the last descent.
-  private func countPath(_ difference: Int) {
+  func countPath(_ difference: Int) {
     for depth in 0..<height { path[depth].node.counts[path[depth].index] += difference }
   }
 }

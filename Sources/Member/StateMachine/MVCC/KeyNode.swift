@@ -311,11 +311,17 @@ extension KeyNode {
     if isLive { head.pointee.live |= bit } else { head.pointee.live &= ~bit }
   }
 
+  /// Clears these live bits. Returns how many were set.
+  func clearLive(_ slots: UInt64) -> Int {
+    defer { head.pointee.live &= ~slots }
+    return (head.pointee.live & slots).nonzeroBitCount
+  }
+
   /// Existing keys before `index`.
   func liveBefore(_ index: Int) -> Int { (head.pointee.live & Self.mask(index)).nonzeroBitCount }
 
   /// The lowest `count` bits.
-  private static func mask(_ count: Int) -> UInt64 { count >= 64 ? .max : (1 << UInt64(count)) - 1 }
+  static func mask(_ count: Int) -> UInt64 { count >= 64 ? .max : (1 << UInt64(count)) - 1 }
 
   private func openSlot(_ position: Int, total: Int) {
     let slots = self.slots

@@ -108,6 +108,11 @@ package struct KeyRecord: Hashable {
     setModified(revision, isTombstone: true, isLeased: false)
   }
 
+  /// Moves an older tombstone within its main revision. False if there is none at `old`.
+  func renumberTombstone(at old: Revision, to new: Revision) -> Bool {
+    head.pointee.history.map { KeyHistory($0).renumberTombstone(at: old, to: new) } ?? false
+  }
+
   /// The state at main revision `at`. Nil if the key did not exist then.
   func state(at: Int64) -> KeyState? {
     if head.pointee.modifiedMain <= at { return isDead ? nil : current }

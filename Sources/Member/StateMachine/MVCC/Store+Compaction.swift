@@ -15,7 +15,7 @@ package enum CompactionProgress: Equatable, Sendable {
   case idle
   /// More to do; call again.
   case working
-  /// The backend has to commit first. Call again later.
+  /// The backend has to commit first, or a deletion has to write its rows. Call again later.
   case waitingForBackend
   /// Readers still need these rows. Call again later, or call `overridePins` first.
   case waitingForReaders
@@ -44,6 +44,7 @@ extension Store {
   /// Does one slice of compaction work, a small fraction of a millisecond: about `Limits.Compaction.sliceKeys` keys
   /// of the index, or `batchRows` rows.
   package func compactSlice(batchRows: Int = Limits.Compaction.sliceRows) -> CompactionProgress {
+    if isDeleting { return .waitingForBackend }
     if let next = compaction.next {
       if !ignoresPins, isPinned(below: next) { return .waitingForReaders }
       ignoresPins = false
@@ -59,6 +60,7 @@ extension Store {
 
   /// Finishes all compactions. For tests and tools.
   package func finishCompactions() {
+    finishDeletions()
     while isCompacting {
       overridePins()
       if compactSlice() == .waitingForBackend { backend.commitAndWait() }

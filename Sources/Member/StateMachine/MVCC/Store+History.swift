@@ -5,8 +5,6 @@ import Watchers
 // Past changes, for watchers that are behind.
 
 extension Store: ChangeHistory {
-  package var completeRevision: Int64 { currentRevision }
-
   /// Rows below the compacted revision may be missing, so the caller refuses such a start before.
   package func scan(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) {
     backend.scanRows(from: from, through: Revision(main: through, sub: .max)) { revision, isTombstone, record in

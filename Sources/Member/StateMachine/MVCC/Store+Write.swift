@@ -4,7 +4,7 @@ import Watchers
 import Wire
 
 // Writes. Callers pass whole requests, each a transaction of its own. `Store+Txn` runs several operations in one.
-// Every operation appends its changes to `changes`, ready for the watchers.
+// Every operation appends its changes to `changes`, ready for the watchers. Only a deferred deletion does not.
 
 /// The result of a put.
 package struct PutResult: Equatable, Sendable {
@@ -48,11 +48,18 @@ extension Store {
   /// alike. As etcd 3.4: lease/lessor.go, Revoke.
   package func deleteKeys(of lease: LeaseID, into changes: inout [Change]) {
     guard let keys: LeasedKeys = leasedKeys[lease].take() else { return }
-    for record in keys.all { deleteKey(Bytes(record.key), detaches: false, into: &changes) }
+    if mustDefer(keys.count) {
+      if let deletion: DeferredDeletion = index.deferDeletion(of: keys, at: nextChange) { add(deletion) }
+    } else {
+      for record in keys.all { deleteKey(Bytes(record.key), detaches: false, into: &changes) }
+    }
     txnOperations += txnChanges
     counters.deletes += UInt64(txnChanges)
     endTxn()
   }
+
+  /// The revision of the next change in the current transaction.
+  private var nextChange: Revision { Revision(main: currentRevision + 1, sub: Int64(txnChanges)) }
 
   /// Ends the current transaction. If it changed anything, its changes become the newest revision.
   func endTxn() {
@@ -89,7 +96,7 @@ extension Store {
   }
 
   private func put(_ key: Bytes, _ value: Bytes, _ lease: LeaseID, into changes: inout [Change]) {
-    let revision = Revision(main: currentRevision + 1, sub: Int64(txnChanges))
+    let revision: Revision = nextChange
     let outcome = key.withUnsafeBytes { index.put($0, at: revision, isLeased: lease != .none) }
     let record = KeyValue(
       key: key, createRevision: outcome.created, modRevision: revision.main, version: outcome.version,
@@ -99,7 +106,7 @@ extension Store {
       if outcome.wasLeased, let previous = outcome.previous { detach(key, recordAt: previous, unless: lease) }
       if lease != .none, let indexed: KeyRecord = index.find(key) { attach(indexed, to: lease) }
     }
-    backend.appendRow(revision, isTombstone: false, record: record)
+    appendRow(revision, isTombstone: false, record: record)
     changes.append(
       Change(
         revision: revision, isDelete: false, isCreate: outcome.created == revision.main, key: key,
@@ -112,34 +119,44 @@ extension Store {
   func deleteInTxn(
     _ request: DeleteRangeRequest, previousBytes limit: Int, into changes: inout [Change]
   ) -> DeleteResult {
-    var keys: [Bytes] = []
-    index.forEach(KeyRange(request.key, request.rangeEnd), at: nil) { found in
-      keys.append(Bytes(found.key))
-      return true
-    }
-    var previous: [Bytes] = []
-    var previousBytes = 0
-    if request.prevKv, limit > 0 {
-      for key in keys where previousBytes <= limit {
-        guard let record = currentRecord(key) else { continue }
-        previousBytes += record.count
-        previous.append(record)
+    let range: KeyRange = KeyRange(request.key, request.rangeEnd)
+    var result: DeleteResult = DeleteResult(revision: 0, deleted: 0, previous: [])
+    if request.prevKv, limit > 0 { readPrevious(range, limit: limit, into: &result) }
+    let before: Int = txnChanges
+    if range.isSingle {
+      deleteKey(range.key, detaches: true, into: &changes)
+    } else if mustDefer(index.countLive(range)) {
+      add(index.deferDeletion(of: range, at: nextChange))
+    } else {
+      var keys: [Bytes] = []
+      index.forEach(range, at: nil) { found in
+        keys.append(Bytes(found.key))
+        return true
       }
-      if previousBytes > limit { previous = [] }
+      for key in keys { deleteKey(key, detaches: true, into: &changes) }
     }
-    for key in keys { deleteKey(key, detaches: true, into: &changes) }
     counters.deletes += 1
     txnOperations += 1
-    return DeleteResult(
-      revision: readRevision, deleted: Int64(keys.count), previous: previous, previousBytes: previousBytes)
+    (result.revision, result.deleted) = (readRevision, Int64(txnChanges - before))
+    return result
+  }
+
+  private func readPrevious(_ range: KeyRange, limit: Int, into result: inout DeleteResult) {
+    index.forEach(range, at: nil) { found in
+      let record: Bytes = record(at: found.state.modified)
+      result.previousBytes += record.count
+      result.previous.append(record)
+      return result.previousBytes <= limit
+    }
+    if result.previousBytes > limit { result.previous = [] }
   }
 
   /// - Parameter detaches: false if the key's lease is gone. That saves reading its row.
   private func deleteKey(_ key: Bytes, detaches: Bool, into changes: inout [Change]) {
-    let revision = Revision(main: currentRevision + 1, sub: Int64(txnChanges))
+    let revision: Revision = nextChange
     guard let ended = key.withUnsafeBytes({ index.tombstone($0, at: revision) }) else { return }
     if detaches, ended.wasLeased { key.withUnsafeBytes { detach($0, recordAt: ended.previous) } }
-    backend.appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
+    appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
     changes.append(Change(deleting: key, at: revision))
     txnChanges += 1
   }
@@ -159,6 +176,7 @@ extension Store {
   /// Reads a row that the index names. It must exist.
   @inline(__always)
   func withRow(at revision: Revision, _ body: (UnsafeRawBufferPointer) -> Void) {
+    if isDeleting, let record: Bytes = waitingRows.record(at: revision) { return record.withUnsafeBytes(body) }
     let isThere = backend.row(at: place(of: revision)) { record, _ in body(record) }
     invariant(isThere, "the index names \(revision), the backend has no such row")
   }

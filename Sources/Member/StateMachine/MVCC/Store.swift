@@ -35,6 +35,14 @@ package final class Store {
   /// Rows that only readers below this revision need may be gone: the compaction there has started.
   var removedBelow: Int64 = -1
 
+  /// A deletion of more keys is deferred: see `Store+Deletion`. Only an owner that calls `continueDeletions` may lower it.
+  package var deletionSlice: Int = .max
+  /// True while rows of a deferred deletion, or rows behind it, are not written.
+  package internal(set) var isDeleting: Bool = false
+  var waitingRows: WaitingRows = WaitingRows()
+  /// Has all keys of the last transaction's deferred deletions, which are not among its `changes`. The caller takes it.
+  var deferredSpan: ClosedRange<Key>?
+
   /// Reads the content of the backend.
   package init(backend: any Backend, leases: any KnownLeases) {
     self.backend = backend
@@ -49,6 +57,8 @@ package final class Store {
     generation += 1
     swap(&index, &other.index)
     swap(&leasedKeys, &other.leasedKeys)
+    swap(&waitingRows, &other.waitingRows)
+    isDeleting = false
     compaction = other.compaction
     copiedRevision = other.copiedRevision
     currentRevision = other.currentRevision

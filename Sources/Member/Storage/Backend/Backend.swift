@@ -67,7 +67,9 @@ package protocol Backend: AnyObject {
   /// True while a sealed batch is not durable yet. There is only one at a time: `seal` then does nothing and returns
   /// false.
   var isCommitting: Bool { get }
-  /// Passes the running batch to the commit thread, unless a commit is in progress. True if it did, or if there was
+  /// Set while rows of entries up to the consistent index are still to come. Nothing is sealed then, not even to close the store.
+  var holdsCommits: Bool { get set }
+  /// Passes the running batch to the commit thread, unless a commit is in progress or commits are held. True if it did, or if there was
   /// nothing to commit.
   @discardableResult func seal() -> Bool
   /// Seals, and waits until all writes so far are durable. For start, stop and snapshots, not for the hot path.
@@ -138,6 +140,10 @@ extension DisklessBackend {
   package var pendingOperations: Int { 0 }
   package var hasUnsealed: Bool { false }
   package var isCommitting: Bool { false }
+  package var holdsCommits: Bool {
+    get { false }
+    set {}
+  }
   @discardableResult package func seal() -> Bool { true }
   package func commitAndWait() {}
   package func reapCommit() {}

@@ -13,8 +13,21 @@ package enum RevisionKey {
     }
   }
 
+  /// The same without an allocation.
+  @inline(__always)
+  package static func withEncoded<Result>(
+    _ revision: Revision, isTombstone: Bool, _ body: (UnsafeRawBufferPointer) -> Result
+  ) -> Result {
+    var memory: (UInt64, UInt64, UInt64) = (0, 0, 0)
+    return withUnsafeMutableBytes(of: &memory) { buffer in
+      store(revision, isTombstone: isTombstone, in: buffer)
+      return body(
+        UnsafeRawBufferPointer(start: buffer.baseAddress, count: isTombstone ? tombstoneLength : plainLength))
+    }
+  }
+
   /// Writes the key into a buffer of at least 18 bytes.
-  static func store(_ revision: Revision, isTombstone: Bool, in buffer: UnsafeMutableRawBufferPointer) {
+  private static func store(_ revision: Revision, isTombstone: Bool, in buffer: UnsafeMutableRawBufferPointer) {
     buffer.storeBytes(of: revision.main.bigEndian, toByteOffset: 0, as: Int64.self)
     buffer[8] = UInt8(ascii: "_")
     buffer.storeBytes(of: revision.sub.bigEndian, toByteOffset: 9, as: Int64.self)

@@ -1,4 +1,5 @@
 import Base
+import Glibc
 
 /// Writes that are not durable yet. The loop collects them until it passes them to the commit thread.
 ///
@@ -7,7 +8,7 @@ import Base
 /// it.
 final class Batch: @unchecked Sendable {
   // `@unchecked` is right here: nothing changes after the batch was posted to the commit thread, until the loop has
-  // received the report that this thread is done with it.
+  // received the report that this thread is done with it. From then on only one of them uses it.
 
   struct Row {
     let revision: Revision
@@ -23,7 +24,11 @@ final class Batch: @unchecked Sendable {
     case delete
   }
 
-  private(set) var rows: [Row] = []
+  /// Valid until the next row is appended.
+  var rows: UnsafeBufferPointer<Row> { UnsafeBufferPointer(start: rowMemory.baseAddress, count: rowCount) }
+  /// Not an array: `realloc` grows a block of millions of rows without a copy.
+  private var rowMemory: UnsafeMutableBufferPointer<Row> = UnsafeMutableBufferPointer(start: nil, count: 0)
+  private var rowCount: Int = 0
   /// Ascending by revision. These rows are hidden, including those in this batch.
   private(set) var deletions: [DeletedRow] = []
   /// By `Bucket.rawValue`; `.key` stays empty.
@@ -33,10 +38,15 @@ final class Batch: @unchecked Sendable {
   private(set) var estimatedBytes = 0
   private var arena = Arena()
 
+  deinit { free(rowMemory.baseAddress) }
+
   var isEmpty: Bool { operations == 0 }
 
   func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
-    rows.append(Row(revision: revision, isTombstone: isTombstone, record: arena.copy(record)))
+    if rowCount == rowMemory.count { resizeRows(max(64, rowCount * 2)) }
+    rowMemory.initializeElement(
+      at: rowCount, to: Row(revision: revision, isTombstone: isTombstone, record: arena.copy(record)))
+    rowCount += 1
     operations += 1
     estimatedBytes += record.count + Self.rowOverhead
   }
@@ -81,12 +91,21 @@ final class Batch: @unchecked Sendable {
 
   /// Empties the batch for reuse and keeps a limited part of its memory.
   func reset() {
-    rows.removeAll(keepingCapacity: rows.count <= Limits.Store.spareBatchRows)
+    if rowCount > Limits.Store.spareBatchRows { resizeRows(64) }
+    rowCount = 0
     deletions.removeAll(keepingCapacity: deletions.count <= Limits.Store.spareBatchRows)
     for place in changes.indices where !changes[place].isEmpty { changes[place] = [:] }
     operations = 0
     estimatedBytes = 0
     arena.reset()
+  }
+
+  private func resizeRows(_ capacity: Int) {
+    guard let block = realloc(rowMemory.baseAddress, capacity * MemoryLayout<Row>.stride) else {
+      broken("no memory for \(capacity) rows")
+    }
+    rowMemory = UnsafeMutableBufferPointer(
+      start: block.bindMemory(to: Row.self, capacity: capacity), count: capacity)
   }
 
   /// Key, node header and index entry of a row in the file.

@@ -9,6 +9,8 @@ import Platform
 final class CommitThread: Sendable {
   enum Order: Sendable {
     case commit(Batch)
+    /// A committed batch that the loop no longer reads.
+    case free(Batch)
     case defragment(unsafeNoSync: Bool)
     /// From the helper thread that copied the store.
     case copied
@@ -93,6 +95,7 @@ private final class CommitWorker {
     do throws(BackendError) {
       switch order {
       case .commit(let batch): try commitWhenThereIsSpace(batch)
+      case .free(let batch): batch.reset()
       case .defragment(let unsafeNoSync): try beginCopy(unsafeNoSync: unsafeNoSync)
       case .copied: finishCopy()
       }

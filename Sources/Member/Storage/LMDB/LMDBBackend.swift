@@ -24,6 +24,7 @@ final class LMDBBackend: DurableStore {
   /// A defragmentation may keep the batch until its end. Then it must not be emptied here.
   private var isCommittingKept = false
   private var isClosing = false
+  var holdsCommits: Bool = false
   private(set) var shortage: BackendError?
   /// An empty batch whose memory the next one uses.
   private var spare: Batch?
@@ -208,7 +209,7 @@ final class LMDBBackend: DurableStore {
   var hasUnsealed: Bool { !running.isEmpty || index != sealedIndex }
 
   @discardableResult func seal() -> Bool {
-    if isCommitting { return false }
+    if isCommitting || holdsCommits { return false }
     if !hasUnsealed { return true }
     if index != sealedIndex {
       running.change(.meta, MetaKey.consistentIndex.bytes, .put(MetaKey.encode(index)))
@@ -267,6 +268,7 @@ final class LMDBBackend: DurableStore {
 
   private func recycle() {
     guard let done = committing.take(), !isCommittingKept else { return }
+    if done.operations > Limits.Store.freedBatchRows { return committer.post(.free(done)) }
     done.reset()
     spare = done
   }

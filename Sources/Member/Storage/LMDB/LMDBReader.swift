@@ -219,11 +219,8 @@ private func compareBytes(_ a: UnsafeRawBufferPointer, _ b: Bytes) -> Int {
 /// The key of a row for the duration of the call, without an allocation.
 @inline(__always)
 func withRowKey<Result>(_ revision: Revision, isTombstone: Bool, _ body: (inout MDB_val) -> Result) -> Result {
-  var name: (UInt64, UInt64, UInt64) = (0, 0, 0)
-  return withUnsafeMutableBytes(of: &name) { bytes in
-    RevisionKey.store(revision, isTombstone: isTombstone, in: bytes)
-    let count: Int = isTombstone ? RevisionKey.tombstoneLength : RevisionKey.plainLength
-    var key: MDB_val = MDB_val(mv_size: count, mv_data: bytes.baseAddress)
+  RevisionKey.withEncoded(revision, isTombstone: isTombstone) { bytes in
+    var key: MDB_val = MDB_val(bytes)
     return body(&key)
   }
 }

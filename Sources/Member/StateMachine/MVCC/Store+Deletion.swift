@@ -1,0 +1,112 @@
+import Base
+import Storage
+import Wire
+
+// Large deletions take effect at once, and write their rows in slices while later transactions go on.
+//
+// The backend takes rows in order only, so those of later transactions wait in memory. It commits nothing until the last row is
+// there: a crash leaves the store before the deletion, and the log has the rest. Compactions, hashes and watchers that need these
+// rows wait too. In the end the rows are the same as those of a deletion in one step.
+
+/// Rows that wait behind a deferred deletion, in order.
+struct WaitingRows {
+  struct Row {
+    let revision: Revision
+    let isTombstone: Bool
+    var record: Bytes
+
+    /// About the work of so many tombstones.
+    var cost: Int { 1 + record.count / 1024 }
+  }
+
+  private var rows: [Row] = []
+  private var removedCount: Int = 0
+  /// Extra work that the next slice does for the rows that came since the last one. Otherwise writes could outrun the deletion.
+  var owedWork: Int = 0
+
+  var first: Row? { removedCount < rows.count ? rows[removedCount] : nil }
+
+  /// Nil if the row lies before those that wait.
+  func record(at revision: Revision) -> Bytes? {
+    guard removedCount < rows.count, revision >= rows[removedCount].revision else { return nil }
+    return rows[rows.lowerBound { $0.revision < revision }].record
+  }
+
+  mutating func append(_ row: Row) {
+    rows.append(row)
+    owedWork += 1 + row.record.count / Limits.Store.waitingBytesPerDeletedKey
+  }
+
+  mutating func removeFirst() {
+    rows[removedCount].record = []
+    removedCount += 1
+    if removedCount == rows.count { (rows, removedCount) = ([], 0) }
+  }
+}
+
+extension Store {
+  /// The last revision that has all its rows in the backend.
+  package var completeRevision: Int64 {
+    min(
+      index.deferred.first?.revision.main ?? .max, waitingRows.first?.revision.main ?? .max, currentRevision + 1
+    ) - 1
+  }
+
+  /// Writes one slice of rows.
+  package func continueDeletions() {
+    writeRows(
+      budget: min(deletionSlice, Limits.Store.deletionSliceKeys) + exchange(&waitingRows.owedWork, with: 0))
+  }
+
+  /// Writes all rows at once. For a member that stops, and for tools.
+  package func finishDeletions() { while isDeleting { writeRows(budget: Limits.Store.deletionSliceKeys) } }
+
+  private func writeRows(budget: Int) {
+    var left: Int = budget
+    while left > 0 {
+      let deletion: Revision? = index.deferred.first?.revision
+      if let row: WaitingRows.Row = waitingRows.first, deletion.map({ row.revision < $0 }) ?? true {
+        backend.appendRow(row.revision, isTombstone: row.isTombstone, record: row.record)
+        waitingRows.removeFirst()
+        left -= row.cost
+      } else if deletion != nil {
+        left -= index.continueDeletion(budget: left) { write($0) }
+      } else {
+        break
+      }
+    }
+    if index.deferred.isEmpty, waitingRows.first == nil { setDeleting(false) }
+  }
+
+  private func write(_ tombstone: KeyIndex.Tombstone) {
+    if let put: Revision = tombstone.leasedPut { detach(tombstone.key, recordAt: put) }
+    backend.appendRow(
+      tombstone.revision, isTombstone: true, record: KeyValue(key: Bytes(tombstone.key)).encoded())
+  }
+
+  private func setDeleting(_ isDeleting: Bool) {
+    self.isDeleting = isDeleting
+    backend.holdsCommits = isDeleting
+  }
+
+  // MARK: In a transaction
+
+  /// True if a deletion of so many keys is too much for one step. A transaction of many deletions defers smaller ones too.
+  func mustDefer(_ count: Int) -> Bool {
+    count > (txnChanges > deletionSlice ? deletionSlice / 16 : deletionSlice)
+  }
+
+  /// Adds a deletion that the index has deferred to the current transaction.
+  func add(_ deletion: DeferredDeletion) {
+    txnChanges += deletion.count
+    let known: ClosedRange<Key> = deferredSpan ?? deletion.span
+    deferredSpan =
+      min(known.lowerBound, deletion.span.lowerBound)...max(known.upperBound, deletion.span.upperBound)
+    setDeleting(true)
+  }
+
+  func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
+    guard isDeleting else { return backend.appendRow(revision, isTombstone: isTombstone, record: record) }
+    waitingRows.append(WaitingRows.Row(revision: revision, isTombstone: isTombstone, record: record))
+  }
+}
