@@ -59,8 +59,6 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
           try large.checkReply(of: TxnRequest(success: operations), requestBytes: 1_572_864)
         } == .replyTooLarge)
     }
-    let delete = DeleteRangeRequest(key: "k".bytes, rangeEnd: "l".bytes, prevKv: true)
-    try large.checkReply(of: delete, requestBytes: 1_572_864)
   }
 
   @Test func `what is written does not depend on the reply, which may turn out too large`() throws {
@@ -81,9 +79,28 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
     _ = try other.store.txn(
       request, rules: TxnRules(skipsTopLevelRanges: true, needsReply: false), into: &other.changes)
     #expect(try test.hash() == other.hash())
+  }
+
+  @Test(arguments: [(1_001, 1), (3, 500_000)])
+  func `a deletion leaves many or large previous pairs to a reply in slices`(count: Int, valueBytes: Int) throws
+  {
+    let test = filled(count, valueBytes: valueBytes)
+    let pairs = try test.range(RangeRequest(key: [0], rangeEnd: [0])).kvs
+    test.store.deletionSlice = 100
     let result = test.store.deleteRange(
-      DeleteRangeRequest(key: [0], rangeEnd: [0], prevKv: true), previousBytes: 2_000, into: &changes)
-    #expect(result.deleted == 5 && result.previous.isEmpty && result.previousBytes > 2_000)
+      DeleteRangeRequest(key: [0], rangeEnd: [0], prevKv: true), into: &test.changes)
+    #expect(result.previous.isEmpty)
+    let reply = try RangeComputation(
+      store: test.store, request: try #require(result.omitted), header: ResponseHeader(), isDeletion: true)
+    var output = ByteWriter()
+    while try reply.measure() == nil { test.put("k1000001", "new") }
+    while try !reply.write(rows: 100, bytes: 10_000, splitsRows: true, to: &output) {
+      test.store.continueDeletions()
+    }
+    let expected = DeleteRangeResponse(
+      header: ResponseHeader(revision: result.revision), deleted: Int64(count), prevKvs: pairs)
+    let isEqual = output.bytes == expected.encoded()
+    #expect(isEqual)
   }
 
   @Test func `a transaction that reads is answered in slices as it would be at once`() throws {

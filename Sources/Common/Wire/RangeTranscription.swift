@@ -1,13 +1,18 @@
 import Base
 
-/// Converts an encoded range response to JSON while it arrives, in pieces of whole fields.
+/// Converts the encoded reply to a range or a deletion to JSON while it arrives, in pieces of whole fields.
 package struct RangeTranscription {
-  private static let kvs: UInt32 = 2 << 3 | 2
+  private let message: MessageDescriptor
+  /// The field with the key-value pairs.
+  private let list: (tag: UInt32, name: StaticString)
   private let printer = JSONPrinter()
   private var didBegin = false
   private var isInList = false
 
-  package init() {}
+  package init(isDeletion: Bool = false) {
+    message = isDeletion ? DeleteRangeResponse.descriptor : RangeResponse.descriptor
+    list = isDeletion ? (3 << 3 | 2, "prev_kvs") : (2 << 3 | 2, "kvs")
+  }
 
   /// Converts a piece. After an error, discard the output.
   package mutating func append(
@@ -17,17 +22,17 @@ package struct RangeTranscription {
     while true {
       let tag = try reader.tag()
       if tag == 0 { return }
-      guard let field = RangeResponse.descriptor.field(tag) else {
+      guard let field = message.field(tag) else {
         try reader.skip(tag)
         continue
       }
       if !didBegin { output.append(0x7b) }
       didBegin = true
-      if tag == Self.kvs {
+      if tag == list.tag {
         try pair(&reader, to: &output)
       } else {
         closeList(&output)
-        try printer.member(field, of: RangeResponse.descriptor, &reader, to: &output)
+        try printer.member(field, of: message, &reader, to: &output)
       }
     }
   }
@@ -43,7 +48,7 @@ package struct RangeTranscription {
     if isInList {
       output.append(0x2c)
     } else {
-      output.key("kvs")
+      output.key(list.name)
       output.append(0x5b)
       isInList = true
     }

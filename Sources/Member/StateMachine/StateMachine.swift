@@ -152,9 +152,7 @@ package final class StateMachine {
       let result = try store.put(put, into: &changes)
       return fits ? .put(result) : .failed(.noSpace)
     case .deleteRange(let delete):
-      let limit = needsReply ? Limits.Txn.replyBytes : 0
-      let result = store.deleteRange(delete, previousBytes: limit, into: &changes)
-      return result.previousBytes > limit ? .failed(.appliedReplyTooLarge) : .deleteRange(result)
+      return .deleteRange(store.deleteRange(delete, needsReply: needsReply, into: &changes))
     case .txn(let txn):
       let rules = TxnRules(skipsTopLevelRanges: skipsTopLevelRanges, needsReply: needsReply)
       let fits = admits(cost: Quota.cost(txn))

@@ -163,9 +163,9 @@ final class JSONTranscoder {
     }
   }
 
-  /// Sends one piece of the encoded reply to a range.
+  /// Sends one piece of the encoded reply to a range or a deletion.
   func sendPiece(_ piece: UnsafeRawBufferPointer, for call: ServerCall) throws(DecodeError) {
-    var range = self.range ?? RangeTranscription()
+    var range = self.range ?? RangeTranscription(isDeletion: call.method.name == "DeleteRange")
     if isSocket {
       try sendText(call, self.range == nil ? .text : .continuation, isFinal: false) {
         (output) throws(DecodeError) in try range.append(piece, to: &output)

@@ -66,9 +66,8 @@ package final class KVService: Service {
 
   private func deleteRange(_ request: DeleteRangeRequest, _ call: ServerCall) throws(RPCStatus) {
     try RequestChecks.check(request)
-    // Rights first: the next check reads the store.
+    // Refused here, it costs no entry.
     try rights?.enforced?.requireRights(to: .deleteRange(request), call)
-    try store.checkReply(of: request, requestBytes: limits.requestBytes)
     try requests.propose(.deleteRange(request), for: call)
   }
 

@@ -52,6 +52,11 @@ extension Responder {
   }
 
   private func reply(_ call: ServerCall, _ result: DeleteResult) {
+    if let range: RangeRequest = result.omitted, !call.isFinished {
+      do throws(RPCStatus) { return try scheduler.begin(deleted: range, call) } catch {
+        return call.fail(error)
+      }
+    }
     let header = status.header(revision: result.revision)
     var size = 1 + WireSize.delimited(header.encodedSize)
     if result.deleted != 0 { size += 1 + WireSize.varint(UInt64(result.deleted)) }

@@ -47,6 +47,13 @@ package final class ResponseScheduler {
     begin(.range(request), try RangeComputation(store: store, request: request, header: status.header()), call)
   }
 
+  /// The same for the records that a deletion returns.
+  func begin(deleted request: RangeRequest, _ call: ServerCall) throws(RPCStatus) {
+    begin(
+      .range(request),
+      try RangeComputation(store: store, request: request, header: status.header(), isDeletion: true), call)
+  }
+
   /// The same for a transaction that only reads.
   func begin(_ request: TxnRequest, _ call: ServerCall) throws(RPCStatus) {
     begin(.txn(request), try TxnComputation(store: store, request: request, header: status.header()), call)

@@ -11,6 +11,7 @@ package final class RangeComputation: SlicedReply {
   private let store: Store
   private let request: RangeRequest
   private let header: ResponseHeader
+  private let isDeletion: Bool
   private let generation: Int
   /// The revision that is read. The header has the revision at the beginning.
   private let revision: Int64
@@ -56,7 +57,12 @@ package final class RangeComputation: SlicedReply {
   }
 
   /// Errors: the revision is compacted or in the future.
-  package init(store: Store, request: RangeRequest, header: ResponseHeader) throws(RPCStatus) {
+  ///
+  /// - Parameter isDeletion: the request is a `DeleteResult.omitted`, and the message is the reply to that deletion.
+  package init(store: Store, request: RangeRequest, header: ResponseHeader, isDeletion: Bool = false)
+    throws(RPCStatus)
+  {
+    self.isDeletion = isDeletion
     let at = try store.revisionToRead(request.revision)
     range = KeyRange(request.key, request.rangeEnd)
     self.store = store
@@ -65,7 +71,7 @@ package final class RangeComputation: SlicedReply {
     generation = store.generation
     revision = at ?? store.currentRevision
     pin = store.pin(revision)
-    plan = RangePlan(revision: store.currentRevision)
+    plan = RangePlan(revision: isDeletion ? revision + 1 : store.currentRevision)
     let isPage = at == nil && request.isLastPage && !request.countOnly
     isCounted = at == nil && (request.isPlain || request.countOnly) || isPage
     if isCounted { plan.count = store.index.countLive(range) }
@@ -114,8 +120,7 @@ package final class RangeComputation: SlicedReply {
     try checkRevision()
     guard case .writing(let rest) = stage else { broken("a range is written before it was measured") }
     let before = output.count
-    if !didBegin { store.appendHeader(header, revision: plan.revision, to: &output) }
-    didBegin = true
+    if !didBegin { begin(&output) }
     let slice = Slice(rows: rows, end: before + bytes, splitsRows: splitsRows)
     if let (hit, written) = split { write(hit, from: written, slice, to: &output) }
     if split == nil {
@@ -126,12 +131,20 @@ package final class RangeComputation: SlicedReply {
       }
     }
     let isWhole = done == rowCount && split == nil
-    if isWhole { store.appendEnd(plan, to: &output) }
+    if isWhole, !isDeletion { store.appendEnd(plan, to: &output) }
     byteCount -= output.count - before
     guard isWhole else { return false }
     invariant(byteCount == 0, "a range was measured \(byteCount) bytes longer than it is")
     stage = .finished
     return true
+  }
+
+  private func begin(_ output: inout ByteWriter) {
+    didBegin = true
+    store.appendHeader(header, revision: plan.revision, to: &output)
+    guard isDeletion else { return }
+    output.append(DeletionField.count)
+    output.append(varint: UInt64(plan.count))
   }
 
   /// The size of one slice.
@@ -145,11 +158,12 @@ package final class RangeComputation: SlicedReply {
   /// Writes a row, or as much more of it as fits into the slice.
   private func write(_ hit: RangePlan.Hit, from offset: Int = 0, _ slice: Slice, to output: inout ByteWriter) {
     split = nil
+    let tag: UInt8 = isDeletion ? DeletionField.pair : RangeField.pair
     if !slice.splitsRows || request.keysOnly {
-      return store.append(hit, keysOnly: request.keysOnly, to: &output)
+      return store.append(hit, keysOnly: request.keysOnly, tag: tag, to: &output)
     }
     let limit = max(1, slice.end - output.count)
-    if let next = store.append(hit, from: offset, limit: limit, to: &output) { split = (hit, next) }
+    if let next = store.append(hit, from: offset, limit: limit, tag: tag, to: &output) { split = (hit, next) }
   }
 
   private func checkRevision() throws(RPCStatus) {

@@ -82,15 +82,15 @@ extension Store {
     header.append(to: &output)
   }
 
-  func append(_ hit: RangePlan.Hit, keysOnly: Bool, to output: inout ByteWriter) {
+  func append(_ hit: RangePlan.Hit, keysOnly: Bool, tag: UInt8 = RangeField.pair, to output: inout ByteWriter) {
     withRow(at: hit.modified) { record in
       if keysOnly {
         let (head, tail) = StoredRecord(record).withoutValue
-        appendPairHead(head.count + tail.count, to: &output)
+        appendPairHead(head.count + tail.count, tag: tag, to: &output)
         output.append(head)
         output.append(tail)
       } else {
-        appendPairHead(record.count, to: &output)
+        appendPairHead(record.count, tag: tag, to: &output)
         output.append(record)
       }
     }
@@ -98,24 +98,28 @@ extension Store {
 
   /// Appends at most `limit` bytes of a row, from byte `offset` on. Returns the offset to continue at, or nil when
   /// the row is complete.
-  func append(_ hit: RangePlan.Hit, from offset: Int, limit: Int, to output: inout ByteWriter) -> Int? {
+  func append(_ hit: RangePlan.Hit, from offset: Int, limit: Int, tag: UInt8, to output: inout ByteWriter)
+    -> Int?
+  {
     var next: Int?
     withRow(at: hit.modified) { record in
       let size = 1 + WireSize.delimited(record.count)
       if offset == 0, size <= limit {
-        appendPairHead(record.count, to: &output)
+        appendPairHead(record.count, tag: tag, to: &output)
         return output.append(record)
       }
       let end = min(size, offset + limit)
-      appendPart(record, offset..<end, to: &output)
+      appendPart(record, offset..<end, tag: tag, to: &output)
       if end < size { next = end }
     }
     return next
   }
 
-  private func appendPart(_ record: UnsafeRawBufferPointer, _ part: Range<Int>, to output: inout ByteWriter) {
+  private func appendPart(
+    _ record: UnsafeRawBufferPointer, _ part: Range<Int>, tag: UInt8, to output: inout ByteWriter
+  ) {
     var head = ByteWriter()
-    head.append(RangeField.pair)
+    head.append(tag)
     head.append(varint: UInt64(record.count))
     let headCount = head.count
     head.withUnsafeBytes {
@@ -141,9 +145,9 @@ extension Store {
     return 1 + WireSize.delimited(count)
   }
 
-  private func appendPairHead(_ length: Int, to output: inout ByteWriter) {
+  private func appendPairHead(_ length: Int, tag: UInt8, to output: inout ByteWriter) {
     output.reserve(length + 11)
-    output.append(RangeField.pair)
+    output.append(tag)
     output.append(varint: UInt64(length))
   }
 
@@ -173,6 +177,12 @@ enum RangeField {
   static let pair: UInt8 = 2 << 3 | 2
   static let more: UInt8 = 3 << 3
   static let count: UInt8 = 4 << 3
+}
+
+/// Tags of etcdserverpb.DeleteRangeResponse, behind the same header.
+enum DeletionField {
+  static let count: UInt8 = 2 << 3
+  static let pair: UInt8 = 3 << 3 | 2
 }
 
 // MARK: - Planning

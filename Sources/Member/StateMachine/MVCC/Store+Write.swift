@@ -22,6 +22,8 @@ package struct DeleteResult: Equatable, Sendable {
   package var previous: [Bytes]
   /// Their size. Above the limit if they were left out.
   package var previousBytes = 0
+  /// Reads the deleted records, if the request wanted them and they were too many.
+  package var omitted: RangeRequest?
 }
 
 extension Store {
@@ -34,12 +36,19 @@ extension Store {
     return PutResult(revision: currentRevision, previous: previous)
   }
 
-  /// Deletes a range. The revision stays if the range was empty. The result holds up to `previousBytes` of the
-  /// deleted records.
-  package func deleteRange(
-    _ request: DeleteRangeRequest, previousBytes: Int = Limits.Txn.replyBytes, into changes: inout [Change]
-  ) -> DeleteResult {
-    let result = deleteInTxn(request, previousBytes: previousBytes, into: &changes)
+  /// Deletes a range. The revision stays if the range was empty. The result holds the deleted records only if they fit into one
+  /// slice of a range.
+  package func deleteRange(_ request: DeleteRangeRequest, needsReply: Bool = true, into changes: inout [Change])
+    -> DeleteResult
+  {
+    let wantsRecords: Bool = needsReply && request.prevKv
+    let fits: Bool =
+      wantsRecords && index.countLive(KeyRange(request.key, request.rangeEnd)) <= Limits.Range.sliceRows
+    var result: DeleteResult = deleteInTxn(
+      request, previousBytes: fits ? Limits.Range.sliceBytes : 0, into: &changes)
+    if wantsRecords, result.previous.count < result.deleted {
+      result.omitted = RangeRequest(key: request.key, rangeEnd: request.rangeEnd, revision: currentRevision)
+    }
     endTxn()
     return result
   }

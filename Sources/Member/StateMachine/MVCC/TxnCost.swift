@@ -40,14 +40,6 @@ extension Store {
     }
   }
 
-  /// The same for a deletion that returns the deleted records.
-  package func checkReply(of request: DeleteRangeRequest, requestBytes: Int) throws(RPCStatus) {
-    guard request.prevKv, !request.rangeEnd.isEmpty else { return }
-    let range = KeyRange(request.key, request.rangeEnd)
-    if index.countLive(range) <= Limits.Txn.replyBytes / max(1, requestBytes) { return }
-    if rowBytes(range, below: Limits.Txn.replyBytes) > Limits.Txn.replyBytes { throw .replyTooLarge }
-  }
-
   /// True if a `TxnComputation` should run this read-only transaction.
   package func isLarge(_ request: TxnRequest) -> Bool { replyRows(request) > Limits.Range.sliceRows }
 
