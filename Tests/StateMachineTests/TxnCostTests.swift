@@ -103,6 +103,24 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
     #expect(isEqual)
   }
 
+  @Test(arguments: [false, true])
+  func `a page at a recent revision is counted by the changes since`(countOnly: Bool) throws {
+    let test = filled(3_000, valueBytes: 1)
+    var request = RangeRequest(
+      key: "k1000010".bytes, rangeEnd: "l".bytes, limit: 5, revision: test.store.currentRevision)
+    request.countOnly = countOnly
+    for key in ["a", "k1000010x", "k1000011", "l"] { test.put(key, "new") }
+    test.delete("k1000005", "k1000030".bytes)
+    test.put("k1000012", "again")
+    let expected = try test.range(request)
+    let reply = try RangeComputation(store: test.store, request: request, header: ResponseHeader())
+    var (steps, output) = (0, ByteWriter())
+    while try reply.measure(rows: 2) == nil { steps += test.put("k9\(steps)", "") > 0 ? 1 : 0 }
+    while try !reply.write(to: &output) {}
+    #expect(steps < 10 && expected.count == 2_990)
+    #expect(try RangeResponse(decoding: output.bytes) == expected)
+  }
+
   @Test func `a transaction that reads is answered in slices as it would be at once`() throws {
     let test = filled(300, valueBytes: 50)
     test.delete("k1000007")

@@ -19,7 +19,7 @@ package final class RangeComputation: SlicedReply {
   private let pin: Int
   private var plan: RangePlan
   private var stage: Stage
-  /// The count was known at the beginning, so reading may stop at the limit.
+  /// The count is known before the keys are visited, so reading may stop at the limit.
   private let isCounted: Bool
   /// Keys visited, and those among them that pass the filters.
   private var seen = 0
@@ -37,6 +37,8 @@ package final class RangeComputation: SlicedReply {
   private var valued: [Valued] = []
 
   private enum Stage {
+    /// The count is that of the newest revision. Changes since the revision are taken out of it, from this row on.
+    case recounting(Revision)
     /// Keys in order: counting and measuring from here on.
     case sizing(KeyRange)
     /// Another order: collecting what must be sorted, from here on.
@@ -73,9 +75,11 @@ package final class RangeComputation: SlicedReply {
     pin = store.pin(revision)
     plan = RangePlan(revision: isDeletion ? revision + 1 : store.currentRevision)
     let isPage = at == nil && request.isLastPage && !request.countOnly
-    isCounted = at == nil && (request.isPlain || request.countOnly) || isPage
+    let isRecounted: Bool = at != nil && !isDeletion && store.prefersRecount(request)
+    isCounted = at == nil && (request.isPlain || request.countOnly) || isPage || isRecounted
     if isCounted { plan.count = store.index.countLive(range) }
     stage = request.isInKeyOrder || request.countOnly ? .sizing(range) : .collecting(range)
+    if isRecounted { stage = .recounting(Revision(main: revision + 1)) }
     store.counters.ranges += 1
     if isPage { collectLastPage() }
   }
@@ -94,6 +98,7 @@ package final class RangeComputation: SlicedReply {
   package func measure(rows: Int = Limits.Range.sliceRows) throws(RPCStatus) -> Int? {
     try checkRevision()
     switch stage {
+    case .recounting(let next): recount(from: next, rows * 4)
     case .sizing(let rest): size(rest, rows)
     case .collecting(let rest): collect(rest, keyBudget: rows * 8)  // a key costs a small part of a row
     case .readingValues: try readValues(rows)
@@ -173,6 +178,22 @@ package final class RangeComputation: SlicedReply {
   // MARK: Keys in order
 
   private var limit: Int { request.countOnly ? 0 : request.pageLimit }
+
+  private func recount(from next: Revision, _ budget: Int) {
+    var left: Int = budget
+    stage = .sizing(range)
+    store.backend.scanRows(from: next, through: Revision(main: plan.revision, sub: .max)) {
+      row, isTombstone, record in
+      guard left > 0 else {
+        stage = .recounting(row)
+        return false
+      }
+      left -= 1
+      let pair: StoredRecord.Summary = StoredRecord(record).summary
+      if isTombstone || pair.version == 1, range.holds(pair.key) { plan.count += isTombstone ? 1 : -1 }
+      return true
+    }
+  }
 
   private func size(_ rest: KeyRange, _ keyBudget: Int) {
     let limit = limit
@@ -320,6 +341,13 @@ extension KeyRange {
     rest.key = key
     return rest
   }
+
+  /// Not for a single key.
+  fileprivate func holds(_ other: UnsafeRawBufferPointer) -> Bool {
+    guard key.withUnsafeBytes({ compareBytes($0, other) <= 0 }) else { return false }
+    guard case .before(let end) = end else { return true }
+    return end.withUnsafeBytes { compareBytes(other, $0) < 0 }
+  }
 }
 
 extension RPCStatus {
@@ -330,6 +358,14 @@ extension RPCStatus {
 }
 
 extension Store {
+  /// True if the changes since a past revision tell the count of a page faster than its keys. Clients read the later pages of a
+  /// list at the revision of the first one, while others write.
+  fileprivate func prefersRecount(_ request: RangeRequest) -> Bool {
+    guard !isDeleting, request.countOnly || request.isPlain && request.limit > 0 else { return false }
+    // Reading a row costs as much as visiting some eight keys.
+    return currentRevision - request.revision < index.countLive(KeyRange(request.key, request.rangeEnd)) / 8
+  }
+
   /// True if a `RangeComputation` should read the range: it would read more rows than fit into one slice.
   package func isLarge(_ request: RangeRequest) -> Bool {
     if request.rangeEnd.isEmpty { return false }
