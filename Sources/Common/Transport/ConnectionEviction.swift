@@ -79,7 +79,8 @@ package final class ConnectionEviction {
         ranked.append((connection, rank))
       }
     }
-    candidates = ranked.sorted { $0.rank < $1.rank }.prefix(Limits.Server.evictionCandidates).reversed()
+    let count: Int = max(Limits.Server.evictionCandidates, ranked.count / Limits.Server.searchedPerEviction)
+    candidates = ranked.sorted { $0.rank < $1.rank }.prefix(count).reversed()
     return !candidates.isEmpty
   }
 

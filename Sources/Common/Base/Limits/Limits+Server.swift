@@ -28,6 +28,8 @@ extension Limits {
     package static let evictionsPerSecond = 1_000
     /// Connections that one scan selects for eviction, so that one scan serves many new connections.
     package static let evictionCandidates = 64
+    /// Of very many connections a scan selects one in so many, so that its cost for each new connection stays the same.
+    package static let searchedPerEviction: Int = 8
     /// Time for a TLS handshake or for the header of the first request. As etcd 3.5.33: embed/serve.go.
     package static let handshakeTime = TimeSpan.seconds(10)
     /// How often a member looks at the ends of its certificates, and how often it asks each other member for its own: once a day would do
