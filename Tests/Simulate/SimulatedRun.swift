@@ -109,6 +109,7 @@ extension World {
     var stores: Set<UInt32> = []
     for host in belonging {
       guard let member = host.member else { continue }
+      member.stateMachine.store.finishDeletions()
       hash(member, at: 0)
       member.stateMachine.store.finishCompactions()
       member.backend.commitAndWait()

@@ -127,7 +127,7 @@ final class Client {
 
   private func delete() -> DeleteRangeRequest {
     var delete = DeleteRangeRequest(key: key(), prevKv: below(3) == 0)
-    if below(8) == 0 { delete.rangeEnd = "l".bytes }
+    if below(world.slicesDeletions ? 2 : 8) == 0 { delete.rangeEnd = "l".bytes }
     return delete
   }
 

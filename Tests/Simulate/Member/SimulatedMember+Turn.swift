@@ -24,6 +24,7 @@ extension SimulatedMember {
     replica.removeReadyReads(into: &reads)
     for read in reads { read.caller.canRead() }
     replica.settleWaiters(now: now)
+    continueDeletions()
     carryOut()
     catchWatchersUp()
     compactSlice()
@@ -155,6 +156,35 @@ extension SimulatedMember {
   }
 
   // MARK: Slices of long work
+
+  /// Most turns write no slice, so that much happens in the middle of a deletion. After any slice the store may be asked to
+  /// commit or for a snapshot, and the process may end.
+  private func continueDeletions() {
+    guard stateMachine.store.isDeleting, world.random.below(3) == 0, replica.continueDeletions() else { return }
+    world.count(.deletionSliced)
+    if world.isHealing { return }
+    switch world.random.below(40) {
+    case 0...4: backend.seal()
+    case 5:
+      world.count(.snapshotInDeletion)
+      replica.captureState { [unowned self] in check($0) }
+    case 6:
+      world.count(.killedInDeletion)
+      backend.seal()
+      world.agenda.add(.kill(host: host.place, process: process), at: world.now)
+    default: break
+    }
+  }
+
+  private func check(_ captured: CapturedState) {
+    let copy: MemoryStore = MemoryStore()
+    copy.load(captured.view)
+    let index: UInt64 = captured.snapshot.metadata.index
+    let revision: Int64 = Store(backend: copy, leases: NoLeases()).currentRevision
+    expect(
+      revision == world.truth.revision(afterIndex: index),
+      "\(name): the snapshot at \(index) has revision \(revision)")
+  }
 
   private func catchWatchersUp() {
     guard stateMachine.hub.hasCatchingUp else { return }

@@ -58,10 +58,12 @@ final class SimulatedMember {
     options.catchUpEntries = world.plan.catchUpEntries
     // No simulated log reaches the usual bound.
     if world.seed % 5 == 0 { options.keptLogBytes = 4096 }
+    if world.slicesDeletions { options.deletionSlice = 1 }
     replica = Replica(start, options: options, log: .silent)
     replica.isLinked = { [unowned self] in isLinked(to: $0) }
     // Watchers that are behind get the history in slices. With the usual ones no simulated history would need two.
     stateMachine.hub.slice.rows = [1, 10, Limits.Watch.sliceRows][Int(world.seed % 3)]
+    if world.seed % 7 == 0 { (stateMachine.hub.slice.watchers, stateMachine.hub.slice.matches) = (1, 1) }
     watches = WatchStreams(
       hub: stateMachine.hub, store: stateMachine.store, name: host.name, header: { [unowned self] in header() },
       wake: { [unowned self] in wake() })

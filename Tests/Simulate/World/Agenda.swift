@@ -56,6 +56,7 @@ enum Event {
   case diskDone(host: Int, process: UInt32)
   case commitDone(host: Int, process: UInt32)
   case seal(host: Int, process: UInt32)
+  case kill(host: Int, process: UInt32)
   case message(Int)
   case request(Int)
   case reply(Int)

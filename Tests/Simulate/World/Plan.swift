@@ -70,6 +70,7 @@ enum Fault: Int, CaseIterable {
 
   // Not struck: consequences.
   case messageLost, messageDoubled, snapshotSent, snapshotLost, snapshotInstalled, snapshotSaved, tornEnd
+  case deletionSliced, killedInDeletion, snapshotInDeletion
   case storeFromSnapshotFile, stoppedByDisk, startRefused, leaderElected, watchCompacted, toldOfRemoval
   // Of proxies.
   case proxyKilled, proxyCut, proxyDelayed, historyLost

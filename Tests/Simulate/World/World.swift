@@ -120,6 +120,10 @@ final class World {
       if let member = member(host, process, event) { member.commitDone() }
     case .seal(let host, let process):
       if let member = member(host, process, event) { member.sealDue() }
+    case .kill(let host, let process):
+      if member(host, process, event) != nil {
+        kill(hosts[host], losesPower: random.below(2) == 0, downFor: 100_000_000)
+      }
     case .message(let slot): arrive(slot, event)
     case .request(let number): requestArrives(number, event)
     case .reply(let number): clients[operations[number].client].replied(number)
@@ -254,9 +258,13 @@ final class World {
   func hash(_ member: SimulatedMember, at revision: Int64) {
     do throws(RPCStatus) {
       let computation = try HashComputation(store: member.stateMachine.store, revision: revision)
-      truth.hashed(try computation.finish(), by: member.name)
+      // Nil while the member writes a deletion.
+      if let hash: KVHash = try computation.step(budgetRows: .max) { truth.hashed(hash, by: member.name) }
     } catch {}
   }
+
+  /// Members delete one key in a step, and clients delete more ranges. No simulated deletion reaches the usual bound.
+  var slicesDeletions: Bool { seed % 2 == 1 && director == nil }
 
   func pick<T>(_ some: [T]) -> T? { some.isEmpty ? nil : some[random.below(some.count)] }
 
