@@ -1,44 +1,47 @@
 """Steps whose size a client chooses, on three members with default timeouts: elections, and how long another client's puts wait.
 
-usage: long_steps.py [COUNT [PROGRAM ...]]
-
-COUNT is the number of keys or leases, by default a million. Without a PROGRAM, Debian's etcd and the present build are measured.
+The other client goes on for ten seconds after the step's reply, since members write a large deletion after they have replied.
 """
-import sys
+import argparse
 import time
 
-from bench import h2load
+from support import bulk
 from support.clusters import Cluster, Load
 from support.lib import GO, OURS, Client, message, until
 
-KEYS_A_TRANSACTION = 1000
 # Go etcd revokes 1,000 leases a second.
-PATIENCE_SECONDS = 60
-
-
-def fill(leader, count, lease=0):
-    client, operation, put = Client(leader.endpoint), message("RequestOp"), message("PutRequest")
-    for first in range(0, count, KEYS_A_TRANSACTION):
-        puts = [operation(request_put=put(key=b"k%09d" % number, lease=lease)) for number in range(first, first + KEYS_A_TRANSACTION)]
-        client.call("KV/Txn", success=puts, timeout=60)
-    return client
+PATIENCE_SECONDS = 120
+AFTERMATH_SECONDS = 10
 
 
 def deletion(cluster, count):
-    client = fill(cluster.leader(), count)
-    return lambda: client.attempt("KV/DeleteRange", key=b"k", range_end=b"l", timeout=60)
+    """Five times as many keys, as one range."""
+    bulk.put_keys(cluster.leader(), range(5 * count))
+    client = Client(cluster.leader().endpoint)
+    return lambda: client.attempt("KV/DeleteRange", key=b"k", range_end=b"l", timeout=PATIENCE_SECONDS)
 
 
 def revocation(cluster, count):
-    cluster.leader().call("Lease/LeaseGrant", ID=1, TTL=3600)
-    client = fill(cluster.leader(), count, lease=1)
-    return lambda: client.attempt("Lease/LeaseRevoke", ID=1, timeout=60)
+    """One lease with that many keys, and a watcher of them."""
+    client = Client(cluster.leader().endpoint)
+    client.call("Lease/LeaseGrant", ID=1, TTL=3600)
+    bulk.put_keys(cluster.leader(), range(count), lease=1)
+    create = message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k", range_end=b"l"))
+    # Not decoded: that would hold up the other client of this script.
+    watch = client.channel.stream_stream("/etcdserverpb.Watch/Watch")(iter([create.SerializeToString()]), timeout=3 * PATIENCE_SECONDS)
+    next(watch)
+
+    def revoke():
+        client.attempt("Lease/LeaseRevoke", ID=1, timeout=PATIENCE_SECONDS)
+        print("  the watcher gets %d bytes" % len(next(watch)))
+
+    return revoke
 
 
 def expiry(cluster, count):
-    """A new leader gives all leases the same deadline. Only a fifth of COUNT, so that all are granted before the first one ends."""
-    count, seconds = count // 5, 40
-    h2load(cluster.leader(), "Lease/LeaseGrant", message("LeaseGrantRequest")(TTL=seconds), count, 10, 20)
+    """A new leader gives all leases the same deadline. Their time to live is long enough to grant them."""
+    seconds = 20 + count // 12_000
+    bulk.grant_leases(cluster.leader(), count, seconds)
     cluster.lead(next(member for member in cluster.members if member is not cluster.leader()))
     leader = cluster.leader()
 
@@ -46,15 +49,29 @@ def expiry(cluster, count):
         return leader.metric("etcd_debugging_lease_revoked_total")
 
     def wait():
-        until(lambda: time.sleep(0.1) or revoked() >= count, PATIENCE_SECONDS)
+        until(lambda: time.sleep(0.2) or revoked() >= count, PATIENCE_SECONDS)
         print("  %d of %d leases are revoked" % (revoked(), count))
 
     time.sleep(seconds - 1)
     return wait
 
 
+def reconnection(cluster, count):
+    """A tenth as many watchers, each of a key of its own, return to a history of as many changes."""
+    leader = cluster.leader()
+    bulk.put_keys(leader, range(count // 10))
+    watchers = bulk.Watchers(leader, range(count // 10), revision=1)
+
+    def reconnect():
+        watchers.start()
+        until(lambda: time.sleep(0.2) or leader.metric("etcd_debugging_mvcc_events_total") >= count // 10, PATIENCE_SECONDS)
+        print("  %d of %d watchers have their event" % (leader.metric("etcd_debugging_mvcc_events_total"), count // 10))
+
+    return reconnect
+
+
 def measure(program, prepare, count):
-    cluster = Cluster([program] * 3, ["--max-txn-ops", str(KEYS_A_TRANSACTION)])
+    cluster = Cluster([program] * 3, bulk.FLAGS)
     step = prepare(cluster, count)
     load = Load(cluster, writers=1)
     load.resumes()
@@ -64,14 +81,22 @@ def measure(program, prepare, count):
     step()
     load.resumes(PATIENCE_SECONDS)
     took = time.time() - began
+    time.sleep(AFTERMATH_SECONDS)
     load.stop()
     elections = cluster.leader(PATIENCE_SECONDS).status().raftTerm - term
-    print("%-10s %5.1f s, %d elections, puts wait up to %5.0f ms" % (prepare.__name__, took, elections, load.gap * 1000), flush=True)
+    print("%-12s %5.1f s, %d elections, puts wait up to %5.0f ms" % (prepare.__name__, took, elections, load.gap * 1000), flush=True)
     cluster.kill()
 
 
+STEPS = {step.__name__: step for step in (deletion, revocation, expiry, reconnection)}
+
 if __name__ == "__main__":
-    for program in sys.argv[2:] or [GO, OURS]:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--count", type=int, default=1_000_000, help="of keys or leases; by default a million")
+    parser.add_argument("--step", choices=STEPS, action="append", help="by default all")
+    parser.add_argument("programs", nargs="*", default=[GO, OURS], help="by default Debian's etcd and the present build")
+    arguments = parser.parse_args()
+    for program in arguments.programs:
         print(program, flush=True)
-        for prepare in (deletion, revocation, expiry):
-            measure(program, prepare, int(sys.argv[1]) if sys.argv[1:] else 1_000_000)
+        for name in arguments.step or STEPS:
+            measure(program, STEPS[name], arguments.count)

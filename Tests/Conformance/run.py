@@ -35,7 +35,7 @@ SPLIT = ["backups", "migration", "leasing", "mirror", "membership", "grpc_proxy"
 WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH", "acceptance --at mirror KV", "v2", "http_pages",
          "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
          "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off", "extreme_inputs", "client_ports", "start_forms", "flags",
-         "beside_36_and_37", "flag_values"]
+         "beside_36_and_37", "flag_values", "large_deletions"]
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
 MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
@@ -51,7 +51,7 @@ LONG += ["backups bucket", "doctor changes", "console state keyboard full rights
          "grpc_services @3.5", "http_pages @3.5", "crashes 200", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "console cost", "grpc_proxy profiles", "request_costs", "large_ranges", "slow_readers", "crowded_ports", "bad_clients",
-         "recovery", "threads", "followers cost", "grpc_upstream paces", "failing_disks copy_memory again_and_again"]
+         "memory_formulas", "recovery", "threads", "followers cost", "grpc_upstream paces", "failing_disks copy_memory again_and_again"]
 
 
 class Job:

@@ -160,23 +160,22 @@ def swallowed_snapshot(score):
 
 def long_entry(score):
     """Followers hear of a commit before their leader applies the entry, so that all apply a long one at the same time."""
-    cluster = Cluster([OURS] * 3, ["--max-txn-ops", "1000", "--heartbeat-interval", "500", "--election-timeout", "5000"])
+    cluster = Cluster([OURS] * 3, ["--max-txn-ops", "100000", "--heartbeat-interval", "500", "--election-timeout", "5000"])
     leader = cluster.leader()
-    client = Client(leader.endpoint)
-    for part in range(150):
-        puts = [message("RequestOp")(request_put=message("PutRequest")(key=b"k%03d%03d" % (part, n))) for n in range(1000)]
-        revision = client.call("KV/Txn", success=puts, timeout=60).header.revision
+    followers = [member for member in cluster.members if member is not leader]
+    revision = leader.status().header.revision
+    puts = [message("RequestOp")(request_put=message("PutRequest")(key=b"%d" % n)) for n in range(100000)]
 
     def loop_seconds():
         return dict(thread_times(leader.process.pid))["loop"]
 
     first_term, began = leader.status().raftTerm, loop_seconds()
-    deletion = concurrent.futures.ThreadPoolExecutor(1).submit(client.attempt, "KV/DeleteRange", key=b"k", range_end=b"l", timeout=60)
-    # Nothing else takes the leader's loop so long: it is in the middle of the deletion then.
-    while loop_seconds() - began < 0.03 and not deletion.done():
+    reply = concurrent.futures.ThreadPoolExecutor(1).submit(Client(followers[0].endpoint).attempt, "KV/Txn", success=puts, timeout=60)
+    # A follower checks the request. So nothing but applying it takes the leader's loop so long.
+    while loop_seconds() - began < 0.1 and not reply.done():
         time.sleep(0.002)
     leader.process.send_signal(signal.SIGSTOP)
-    for follower in [member for member in cluster.members if member is not leader]:
+    for follower in followers:
         until(lambda: follower.status().header.revision > revision)
         header = follower.status().header
         score.equal("a follower applies it while the leader still does, in the same term", (header.revision, header.raft_term), (revision + 1, first_term))

@@ -1,0 +1,72 @@
+"""Millions of keys, leases or watchers, at little cost to the script. Members need `FLAGS`."""
+import struct
+import threading
+
+from support.lib import Client, grpc_options, message, run
+from support.wire import DATA, H2, WINDOW_UPDATE, frame, message_bytes, setting
+
+FLAGS = ["--max-txn-ops", "1000", "--quota-backend-bytes", str(16 << 30)]
+KEY_BYTES = 10
+
+
+def key(number):
+    return b"k%09d" % number
+
+
+def numbered(encoded):
+    """An encoded message with `key(0)` in it, as a format for the number."""
+    return encoded.replace(b"%", b"%%").replace(key(0), b"k%09d")
+
+
+def put_keys(member, numbers, value=b"", lease=0):
+    """Puts `key(number)` for each number of a range, up to 1,000 in a transaction."""
+    put = message("RequestOp")(request_put=message("PutRequest")(key=key(0), value=value, lease=lease))
+    operation = numbered(message("TxnRequest")(success=[put]).SerializeToString())
+    each = max(1, min(1000, 1_400_000 // len(operation)))
+    client = Client(member.endpoint)
+    call = client.channel.unary_unary("/etcdserverpb.KV/Txn")
+    for first in range(0, len(numbers), each):
+        call(b"".join([operation % number for number in numbers[first:first + each]]), timeout=120)
+    client.close()
+
+
+def grant_leases(member, count, seconds):
+    code, out, err = run(["h2load", "-n", str(count), "-c", "10", "-m", "50", *grpc_options(message("LeaseGrantRequest")(TTL=seconds)),
+                          member.url + "/etcdserverpb.Lease/LeaseGrant"], timeout=900)
+    assert code == 0 and "%d succeeded" % count in out, out + err
+
+
+class Watchers:
+    """One stream with a watcher of `key(number)` for each number. `start` sends the requests, and all replies are thrown away."""
+
+    def __init__(self, member, numbers, revision=0):
+        create = message("WatchRequest")(create_request=message("WatchCreateRequest")(key=key(0), start_revision=revision))
+        self.wire = H2(member.client, setting(4, 2**31 - 1), timeout=600)
+        stream, head = self.wire.call_frames("Watch/Watch", message("WatchRequest")(), ends=False)
+        request = numbered(message_bytes(create))
+        self.frames = [frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 2**31 - 1 - 65535)), head]
+        self.frames += [frame(DATA, 0, stream, b"".join([request % number for number in numbers[first:first + 500]]))
+                        for first in range(0, len(numbers), 500)]
+        self.stream, self.windows = stream, {0: 65535, stream: 65535}
+        self.changed = threading.Condition()
+
+    def start(self):
+        threading.Thread(target=self.read, daemon=True).start()
+        for part in self.frames:
+            size = len(part) - 9 if part[3] == DATA else 0
+            with self.changed:
+                assert self.changed.wait_for(lambda: min(self.windows.values()) >= size + 5, 600)
+                self.windows = {stream: left - size for stream, left in self.windows.items()}
+            self.wire.send(part)
+        return self
+
+    def read(self):
+        try:
+            while True:
+                kind, _, stream, payload = self.wire.read()
+                if kind == WINDOW_UPDATE:
+                    with self.changed:
+                        self.windows[stream] += int.from_bytes(payload, "big")
+                        self.changed.notify()
+        except (EOFError, OSError):
+            return
