@@ -42,7 +42,7 @@ import Wire
     for _ in 0..<slices { test.store.continueDeletions() }
     let wasDeleting = test.store.isDeleting
     test.restart()
-    #expect(wasDeleting == (slices < 30))
+    #expect(wasDeleting == (slices <= 30))
     #expect((test.store.currentRevision, test.store.keyCount) == (wasDeleting ? (301, 300) : (303, 1)))
   }
 

@@ -91,7 +91,7 @@ func `a compaction drops what no later reader can reach and keeps a tombstone at
 @Test func `restored rows give the index that the changes gave`() {
   var index = KeyIndex()
   func restore(_ main: Int64, _ created: Int64, _ version: Int64, dead: Bool) {
-    "foo".bytes.withUnsafeBytes {
+    _ = "foo".bytes.withUnsafeBytes {
       index.restore(
         $0, at: Revision(main: main), created: created, version: version, isTombstone: dead, isLeased: false)
     }
@@ -108,7 +108,7 @@ func `a compaction drops what no later reader can reach and keeps a tombstone at
 
 @Test func `a tombstone whose put was compacted is restored and goes with the next compaction`() {
   var index = KeyIndex()
-  "foo".bytes.withUnsafeBytes {
+  _ = "foo".bytes.withUnsafeBytes {
     index.restore($0, at: Revision(main: 5), created: 0, version: 0, isTombstone: true, isLeased: false)
   }
   #expect(index.liveCount == 0 && index.keyCount == 1)

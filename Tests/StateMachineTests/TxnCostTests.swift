@@ -114,7 +114,8 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
     test.put("k1000012", "again")
     let expected = try test.range(request)
     let reply = try RangeComputation(store: test.store, request: request, header: ResponseHeader())
-    var (steps, output) = (0, ByteWriter())
+    var steps = 0
+    var output = ByteWriter()
     while try reply.measure(rows: 2) == nil { steps += test.put("k9\(steps)", "") > 0 ? 1 : 0 }
     while try !reply.write(to: &output) {}
     #expect(steps < 10 && expected.count == 2_990)

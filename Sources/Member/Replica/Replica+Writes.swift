@@ -1,5 +1,6 @@
 import Base
 import Raft
+import StateMachine
 import Storage
 import Wire
 

@@ -1,4 +1,5 @@
 import Base
+import Storage
 import Wire
 
 /// A large range, read in slices at a fixed revision while the store goes on. It is never held as a whole.

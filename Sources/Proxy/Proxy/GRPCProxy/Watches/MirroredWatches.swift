@@ -1,3 +1,4 @@
+import Base
 import Mirror
 import StateMachine
 import Watchers
