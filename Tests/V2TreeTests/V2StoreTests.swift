@@ -194,7 +194,7 @@ private let second: Int64 = 1_000_000_000
     #expect(try alive() == ["/1/forever", "/1/longer", "/1/replaced"])
     store.deleteExpired(cutoff: now + 20 * second)
     #expect(try alive() == ["/1/forever", "/1/replaced"])
-    #expect(store.expiringNodes == 0)
+    #expect(!store.hasExpiringKeys)
     let old = try store.set("/1/old", value: "x", lifetime: V2Lifetime(expiry: 5))
     #expect(old.node.expiration == nil, "times before 2000 mean no end")
   }
@@ -273,8 +273,7 @@ private let second: Int64 = 1_000_000_000
     }
     _ = try store.set("/1/d/_hidden/x", value: "x")
     for recursive in [false, true] {
-      var listing = try store.unsortedListing("/1/d", recursive: recursive)
-      listing.node.sort()
+      let listing = try store.listing("/1/d", recursive: recursive)()
       #expect(try listing == store.get("/1/d", recursive: recursive))
     }
     #expect(try store.get("/1/d", recursive: true, nodeLimit: 300) == nil)

@@ -24,7 +24,7 @@ struct SnapshotProgress {
   var logBytes = 0
   /// Callers of `captureState` that wait.
   var captures: [(CapturedState) -> Void] = []
-  /// The raft snapshot at the end of the batch that is being committed.
+  /// The state at the end of the batch that is being committed.
   var sealed: SealedState?
   /// Number of snapshots that are being sent to other members.
   var sending = 0
@@ -32,21 +32,23 @@ struct SnapshotProgress {
   var logHeldUntil: Instant?
 }
 
-/// A raft snapshot at the end of a sealed batch, with the v2 tree and the members in it.
-package struct SealedState {
-  package var snapshot: RaftSnapshot
-  /// Number of clients' keys in the v2 tree; nil if there are none.
-  package var v2KeyCount: Int?
+/// What is not in the store, as of the end of a sealed batch.
+struct SealedState {
+  var metadata: SnapshotMetadata
+  var tree: V2Image
+  var v2KeyCount: Int?
 }
 
 /// A consistent copy of the state: a raft snapshot, and a view of the store at exactly its index.
 package struct CapturedState {
-  package var sealed: SealedState
+  /// It has the v2 tree, with the members in it.
+  package var snapshot: RaftSnapshot
+  /// Number of clients' keys in the v2 tree; nil if there are none.
+  package var v2KeyCount: Int?
   package var view: any FrozenView
 
-  package var snapshot: RaftSnapshot { sealed.snapshot }
   /// The v2 tree as snapshot files hold it.
-  package var v2: V2TreeCopy? { sealed.v2KeyCount.map { V2TreeCopy(keyCount: $0, tree: snapshot.data ?? []) } }
+  package var v2: V2TreeCopy? { v2KeyCount.map { V2TreeCopy(keyCount: $0, tree: snapshot.data ?? []) } }
 }
 
 extension Replica {
@@ -75,7 +77,7 @@ extension Replica {
     snapshots.index = applied
     snapshots.confState = confState
     snapshots.term = appliedTerm(applied)
-    output.events.append(.encodeSnapshot(stateMachine.v2.image, index: applied))
+    output.events.append(.encodeSnapshot(stateMachine.v2.makeImage(), index: applied))
   }
 
   /// The owner has encoded the v2 store as of `index`.
@@ -204,8 +206,8 @@ extension Replica {
     guard canCapture else { return }
     let applied = node.log.applied
     let metadata = SnapshotMetadata(confState: confState, index: applied, term: appliedTerm(applied))
-    let snapshot = RaftSnapshot(data: stateMachine.v2.save(), metadata: metadata)
-    let sealed = SealedState(snapshot: snapshot, v2KeyCount: stateMachine.v2.clientKeyCount)
+    let sealed = SealedState(
+      metadata: metadata, tree: stateMachine.v2.makeImage(), v2KeyCount: stateMachine.v2.clientKeyCount)
     backend.seal()
     if backend.isCommitting { snapshots.sealed = sealed } else { finishCapture(sealed) }
   }
@@ -217,7 +219,16 @@ extension Replica {
     if waiting.isEmpty { return }
     // One view for all callers: the number of views is limited (`Limits.Store.readers`).
     let view = backend.frozenView()
-    for done in waiting { done(CapturedState(sealed: sealed, view: view)) }
+    let finish: (Bytes) -> Void = { [waiting, metadata = sealed.metadata, count = sealed.v2KeyCount] tree in
+      let captured = CapturedState(
+        snapshot: RaftSnapshot(data: tree, metadata: metadata), v2KeyCount: count, view: view)
+      for done in waiting { done(captured) }
+    }
+    if sealed.tree.isLarge {
+      output.events.append(.encodeCapture(sealed.tree, done: finish))
+    } else {
+      finish(sealed.tree.json)
+    }
   }
 
   // MARK: Received snapshots

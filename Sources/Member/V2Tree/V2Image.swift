@@ -3,29 +3,13 @@ import Base
 /// The v2 store at one time, as `.snap` files hold it. Go's members and ours load each other's. As etcd 3.4:
 /// store.Save. Keys are sorted. The statistics are this member's.
 package struct V2Image: Sendable {
-  let root: Node
+  let root: V2Node
   let history: V2History
   let index: UInt64
   let stats: V2Stats
 
-  struct Node: Sendable {
-    let path: String
-    let createdIndex: UInt64
-    let modifiedIndex: UInt64
-    let expiry: Int64?
-    let value: String
-    /// Unsorted. Nil for files.
-    let children: [(name: V2Name, node: Node)]?
-
-    init(_ node: V2Node) {
-      path = node.path
-      createdIndex = node.createdIndex
-      modifiedIndex = node.modifiedIndex
-      expiry = node.expiry
-      value = node.value
-      children = node.children.map { $0.map { (name: $0.key, node: Node($0.value)) } }
-    }
-  }
+  /// True if encoding it would block the loop.
+  package var isLarge: Bool { root.hasMore(than: Limits.V2.listedNodes, recursive: true) }
 
   package var json: Bytes {
     var writer = JSONWriter()
@@ -41,7 +25,7 @@ package struct V2Image: Sendable {
     return writer.bytes
   }
 
-  private func write(_ node: Node, to writer: inout JSONWriter) {
+  private func write(_ node: V2Node, to writer: inout JSONWriter) {
     writer.raw("{\"Path\":")
     writer.string(node.path)
     writer.raw(",\"CreatedIndex\":")
@@ -57,10 +41,10 @@ package struct V2Image: Sendable {
     writer.raw("}")
   }
 
-  private func writeChildren(of node: Node, to writer: inout JSONWriter) {
+  private func writeChildren(of node: V2Node, to writer: inout JSONWriter) {
     guard let children = node.children else { return writer.null() }
     var isFirst = true
-    for (name, child) in children.sorted(by: { $0.name < $1.name }) {
+    for (name, child) in children.sorted(by: { $0.key < $1.key }) {
       writer.raw(isFirst ? "{" : ",")
       isFirst = false
       writer.string(name.text)

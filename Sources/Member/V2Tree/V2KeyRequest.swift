@@ -136,12 +136,6 @@ extension V2Event {
 }
 
 extension V2NodeView {
-  /// Sorts the children that `V2Store.unsortedListing` returned. For a thread of its own.
-  package mutating func sort() {
-    nodes.sort { $0.key.precedesBytes(of: $1.key) }
-    for place in nodes.indices where !nodes[place].nodes.isEmpty { nodes[place].sort() }
-  }
-
   fileprivate mutating func trimKeys() {
     key = V2Path.trimmed(key, prefix: V2KeyRequest.root)
     for index in nodes.indices { nodes[index].trimKeys() }

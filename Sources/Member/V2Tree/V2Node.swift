@@ -1,5 +1,20 @@
 /// A file or directory of the v2 tree. As etcd 3.4: v2store/node.go.
-final class V2Node {
+///
+/// Other threads may read a node of an earlier epoch, so the store changes only a copy of it: see `V2Store+Branches`. They never read
+/// `counts` and `due`.
+final class V2Node: @unchecked Sendable {
+  /// Of a node and everything below it.
+  struct Counts: Equatable {
+    var files: Int = 0
+    /// Nodes with a TTL.
+    var expiring: Int = 0
+
+    static func + (a: Counts, b: Counts) -> Counts {
+      Counts(files: a.files + b.files, expiring: a.expiring + b.expiring)
+    }
+    static prefix func - (a: Counts) -> Counts { Counts(files: -a.files, expiring: -a.expiring) }
+  }
+
   let path: String
   let createdIndex: UInt64
   var modifiedIndex: UInt64
@@ -8,30 +23,48 @@ final class V2Node {
   var value: String
   /// Nil for files.
   var children: [V2Name: V2Node]?
-  private(set) weak var parent: V2Node?
-  /// The time of this node's valid entry in the expiry queue. Older entries are ignored.
-  var queuedAt: Int64?
-  /// False once the node was removed or replaced.
-  var isAttached = true
+  var counts: Counts
+  /// This node's valid entry in the expiry queue. Older entries are ignored.
+  var due: V2Due?
+  private(set) var epoch: Int = 0
 
-  convenience init(path: String, value: String = "", isDirectory: Bool, index: UInt64, parent: V2Node?) {
+  convenience init(path: String, value: String = "", isDirectory: Bool, index: UInt64, expiry: Int64? = nil) {
     self.init(
-      path: path, createdIndex: index, modifiedIndex: index, expiry: nil, value: isDirectory ? "" : value,
-      isDirectory: isDirectory, parent: parent)
+      path: path, createdIndex: index, modifiedIndex: index, expiry: expiry, value: isDirectory ? "" : value,
+      isDirectory: isDirectory)
   }
 
   /// A node from a snapshot.
   init(
-    path: String, createdIndex: UInt64, modifiedIndex: UInt64, expiry: Int64?, value: String, isDirectory: Bool,
-    parent: V2Node?
+    path: String, createdIndex: UInt64, modifiedIndex: UInt64, expiry: Int64?, value: String, isDirectory: Bool
   ) {
     self.path = path
     self.createdIndex = createdIndex
     self.modifiedIndex = modifiedIndex
     self.expiry = expiry
     self.value = value
-    self.parent = parent
     children = isDirectory ? [:] : nil
+    counts = Counts(files: isDirectory ? 0 : 1, expiring: expiry == nil ? 0 : 1)
+  }
+
+  /// The copy takes this node's place in the expiry queue.
+  func copy(in epoch: Int) -> V2Node {
+    let copy: V2Node = V2Node(
+      path: path, createdIndex: createdIndex, modifiedIndex: modifiedIndex, expiry: expiry, value: value,
+      isDirectory: false)
+    (copy.children, copy.counts, copy.due, copy.epoch) = (children, counts, due, epoch)
+    due?.node = copy
+    return copy
+  }
+
+  /// Adds or replaces a child. Returns the change of `counts`, which the caller makes here and above.
+  func setChild(_ name: V2Name, _ child: V2Node) -> Counts {
+    children?.updateValue(child, forKey: name).map { child.counts + -$0.counts } ?? child.counts
+  }
+
+  /// Adds a child to a directory that is not in a tree yet.
+  func adopt(_ child: V2Node, as name: V2Name) {
+    if isDirectory { counts = counts + setChild(name, child) }
   }
 
   var isDirectory: Bool { children != nil }
@@ -41,16 +74,6 @@ final class V2Node {
 
   /// Children by name, so that every member visits them in the same order.
   var sortedChildren: [V2Node] { (children ?? [:]).sorted { $0.key < $1.key }.map(\.value) }
-
-  /// Number of files below, or 1 for a file.
-  var fileCount: Int { children?.values.reduce(0) { $0 + $1.fileCount } ?? 1 }
-
-  /// Removes the node from its directory.
-  func detach() {
-    let name = name
-    if let parent, parent.children?[name] === self { parent.children?[name] = nil }
-    isAttached = false
-  }
 
   /// Describes why the values do not match. Nil if they do. An empty value or index 0 matches everything.
   func mismatch(value wanted: String, index: UInt64) -> String? {
@@ -74,13 +97,11 @@ final class V2Node {
   }
 
   /// The node with at least one level below, as reads return it.
-  func listing(key: String, recursive: Bool, isSorted: Bool = true, now: Int64) -> V2NodeView {
+  func listing(key: String, recursive: Bool, now: Int64) -> V2NodeView {
     var view = bareView(now: now)
     view.key = key
     guard isDirectory else { return view }
-    view.nodes =
-      isSorted
-      ? visibleChildren(recursive: recursive, now: now) : unsortedChildren(recursive: recursive, now: now)
+    view.nodes = visibleChildren(recursive: recursive, now: now)
     return view
   }
 
@@ -93,18 +114,6 @@ final class V2Node {
 
   private func visibleChildren(recursive: Bool, now: Int64) -> [V2NodeView] {
     sortedChildren.filter { !$0.isHidden }.map { $0.view(recursive: recursive, now: now) }
-  }
-
-  /// Sorting very many children costs ten times as much as collecting them.
-  private func unsortedChildren(recursive: Bool, now: Int64) -> [V2NodeView] {
-    var views: [V2NodeView] = []
-    views.reserveCapacity(children?.count ?? 0)
-    for (name, child) in children ?? [:] where name.text.utf8.first != UInt8(ascii: "_") {
-      var view = child.bareView(now: now)
-      if child.isDirectory, recursive { view.nodes = child.unsortedChildren(recursive: true, now: now) }
-      views.append(view)
-    }
-    return views
   }
 
   /// True if a listing would have more than `limit` nodes.

@@ -14,8 +14,7 @@ extension V2Store {
   /// - Returns: whether the copy is exact.
   package func install(_ reply: V2Event, followedBy events: [V2Event]) -> Bool {
     expiries = BinaryHeap()
-    expiringNodes = 0
-    root = V2Node(path: "/", isDirectory: true, index: 0, parent: nil)
+    root = V2Node(path: "/", isDirectory: true, index: 0)
     add(reply.node, to: root)
     index = reply.etcdIndex
     var isExact = true
@@ -25,11 +24,12 @@ extension V2Store {
 
   private func add(_ view: V2NodeView, to parent: V2Node) {
     let node = V2Node(
-      path: view.key, createdIndex: view.createdIndex, modifiedIndex: view.modifiedIndex, expiry: nil,
-      value: view.value ?? "", isDirectory: view.isDirectory, parent: parent)
-    parent.children?[node.name] = node
-    setExpiry(of: node, to: view.expiration)
+      path: view.key, createdIndex: view.createdIndex, modifiedIndex: view.modifiedIndex,
+      expiry: view.expiration,
+      value: view.value ?? "", isDirectory: view.isDirectory)
+    schedule(node, at: view.key)
     for child in view.nodes { add(child, to: node) }
+    parent.adopt(node, as: node.name)
   }
 
   /// Applies an event of the other store and notifies watchers. Events come in the order of their indices.
@@ -62,10 +62,12 @@ extension V2Store {
         new.key, isDirectory: new.isDirectory, value: new.value ?? "", unique: false,
         replace: event.action == .set, expiry: new.expiration, action: event.action)
     case .update, .compareAndSwap:
-      let node = try find(new.key)
+      _ = try find(new.key)
+      let node: V2Node = writable(new.key)
       if !node.isDirectory { _ = write(new.value ?? "", to: node) }
-      setExpiry(of: node, to: new.expiration)
-    case .delete, .compareAndDelete, .expire: remove(try find(new.key), announcing: notifies ? event : nil)
+      setExpiry(of: node, at: new.key, to: new.expiration)
+    case .delete, .compareAndDelete, .expire:
+      remove(try find(new.key), at: new.key, announcing: notifies ? event : nil)
     case .get: break
     }
   }

@@ -8,15 +8,13 @@ package enum V2RecoveryError: Error, Sendable, Equatable {
 
 extension V2Store {
   /// The whole store in the format of `.snap` files.
-  package func save() -> Bytes { image.json }
+  package func save() -> Bytes { makeImage().json }
 
-  /// A copy of the whole store, which another thread may encode.
-  package var image: V2Image {
-    V2Image(root: V2Image.Node(root), history: history, index: index, stats: stats)
+  /// The whole store as it is now, which another thread may encode.
+  package func makeImage() -> V2Image {
+    freeze()
+    return V2Image(root: root, history: history, index: index, stats: stats)
   }
-
-  /// True if encoding the whole store would block the loop.
-  package var isLarge: Bool { root.hasMore(than: Limits.V2.listedNodes, recursive: true) }
 
   /// The counters as `/v2/stats/store` shows them.
   package func statsJSON() -> Bytes {
@@ -41,8 +39,8 @@ extension V2Store {
     guard let current = json["CurrentIndex"]?.uint64, current <= Limits.Raft.index else {
       throw .malformed("no CurrentIndex")
     }
-    var expiring: [V2Node] = []
-    let newRoot = try node(tree, parent: nil, &expiring)
+    var expiring: [(node: V2Node, path: String)] = []
+    let newRoot = try node(tree, at: "/", &expiring)
     guard newRoot.isDirectory else { throw .malformed("Root is no directory") }
     let former = index
     root = newRoot
@@ -50,15 +48,14 @@ extension V2Store {
     stats = V2Stats(json["Stats"])
     history = recoveredHistory(json["WatcherHub"]?["EventHistory"])
     expiries = BinaryHeap()
-    expiringNodes = expiring.count
-    for node in expiring { schedule(node) }
+    for (node, path) in expiring { schedule(node, at: path) }
     notifyWatchers(since: former)
   }
 
   /// Copies the clients' data of another cluster's tree: keys, users and roles, but not its members.
   package func adoptClientData(of tree: Bytes) throws(V2RecoveryError) {
     try recover(tree)
-    root.children?[V2Name("0")] = V2Node(path: "/0", isDirectory: true, index: 0, parent: root)
+    root.adopt(V2Node(path: "/0", isDirectory: true, index: 0), as: V2Name("0"))
   }
 
   /// Number of keys that clients see, without directories. Nil if clients have no data at all, including users and
@@ -66,11 +63,12 @@ extension V2Store {
   package var clientKeyCount: Int? {
     let held = ["1", "2"].compactMap { root.children?[V2Name($0)]?.children }
     if held.allSatisfy(\.isEmpty) { return nil }
-    return root.children?[V2Name("1")]?.fileCount ?? 0
+    return root.children?[V2Name("1")]?.counts.files ?? 0
   }
 
+  /// - Parameter place: where the node is in the tree. Damaged data may name another path.
   private func node(
-    _ json: JSONValue, parent: V2Node?, _ expiring: inout [V2Node]
+    _ json: JSONValue, at place: String, _ expiring: inout [(node: V2Node, path: String)]
   ) throws(V2RecoveryError) -> V2Node {
     guard let path = json["Path"]?.string else { throw .malformed("a node without Path") }
     guard let time = json["ExpireTime"]?.string.flatMap(V2Time.parse) else {
@@ -82,10 +80,11 @@ extension V2Store {
     let node = V2Node(
       path: path, createdIndex: json["CreatedIndex"]?.uint64 ?? 0,
       modifiedIndex: json["ModifiedIndex"]?.uint64 ?? 0, expiry: expiry, value: json["Value"]?.string ?? "",
-      isDirectory: children != nil, parent: parent)
-    if expiry != nil { expiring.append(node) }
+      isDirectory: children != nil)
+    if expiry != nil { expiring.append((node, place)) }
     for child in children ?? [] {
-      node.children?[V2Name(child.name)] = try self.node(child.value, parent: node, &expiring)
+      node.adopt(
+        try self.node(child.value, at: V2Path.join(place, child.name), &expiring), as: V2Name(child.name))
     }
     return node
   }

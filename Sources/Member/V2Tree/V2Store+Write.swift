@@ -61,7 +61,7 @@ extension V2Store {
       try checkWritable(path)
       let node = try find(path)
       if node.isDirectory, !value.isEmpty { throw failure(.notFile, path) }
-      return change(node, .update, key: path, to: value, lifetime)
+      return change(.update, key: path, to: value, lifetime)
     }
   }
 
@@ -73,8 +73,8 @@ extension V2Store {
     try counted(\.compareAndSwapSuccess, \.compareAndSwapFail) { () throws(V2Error) in
       let path = path.cleanPath
       try checkWritable(path)
-      let node = try findFile(path, previousValue, previousIndex)
-      return change(node, .compareAndSwap, key: path, to: value, lifetime)
+      _ = try findFile(path, previousValue, previousIndex)
+      return change(.compareAndSwap, key: path, to: value, lifetime)
     }
   }
 
@@ -134,9 +134,8 @@ extension V2Store {
     return node
   }
 
-  private func change(_ node: V2Node, _ action: V2Action, key: String, to value: String, _ lifetime: V2Lifetime)
-    -> V2Event
-  {
+  private func change(_ action: V2Action, key: String, to value: String, _ lifetime: V2Lifetime) -> V2Event {
+    let node: V2Node = writable(key)
     var event = V2Event(action, key: key, modifiedIndex: index + 1, createdIndex: node.createdIndex)
     event.previous = node.view(recursive: false, now: unixNow)
     if node.isDirectory {
@@ -145,12 +144,12 @@ extension V2Store {
     } else {
       event.node.value = write(lifetime.isRefresh ? node.value : value, to: node)
     }
-    setExpiry(of: node, to: lifetime.expiry)
+    setExpiry(of: node, at: key, to: lifetime.expiry)
     (event.node.expiration, event.node.ttl) = node.expirationAndTTL(now: unixNow)
     return finish(event, lifetime)
   }
 
-  /// Writes a file's value under the next index.
+  /// Writes a writable file's value under the next index.
   func write(_ value: String, to node: V2Node) -> String {
     index += 1
     node.value = value
@@ -177,7 +176,7 @@ extension V2Store {
     event.etcdIndex = index
     event.previous = node.view(recursive: false, now: unixNow)
     event.node.isDirectory = node.isDirectory
-    remove(node, announcing: event)
+    remove(node, at: key, announcing: event)
     record(event)
     return event
   }
@@ -198,29 +197,29 @@ extension V2Store {
       guard replace else { throw failure(.nodeExists, path) }
       if old.isDirectory { throw failure(.notFile, path) }
       event.previous = old.view(recursive: false, now: unixNow)
-      remove(old, announcing: nil)
     }
     let node: V2Node = V2Node(
-      path: path, value: value, isDirectory: isDirectory, index: next, parent: directory)
+      path: path, value: value, isDirectory: isDirectory, index: next, expiry: expiry)
     if isDirectory { event.node.isDirectory = true } else { event.node.value = value }
-    directory.children?[name] = node
-    setExpiry(of: node, to: expiry)
+    let change: V2Node.Counts = directory.setChild(name, node)
+    if change != V2Node.Counts() { writable(V2Path.parent(path), adding: change) }
+    schedule(node, at: path)
     (event.node.expiration, event.node.ttl) = node.expirationAndTTL(now: unixNow)
     index = next
     event.etcdIndex = next
     return event
   }
 
-  /// The directory at a path. Missing ones are created.
+  /// The directory at a path, writable. Missing ones are created.
   private func openDirectory(_ path: String, next: UInt64) throws(V2Error) -> V2Node {
-    var node = root
+    var node = writableRoot()
     for part in V2Path.parts(path) {
       let name = V2Name(part)
-      if let child = node.children?[name] {
+      if let child = writableChild(name, of: node) {
         guard child.isDirectory else { throw failure(.notDirectory, child.path) }
         node = child
       } else {
-        let child = V2Node(path: V2Path.join(node.path, part), isDirectory: true, index: next, parent: node)
+        let child = V2Node(path: V2Path.join(node.path, part), isDirectory: true, index: next)
         node.children?[name] = child
         node = child
       }

@@ -9,8 +9,7 @@ import Wire
 
 /// Sends very large directories of the v2 API.
 ///
-/// A directory is copied on the loop in one go, so that the reply is consistent. Sorting and printing takes a hundred times as
-/// long and runs on a thread, one directory at a time. The client receives the text as fast as it reads. Clients that read the
+/// A thread sorts and prints the directory as it was at one index, one directory at a time. The client receives the text as fast as it reads. Clients that read the
 /// same directory share the text while the tree does not change.
 final class V2Listings {
   private unowned let api: V2API
@@ -80,19 +79,15 @@ final class V2Listings {
       return nil
     }
     api.tree.unixNow = api.loop.wallNanoseconds
-    let event: V2Event
+    let event: @Sendable () -> V2Event
     do throws(V2Error) {
-      event = try api.tree.unsortedListing(request.path, recursive: request.recursive)
+      event = try api.tree.listing(request.path, recursive: request.recursive)
     } catch {
       request.call.fail(error.forClient)
       return nil
     }
-    index = event.etcdIndex
-    return {
-      var event = event
-      event.node.sort()
-      return event.clientLine()
-    }
+    index = api.tree.index
+    return { event().clientLine() }
   }
 
   // MARK: Sending

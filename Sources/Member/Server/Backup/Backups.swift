@@ -131,7 +131,7 @@ final class Backups {
     isCapturing = true
     driver.captureState { [unowned self] captured in
       // Files of clients' snapshots have no v2 bucket without v2 keys. Here it also holds the members, which the entries need.
-      let v2 = V2TreeCopy(keyCount: captured.sealed.v2KeyCount ?? 0, tree: captured.snapshot.data ?? [])
+      let v2 = V2TreeCopy(keyCount: captured.v2KeyCount ?? 0, tree: captured.snapshot.data ?? [])
       let file = BackupFile.snapshot(
         at: captured.snapshot.metadata.index, revision: driver.replica.stateMachine.store.currentRevision,
         taken: BackupTime(roundingUp: loop.wallNanoseconds))

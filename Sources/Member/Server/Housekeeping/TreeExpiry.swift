@@ -5,12 +5,13 @@ import V2Tree
 import Wire
 
 /// As leader, removes expired keys of the v2 tree with a log entry that carries the time; only while some key has a TTL.
-/// As etcd 3.4: etcdserver/server.go, sync.
+/// As etcd 3.4: etcdserver/server.go, sync. On every member it lets a thread free removed directories.
 final class TreeExpiry {
   private let tree: V2Store
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
   private let loop: EventLoop
+  private let longWork: LongWork
   /// An entry is proposed and not applied yet.
   private var isProposing = false
 
@@ -19,9 +20,17 @@ final class TreeExpiry {
     proposer = member.proposer
     status = member.status
     loop = member.loop
+    longWork = member.longWork
   }
 
   func step() {
+    if let removed: V2Removed = tree.takeRemoved() {
+      let free: LongWork.Work = {
+        removed.free()
+        return []
+      }
+      longWork.begin({ free }, { _ in })
+    }
     guard status.isLeader, tree.hasExpiringKeys, !isProposing, !status.isStopping else { return }
     isProposing = true
     let now = loop.wallNanoseconds

@@ -154,6 +154,7 @@ final class ReplicaDriver {
     case .leaderChanged: handler(.leaderChanged)
     case .leaseExpired: metrics.leasesExpired += 1
     case .encodeSnapshot(let image, let index): encodeSnapshot(image, index)
+    case .encodeCapture(let image, let done): longWork.begin({ { image.json } }, done)
     case .installSnapshot(let snapshot): openReceivedStore(snapshot)
     }
   }
@@ -245,7 +246,7 @@ final class ReplicaDriver {
       metrics.snapMarshalling.observe(snapshotEncoding)
       replica.snapshotEncoded(data, index: index)
     }
-    if replica.stateMachine.v2.isLarge { longWork.begin({ { image.json } }, save) } else { save(image.json) }
+    if image.isLarge { longWork.begin({ { image.json } }, save) } else { save(image.json) }
   }
 
   // MARK: Received snapshots
