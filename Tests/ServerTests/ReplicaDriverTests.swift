@@ -84,6 +84,7 @@ private final class DriverBench {
   }
 }
 
+/// A caller that ignores its result.
 private final class Unheard: ReplicaCaller {
   func applied(_ result: ApplyResult) {}
   func canRead() {}
