@@ -357,6 +357,15 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(many.connection.heldBytes <= Limits.Connection.droppedCallBytes + 1024 * 1024 + 81 * 1024)
   }
 
+  @Test func `one stream may keep very many watchers, a second one may not`() {
+    let two = bench(streams: 2)
+    let exchanges = two.recorder.exchanges
+    exchanges[0].noteKept(2 * Limits.Connection.droppedCallBytes)
+    #expect(frames(two.taken()).allSatisfy { $0.type != 3 })
+    exchanges[1].noteKept(Limits.Connection.droppedCallBytes + 4096)
+    #expect(frames(two.taken()).count { $0.type == 3 } == 1 && !two.connection.wantsClose)
+  }
+
   @Test func `a hundred readers that take nothing do not hold up one that reads on the same connection`() {
     let crowd = bench(streams: 102)
     let exchanges = crowd.recorder.exchanges

@@ -44,12 +44,12 @@ extension ServerConnection {
     if h2.held.total > Limits.Connection.droppedCallBytes { enforceHeldBytes(h2) }
   }
 
-  /// Ends the largest call if the connection holds too many bytes. One large reply alone is allowed: only the bytes beside it
-  /// count.
+  /// Ends the largest call if the connection holds too many bytes. One large reply or stream of watchers is allowed: only the
+  /// bytes beside it count.
   private func enforceHeldBytes(_ h2: H2Session) {
     let held = h2.held.total - Limits.Connection.streamOverheadBytes * h2.streamCount
     guard held > Limits.Connection.droppedCallBytes, let greediest = h2.greediest else { return }
-    if held - greediest.h2.accountedPending > Limits.Connection.droppedCallBytes { endGreediest() }
+    if held - greediest.h2.heldBytes > Limits.Connection.droppedCallBytes { endGreediest() }
   }
 
   /// Ends the call that holds most memory. Other calls go on, because a proxy may share the connection between many clients. If

@@ -1,4 +1,5 @@
 """Millions of keys, leases or watchers, at little cost to the script. Members need `FLAGS`."""
+import contextlib
 import struct
 import threading
 
@@ -47,26 +48,14 @@ class Watchers:
         self.frames = [frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 2**31 - 1 - 65535)), head]
         self.frames += [frame(DATA, 0, stream, b"".join([request % number for number in numbers[first:first + 500]]))
                         for first in range(0, len(numbers), 500)]
-        self.stream, self.windows = stream, {0: 65535, stream: 65535}
-        self.changed = threading.Condition()
 
     def start(self):
+        """Members open their windows as they read, so this need not count them."""
         threading.Thread(target=self.read, daemon=True).start()
         for part in self.frames:
-            size = len(part) - 9 if part[3] == DATA else 0
-            with self.changed:
-                assert self.changed.wait_for(lambda: min(self.windows.values()) >= size + 5, 600)
-                self.windows = {stream: left - size for stream, left in self.windows.items()}
             self.wire.send(part)
-        return self
 
     def read(self):
-        try:
-            while True:
-                kind, _, stream, payload = self.wire.read()
-                if kind == WINDOW_UPDATE:
-                    with self.changed:
-                        self.windows[stream] += int.from_bytes(payload, "big")
-                        self.changed.notify()
-        except (EOFError, OSError):
-            return
+        with contextlib.suppress(OSError):
+            while self.wire.socket.recv(1 << 20):
+                pass

@@ -25,6 +25,6 @@ extension Limits {
     /// Events of one response that a lock or an election decodes. Beyond it they read their keys anew.
     package static let internalEvents: Int = 16_384
     /// Memory that a watcher counts for, besides its keys, if no other one has the same keys.
-    package static let watcherOverheadBytes = 160
+    package static let watcherOverheadBytes = 120
   }
 }
