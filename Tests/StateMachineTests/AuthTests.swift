@@ -122,6 +122,23 @@ private final class Replica {
     #expect(replica.refusal(.deleteRange(DeleteRangeRequest(key: "a".bytes))) == .userEmpty)
   }
 
+  @Test func `rights to a lease do not depend on how far a member has written a deletion`() {
+    let replica = Replica()
+    replica.stateMachine.store.deletionSlice = 1
+    replica.prepare()
+    replica.become("root")
+    replica.grant("r", .write, "w")
+    replica.become("root")
+    replica.apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 9)))
+    for key in ["a", "b", "m", "n", "w"] { replica.apply(put(key, lease: 9)) }
+    replica.become("u")
+    #expect(replica.refusal(put("a", lease: 9)) == .permissionDenied)
+    replica.become("root")
+    replica.apply(.deleteRange(DeleteRangeRequest(key: "m".bytes, rangeEnd: "o".bytes)))
+    replica.become("u")
+    #expect(replica.refusal(put("a", lease: 9)) == nil && replica.stateMachine.store.isDeleting)
+  }
+
   @Test func `nested operations are judged, their previous values and leases too`() {
     let replica = Replica()
     replica.prepare()

@@ -54,6 +54,18 @@ import Wire
     #expect(try HashComputation(store: test.store, revision: 0).step(budgetRows: .max) == nil)
   }
 
+  @Test func `a read does not visit the deleted keys between two existing ones`() {
+    for n in 1_000..<3_000 { test.put("m\(n)", "") }
+    test.put("z", "")
+    test.delete("k101", "z".bytes)
+    var keys: [String] = []
+    let rest = test.store.index.forEach(.everything, at: nil, keyBudget: 200) {
+      keys.append(String(utf8: Bytes($0.key)))
+      return true
+    }
+    #expect(keys == ["k100", "z"] && rest == nil)
+  }
+
   @Test func `large writes behind a deletion hasten it`() {
     test.delete("k", "l".bytes)
     test.put("later", String(repeating: "v", count: 320 * Limits.Store.waitingBytesPerDeletedKey))

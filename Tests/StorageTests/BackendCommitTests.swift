@@ -30,6 +30,18 @@ struct BackendCommitTests {
     #expect(try openStore(folder.file("db")).consistentIndex == 8)
   }
 
+  @Test func `nothing is committed while commits are held, not even at the end`() throws {
+    let folder = TemporaryFolder()
+    let store = try openStore(folder.file("db"))
+    store.holdsCommits = true
+    store.appendRow(Revision(main: 2), isTombstone: true, record: "one".bytes)
+    store.consistentIndex = 7
+    #expect(!store.seal() && !store.isCommitting)
+    store.close()
+    let found = try openStore(folder.file("db"))
+    #expect(rows(of: found).isEmpty && found.consistentIndex == 0)
+  }
+
   @Test func `rows stay readable while they move from the batch to the file`() throws {
     let folder = TemporaryFolder()
     let box = Mailbox<Int>()
