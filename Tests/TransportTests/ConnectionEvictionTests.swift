@@ -36,4 +36,17 @@ private final class Newcomer: EvictableConnection {
       #expect(newcomer.isEvicted)
     }
   }
+
+  @Test func `the number of searches does not grow with the connections that are evicted`() {
+    let loop = EventLoop()
+    let budget = ConnectionBudget(limit: 1)
+    let crowd = (0..<8_000).map { _ in Newcomer(acceptedAt: loop.now - .seconds(5)) }
+    var searches = 0
+    let eviction = ConnectionEviction(loop, budget) {
+      searches += 1
+      return crowd
+    }
+    withExtendedLifetime(eviction) { for _ in 0..<1_000 { _ = budget.evictOne?() } }
+    #expect(searches == 1 && crowd.count(where: \.isEvicted) == 1_000)
+  }
 }
