@@ -51,7 +51,7 @@ LONG += ["backups bucket", "doctor changes", "console state keyboard full rights
          "grpc_services @3.5", "http_pages @3.5", "crashes 200", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "console cost", "grpc_proxy profiles", "request_costs", "large_ranges", "slow_readers", "crowded_ports", "bad_clients",
-         "memory_formulas", "recovery", "threads", "followers cost", "grpc_upstream paces", "failing_disks copy_memory again_and_again"]
+         "memory_formulas", "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory again_and_again"]
 
 
 class Job:

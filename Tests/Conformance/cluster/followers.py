@@ -172,7 +172,7 @@ def long_entry(score):
     first_term, began = leader.status().raftTerm, loop_seconds()
     reply = concurrent.futures.ThreadPoolExecutor(1).submit(Client(followers[0].endpoint).attempt, "KV/Txn", success=puts, timeout=60)
     # A follower checks the request. So nothing but applying it takes the leader's loop so long.
-    while loop_seconds() - began < 0.1 and not reply.done():
+    while loop_seconds() - began < 0.04 and not reply.done():
         time.sleep(0.002)
     leader.process.send_signal(signal.SIGSTOP)
     for follower in followers:

@@ -4,7 +4,7 @@ import shutil
 import time
 
 from support import bulk
-from support.lib import OURS, Client, Server, until
+from support.lib import OURS, Client, Server, message, until
 
 MIB = 1 << 20
 # The formulas, in bytes of anonymous memory.
@@ -12,8 +12,9 @@ IDLE_BYTES = 16 * MIB
 WRITING_BYTES = 128 * MIB
 KEY_BYTES = 100 + bulk.KEY_BYTES
 DELETED_KEY_BYTES = 200 + 2 * bulk.KEY_BYTES
-LEASE_BYTES = 300
-WATCHER_BYTES = 300 + bulk.KEY_BYTES
+LEASE_BYTES = 200
+LEASE_WITH_KEYS_BYTES = 400
+WATCHER_BYTES = 200 + bulk.KEY_BYTES
 LARGE_VALUE_BYTES = 1_400_000
 
 
@@ -64,13 +65,21 @@ def leases(server, count):
     yield "grant", *timed(server, lambda: bulk.grant_leases(server, count, 3600)), bound
     yield "restart", *restarted(server), bound
 
+    def attach():
+        client, operation, put = Client(server.endpoint), message("RequestOp"), message("PutRequest")
+        granted = client.call("Lease/LeaseLeases", timeout=600).leases
+        for first in range(0, count, 1000):
+            client.call("KV/Txn", success=[operation(request_put=put(key=bulk.key(n), lease=granted[n].ID)) for n in range(first, first + 1000)])
+
+    yield "put a key for each", *timed(server, attach), IDLE_BYTES + WRITING_BYTES + count * (LEASE_WITH_KEYS_BYTES + KEY_BYTES)
+
 
 def watchers(server, count):
     stream = bulk.Watchers(server, range(count))
 
     def create():
         stream.start()
-        assert until(lambda: server.metric("etcd_debugging_mvcc_watcher_total") == count, 600), server.tail()
+        assert until(lambda: server.metric("etcd_debugging_mvcc_watcher_total") == count, 60), server.tail()
 
     yield "create on one stream", *timed(server, create), IDLE_BYTES + count * WATCHER_BYTES
 
