@@ -9,7 +9,7 @@ from support.lib import OURS, Client, Server, message, until
 MIB = 1 << 20
 # The formulas, in bytes of anonymous memory.
 IDLE_BYTES = 16 * MIB
-WRITING_BYTES = 128 * MIB
+LARGE_WRITES_BYTES = 128 * MIB
 KEY_BYTES = 100 + bulk.KEY_BYTES
 DELETED_KEY_BYTES = 200 + 2 * bulk.KEY_BYTES
 LEASE_BYTES = 200
@@ -48,20 +48,20 @@ def call(server, method, **fields):
 
 def keys(server, count):
     held = IDLE_BYTES + count * KEY_BYTES
-    yield "put", *timed(server, lambda: bulk.put_keys(server, range(count), value=b"v" * 16)), held + WRITING_BYTES
-    yield "restart", *restarted(server), held + WRITING_BYTES
-    yield "hash", *timed(server, lambda: call(server, "Maintenance/HashKV")), held + WRITING_BYTES
+    yield "put", *timed(server, lambda: bulk.put_keys(server, range(count), value=b"v" * 16)), held
+    yield "restart", *restarted(server), held
+    yield "hash", *timed(server, lambda: call(server, "Maintenance/HashKV")), held
 
     def delete():
         call(server, "KV/DeleteRange", key=b"k", range_end=b"l")
         # It waits until the rows are on disk.
         call(server, "KV/Compact", revision=2, physical=True)
 
-    yield "delete", *timed(server, delete), held + WRITING_BYTES + count * DELETED_KEY_BYTES
+    yield "delete", *timed(server, delete), held + count * DELETED_KEY_BYTES
 
 
 def leases(server, count):
-    bound = IDLE_BYTES + WRITING_BYTES + count * LEASE_BYTES
+    bound = IDLE_BYTES + count * LEASE_BYTES
     yield "grant", *timed(server, lambda: bulk.grant_leases(server, count, 3600)), bound
     yield "restart", *restarted(server), bound
 
@@ -71,7 +71,7 @@ def leases(server, count):
         for first in range(0, count, 1000):
             client.call("KV/Txn", success=[operation(request_put=put(key=bulk.key(n), lease=granted[n].ID)) for n in range(first, first + 1000)])
 
-    yield "put a key for each", *timed(server, attach), IDLE_BYTES + WRITING_BYTES + count * (LEASE_WITH_KEYS_BYTES + KEY_BYTES)
+    yield "put a key for each", *timed(server, attach), IDLE_BYTES + count * (LEASE_WITH_KEYS_BYTES + KEY_BYTES)
 
 
 def watchers(server, count):
@@ -85,7 +85,7 @@ def watchers(server, count):
 
 
 def large_values(server, count):
-    bound = IDLE_BYTES + WRITING_BYTES
+    bound = IDLE_BYTES + LARGE_WRITES_BYTES
     yield "put", *timed(server, lambda: bulk.put_keys(server, range(count), value=b"v" * LARGE_VALUE_BYTES)), bound
     yield "defragment", *timed(server, lambda: call(server, "Maintenance/Defragment")), bound
 
