@@ -25,9 +25,9 @@ import Wire
     let header = ResponseHeader(clusterID: 1 << 63, memberID: 2, revision: 77, raftTerm: 9)
     let reply = RangeResponse(header: header, count: 3).encoded()
     let whole = 2 + Int(reply[1])
-    for count in 0..<whole { #expect(ReplyHeader.revision(in: reply[..<count]) == nil, "\(count)") }
-    #expect(ReplyHeader.revision(in: reply[..<whole]) == 77)
-    #expect(ReplyHeader.revision(in: [0x10, 1]) == 0)
+    for count in 0..<whole { #expect(reply[..<count].withUnsafeBytes(ReplyHeader.revision) == nil, "\(count)") }
+    #expect(reply[..<whole].withUnsafeBytes(ReplyHeader.revision) == 77)
+    #expect(Bytes([0x10, 1]).withUnsafeBytes(ReplyHeader.revision) == 0)
   }
 
   @Test func `each selection of events is encoded, and split into fragments between events`() throws {

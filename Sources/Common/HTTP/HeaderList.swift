@@ -8,6 +8,12 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   fileprivate struct Field {
     var name: Range<Int32>
     var value: Range<Int32>
+
+    func moved(by distance: Int32) -> Field {
+      Field(
+        name: name.lowerBound + distance..<name.upperBound + distance,
+        value: value.lowerBound + distance..<value.upperBound + distance)
+    }
   }
   private var storage = Bytes()
   private var fields: [Field] = []
@@ -81,13 +87,7 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
     if fields.capacity == 0 { reserve(fields: max(8, range.count), bytes: max(192, Int(end - first))) }
     let distance = Int32(storage.count) - first
     storage.append(contentsOf: slice(list.bytes, first..<end))
-    for index in range {
-      let (name, value) = (list.fields[index].name, list.fields[index].value)
-      fields.append(
-        Field(
-          name: name.lowerBound + distance..<name.upperBound + distance,
-          value: value.lowerBound + distance..<value.upperBound + distance))
-    }
+    for index in range { fields.append(list.fields[index].moved(by: distance)) }
   }
 
   /// Appends `text` to the value of the last field.
@@ -104,11 +104,20 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
 
   /// Removes every field of this name.
   package mutating func remove(_ name: String) {
-    var kept = HeaderList()
-    for index in fields.indices where !nameEquals(index, name) {
-      withName(at: index) { n in withValue(at: index) { v in kept.add(name: n, value: v) } }
+    guard let first: Int = index(of: name) else { return }
+    var (kept, end): (Int, Int32) = (first, fields[first].name.lowerBound)
+    for index in first + 1..<fields.count where !nameEquals(index, name) {
+      let field: Field = fields[index]
+      let text: Range<Int32> = field.name.lowerBound..<field.value.upperBound
+      storage.withUnsafeMutableBytes { bytes in
+        UnsafeMutableRawBufferPointer(rebasing: bytes[Int(end)...]).copyMemory(
+          from: slice(UnsafeRawBufferPointer(bytes), text))
+      }
+      fields[kept] = field.moved(by: end - text.lowerBound)
+      (kept, end) = (kept + 1, end + Int32(text.count))
     }
-    if kept.count != count { self = kept }
+    fields.removeLast(fields.count - kept)
+    storage.removeLast(storage.count - Int(end))
   }
 
   /// Position of the first field of this name at or after `start`.

@@ -99,19 +99,15 @@ struct HPACKReader {
 
 /// What a dynamic table holds.
 protocol HPACKEntry {
-  var name: Bytes { get }
-  var value: Bytes { get }
+  /// What the field counts for in a table (section 4.1).
+  var tableBytes: Int { get }
   /// Takes the place of an entry that has left the table, so that its memory is free.
   static var none: Self { get }
 }
 
-extension HPACKEntry {
-  /// What the field counts for in a table (section 4.1).
-  var tableBytes: Int { name.count + value.count + HPACK.entryOverhead }
-}
-
 extension HPACK.Field: HPACKEntry {
   static let none = HPACK.Field(name: [], value: [])
+  var tableBytes: Int { name.count + value.count + HPACK.entryOverhead }
 }
 
 /// The dynamic table of one direction: fields that were sent and may be referred to. The newest has index 0 here.
@@ -127,6 +123,19 @@ struct HPACKTable<Entry: HPACKEntry> {
   var count: Int { entries.count - first }
 
   subscript(index: Int) -> Entry { _read { yield entries[entries.count - 1 - index] } }
+
+  /// The index of the newest entry that passes.
+  @inline(__always)
+  func firstIndex(where passes: (Entry) -> Bool) -> Int? {
+    entries.withUnsafeBufferPointer { entries in
+      var place: Int = entries.count
+      while place > first {
+        place &-= 1
+        if passes(entries[place]) { return entries.count &- 1 &- place }
+      }
+      return nil
+    }
+  }
 
   func number(at index: Int) -> Int { addedCount - index }
 

@@ -11,11 +11,19 @@ struct HPACKEncoder {
   private var okStatus = 0
   private var okMessage = 0
 
+  /// The names and values of the entries, in their order. In one array, a look-up counts no references.
+  private var texts: Bytes = []
+  /// Bytes that were dropped from the beginning of `texts`.
+  private var droppedBytes: Int = 0
+
   private struct Entry: HPACKEntry {
     var digest: UInt64
-    var name: Bytes
-    var value: Bytes
-    static let none = Entry(digest: 0, name: [], value: [])
+    /// Where the name begins in `texts`, the dropped bytes included. The value follows it.
+    var start: Int
+    var nameCount: Int32
+    var valueCount: Int32
+    static let none = Entry(digest: 0, start: 0, nameCount: 0, valueCount: 0)
+    var tableBytes: Int { Int(nameCount + valueCount) + HPACK.entryOverhead }
   }
 
   /// The size that the peer allows.
@@ -65,7 +73,7 @@ struct HPACKEncoder {
       && name.count + value.count + HPACK.entryOverhead <= table.capacity / Self.largestShare
     if isKept {
       Self.append(known.index, prefix: 6, mark: 0x40, to: &output)
-      table.add(Entry(digest: digest, name: Bytes(name), value: Bytes(value)))
+      add(digest, name, value)
     } else {
       Self.append(known.index, prefix: 4, mark: 0, to: &output)
     }
@@ -126,13 +134,29 @@ struct HPACKEncoder {
 
   private func index(of digest: UInt64, _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Int?
   {
-    for place in 0..<table.count where table[place].digest == digest {
-      let isSame =
-        table[place].name.withUnsafeBytes { compareBytes($0, name) == 0 }
-        && table[place].value.withUnsafeBytes { compareBytes($0, value) == 0 }
-      if isSame { return HPACK.staticCount + 1 + place }
-    }
-    return nil
+    texts.withUnsafeBytes { texts in
+      table.firstIndex { entry in
+        guard entry.digest == digest else { return false }
+        let start: Int = entry.start - droppedBytes
+        let middle: Int = start + Int(entry.nameCount)
+        return compareBytes(UnsafeRawBufferPointer(rebasing: texts[start..<middle]), name) == 0
+          && compareBytes(
+            UnsafeRawBufferPointer(rebasing: texts[middle..<middle + Int(entry.valueCount)]), value) == 0
+      }
+    }.map { HPACK.staticCount + 1 + $0 }
+  }
+
+  /// The field must fit into the table.
+  private mutating func add(_ digest: UInt64, _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
+    table.add(
+      Entry(
+        digest: digest, start: droppedBytes + texts.count, nameCount: Int32(name.count),
+        valueCount: Int32(value.count)))
+    let evictedBytes: Int = table[table.count - 1].start - droppedBytes
+    texts.removeFirst(evictedBytes)
+    droppedBytes += evictedBytes
+    texts += name
+    texts += value
   }
 
   /// Differs for most fields. Looks at the lengths and the last bytes.

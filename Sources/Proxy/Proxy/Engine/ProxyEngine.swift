@@ -115,7 +115,7 @@ final class ProxyEngine: ProxyProgram {
     ) { [self] result in
       switch result {
       case .success(let reply):
-        calls.saw(ReplyHeader.revision(in: reply[...]) ?? 0)
+        calls.saw(reply.withUnsafeBytes(ReplyHeader.revision) ?? 0)
         done()
       case .failure(let status):
         log(.warning, "ordering recovery failed, retrying in 1s", LogField("error", status.message))

@@ -62,8 +62,12 @@ extension [UInt8] {
     Swift.withUnsafeBytes(of: UInt32(message.count).bigEndian) { append(contentsOf: $0) }
     append(contentsOf: message)
   }
+}
 
-  var startsWithWholeMessage: Bool { count >= 5 && count >= 5 + self[1..<5].reduce(0) { $0 << 8 | Int($1) } }
+extension RandomAccessCollection<UInt8> {
+  var startsWithWholeMessage: Bool {
+    count >= 5 && count >= 5 + prefix(5).dropFirst().reduce(0) { $0 << 8 | Int($1) }
+  }
 }
 
 extension Exchange {

@@ -106,23 +106,26 @@ class KVCall: ForwardedCall {
   }
 
   override func messagesReceived(_ bytes: UnsafeRawBufferPointer) {
-    guard held != nil else { return pass(bytes) }
-    held?.append(contentsOf: bytes)
-    readRevision()
+    guard var start: Bytes = held else { return pass(bytes) }
+    // The first piece nearly always has the revision, and is not copied then.
+    if start.isEmpty { return readRevision(bytes) }
+    start += bytes
+    start.withUnsafeBytes { readRevision($0) }
   }
 
   /// Reads the revision at the reply's beginning. Nothing goes to the client before that.
-  private func readRevision() {
-    guard let held, let call, held.count >= 5,
-      let revision = ReplyHeader.revision(in: held[5...]) ?? (held.startsWithWholeMessage ? 0 : nil)
-    else { return }
+  private func readRevision(_ start: UnsafeRawBufferPointer) {
+    guard let call, start.count >= 5,
+      let revision = ReplyHeader.revision(in: UnsafeRawBufferPointer(rebasing: start[5...]))
+        ?? (start.startsWithWholeMessage ? 0 : nil)
+    else { return held = Bytes(start) }
     if kind == .range, isSerializable, revision > 0, revision < proxy.orderingFloor { return readElsewhere() }
     proxy.saw(revision)
     for range in writtenRanges { proxy.cache.wrote(range, at: revision) }
     caching?.revision = revision
-    self.held = nil
+    held = nil
     sendHead(call, isWholeReply: false)
-    held.withUnsafeBytes { pass($0) }
+    pass(start)
   }
 
   /// This member lags behind an earlier reply. As etcd 3.4: clientv3/ordering/util.go, which goes through the endpoints several
@@ -194,15 +197,14 @@ extension TxnRequest {
 /// The `ResponseHeader` that every reply of etcd begins with.
 enum ReplyHeader {
   /// The revision in the first bytes of a reply; nil while the header is incomplete, 0 where there is none.
-  static func revision(in bytes: ArraySlice<UInt8>) -> Int64? {
+  static func revision(in bytes: UnsafeRawBufferPointer) -> Int64? {
     // Field 1, a message. Its length fits into one byte.
     guard let tag = bytes.first else { return nil }
     guard tag == 0x0A else { return 0 }
     guard bytes.count >= 2 else { return nil }
-    let length = Int(bytes[bytes.startIndex + 1])
+    let length = Int(bytes[1])
     guard length < 0x80 else { return 0 }
-    let begin = bytes.startIndex + 2
-    guard bytes.endIndex >= begin + length else { return nil }
-    return (try? ResponseHeader(decoding: bytes[begin..<begin + length]))?.revision
+    guard bytes.count >= 2 + length else { return nil }
+    return (try? ResponseHeader(decoding: UnsafeRawBufferPointer(rebasing: bytes[2..<2 + length])))?.revision
   }
 }
