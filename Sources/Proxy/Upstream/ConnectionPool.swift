@@ -24,6 +24,10 @@ package final class ConnectionPool {
   package private(set) var label: String = ""
   /// The member's name where the proxy knows it, else its host and port. Fit for the value of a header field.
   package private(set) var memberName: String = ""
+  /// Names the member that answered, in replies to clients.
+  package static let memberField: String = "x-etcd-member"
+  /// The usual head of a gRPC reply with that field, made once.
+  package private(set) var grpcReplyFields: HeaderList = HeaderList()
   /// When the endpoint left the cluster.
   package private(set) var retiredAt: Instant?
   /// The probe under way.
@@ -57,6 +61,7 @@ package final class ConnectionPool {
     // Members accept any name, also one with a line end.
     let isPlain: Bool = !endpoint.name.isEmpty && endpoint.name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
     memberName = isPlain ? endpoint.name : url.authority
+    grpcReplyFields = ["content-type": "application/grpc", Self.memberField: memberName]
   }
 
   var connectionCount: Int { connections.count }

@@ -13,9 +13,6 @@ final class ForwardedHeaders {
     let isUncompressed: Bool
   }
 
-  /// Names the member that answered.
-  static let memberField: String = "x-etcd-member"
-
   private let via: ViaMark
   private let tls: UpstreamTLS
   private var request = Request("", "", authority: "")
@@ -65,9 +62,14 @@ final class ForwardedHeaders {
 
   /// Calls `use` with a reply's fields, rewritten for the client.
   func withReply<R>(_ headers: HeaderList, from member: ConnectionPool, _ use: (HeaderList) -> R) -> R {
+    if headers.count == 1, headers.has("content-type", "application/grpc") {
+      return use(member.grpcReplyFields)
+    }
     ForwardedFields.reply(headers, into: &fields)
     // Where the endpoint is another proxy, that one knows the member.
-    if !fields.contains(Self.memberField) { fields.add(Self.memberField, member.memberName) }
+    if !fields.contains(ConnectionPool.memberField) {
+      fields.add(ConnectionPool.memberField, member.memberName)
+    }
     return use(fields)
   }
 }
