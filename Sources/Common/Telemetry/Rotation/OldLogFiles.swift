@@ -46,6 +46,8 @@ struct OldLogFiles: Sendable {
         nanoseconds: now.nanoseconds - rotation.maxAge.nanoseconds, offsetSeconds: now.offsetSeconds)
       oldest = stamp(time)
     }
+    // Listed once: a file that is rotated meanwhile would not be among those to keep.
+    let files: [(name: String, time: String, isCompressed: Bool)] = self.files
     // A file and its compressed copy count as one.
     let times = Set(files.map(\.time)).sorted(by: >)
     let kept = rotation.maxBackups > 0 ? times.prefix(rotation.maxBackups) : times[...]

@@ -12,7 +12,8 @@ final class RotatingLogFile: Sendable {
   private let maxBytes: Int
   /// Bytes in the file. Held locked while a line is written, so that no line follows its file to the old name.
   private let size: Mutex<Int>
-  private let isTidying = Atomic(false)
+  /// Calls of `tidy` that the thread has not served yet. It runs while there are any.
+  private let tidyRequests = Atomic(0)
 
   init(_ name: String, _ rotation: LogRotation) throws(LogSinkFailure) {
     output = try LogOutput.named(name)
@@ -47,10 +48,13 @@ final class RotatingLogFile: Sendable {
 
   /// Compresses and removes old files on a thread of its own, if the settings ask for that.
   private func tidy() {
-    guard old.needsTidying, !isTidying.exchange(true, ordering: .acquiring) else { return }
+    guard old.needsTidying, tidyRequests.add(1, ordering: .acquiringAndReleasing).oldValue == 0 else { return }
     _ = Thread(name: "old-logs") { [self] in
-      old.tidy(at: WallTime.now())
-      isTidying.store(false, ordering: .releasing)
+      var served: Int
+      repeat {
+        served = tidyRequests.load(ordering: .acquiring)
+        old.tidy(at: WallTime.now())
+      } while tidyRequests.subtract(served, ordering: .acquiringAndReleasing).newValue > 0
     }
   }
 }
