@@ -4,7 +4,7 @@ import struct
 import threading
 
 from support.lib import Client, grpc_options, message, run
-from support.wire import DATA, H2, WINDOW_UPDATE, frame, message_bytes, setting
+from support.wire import DATA, H2, SETTINGS, WINDOW_UPDATE, frame, message_bytes, setting
 
 FLAGS = ["--max-txn-ops", "1000", "--quota-backend-bytes", str(16 << 30)]
 KEY_BYTES = 10
@@ -45,17 +45,30 @@ class Watchers:
         self.wire = H2(member.client, setting(4, 2**31 - 1), timeout=600)
         stream, head = self.wire.call_frames("Watch/Watch", message("WatchRequest")(), ends=False)
         request = numbered(message_bytes(create))
-        self.frames = [frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 2**31 - 1 - 65535)), head]
-        self.frames += [frame(DATA, 0, stream, b"".join([request % number for number in numbers[first:first + 500]]))
-                        for first in range(0, len(numbers), 500)]
+        self.wire.send(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 2**31 - 1 - 65535)) + head)
+        self.stream, self.requests = stream, b"".join([request % number for number in numbers])
+        self.windows, self.opened = {0: 65535 - 5, stream: 65535 - 5}, threading.Condition()
 
     def start(self):
-        """Members open their windows as they read, so this need not count them."""
         threading.Thread(target=self.read, daemon=True).start()
-        for part in self.frames:
-            self.wire.send(part)
+        for first in range(0, len(self.requests), 16384):
+            part = self.requests[first:first + 16384]
+            with self.opened:
+                assert self.opened.wait_for(lambda: min(self.windows.values()) >= len(part), 120), "the member reads no more requests"
+                self.windows = {stream: left - len(part) for stream, left in self.windows.items()}
+            self.wire.send(frame(DATA, 0, self.stream, part))
 
     def read(self):
-        with contextlib.suppress(OSError):
-            while self.wire.socket.recv(1 << 20):
-                pass
+        """Looks only at the frames that open windows."""
+        with contextlib.suppress(OSError), self.wire.socket.makefile("rb") as frames:
+            while head := frames.read(9):
+                payload = frames.read(int.from_bytes(head[:3], "big"))
+                if head[3] == WINDOW_UPDATE:
+                    self.open(int.from_bytes(head[5:], "big"), int.from_bytes(payload, "big"))
+                elif head[3] == SETTINGS:
+                    self.open(self.stream, dict(struct.iter_unpack(">HI", payload)).get(4, 65535) - 65535)
+
+    def open(self, stream, count):
+        with self.opened:
+            self.windows[stream] += count
+            self.opened.notify()
