@@ -28,7 +28,7 @@ extension Limits {
     package static let evictionsPerSecond = 1_000
     /// Connections that one scan selects for eviction, so that one scan serves many new connections.
     package static let evictionCandidates = 64
-    /// Of very many connections a scan selects one in so many, so that its cost for each new connection stays the same.
+    /// A large scan selects this fraction (one in eight) of the connections. So its cost per new connection stays the same.
     package static let searchedPerEviction: Int = 8
     /// Time for a TLS handshake or for the header of the first request. As etcd 3.5.33: embed/serve.go.
     package static let handshakeTime = TimeSpan.seconds(10)

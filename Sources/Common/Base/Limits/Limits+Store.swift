@@ -38,9 +38,9 @@ extension Limits {
     package static let spareBatchChunks = 32
     /// The commit thread frees a batch with more rows. The kernel needs tens of milliseconds for millions.
     package static let freedBatchRows: Int = 200_000
-    /// A member deletes so many keys in one step. Of a larger deletion it writes so many rows in each turn.
+    /// Keys that a member deletes in one step. A larger deletion writes this many rows in each turn.
     package static let deletionSliceKeys: Int = 2_000
-    /// For so many bytes of later writes a turn writes one more row of the deletion. This bounds the writes that wait in memory.
+    /// A turn writes one more row of a deletion for every 32 bytes of later writes. This bounds the writes that wait in memory.
     package static let waitingBytesPerDeletedKey: Int = 32
     /// Rows that a HashKV request hashes per turn of the loop: about half a millisecond.
     package static let hashedRowsPerTurn = 2_000

@@ -11,7 +11,7 @@ struct HPACKEncoder {
   private var okStatus = 0
   private var okMessage = 0
 
-  /// The names and values of the entries, in their order. In one array, a look-up counts no references.
+  /// The names and values of the entries, in their order. They share one array, so a look-up needs no reference counting.
   private var texts: Bytes = []
   /// Bytes that were dropped from the beginning of `texts`.
   private var droppedBytes: Int = 0

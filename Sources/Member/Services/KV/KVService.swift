@@ -66,7 +66,7 @@ package final class KVService: Service {
 
   private func deleteRange(_ request: DeleteRangeRequest, _ call: ServerCall) throws(RPCStatus) {
     try RequestChecks.check(request)
-    // Refused here, it costs no entry.
+    // Rights are checked here too, so that a refused request costs no entry.
     try rights?.enforced?.requireRights(to: .deleteRange(request), call)
     try requests.propose(.deleteRange(request), for: call)
   }

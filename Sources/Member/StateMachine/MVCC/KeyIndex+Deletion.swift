@@ -12,7 +12,7 @@ struct DeferredDeletion {
   let span: ClosedRange<Key>
   /// The keys of a revoked lease. Nil if it deletes all keys of the span.
   let listed: LeasedKeys?
-  /// The keys before `next` have their tombstones: so many.
+  /// Number of tombstones written so far. Their keys lie before `next`.
   var doneCount: Int = 0
   var next: Bytes
 
@@ -21,7 +21,7 @@ struct DeferredDeletion {
     (span, next) = (Key(first)...Key(last), first)
   }
 
-  /// True if it would have deleted the record's key, had that existed.
+  /// True if the record's key is in the lease or the span.
   func covers(_ record: KeyRecord) -> Bool {
     listed?.contains(record) ?? span.contains(Key(Bytes(record.key)))
   }
@@ -32,7 +32,7 @@ extension KeyIndex {
   struct Tombstone {
     let key: UnsafeRawBufferPointer
     let revision: Revision
-    /// The put that it ends, if that attached the key to a lease that may still exist.
+    /// The revision of the deleted put, if the key must still be detached from its lease.
     let leasedPut: Revision?
   }
 

@@ -15,7 +15,7 @@ struct WaitingRows {
     let isTombstone: Bool
     var record: Bytes
 
-    /// About the work of so many tombstones.
+    /// The work of writing this row, counted in tombstones.
     var cost: Int { 1 + record.count / 1024 }
   }
 
