@@ -25,6 +25,23 @@ import Wire
     #expect(ready2?.committed.map(\.index) == [2, 3])
   }
 
+  @Test func `the proposals between two readies go to each follower together`() throws {
+    var node = makeNode(writing: .behind)
+    node.campaign()
+    try node.step(RaftMessage(type: .voteResp, to: 1, from: 2, term: 1))
+    node.stable(through: try #require(try node.nextReady().batch))
+    for id: UInt64 in [2, 3] { try node.step(RaftMessage(type: .appResp, to: 1, from: id, term: 1, index: 1)) }
+    _ = node.ready()
+    for text in ["a", "b", "c"] { try node.propose(text.bytes) }
+    let appends = try node.nextReady().messages
+    #expect(appends.map(\.to) == [2, 3] && appends.allSatisfy { $0.entries.map(\.index) == [2, 3, 4] })
+
+    // More than one message holds.
+    for _ in 0..<3 { try node.propose(Bytes(repeating: 0, count: node.config.maxMessageBytes / 3 * 2)) }
+    #expect(
+      try node.nextReady().messages.filter { $0.to == 2 }.map { $0.entries.map(\.index) } == [[5], [6], [7]])
+  }
+
   @Test func `a read on a lone voter waits until it knows what its predecessors committed`() throws {
     // Entry 2 was acknowledged before the crash. The commit index on disk is older.
     var node = makeNode(voters: [1], terms: [1, 1], commit: 1, writing: .behind)

@@ -75,7 +75,7 @@ extension Node {
   /// True if `ready()` may have something to return. It changes nothing, but a plain getter would copy this large struct.
   package var hasReady: Bool {
     mutating get {
-      !messages.isEmpty || log.unstable.hasUnwritten || log.hasCommitted(limit: applyLimit)
+      !messages.isEmpty || owesAppend || log.unstable.hasUnwritten || log.hasCommitted(limit: applyLimit)
         || !readStates.isEmpty || writes.hardState != hardState || writes.softState != softState
     }
   }
@@ -92,6 +92,7 @@ extension Node {
   /// Each item is returned once, so the owner may call again while earlier writes are in progress.
   package mutating func ready() -> Ready? {
     guard hasReady else { return nil }
+    if owesAppend { sendOwedAppends() }
     var ready = Ready()
     let written = writes.hardState
     ready.softState = writes.tell(softState)

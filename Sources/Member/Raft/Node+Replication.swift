@@ -96,9 +96,21 @@ extension Node {
 
   // MARK: - Sending
 
+  /// With `.behind`, the appends wait for the next `ready()`. Then one message and one response serve all proposals and
+  /// commits of a turn. Go's raft sends a message for each.
   mutating func broadcastAppend() {
+    if writesBehind { return owesAppend = tracker.members.count > 1 }
     for place in tracker.members.indices where tracker.members[place].id != id {
       sendAppend(at: place, evenIfEmpty: true)
+    }
+  }
+
+  mutating func sendOwedAppends() {
+    owesAppend = false
+    guard role == .leader else { return }
+    for place in tracker.members.indices where tracker.members[place].id != id {
+      // A probe or a snapshot pauses the member. Otherwise the entries may need several messages.
+      while sendAppend(at: place, evenIfEmpty: true), tracker.members[place].next <= log.lastIndex {}
     }
   }
 
@@ -174,7 +186,7 @@ extension Node {
       sendAppend(at: place, evenIfEmpty: true)
     }
     // The window may have space for several messages now.
-    while sendAppend(at: place, evenIfEmpty: false) {}
+    while !owesAppend, sendAppend(at: place, evenIfEmpty: false) {}
     if m.from == transferee && tracker.members[place].match == log.lastIndex {
       logger(.info, "\(hexID) sent MsgTimeoutNow to \(m.from.hex) after received MsgAppResp")
       send(RaftMessage(type: .timeoutNow, to: m.from))

@@ -51,6 +51,8 @@ package struct Node {
 
   // Effects gathered for the next `ready()`.
   var messages: [RaftMessage] = []
+  /// The followers have not been sent the newest entries or commit index. See `broadcastAppend`.
+  var owesAppend: Bool = false
   var readStates: [ReadState] = []
   var writes = Writes()
 

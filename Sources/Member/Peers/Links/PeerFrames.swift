@@ -150,18 +150,19 @@ struct PeerStreamDecoder {
   private mutating func entries(_ reader: inout ByteReader) throws(PeerFrameError) -> RaftMessage? {
     guard let count = reader.bigEndian(UInt64.self) else { return nil }
     guard count <= Limits.Peer.frameBytes / 8 else { throw .tooLong(count) }
-    var message = RaftMessage(type: .app, to: local, from: peer, term: state.term)
-    message.logTerm = state.term
-    message.index = state.index
+    // Nothing is decoded until the frame is complete: a long one is tried again with each piece.
+    var parts: [UnsafeRawBufferPointer] = []
     for _ in 0..<count {
-      guard let size = reader.bigEndian(UInt64.self) else { return nil }
-      guard let raw = try part(&reader, size) else { return nil }
-      do throws(DecodeError) { message.entries.append(try Entry(decoding: raw)) } catch {
-        throw .undecodable(error)
-      }
+      guard let size = reader.bigEndian(UInt64.self), let raw = try part(&reader, size) else { return nil }
+      parts.append(raw)
     }
     guard let commit = reader.bigEndian(UInt64.self) else { return nil }
-    message.commit = commit
+    var message: RaftMessage = RaftMessage(
+      type: .app, to: local, from: peer, term: state.term, logTerm: state.term, index: state.index,
+      commit: commit)
+    do throws(DecodeError) { message.entries = try parts.map(Entry.init(decoding:)) } catch {
+      throw .undecodable(error)
+    }
     state.index &+= count
     return message
   }
