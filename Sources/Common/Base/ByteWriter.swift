@@ -70,7 +70,7 @@ package struct ByteWriter: ~Copyable {
   }
 
   /// Appends an integer with its most significant byte first.
-  package mutating func append<T: FixedWidthInteger>(bigEndian value: T) {
+  @inline(__always) package mutating func append<T: FixedWidthInteger>(bigEndian value: T) {
     var ordered = value.bigEndian
     Swift.withUnsafeBytes(of: &ordered) { append($0) }
   }
@@ -170,7 +170,7 @@ package struct ByteWriter: ~Copyable {
   }
 
   /// Overwrites the bytes at `offset` with an integer, most significant byte first.
-  package mutating func patch<T: FixedWidthInteger>(bigEndian value: T, at offset: Int) {
+  @inline(__always) package mutating func patch<T: FixedWidthInteger>(bigEndian value: T, at offset: Int) {
     invariant(offset >= 0 && offset + MemoryLayout<T>.size <= count, "a patch beyond the content")
     address.storeBytes(of: value.bigEndian, toByteOffset: start + offset, as: T.self)
   }

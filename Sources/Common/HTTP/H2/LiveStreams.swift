@@ -15,8 +15,8 @@ struct LiveStreams {
   var count: Int { all.count }
   var isEmpty: Bool { all.isEmpty }
 
-  /// Numbers grow by two, so neighbours have neighbouring slots.
-  private func home(_ id: Int32) -> Int { Int(id >> 1) & (slots.count - 1) }
+  /// Numbers grow by two, so a free slot lies between neighbours. Without it, `free` would walk past all open streams.
+  private func home(_ id: Int32) -> Int { Int(id) & (slots.count - 1) }
 
   private func slot(of id: Int32) -> Int? {
     // No stream is 0, but a free slot is.
