@@ -231,17 +231,16 @@ extension Store {
   private func planPage(_ plan: inout RangePlan, _ range: KeyRange, at: Int64?, limit: Int) {
     var hits: [RangePlan.Hit] = []
     var count = 0
-    if at == nil {
+    // The visit counts a single key: that saves a descent.
+    let isCounted: Bool = at == nil && !range.isSingle
+    if isCounted {
       count = index.countLive(range)
       hits.reserveCapacity(min(limit, count))
     }
-    let isCounted = at == nil
-    if limit > 0 {
-      index.forEach(range, at: at) { found in
-        if !isCounted { count += 1 }
-        if hits.count < limit { hits.append(RangePlan.Hit(found.state)) }
-        return !isCounted || hits.count < limit
-      }
+    index.forEach(range, at: at) { found in
+      if !isCounted { count += 1 }
+      if hits.count < limit { hits.append(RangePlan.Hit(found.state)) }
+      return !isCounted || hits.count < limit
     }
     plan.count = count
     plan.more = count > hits.count
