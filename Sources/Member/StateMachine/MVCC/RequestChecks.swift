@@ -61,10 +61,17 @@ package enum RequestChecks {
   /// transaction runs, so both may write the same keys. As etcd 3.4: checkIntervals.
   private static func writes(of operations: [RequestOp]) throws(RPCStatus) -> Writes {
     var all = Writes()
-    for case .requestDeleteRange(let delete)? in operations.map(\.request) {
-      all.deletes.insert(delete.key, delete.rangeEnd)
+    var puts: [Key] = []
+    var nested: [TxnRequest] = []
+    for operation in operations {
+      switch operation.request {
+      case .requestPut(let put): puts.append(Key(put.key))
+      case .requestDeleteRange(let delete): all.deletes.insert(delete.key, delete.rangeEnd)
+      case .requestTxn(let txn): nested.append(txn)
+      case .requestRange, nil: break
+      }
     }
-    for case .requestTxn(let txn)? in operations.map(\.request) {
+    for txn in nested {
       let success = try writes(of: txn.success)
       let failure = try writes(of: txn.failure)
       // Avoids copying deeply nested sets again at each level.
@@ -77,7 +84,8 @@ package enum RequestChecks {
       all.deletes.insert(success.deletes)
       all.deletes.insert(failure.deletes)
     }
-    for case .requestPut(let put)? in operations.map(\.request) { try add(Key(put.key), to: &all) }
+    if puts.count > 1 { all.puts.reserveCapacity(all.puts.count + puts.count) }
+    for key in puts { try add(key, to: &all) }
     return all
   }
 

@@ -37,7 +37,7 @@ package struct TxnResult: Sendable {
 
 extension TxnRequest {
   /// True if no branch, however nested, can write. As etcd 3.4: etcdserver/v3_server.go, isTxnReadonly.
-  package var isReadOnly: Bool { (success + failure).allSatisfy(\.isReadOnly) }
+  package var isReadOnly: Bool { success.allSatisfy(\.isReadOnly) && failure.allSatisfy(\.isReadOnly) }
 
   /// True if every operation is a range that may be served locally. As etcd 3.4: etcdserver/v3_server.go,
   /// isTxnSerializable.
@@ -94,13 +94,17 @@ extension Store {
   }
 
   private func check(_ request: TxnRequest, _ branch: ChosenBranch, skipsRanges: Bool) throws(RPCStatus) {
-    try walk(request, branch) { (operation: RequestOp, _) throws(RPCStatus) in
-      if case .requestPut(let put) = operation.request { try checkPutInTxn(put) }
-    }
+    // The errors of puts come first.
+    var ranges: [RangeRequest] = []
     try walk(request, branch) { (operation: RequestOp, depth: Int) throws(RPCStatus) in
-      guard case .requestRange(let range) = operation.request, depth > 0 || !skipsRanges else { return }
-      try checkRange(range)
+      switch operation.request {
+      case .requestPut(let put): try checkPutInTxn(put)
+      case .requestRange(let range) where range.revision != 0 && (depth > 0 || !skipsRanges):
+        ranges.append(range)
+      default: break
+      }
     }
+    for range in ranges { try checkRange(range) }
   }
 
   /// Visits the chosen operations that are not transactions themselves, in order.

@@ -66,7 +66,7 @@ extension Store {
       keys.all += cost
       keys.dearest = max(keys.dearest, cost)
     }
-    for operation in request.success + request.failure {
+    for operation in [request.success, request.failure].joined() {
       if keys.all - keys.dearest > Limits.Txn.comparedKeysAtWorst { return }
       if case .requestTxn(let inner)? = operation.request { count(inner, into: &keys) }
     }
