@@ -20,4 +20,20 @@ package struct KeyRange: Equatable, Sendable {
   }
   package static let everything = KeyRange([], [0])
   package var isSingle: Bool { end == .single }
+
+  /// The end as requests have it.
+  package var requestEnd: Bytes {
+    switch end {
+    case .single: []
+    case .open: RangeEnd.open
+    case .before(let end): end
+    }
+  }
+
+  /// Not for a single key.
+  package func holds(_ other: UnsafeRawBufferPointer) -> Bool {
+    guard key.withUnsafeBytes({ compareBytes($0, other) <= 0 }) else { return false }
+    guard case .before(let end) = end else { return true }
+    return end.withUnsafeBytes { compareBytes(other, $0) < 0 }
+  }
 }

@@ -77,11 +77,12 @@ extension Replica {
     snapshots.index = applied
     snapshots.confState = confState
     snapshots.term = appliedTerm(applied)
-    output.events.append(.encodeSnapshot(stateMachine.v2.makeImage(), index: applied))
+    output.events.append(
+      .encodeTree(stateMachine.v2.makeImage()) { [unowned self] in save($0, index: applied) })
   }
 
-  /// The owner has encoded the v2 store as of `index`.
-  package func snapshotEncoded(_ data: Bytes, index: UInt64) {
+  /// `data` is the v2 store as of `index`.
+  private func save(_ data: Bytes, index: UInt64) {
     // A leader's snapshot that was installed meanwhile is newer.
     guard snapshots.index == index else { return snapshots.isSaving = false }
     let metadata = SnapshotMetadata(confState: snapshots.confState, index: index, term: snapshots.term)
@@ -225,7 +226,7 @@ extension Replica {
       for done in waiting { done(captured) }
     }
     if sealed.tree.isLarge {
-      output.events.append(.encodeCapture(sealed.tree, done: finish))
+      output.events.append(.encodeTree(sealed.tree, done: finish))
     } else {
       finish(sealed.tree.json)
     }

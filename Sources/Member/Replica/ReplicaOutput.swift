@@ -46,10 +46,8 @@ package enum ReplicaEvent {
   case leaderChanged
   /// This leader proposed to revoke an expired lease.
   case leaseExpired(LeaseID, requestID: UInt64)
-  /// Encode the v2 store for a raft snapshot, then call `Replica.snapshotEncoded`.
-  case encodeSnapshot(V2Image, index: UInt64)
-  /// Encode the v2 store for a captured state, then call `done`.
-  case encodeCapture(V2Image, done: (Bytes) -> Void)
+  /// Encode the v2 store for a snapshot, then call `done`.
+  case encodeTree(V2Image, done: (Bytes) -> Void)
   /// A leader's snapshot is durable in the log. Open its store, then call `Replica.install`.
   case installSnapshot(RaftSnapshot)
 }

@@ -17,8 +17,8 @@ package struct WatchEncoding {
   private let delivery: WatchDelivery
   private let output: WatchOutput
   private let header: ResponseHeader
-  /// The record before each picked change, empty if there was none. The list is empty if none is wanted.
-  private var previous: [Bytes] = []
+  /// The picked changes with the records before them. Empty if those are not wanted.
+  private var paired: [WatchEvent] = []
   /// The events of a delivery from history. They have their previous pairs already.
   private var history: ArraySlice<UInt8>?
   /// Set if the response cannot be sent as the watcher wants it. Then there are no messages.
@@ -50,19 +50,15 @@ package struct WatchEncoding {
 
   private mutating func gather(_ previous: (Change) -> Bytes?) {
     var bytes = 0
-    self.previous.reserveCapacity(delivery.picks.count)
+    paired.reserveCapacity(delivery.picks.count)
     for pick in delivery.picks {
       let change = output.changes[Int(output.picks[pick])]
-      guard let record = change.isCreate ? [] : previous(change) else {
-        fault = .pairCompacted(change.revision.main)
-        return self.previous = []
+      guard let event: WatchEvent = WatchEvent(change, previous) else {
+        return fault = .pairCompacted(change.revision.main)
       }
-      bytes += record.count
-      if bytes > Limits.Watch.responseBytes {
-        fault = .tooLarge
-        return self.previous = []
-      }
-      self.previous.append(record)
+      bytes += event.fieldSize
+      if bytes > Limits.Watch.responseBytes { return fault = .tooLarge }
+      paired.append(event)
     }
   }
 
@@ -142,8 +138,7 @@ package struct WatchEncoding {
   }
 
   private func event(at pick: Int) -> WatchEvent {
-    WatchEvent(
-      output.changes[Int(output.picks[pick])],
-      previous: previous.isEmpty ? [] : previous[pick - delivery.picks.lowerBound])
+    paired.isEmpty
+      ? WatchEvent(output.changes[Int(output.picks[pick])]) : paired[pick - delivery.picks.lowerBound]
   }
 }

@@ -35,9 +35,7 @@ package struct Coverage: Equatable, Sendable {
   /// True if every key of the requested range is mirrored. The arguments are those of a request.
   package func contains(_ key: Bytes, _ rangeEnd: Bytes) -> Bool {
     if isEverything { return true }
-    guard let range = ranges.last(where: { compareBytes($0.key, key) <= 0 }), range.holds(key) else {
-      return false
-    }
+    guard let range = ranges.first(where: { key.withUnsafeBytes($0.holds) }) else { return false }
     switch range.end {
     case .open, .single: return true
     case .before(let end): return rangeEnd != [0] && compareBytes(rangeEnd, end) <= 0
@@ -46,12 +44,6 @@ package struct Coverage: Equatable, Sendable {
 }
 
 extension KeyRange {
-  /// For a key that is not before the range.
-  func holds(_ key: Bytes) -> Bool {
-    guard case .before(let end) = end else { return true }
-    return compareBytes(key, end) < 0
-  }
-
   fileprivate func reaches(_ key: Bytes) -> Bool {
     guard case .before(let end) = end else { return true }
     return compareBytes(key, end) <= 0
@@ -61,14 +53,5 @@ extension KeyRange {
     guard case .before(let end) = end else { return false }
     guard case .before(let otherEnd) = other else { return true }
     return compareBytes(end, otherEnd) < 0
-  }
-
-  /// The end as requests have it.
-  var requestEnd: Bytes {
-    switch end {
-    case .single: []
-    case .open: [0]
-    case .before(let end): end
-    }
   }
 }

@@ -81,7 +81,9 @@ extension Mirror {
     let range = options.coverage.ranges[copy.range]
     var bytes = 0
     for pair in page.kvs {
-      guard compareBytes(pair.key, copy.nextKey) >= 0, range.holds(pair.key), copy.store.copy(pair) else {
+      guard compareBytes(pair.key, copy.nextKey) >= 0, pair.key.withUnsafeBytes(range.holds),
+        copy.store.copy(pair)
+      else {
         // Not what was requested. Another member may do better.
         return beginCopy(now: now, pauses: true)
       }

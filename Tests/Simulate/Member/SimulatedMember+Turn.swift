@@ -69,9 +69,7 @@ extension SimulatedMember {
     case .leaderChanged: break
     case .leaseExpired(_, let requestID):
       world.truth.editLeases { $0.proposed(requestID, at: world.now, by: name) }
-    case .encodeSnapshot(let image, let index):
-      delay(below: 20_000_000) { [unowned self] in replica.snapshotEncoded(image.json, index: index) }
-    case .encodeCapture(let image, let done): delay(below: 20_000_000) { done(image.json) }
+    case .encodeTree(let image, let done): delay(below: 20_000_000) { done(image.json) }
     case .installSnapshot(let snapshot):
       delay(below: 300_000_000) { [unowned self] in install(snapshot) }
     }

@@ -153,8 +153,7 @@ final class ReplicaDriver {
     case .becameLeader: handler(.becameLeader)
     case .leaderChanged: handler(.leaderChanged)
     case .leaseExpired: metrics.leasesExpired += 1
-    case .encodeSnapshot(let image, let index): encodeSnapshot(image, index)
-    case .encodeCapture(let image, let done): longWork.begin({ { image.json } }, done)
+    case .encodeTree(let image, let done): encode(image, done)
     case .installSnapshot(let snapshot): openReceivedStore(snapshot)
     }
   }
@@ -200,6 +199,7 @@ final class ReplicaDriver {
     switch report {
     case .written(let batch, let taskCount, let work): written(batch, taskCount: taskCount, work)
     case .snapshotSaved(let index, let took):
+      metrics.snapMarshalling.observe(snapshotEncoding)
       metrics.snapWrite.observe(took)
       metrics.snapSave.observe(took + snapshotEncoding)
       replica.snapshotSaved(index: index, now: loop.now)
@@ -239,12 +239,11 @@ final class ReplicaDriver {
 
   // MARK: Own snapshots
 
-  private func encodeSnapshot(_ image: V2Image, _ index: UInt64) {
+  private func encode(_ image: V2Image, _ done: @escaping (Bytes) -> Void) {
     let began = loop.clock
     let save: (Bytes) -> Void = { [unowned self] data in
       snapshotEncoding = loop.clock - began
-      metrics.snapMarshalling.observe(snapshotEncoding)
-      replica.snapshotEncoded(data, index: index)
+      done(data)
     }
     if image.isLarge { longWork.begin({ { image.json } }, save) } else { save(image.json) }
   }

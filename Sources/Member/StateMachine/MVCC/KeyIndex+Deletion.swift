@@ -38,9 +38,9 @@ extension KeyIndex {
 
   // MARK: Hiding
 
-  /// Deletes the keys of a range that has some. Their changes count from `revision`. Costs one step for each leaf.
-  mutating func deferDeletion(of range: KeyRange, at revision: Revision) -> DeferredDeletion {
-    let (rank, count): (Int, Int) = (rank(range.key), countLive(range))
+  /// Deletes the `count` keys of a range, at least one. Their changes count from `revision`. Costs one step for each leaf.
+  mutating func deferDeletion(of range: KeyRange, count: Int, at revision: Revision) -> DeferredDeletion {
+    let rank: Int = rank(range.key)
     guard let first: Bytes = liveKey(rank: rank), let last: Bytes = liveKey(rank: rank + count - 1) else {
       broken("the index counts keys it does not find")
     }

@@ -342,13 +342,6 @@ extension KeyRange {
     rest.key = key
     return rest
   }
-
-  /// Not for a single key.
-  fileprivate func holds(_ other: UnsafeRawBufferPointer) -> Bool {
-    guard key.withUnsafeBytes({ compareBytes($0, other) <= 0 }) else { return false }
-    guard case .before(let end) = end else { return true }
-    return end.withUnsafeBytes { compareBytes(other, $0) < 0 }
-  }
 }
 
 extension RPCStatus {

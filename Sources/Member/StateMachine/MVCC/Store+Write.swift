@@ -134,8 +134,8 @@ extension Store {
     let before: Int = txnChanges
     if range.isSingle {
       deleteKey(range.key, detaches: true, into: &changes)
-    } else if mustDefer(index.countLive(range)) {
-      add(index.deferDeletion(of: range, at: nextChange))
+    } else if case let count = index.countLive(range), mustDefer(count) {
+      add(index.deferDeletion(of: range, count: count, at: nextChange))
     } else {
       var keys: [Bytes] = []
       index.forEach(range, at: nil) { found in
