@@ -47,11 +47,13 @@ import Wire
     #expect(try keptBytes(lone) <= 40_000)
   }
 
-  @Test func `the log keeps everything while a snapshot is being sent`() throws {
+  @Test func `the log keeps much more while a snapshot is being sent, but not without end`() throws {
     let lone = try withLearner()
     lone.replica.sendingSnapshot()
     try lone.put(50, bytes: 1_000)
     #expect(try keptBytes(lone) > 50_000)
+    try lone.put(150, bytes: 1_000)
+    #expect(try keptBytes(lone) <= 160_000)
   }
 
   @Test func `entries that are replaced no longer count`() throws {

@@ -164,8 +164,9 @@ extension Replica {
     } catch { broken("the log in memory cannot forget entries through \(index): \(error)") }
   }
 
-  /// Whether the log must keep its entries: the receiver of a snapshot needs those after it.
+  /// Whether the log must keep its entries: the receiver of a snapshot needs those after it. Beyond the bound it needs another snapshot.
   private func isLogHeld(now: Instant) -> Bool {
+    if entries.dataBytes > options.keptLogBytes * Limits.Replica.heldLogFactor { return false }
     if snapshots.sending > 0 { return true }
     guard let until = snapshots.logHeldUntil else { return false }
     return now < until
