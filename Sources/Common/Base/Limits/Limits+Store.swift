@@ -36,8 +36,8 @@ extension Limits {
     /// A batch keeps this much memory for its next use.
     package static let spareBatchRows = 20_000
     package static let spareBatchChunks = 32
-    /// The commit thread frees a batch with more rows. The kernel needs tens of milliseconds for millions.
-    package static let freedBatchRows: Int = 200_000
+    /// A batch with more rows is synced piece by piece. The commit thread frees it: millions take tens of milliseconds.
+    package static let largeBatchRows: Int = 200_000
     /// Keys that a member deletes in one step. A larger deletion writes this many rows in each turn.
     package static let deletionSliceKeys: Int = 2_000
     /// A turn writes one more row of a deletion for every 32 bytes of later writes. This bounds the writes that wait in memory.

@@ -1,3 +1,4 @@
+import Base
 import CLMDB
 import CShim
 import Glibc
@@ -138,9 +139,10 @@ private final class CommitWorker {
   private func commit(_ batch: Batch, after transaction: Int) throws(BackendError) {
     let start = cshim_monotonic_now()
     if environment.lastTransaction == transaction {
-      let writer = try LMDBWriter(environment)
-      try writer.write(batch)
-      try writer.commit()
+      let isLarge: Bool = batch.operations > Limits.Store.largeBatchRows && !environment.skipsSync
+      let synced: SyncedWrites? = isLarge ? SyncedWrites(environment) : nil
+      defer { withExtendedLifetime(synced) {} }
+      try LMDBWriter.commit(batch, to: environment)
     } else {
       // The meta page of a failed attempt has reached the file after all.
       try environment.sync()
@@ -182,11 +184,7 @@ private final class CommitWorker {
     finished.thread.join()
     do throws(BackendError) {
       let copy = try result.get()
-      for batch in finished.batches {
-        let writer = try LMDBWriter(copy)
-        try writer.write(batch)
-        try writer.commit()
-      }
+      for batch in finished.batches { try LMDBWriter.commit(batch, to: copy) }
       try LMDBFile.replace(with: copy)
       environment = copy
       report(.defragmented(copy, sizes: try copy.sizes()))

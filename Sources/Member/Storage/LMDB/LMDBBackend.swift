@@ -268,7 +268,7 @@ final class LMDBBackend: DurableStore {
 
   private func recycle() {
     guard let done = committing.take(), !isCommittingKept else { return }
-    if done.operations > Limits.Store.freedBatchRows { return committer.post(.free(done)) }
+    if done.operations > Limits.Store.largeBatchRows { return committer.post(.free(done)) }
     done.reset()
     spare = done
   }

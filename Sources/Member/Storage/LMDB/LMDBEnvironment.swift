@@ -56,6 +56,8 @@ final class LMDBEnvironment: @unchecked Sendable {
     close(lock)
   }
 
+  var skipsSync: Bool { flags & MDB_NOSYNC != 0 }
+
   func table(_ bucket: Bucket) -> MDB_dbi { tables[Int(bucket.rawValue)] }
 
   /// Begins a transaction, with a cursor on the table of rows. An error names `call`.

@@ -79,8 +79,14 @@ struct LMDBWriter: ~Copyable {
     if code != MDB_NOTFOUND { try checkWrite(code) }
   }
 
-  /// Writes a whole batch.
-  func write(_ batch: Batch) throws(BackendError) {
+  /// Writes a whole batch in a transaction of its own.
+  static func commit(_ batch: Batch, to environment: LMDBEnvironment) throws(BackendError) {
+    let writer: LMDBWriter = try LMDBWriter(environment)
+    try writer.write(batch)
+    try writer.commit()
+  }
+
+  private func write(_ batch: Batch) throws(BackendError) {
     for row in batch.deletions { try deleteRow(row.revision, isTombstone: row.isTombstone) }
     for row in batch.rows where !batch.hides(row.revision) {
       try append(row.revision, isTombstone: row.isTombstone, row.record)
