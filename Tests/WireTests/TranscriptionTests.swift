@@ -27,7 +27,7 @@ import Testing
     let parts: [RangeResponse] =
       [RangeResponse(header: response.header)] + response.kvs.map { RangeResponse(kvs: [$0]) }
       + [RangeResponse(more: response.more), RangeResponse(count: response.count)]
-    var printer = RangeTranscription()
+    var printer = ReplyTranscription(try #require(Method.at("/etcdserverpb.KV/Range")))
     var text = Bytes()
     var piece = Bytes()
     for part in parts {

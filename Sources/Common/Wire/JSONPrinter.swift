@@ -88,7 +88,7 @@ package struct JSONPrinter {
     output.append(0x5d)
   }
 
-  private func value(
+  func value(
     _ kind: FieldDescriptor.Kind, _ reader: inout WireReader, to output: inout ByteWriter
   ) throws(DecodeError) {
     switch kind {

@@ -54,6 +54,8 @@ package final class Method: Sendable {
     return try JSONMapping.encode(json, as: gateway.request.descriptor)
   }
 
+  var replyDescriptor: MessageDescriptor { gateway?.response.descriptor ?? MessageDescriptor([]) }
+
   /// Appends an encoded reply as one JSON object. After an error, discard the output.
   package func transcribeReply(
     _ reply: UnsafeRawBufferPointer, to output: inout ByteWriter

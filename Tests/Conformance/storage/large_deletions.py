@@ -80,6 +80,24 @@ def beside_go(score):
         score.check("the same as Go etcd: %s" % name, ours == results[1][name], "%.300s against %.300s" % (ours, results[1][name]))
 
 
+def json_watcher(score):
+    """A revision of several hundred kB is printed over several turns, and the next one waits behind it."""
+    results = []
+    for program in (OURS, GO):
+        server = Server(program, flags=bulk.FLAGS)
+        client = fill(server)
+        create = {"create_request": {"key": base64.b64encode(b"k").decode(), "range_end": base64.b64encode(b"l").decode(), "prev_kv": True}}
+        with urllib.request.urlopen(server.url + "/v3/watch", json.dumps(create).encode(), timeout=60) as lines:
+            assert json.loads(lines.readline())["result"]["created"]
+            client.call("KV/DeleteRange", key=b"k", range_end=b"l")
+            client.call("KV/Put", key=b"k", value=b"after")
+            found = []
+            while len(found) <= KEYS:
+                found += json.loads(lines.readline())["result"]["events"]
+        results.append(found)
+    score.check("a JSON watcher gets the same as from Go etcd", results[0] == results[1], "%.300s against %.300s" % tuple(results))
+
+
 def with_go_member(score):
     cluster = Cluster([OURS, OURS, GO], bulk.FLAGS + ["--heartbeat-interval", "500", "--election-timeout", "5000"])
     delete_and_write(fill(cluster.members[0]))
@@ -107,4 +125,4 @@ def large_reply(score):
     score.equal("70 MB of previous pairs", (reply.deleted, [len(pair.value) for pair in reply.prev_kvs]), (70, [1_000_000] * 70))
 
 
-Score("large_deletions").run([beside_go, with_go_member, interrupted, large_reply])
+Score("large_deletions").run([beside_go, json_watcher, with_go_member, interrupted, large_reply])

@@ -70,7 +70,7 @@ private func check(_ value: Bytes, _ method: Wire.Method) {
 /// Any bytes: no trap, and the same result in parts of whole fields as at once.
 private func checkReply(_ body: Bytes, _ method: Wire.Method) {
   var output = ByteWriter()
-  var range = RangeTranscription()
+  var range = ReplyTranscription(method)
   body.withUnsafeBytes { bytes in
     do throws(DecodeError) {
       try method.transcribeReply(bytes, to: &output)

@@ -15,6 +15,8 @@ extension Limits {
     /// Events that one step finds in history, and bytes that it finds or gives to watchers.
     package static let sliceEvents = 4_096
     package static let sliceBytes = 1024 * 1024
+    /// Bytes of a stream's message that are printed as JSON in one turn: some 10,000 deletions, or 3 ms.
+    package static let printedBytes: Int = 256 * 1024
     /// Watchers of closed streams removed at once: two tenths of a millisecond.
     package static let removalsPerCall = 512
     /// Watchers checked to find the slowest one: a tenth of a millisecond.

@@ -1,4 +1,5 @@
 import Base
+import Event
 import HTTP
 import Wire
 
@@ -107,7 +108,10 @@ package final class ServerCall {
 
   // MARK: Streams
 
-  /// Sends one message of a stream. Check `exchange.canSend` before producing more.
+  /// False while earlier messages wait for the client, or to be printed. The service's `drained` follows.
+  package var canSend: Bool { exchange.canSend && json?.backlog.isEmpty != false }
+
+  /// Sends one message of a stream. Check `canSend` before producing more.
   package func send(_ message: some WireMessage) {
     send(byteCount: message.encodedSize) { message.encode(to: &$0) }
   }
@@ -137,6 +141,16 @@ package final class ServerCall {
     owner.sent(self, bytes: message.count)
   }
 
+  /// Prints a slice of the JSON messages that wait, and another one in each further turn.
+  func continueBacklog(byteCount: Int = Limits.Watch.printedBytes) {
+    guard !isFinished, let json, !json.backlog.isEmpty else { return }
+    do throws(DecodeError) { try json.sendBacklog(byteCount: byteCount, for: self) } catch {
+      return failToTranscode(error)
+    }
+    if !json.backlog.isEmpty { return owner.loop.post { self.continueBacklog() } }
+    if canSend { service.drained(self) }
+  }
+
   /// The store holds a damaged record. gRPC clients find that when they decode it; the gateway fails as they would.
   private func failToTranscode(_ error: DecodeError) {
     fail(RPCStatus(.internalError, "grpc: failed to unmarshal the received message \(error)"))
@@ -146,6 +160,7 @@ package final class ServerCall {
 
   /// Ends a stream, or a reply in pieces of `sent` bytes, with status OK.
   package func finish(sent bytes: Int? = nil) {
+    continueBacklog(byteCount: .max)
     guard !isFinished else { return }
     if let json { json.finish(self) } else { exchange.finishGRPC() }
     didFinish(.ok, sent: bytes)
@@ -183,6 +198,7 @@ package final class ServerCall {
 
 /// Opens calls and receives their events: the dispatcher of a listener.
 protocol CallOwner: AnyObject {
+  var loop: EventLoop { get }
   /// A client certificate names the user of its calls. False on the peer port, where it names a member.
   var acceptsCertificateUsers: Bool { get }
   /// Delivers one request message to the call's service.

@@ -1,4 +1,5 @@
 import Base
+import Event
 import HTTP
 import Wire
 
@@ -16,8 +17,10 @@ final class JSONTranscoder {
   private(set) var didReceiveRequest = false
   /// The first request was invalid, so the call never began. Such errors have another form.
   private var failedBeforeCall = false
-  /// A large range that is being sent in pieces.
-  private var range: RangeTranscription?
+  /// A large reply that is being sent in pieces.
+  private var pieces: ReplyTranscription?
+  /// What is not printed yet of a stream's messages. A long one takes several turns, and later ones wait behind it.
+  private(set) var backlog: ArraySlice<ArraySlice<UInt8>> = []
   /// Size so far of a request that is too large. The rest of its body is thrown away, and the error comes at its end: clients do
   /// not read before they have sent everything. Nil for other requests.
   private var oversizeBytes: Int?
@@ -150,6 +153,10 @@ final class JSONTranscoder {
   /// Sends one encoded message of a stream.
   func send(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(DecodeError) {
     let method = call.method
+    guard backlog.isEmpty, message.count <= Limits.Watch.printedBytes else {
+      if backlog.isEmpty { call.owner.loop.post { call.continueBacklog() } }
+      return backlog.append(ArraySlice(message))
+    }
     func line(_ output: inout ByteWriter) throws(DecodeError) {
       output.append("{\"result\":")
       try method.transcribeReply(message, to: &output)
@@ -163,28 +170,56 @@ final class JSONTranscoder {
     }
   }
 
-  /// Sends one piece of the encoded reply to a range or a deletion.
-  func sendPiece(_ piece: UnsafeRawBufferPointer, for call: ServerCall) throws(DecodeError) {
-    var range = self.range ?? RangeTranscription(isDeletion: call.method.name == "DeleteRange")
-    if isSocket {
-      try sendText(call, self.range == nil ? .text : .continuation, isFinal: false) {
-        (output) throws(DecodeError) in try range.append(piece, to: &output)
+  /// Prints about `byteCount` bytes of the backlog.
+  func sendBacklog(byteCount: Int, for call: ServerCall) throws(DecodeError) {
+    var left: Int = byteCount
+    while left > 0, let rest: ArraySlice<UInt8> = backlog.first {
+      let length: Int = try rest.span.bytes.withUnsafeBytes { bytes throws(DecodeError) in
+        let length: Int = try ReplyTranscription.pieceLength(of: bytes, atLeast: left)
+        try sendPiece(UnsafeRawBufferPointer(rebasing: bytes[..<length]), before: "{\"result\":", for: call)
+        return length
       }
-    } else {
-      startStream(call)
-      try call.exchange.send { output throws(DecodeError) in try range.append(piece, to: &output) }
+      left -= length
+      backlog[backlog.startIndex] = length < rest.count ? rest.dropFirst(length) : []
+      if length < rest.count { return }
+      endPieces(call, after: isSocket ? "}" : "}\n")
+      backlog = backlog.count > 1 ? backlog.dropFirst() : []
     }
-    self.range = range
   }
 
-  /// Ends a stream or a range in pieces with status OK.
-  func finish(_ call: ServerCall) {
-    if isSocket {
-      if var range { sendText(call, .continuation) { range.end(&$0) } }
-      return close(call, .normal)
+  /// Sends one piece of an encoded reply. `before` precedes the first one.
+  func sendPiece(_ piece: UnsafeRawBufferPointer, before: StaticString = "", for call: ServerCall)
+    throws(DecodeError)
+  {
+    let isFirst: Bool = pieces == nil
+    var reply: ReplyTranscription = pieces ?? ReplyTranscription(call.method)
+    func write(_ output: inout ByteWriter) throws(DecodeError) {
+      if isFirst { output.append(before) }
+      try reply.append(piece, to: &output)
     }
+    if isSocket {
+      try sendText(call, isFirst ? .text : .continuation, isFinal: false, write)
+    } else {
+      startStream(call)
+      try call.exchange.send(write)
+    }
+    pieces = reply
+  }
+
+  private func endPieces(_ call: ServerCall, after: StaticString = "") {
+    guard var reply: ReplyTranscription = pieces.take() else { return }
+    func write(_ output: inout ByteWriter) {
+      reply.end(&output)
+      output.append(after)
+    }
+    if isSocket { sendText(call, .continuation, write) } else { call.exchange.send(write) }
+  }
+
+  /// Ends a stream or a reply in pieces with status OK.
+  func finish(_ call: ServerCall) {
+    endPieces(call)
+    if isSocket { return close(call, .normal) }
     startStream(call)
-    if var range { call.exchange.send { range.end(&$0) } }
     call.exchange.finish()
   }
 
@@ -201,14 +236,14 @@ final class JSONTranscoder {
     let isOfStream = !failedBeforeCall && call.method.kind.streamsResponses
     let body = isOfStream ? status.gatewayStreamBody : status.gatewayBody
     if isSocket {
-      if range != nil { return close(call, .unexpected) }
+      if pieces != nil { return close(call, .unexpected) }
       sendText(call) { $0.append(body) }
       return close(call, .normal)
     }
     let exchange = call.exchange
     if exchange.didSendHead {
       // Half of the object was sent. Only a body without an end can show the error now.
-      guard isOfStream else { return exchange.reset(.internalError) }
+      guard isOfStream, pieces == nil else { return exchange.reset(.internalError) }
       exchange.send(body)
       return exchange.finish()
     }

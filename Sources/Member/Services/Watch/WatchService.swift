@@ -138,7 +138,7 @@ package final class WatchService: Service {
       for message in encoding.messages(limit: messageLimit) {
         call.send(byteCount: message.size) { encoding.encode(message, to: &$0) }
       }
-      if !call.exchange.canSend { hub.setPaused(delivery.stream, true) }
+      if !call.canSend { hub.setPaused(delivery.stream, true) }
     }
     if hub.output.isEmpty {
       output.removeAll()

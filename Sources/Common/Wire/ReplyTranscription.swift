@@ -1,17 +1,22 @@
 import Base
 
-/// Converts the encoded reply to a range or a deletion to JSON while it arrives, in pieces of whole fields.
-package struct RangeTranscription {
+/// Converts a long encoded reply to JSON in pieces of whole fields. Its list of pairs or events may span many pieces.
+package struct ReplyTranscription {
   private let message: MessageDescriptor
-  /// The field with the key-value pairs.
-  private let list: (tag: UInt32, name: StaticString)
   private let printer = JSONPrinter()
   private var didBegin = false
   private var isInList = false
 
-  package init(isDeletion: Bool = false) {
-    message = isDeletion ? DeleteRangeResponse.descriptor : RangeResponse.descriptor
-    list = isDeletion ? (3 << 3 | 2, "prev_kvs") : (2 << 3 | 2, "kvs")
+  /// The gateway must serve the method.
+  package init(_ method: Method) { message = method.replyDescriptor }
+
+  /// The length of the first fields of a reply that together have at least `byteCount` bytes, or of all.
+  package static func pieceLength(of reply: UnsafeRawBufferPointer, atLeast byteCount: Int) throws(DecodeError)
+    -> Int
+  {
+    var reader: WireReader = WireReader(reply)
+    while reader.remaining > max(0, reply.count - byteCount) { try reader.skip(try reader.tag()) }
+    return reply.count - reader.remaining
   }
 
   /// Converts a piece. After an error, discard the output.
@@ -28,8 +33,8 @@ package struct RangeTranscription {
       }
       if !didBegin { output.append(0x7b) }
       didBegin = true
-      if tag == list.tag {
-        try pair(&reader, to: &output)
+      if field.rule == .repeated {
+        try element(of: field, &reader, to: &output)
       } else {
         closeList(&output)
         try printer.member(field, of: message, &reader, to: &output)
@@ -43,8 +48,9 @@ package struct RangeTranscription {
     output.append(0x7d)
   }
 
-  private mutating func pair(_ reader: inout WireReader, to output: inout ByteWriter) throws(DecodeError) {
-    var inner = try reader.inner()
+  private mutating func element(
+    of list: FieldDescriptor, _ reader: inout WireReader, to output: inout ByteWriter
+  ) throws(DecodeError) {
     if isInList {
       output.append(0x2c)
     } else {
@@ -52,7 +58,7 @@ package struct RangeTranscription {
       output.append(0x5b)
       isInList = true
     }
-    try printer.object(KeyValue.descriptor, &inner, to: &output)
+    try printer.value(list.kind, &reader, to: &output)
   }
 
   private mutating func closeList(_ output: inout ByteWriter) {
