@@ -129,6 +129,12 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     #expect(shared.witnesses == ["c/m1/s/\(first.entries[0].name)"] && shared.path == "c/m2/s")
   }
 
+  @Test func `a file that follows a gap is a witness too`() throws {
+    let elected = BackupChain(path: "c/m3/s", [snapshot(10, at: 10), entries(11...22, 19...19)])
+    let found = try plan(15, [first, elected])
+    #expect(found.path == "c/m1/s" && found.witnesses == ["c/m3/s/\(elected.entries[0].name)"])
+  }
+
   @Test func `after everything that is known comes the last known state`() throws {
     let found = try plan(5_000, [first, second])
     #expect(found.path == "c/m1/s" && !found.isCovered && found.known == at(100))

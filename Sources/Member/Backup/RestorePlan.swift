@@ -17,7 +17,7 @@ package struct RestorePlan: Sendable {
   package var isCovered: Bool
   /// The last time up to the moment at which the member was part of the cluster.
   package var known: BackupTime
-  /// Files of other members that cover the moment. A follower applies entries a little later than the leader, so these may show that more
+  /// Files of other members that may hold the moment. A follower applies entries a little later than the leader, so these may show that more
   /// entries belong to it.
   package private(set) var witnesses: [String] = []
   /// Other folders whose clock or log index contradicts the choice, in words.
@@ -43,8 +43,9 @@ package struct RestorePlan: Sendable {
     self = best
     disagreements = plans.compactMap { best.disagreement(with: $0, at: moment) }
     guard case .time(let time) = moment else { return }
-    for other in plans where other.path != path && other.isCovered {
-      for file in other.entries where file.covers(time) { witnesses.append("\(other.path)/\(file.name)") }
+    // Also a file behind a gap, which covers nothing: its marks still show what the member had applied.
+    witnesses = plans.filter { $0.path != best.path }.compactMap { other in
+      other.entries.first { time <= $0.through.nanoseconds }.map { "\(other.path)/\($0.name)" }
     }
   }
 
