@@ -1,22 +1,20 @@
+import Base
 import CShim
 import Glibc
 
-/// Ends a blocking call of this module from another thread: a request to a discovery service, or a pause between two
-/// attempts.
-package final class Cancellation: Sendable {
+/// Ends a pause from another thread.
+final class Cancellation: Sendable {
   /// An eventfd. Readable from the call of `cancel` on.
-  let descriptor: Int32
-
-  package init() { descriptor = cshim_eventfd() }
+  private let descriptor: Int32 = cshim_eventfd()
 
   deinit { if descriptor >= 0 { close(descriptor) } }
 
-  package func cancel() {
+  func cancel() {
     var one: UInt64 = 1
     _ = write(descriptor, &one, 8)
   }
 
-  package var isCancelled: Bool { isSet(afterMilliseconds: 0) }
+  var isCancelled: Bool { isSet(afterMilliseconds: 0) }
 
   /// Waits. Returns true as soon as it is cancelled, false after the timeout.
   func isSet(afterMilliseconds: Int32) -> Bool {
@@ -30,3 +28,6 @@ package final class Cancellation: Sendable {
     }
   }
 }
+
+/// Blocks the thread for this time. Only the end of the process cuts it short.
+func sleep(for span: TimeSpan) { _ = Cancellation().isSet(afterMilliseconds: Int32(span.milliseconds)) }

@@ -15,17 +15,17 @@ final class CurlFetch {
     }
   }
 
-  func send(_ request: FetchRequest, _ cancellation: Cancellation) -> FetchResponse {
+  func send(_ request: FetchRequest) -> FetchResponse {
     var sent = WebRequest(request.method, request.url, replyBytes: Limits.Discovery.replyBytes)
     sent.body = request.body?.bytes
     sent.timeout = request.timeout
     sent.followsRedirects = true
-    switch client.send(sent, cancel: cancellation.descriptor) {
+    switch client.send(sent) {
     case .success(let reply):
       return .answered(
         status: reply.status, index: reply.headers["x-etcd-index"].flatMap { UInt64($0) }, body: reply.body)
     case .failure(.unreachable(let reason)): return .unreachable(reason)
-    case .failure(.cancelled): return .cancelled
+    case .failure(.cancelled): broken("a request to a discovery service was cancelled")
     }
   }
 }

@@ -1,11 +1,9 @@
 import Base
 
-/// Finds the members of a cluster through a token. Blocks its thread, possibly for days.
+/// Finds the members of a cluster through a token. Blocks its thread, possibly for days. A signal ends the process.
 struct DiscoveryClient {
   private let url: DiscoveryURL
   private let fetch: CurlFetch
-  /// Nothing cancels it: a signal ends the process.
-  private let cancellation: Cancellation = Cancellation()
   private let log: Log
 
   /// - Parameter proxy: the value of `--discovery-proxy`: a URL, `host:port` or empty.
@@ -27,9 +25,9 @@ struct DiscoveryClient {
     var step = conversation.start()
     while true {
       switch step {
-      case .ask(let request): step = conversation.received(fetch.send(request, cancellation))
+      case .ask(let request): step = conversation.received(fetch.send(request))
       case .rest(let pause):
-        if cancellation.isSet(afterMilliseconds: Int32(pause.milliseconds)) { throw .cancelled }
+        sleep(for: pause)
         step = conversation.rested()
       case .found(let cluster): return cluster
       case .failed(let failure): throw failure

@@ -18,8 +18,6 @@ package enum DiscoveryFailure: Error, Hashable, Sendable, CustomStringConvertibl
   case badEndpoint(String)
   /// The service reported an error, or the registration failed.
   case refused(String)
-  /// Ended by `Cancellation`.
-  case cancelled
 
   package var description: String {
     switch self {
@@ -34,7 +32,6 @@ package enum DiscoveryFailure: Error, Hashable, Sendable, CustomStringConvertibl
     case .full: "discovery: cluster is full"
     case .badEndpoint(let detail): "discovery: bad discovery endpoint (\(detail))"
     case .refused(let text): text
-    case .cancelled: "discovery: given up"
     }
   }
 }

@@ -6,7 +6,6 @@ package enum FetchResponse: Hashable, Sendable {
   case answered(status: Int, index: UInt64?, body: Bytes)
   /// No complete response: the connection failed, the request timed out, or the response is too large.
   case unreachable(String)
-  case cancelled
 }
 
 /// One request to a discovery service.

@@ -56,7 +56,6 @@ package struct DiscoveryProtocol {
 
   package mutating func received(_ response: FetchResponse) -> Step {
     switch response {
-    case .cancelled: return fail(.cancelled)
     case .unreachable(let reason): return handleNoReply(reason)
     case .answered(let status, let index, let body):
       let reply = RegistryReply(status: status, index: index, body: body, service: url.service)

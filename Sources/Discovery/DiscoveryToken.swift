@@ -24,8 +24,7 @@ package enum DiscoveryToken {
       let request = FetchRequest(
         method: "PUT", url: "\(endpoint)/v2/keys\(sizeKey(token))?prevExist=false", body: "value=\(size)",
         timeout: Limits.Discovery.requestTimeout)
-      switch fetch.send(request, Cancellation()) {
-      case .cancelled: throw .cancelled
+      switch fetch.send(request) {
       case .unreachable(let reason): reasons.append(reason)
       case .answered(let status, let index, let body):
         switch RegistryReply(status: status, index: index, body: body, service: endpoint) {

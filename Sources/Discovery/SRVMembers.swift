@@ -9,7 +9,6 @@ package struct SRVMembers {
   /// Keep trying for this long while a name cannot be resolved.
   package var patience: TimeSpan
   package var log: Log
-  package var cancellation = Cancellation()
 
   package init(domain: String, serviceName: String, patience: TimeSpan, log: Log) {
     self.domain = domain
@@ -40,9 +39,7 @@ package struct SRVMembers {
         last = error
         if Instant(nanoseconds: cshim_monotonic_now()) + Limits.Discovery.srvRetryInterval > end { throw error }
       }
-      if cancellation.isSet(afterMilliseconds: Int32(Limits.Discovery.srvRetryInterval.milliseconds)) {
-        throw .cancelled
-      }
+      sleep(for: Limits.Discovery.srvRetryInterval)
     }
   }
 

@@ -26,12 +26,10 @@ package enum SRVFailure: Error, Hashable, Sendable, CustomStringConvertible {
   case temporary(String)
   /// The records exist, but cannot be used.
   case invalid(String)
-  case cancelled
 
   package var description: String {
     switch self {
     case .noRecords(let text), .temporary(let text), .invalid(let text): text
-    case .cancelled: "given up"
     }
   }
 }

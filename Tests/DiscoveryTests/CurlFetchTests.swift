@@ -88,10 +88,9 @@ private final class Ear {
       ], heard.box)
     do {
       let fetch = try CurlFetch(proxy: "")
-      let none = Cancellation()
-      #expect(fetch.send(service.question(), none) == .answered(status: 200, index: 77, body: "hi".bytes))
+      #expect(fetch.send(service.question()) == .answered(status: 200, index: 77, body: "hi".bytes))
       let put = service.question("PUT", "/t/1?prevExist=false", body: "value=a%3Db")
-      #expect(fetch.send(put, none) == .answered(status: 201, index: nil, body: []))
+      #expect(fetch.send(put) == .answered(status: 201, index: nil, body: []))
     }
     let first = heard.next()
     #expect(first.hasPrefix("GET /t HTTP/1.1\r\n"))
@@ -112,7 +111,7 @@ private final class Ear {
       ], heard.box)
     do {
       let fetch = try CurlFetch(proxy: "")
-      let answer = fetch.send(service.question("PUT", "/t", body: "value=1"), Cancellation())
+      let answer = fetch.send(service.question("PUT", "/t", body: "value=1"))
       #expect(answer == .answered(status: 200, index: nil, body: "new".bytes))
     }
     _ = heard.next()
@@ -128,7 +127,7 @@ private final class Ear {
     service.serve(
       ["HTTP/1.1 200 OK\r\nContent-Length: \(size)\r\n\r\n" + String(repeating: "x", count: size)], heard.box)
     let fetch = try CurlFetch(proxy: "")
-    guard case .unreachable(let text) = fetch.send(service.question(), Cancellation()) else {
+    guard case .unreachable(let text) = fetch.send(service.question()) else {
       return #expect(Bool(false))
     }
     #expect(text.contains("larger than 1048576 bytes"))
@@ -140,25 +139,9 @@ private final class Ear {
     let fetch = try CurlFetch(proxy: "")
     guard
       case .unreachable(let text) = fetch.send(
-        service.question(timeout: .milliseconds(200)), Cancellation())
+        service.question(timeout: .milliseconds(200)))
     else { return #expect(Bool(false)) }
     #expect(text.contains("timed out") || text.contains("imeout"))
-  }
-
-  @Test func `a wait without end can be ended from another thread`() throws {
-    let service = ScriptedService()
-    let heard = Ear()
-    service.serve([""], heard.box)
-    let fetch = try CurlFetch(proxy: "")
-    let cancellation = Cancellation()
-    #expect(!cancellation.isCancelled)
-    let box = heard.box
-    _ = Thread(name: "giver-up") {
-      _ = box.waitForAll()
-      cancellation.cancel()
-    }
-    #expect(fetch.send(service.question(timeout: nil), cancellation) == .cancelled)
-    #expect(cancellation.isCancelled)
   }
 
   @Test func `the environment's proxies do not count, the one that is named does`() throws {
@@ -170,7 +153,7 @@ private final class Ear {
     do {
       let direct = try CurlFetch(proxy: "")
       #expect(
-        direct.send(service.question(), Cancellation()) == .answered(status: 200, index: nil, body: []))
+        direct.send(service.question()) == .answered(status: 200, index: nil, body: []))
     }
     _ = heard.next()
     let proxy = ScriptedService()
@@ -180,7 +163,7 @@ private final class Ear {
       let fetch = try CurlFetch(proxy: "http://127.0.0.1:\(proxy.port)")
       let question = FetchRequest(
         method: "GET", url: "http://nowhere.invalid/t", body: nil, timeout: .seconds(20))
-      #expect(fetch.send(question, Cancellation()) == .answered(status: 200, index: nil, body: []))
+      #expect(fetch.send(question) == .answered(status: 200, index: nil, body: []))
     }
     #expect(passed.next().hasPrefix("GET http://nowhere.invalid/t HTTP/1.1\r\n"))
   }
@@ -189,7 +172,7 @@ private final class Ear {
     let fetch = try CurlFetch(proxy: "")
     for url in ["http://127.0.0.1:1/t", "file:///etc/passwd"] {
       let question = FetchRequest(method: "GET", url: url, body: nil, timeout: .seconds(20))
-      guard case .unreachable(let text) = fetch.send(question, Cancellation()) else {
+      guard case .unreachable(let text) = fetch.send(question) else {
         return #expect(Bool(false), "\(url)")
       }
       #expect(text.hasPrefix("GET \(url): "))
