@@ -2,6 +2,7 @@ import Base
 import CShim
 import Event
 import Glibc
+import Platform
 
 /// `DATA/proxy/cluster` keeps the last known peer URLs for the next start: `{"PeerURLs":["http://..."]}`.
 ///
@@ -31,18 +32,10 @@ package struct ClusterFile: Sendable {
     if descriptor < 0, errno == ENOENT { return nil }
     guard descriptor >= 0 else { throw failure("open", path) }
     defer { close(descriptor) }
-    var bytes = Bytes()
-    var chunk = Bytes(repeating: 0, count: 4096)
-    while true {
-      let count = Glibc.read(descriptor, &chunk, chunk.count)
-      if count < 0, errno == EINTR { continue }
-      guard count >= 0 else { throw failure("read", path) }
-      if count == 0 { break }
-      bytes += chunk[..<count]
-      if bytes.count > Limits.HTTPProxy.clusterFileBytes {
-        throw ProxyFailure("\(path) is longer than \(Limits.HTTPProxy.clusterFileBytes) bytes: \(advice)")
-      }
-    }
+    let limit: Int = Limits.HTTPProxy.clusterFileBytes
+    let (bytes, code) = BlockingIO.read(from: descriptor, limit: limit + 1)
+    if let code { throw ProxyFailure("read \(path): \(systemText(code))") }
+    guard bytes.count <= limit else { throw ProxyFailure("\(path) is longer than \(limit) bytes: \(advice)") }
     return try parse(bytes)
   }
 

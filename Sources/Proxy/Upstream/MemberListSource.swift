@@ -13,7 +13,9 @@ final class MemberListSource {
   private let resolver: Resolver
   private let tls: UpstreamTLS
   private let log: Log
-  private let writer: ClusterFileWriter
+  /// Writes `proxy/cluster`, since a slow disk would hold up the loop. Nil until there is something to write.
+  private var writer: Thread?
+  private let unwritten: Mailbox<[EndpointURL]> = Mailbox()
   private var fetch: PeerFetch?
   /// nil without `--discovery-srv`.
   private var discovery: PeerDiscovery?
@@ -24,7 +26,6 @@ final class MemberListSource {
     self.resolver = resolver
     self.tls = tls
     self.log = log
-    writer = ClusterFileWriter(ClusterFile(dataDirectory: settings.dataDirectory), log)
   }
 
   typealias Done = (Result<MemberList, ProxyFailure>) -> Void
@@ -79,29 +80,12 @@ final class MemberListSource {
       loop, domain: settings.discoveryDomain, serviceName: settings.discoveryServiceName, log: log, changed)
   }
 
-  func save(_ peers: [EndpointURL]) { writer.write(peers) }
-
-  /// Waits until the last peer URLs are written.
-  func close() { writer.close() }
-}
-
-/// Writes `proxy/cluster` on a thread of its own, since a slow disk would hold up the loop.
-final class ClusterFileWriter {
-  private let pending = Mailbox<[EndpointURL]>()
-  private var thread: Thread?
-  private let file: ClusterFile
-  private let log: Log
-
-  init(_ file: ClusterFile, _ log: Log) {
-    self.file = file
-    self.log = log
-  }
-
-  func write(_ urls: [EndpointURL]) {
-    pending.post(urls)
-    guard thread == nil else { return }
-    thread = Thread(name: "cluster-file") { [pending, file, log] in
-      while let waiting = pending.waitForAll() {
+  func save(_ peers: [EndpointURL]) {
+    unwritten.post(peers)
+    guard writer == nil else { return }
+    let file: ClusterFile = ClusterFile(dataDirectory: settings.dataDirectory)
+    writer = Thread(name: "cluster-file") { [unwritten, log] in
+      while let waiting = unwritten.waitForAll() {
         guard let newest = waiting.last else { continue }
         do throws(ProxyFailure) { try file.write(newest) } catch {
           log(.warning, "proxy: could not keep the peer URLs for the next start: \(error)")
@@ -110,9 +94,9 @@ final class ClusterFileWriter {
     }
   }
 
-  /// Waits until the last URLs are written.
+  /// Waits until the last peer URLs are written.
   func close() {
-    pending.close()
-    thread.take()?.join()
+    unwritten.close()
+    writer.take()?.join()
   }
 }

@@ -79,8 +79,7 @@ package final class UpstreamMembers {
 
   /// Gives each of the director's endpoints a pool, before the effects of the change send requests there.
   private func adopt(_ endpoints: [MemberEndpoint], _ effects: [Director.Effect]) {
-    let former: [ConnectionPool] = pools
-    pools = []
+    let former: [ConnectionPool] = exchange(&pools, with: [])
     for endpoint in endpoints {
       guard let id = director.endpoint(at: endpoint.url), pool(id) == nil else { continue }
       let pool: ConnectionPool =

@@ -34,9 +34,7 @@ final class WaitingRoutes {
 
   /// A member is connected. Routes that cannot use it wait on.
   func resume() {
-    let all: [MemberRoute] = routes
-    routes = []
-    for route in all where route.waitingSince != nil {
+    for route in exchange(&routes, with: []) where route.waitingSince != nil {
       route.resume()
       if route.pool != nil { route.waitingSince = nil }
     }

@@ -16,7 +16,7 @@ struct DiscoveredEndpoints {
     case use([Endpoint])
     /// Fail the start.
     case refuse(String)
-    case log(LogLevel, String, endpoints: [String], error: String)
+    case log(LogLevel, String, endpoints: [String], error: String = "")
   }
 
   private enum Verdict: Equatable {
@@ -81,14 +81,13 @@ struct DiscoveredEndpoints {
     var effects: [Effect] = []
     if !queryFailure.isEmpty {
       queryFailure = ""
-      effects.append(
-        .log(.info, "SRV records can be read again", endpoints: found.map(\.url), error: ""))
+      effects.append(.log(.info, "SRV records can be read again", endpoints: found.map(\.url)))
     }
     // An endpoint with records of both kinds is called with TLS: that record comes first.
     var seen: Set<String> = []
     let found = found.filter { seen.insert($0.authority).inserted }
     if found != named {
-      effects.append(.log(.info, "discovered cluster from SRV", endpoints: found.map(\.url), error: ""))
+      effects.append(.log(.info, "discovered cluster from SRV", endpoints: found.map(\.url)))
     }
     named = found
     let urls = Set(found.map(\.url))
@@ -126,9 +125,7 @@ struct DiscoveredEndpoints {
     unusable = ""
     guard good != used else { return [] }
     used = good
-    return [
-      .log(.info, "using discovered SRV endpoints", endpoints: good.map(\.url), error: ""), .use(good),
-    ]
+    return [.log(.info, "using discovered SRV endpoints", endpoints: good.map(\.url)), .use(good)]
   }
 
   /// Keeps the endpoints that are in use, or fails the start. `lastProblem` is where the problem was noted before.
