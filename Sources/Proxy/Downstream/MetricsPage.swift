@@ -36,15 +36,25 @@ package final class MetricsPage {
     let memory = ProcessFacts.memory
     text.begin("process_cpu_seconds_total", .counter, "Total user and system CPU time spent in seconds.")
     text.sample(ProcessFacts.cpuSeconds)
-    text.begin("process_max_fds", .gauge, "Maximum number of open file descriptors.")
-    text.sample(ProcessFacts.descriptorLimit)
-    text.begin("process_open_fds", .gauge, "Number of open file descriptors.")
-    text.sample(UInt64(ProcessFacts.openDescriptors))
-    text.begin("process_resident_memory_bytes", .gauge, "Resident memory size in bytes.")
-    text.sample(UInt64(memory.resident))
+    text.gauge("process_max_fds", "Maximum number of open file descriptors.", ProcessFacts.descriptorLimit)
+    text.gauge("process_open_fds", "Number of open file descriptors.", ProcessFacts.openDescriptors)
+    text.gauge("process_resident_memory_bytes", "Resident memory size in bytes.", memory.resident)
     text.begin("process_start_time_seconds", .gauge, "Start time of the process since unix epoch in seconds.")
     text.sample(startSeconds)
-    text.begin("process_virtual_memory_bytes", .gauge, "Virtual memory size in bytes.")
-    text.sample(UInt64(memory.virtual))
+    text.gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", memory.virtual)
+  }
+}
+
+extension MetricsText {
+  /// A gauge without labels.
+  package mutating func gauge(_ name: StaticString, _ help: StaticString, _ value: some BinaryInteger) {
+    begin(name, .gauge, help)
+    sample(UInt64(clamping: value))
+  }
+
+  /// A counter without labels.
+  package mutating func counter(_ name: StaticString, _ help: StaticString, _ value: UInt64) {
+    begin(name, .counter, help)
+    sample(value)
   }
 }

@@ -39,9 +39,7 @@ private final class GatewayProgram: ProxyProgram {
       loop, endpoints, sendsProxyProtocol: settings.sendsProxyProtocol,
       threadCount: settings.threads.forProxy, log: log)
     self.gateway = gateway
-    do throws(EventError) { try gateway.listen(plan.listenAddress) } catch {
-      throw ProxyFailure(error.description)
-    }
+    try gateway.listen(plan.listenAddress)
     pages =
       try settings.metricsAddress.isEmpty
       ? nil : Self.pages(loop, gateway, settings.metricsAddress, log)
@@ -139,13 +137,12 @@ struct GatewayPlan {
 
 extension TCPGateway {
   func appendMetrics(to text: inout MetricsText) {
-    text.begin("etcd_gateway_connections", .gauge, "Connections that are open now.")
-    text.sample(UInt64(connectionCount))
-    text.begin("etcd_gateway_accepted_connections_total", .counter, "Connections accepted from clients.")
-    text.sample(counts.accepted)
-    text.begin(
-      "etcd_gateway_refused_connections_total", .counter, "Connections closed because no endpoint was active.")
-    text.sample(counts.refused)
+    text.gauge("etcd_gateway_connections", "Connections that are open now.", connectionCount)
+    text.counter(
+      "etcd_gateway_accepted_connections_total", "Connections accepted from clients.", counts.accepted)
+    text.counter(
+      "etcd_gateway_refused_connections_total", "Connections closed because no endpoint was active.",
+      counts.refused)
     text.begin("etcd_gateway_bytes_total", .counter, "Bytes copied, by direction.")
     text.sample("direction=\"to_member\"", UInt64(bytesUpstream))
     text.sample("direction=\"to_client\"", UInt64(bytesDownstream))

@@ -1,4 +1,5 @@
 import Base
+import Downstream
 import HTTP
 import Telemetry
 import Upstream
@@ -12,22 +13,18 @@ struct ForwarderMetrics {
     "GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "PATCH", "other",
   ]
 
-  enum DropReason: Int, CaseIterable {
-    case zeroEndpoints, failedSendingRequest, failedGettingResponse
-    var label: StaticString {
-      switch self {
-      case .zeroEndpoints: "zero_endpoints"
-      case .failedSendingRequest: "failed_sending_request"
-      case .failedGettingResponse: "failed_getting_response"
-      }
-    }
+  /// The raw value is the label.
+  enum DropReason: String, CaseIterable {
+    case zeroEndpoints = "zero_endpoints"
+    case failedSendingRequest = "failed_sending_request"
+    case failedGettingResponse = "failed_getting_response"
   }
 
   private struct MethodCounts {
     var requests: UInt64 = 0
     /// By status.
     var handled: [Int: UInt64] = [:]
-    var dropped = [UInt64](repeating: 0, count: DropReason.allCases.count)
+    var dropped: [DropReason: UInt64] = [:]
     var durations = Histogram(ForwarderMetrics.buckets)
   }
   private var byMethod = [MethodCounts](repeating: MethodCounts(), count: methods.count)
@@ -42,7 +39,7 @@ struct ForwarderMetrics {
   }
 
   mutating func dropped(_ method: Method, _ reason: DropReason) {
-    byMethod[Int(method.rawValue)].dropped[reason.rawValue] += 1
+    byMethod[Int(method.rawValue)].dropped[reason, default: 0] += 1
   }
 
   func append(to page: inout MetricsText, _ members: UpstreamMembers, clientCount: Int) {
@@ -56,8 +53,8 @@ struct ForwarderMetrics {
       }
     }
     each(&page, "etcd_proxy_dropped_total", "Counter of requests dropped on the proxy.") { page, label, of in
-      for why in DropReason.allCases where of.dropped[why.rawValue] > 0 {
-        page.sample("\(label),proxying_error=\"\(why.label)\"", of.dropped[why.rawValue])
+      for why in DropReason.allCases {
+        if let count = of.dropped[why] { page.sample("\(label),proxying_error=\"\(why.rawValue)\"", count) }
       }
     }
     page.begin(
@@ -84,11 +81,9 @@ struct ForwarderMetrics {
     page.sample("state=\"known\"", UInt64(members.pools.count))
     page.sample("state=\"available\"", UInt64(members.available.count))
     page.sample("state=\"healthy\"", UInt64(members.healthyCount))
-    page.begin("etcd_proxy_client_connections", .gauge, "Connections of clients.")
-    page.sample(UInt64(clientCount))
-    page.begin("etcd_proxy_endpoint_connections", .gauge, "Connections to endpoints of the cluster.")
-    page.sample(UInt64(members.connectionCount))
-    page.begin("etcd_proxy_requests_under_way", .gauge, "Requests and streams that are open.")
-    page.sample(UInt64(max(0, members.openRequests)))
+    page.gauge("etcd_proxy_client_connections", "Connections of clients.", clientCount)
+    page.gauge(
+      "etcd_proxy_endpoint_connections", "Connections to endpoints of the cluster.", members.connectionCount)
+    page.gauge("etcd_proxy_requests_under_way", "Requests and streams that are open.", members.openRequests)
   }
 }

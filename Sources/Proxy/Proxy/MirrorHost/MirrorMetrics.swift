@@ -1,3 +1,4 @@
+import Downstream
 import Mirror
 import StateMachine
 import Storage
@@ -6,20 +7,15 @@ import Telemetry
 extension MirrorHost {
   func appendMetrics(to text: inout MetricsText) {
     let store = mirror.store
-    text.begin(
-      "etcd_proxy_mirror_following", .gauge,
-      "Whether the mirror gets every change. 0 while it is loaded, during an outage, and when it has too little space."
-    )
-    text.sample(mirror.state == .following && !mirror.isClusterAway ? 1 : UInt64(0))
-    text.begin("etcd_proxy_mirror_age_seconds", .gauge, "How old the mirror's state may be.")
-    text.sample(ageSeconds)
-    text.begin("etcd_proxy_mirror_revision", .gauge, "Revision of the cluster that the mirror shows.")
-    text.sample(UInt64(max(0, store.currentRevision)))
-    text.begin("etcd_proxy_mirror_keys", .gauge, "Keys in the mirror.")
-    text.sample(UInt64(store.keyCount))
-    text.begin("etcd_proxy_mirror_bytes", .gauge, "Disk space that the mirror uses.")
-    text.sample(UInt64(max(0, store.backend.sizeInUseBytes)))
-    text.begin("etcd_proxy_mirror_reads_total", .counter, "Reads answered by the mirror.")
-    text.sample(answered)
+    text.gauge(
+      "etcd_proxy_mirror_following",
+      "Whether the mirror gets every change. 0 while it is loaded, during an outage, and when it has too little space.",
+      mirror.state == .following && !mirror.isClusterAway ? 1 : 0)
+    text.gauge("etcd_proxy_mirror_age_seconds", "How old the mirror's state may be.", ageSeconds)
+    text.gauge(
+      "etcd_proxy_mirror_revision", "Revision of the cluster that the mirror shows.", store.currentRevision)
+    text.gauge("etcd_proxy_mirror_keys", "Keys in the mirror.", store.keyCount)
+    text.gauge("etcd_proxy_mirror_bytes", "Disk space that the mirror uses.", store.backend.sizeInUseBytes)
+    text.counter("etcd_proxy_mirror_reads_total", "Reads answered by the mirror.", answered)
   }
 }
