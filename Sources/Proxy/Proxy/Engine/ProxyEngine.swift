@@ -25,9 +25,6 @@ final class ProxyEngine: ProxyProgram {
     var forwarder: Forwarder
     /// Otherwise the forwarder gets only calls, `/version` and the requests of the console.
     var forwardsPages: Bool = true
-    var metrics: MetricsPage
-    /// Rules for requests from browsers.
-    var access: AccessControl
     var isReadOnly = false
     /// The longest message that members accept.
     var messageLimit: Int
@@ -63,8 +60,9 @@ final class ProxyEngine: ProxyProgram {
     self.log = log
     http.onRequestEnd = parts.accessLog?.record
     server = DownstreamServer(loop, http)
+    let metrics: MetricsPage = parts.forwarder.metricsPage
     if parts.forwardsPages {
-      parts.metrics.add { [unowned http, unowned forwarder = parts.forwarder] text in
+      metrics.add { [unowned http, unowned forwarder = parts.forwarder] text in
         forwarder.metrics.append(to: &text, forwarder.members, clientCount: http.connectionCount)
       }
     }
@@ -72,24 +70,17 @@ final class ProxyEngine: ProxyProgram {
     let hasHealthPage = parts.hasHealthPage || mirror != nil
     let health = hasHealthPage ? parts.calls.map { calls in { calls.checkHealth($0) } } : nil
     let mirrorAge = mirror.map { mirror in { mirror.ageSeconds } }
-    statusPages = StatusPages(parts.metrics, health: health, mirrorAge: mirrorAge)
+    statusPages = StatusPages(metrics, health: health, mirrorAge: mirrorAge)
     let mirroredV2 = Self.mirroredV2(parts, log)
     self.mirroredV2 = mirroredV2
     let lastPart: ProxyPart = parts.forwardsPages ? parts.forwarder : ConsoleForwarding(parts.forwarder)
     dispatcher = parts.calls.map { calls in
-      GRPCProxyDispatcher(
-        calls, parts,
-        StatusPages(
-          parts.metrics, health: health, mirrorAge: mirrorAge, profiles: parts.profiles,
-          next: mirroredV2 ?? lastPart))
+      let pages: StatusPages = StatusPages(
+        metrics, health: health, mirrorAge: mirrorAge, profiles: parts.profiles, next: mirroredV2 ?? lastPart)
+      return GRPCProxyDispatcher(calls, parts, pages)
     }
     let handler: ProxyPart = dispatcher ?? parts.forwarder
-    firstPart =
-      parts.isReadOnly
-      ? ReadOnlyGate(
-        handler, via: parts.forwarder.members.via, access: parts.access,
-        servesProfiles: parts.profiles != nil, messageLimit: parts.messageLimit, metrics: parts.metrics,
-        log: log) : handler
+    firstPart = parts.isReadOnly ? ReadOnlyGate(handler, parts, log: log) : handler
     loop.onTurnEnd = { [unowned self] in flush() }
   }
 
@@ -98,9 +89,7 @@ final class ProxyEngine: ProxyProgram {
     guard let mirror = parts.calls?.mirror, mirror.mirror.options.coverage.isEverything,
       parts.forwardsPages
     else { return nil }
-    return MirroredV2Keys(
-      mirror.mirror.options, parts.forwarder.members, access: parts.access, log: log, next: parts.forwarder,
-      onAnswer: { [unowned mirror] in mirror.answered += 1 })
+    return MirroredV2Keys(mirror, parts.forwarder, log: log)
   }
 
   // MARK: Start

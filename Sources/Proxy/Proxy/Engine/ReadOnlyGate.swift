@@ -17,22 +17,19 @@ final class ReadOnlyGate: ProxyPart {
   private var refusedCount: UInt64 = 0
 
   /// - Parameter guarded: the next part.
-  init(
-    _ guarded: ProxyPart, via: ViaMark, access: AccessControl, servesProfiles: Bool, messageLimit: Int,
-    metrics: MetricsPage, log: Log
-  ) {
+  init(_ guarded: ProxyPart, _ parts: ProxyEngine.Parts, log: Log) {
     self.guarded = guarded
-    self.via = via
-    self.access = access
-    self.servesProfiles = servesProfiles
-    self.messageLimit = messageLimit
+    via = parts.forwarder.members.via
+    access = parts.forwarder.access
+    servesProfiles = parts.profiles != nil
+    messageLimit = parts.messageLimit
     self.log = log
     super.init()
     next = guarded
-    metrics.add { [unowned self] text in
-      text.begin(
-        "etcd_proxy_readonly_refused_total", .counter, "Requests that a readonly proxy did not let through.")
-      text.sample(refusedCount)
+    parts.forwarder.metricsPage.add { [unowned self] text in
+      text.counter(
+        "etcd_proxy_readonly_refused_total", "Requests that a readonly proxy did not let through.", refusedCount
+      )
     }
   }
 

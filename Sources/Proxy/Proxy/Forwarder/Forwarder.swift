@@ -16,8 +16,9 @@ final class Forwarder: ProxyPart {
   /// `--enable-console`.
   let hasConsole: Bool
   var metrics: ForwarderMetrics = ForwarderMetrics()
-  private let access: AccessControl
-  private let metricsPage: MetricsPage
+  /// Rules for requests from browsers.
+  let access: AccessControl
+  let metricsPage: MetricsPage
   private let console: ConsolePage
   private let log: Log
   /// As etcd's package `proxy/httpproxy`.
@@ -25,16 +26,14 @@ final class Forwarder: ProxyPart {
   /// Open requests, in no order.
   private var requests: [ForwardedRequest] = []
 
-  init(
-    _ members: UpstreamMembers, access: AccessControl, metrics: MetricsPage, hasConsole: Bool,
-    _ features: ProxyFeatures, log: Log
-  ) {
+  init(_ members: UpstreamMembers, access: AccessControl, hasConsole: Bool, _ features: ProxyFeatures, log: Log)
+  {
     self.members = members
     self.access = access
     self.hasConsole = hasConsole
     self.log = log
     headers = ForwardedHeaders(members.via, members.tls)
-    metricsPage = metrics
+    metricsPage = MetricsPage(members.loop)
     console = ConsolePage(isOn: hasConsole, hidesKeys: !features.namespace.isEmpty)
     proxyLog = log.named("proxy/httpproxy")
   }

@@ -11,7 +11,6 @@ final class GRPCProxyDispatcher: ProxyPart {
   private unowned let proxy: GRPCProxy
   /// Nil where the proxy forwards no pages.
   private let forwarder: Forwarder?
-  private let access: AccessControl
   private var routes: [Key: Wire.Method] = [:]
   /// Calls by `Wire.Method.id`.
   private var counts = Array(repeating: UInt64(0), count: Wire.Method.all.count)
@@ -31,13 +30,12 @@ final class GRPCProxyDispatcher: ProxyPart {
   init(_ proxy: GRPCProxy, _ parts: ProxyEngine.Parts, _ pages: StatusPages) {
     self.proxy = proxy
     forwarder = parts.forwardsPages ? parts.forwarder : nil
-    access = parts.access
     for method in Wire.Method.all where Self.services.contains(method.service) {
       routes[Key(method.path)] = method
     }
     super.init()
     next = pages
-    parts.metrics.add { [unowned self] text in
+    parts.forwarder.metricsPage.add { [unowned self] text in
       proxy.appendMetrics(to: &text, calls: methods.map { ($0, counts[$0.id]) })
     }
     let forwarding = MirrorForwarding(proxy) { [unowned self] exchange, method, message in
@@ -92,9 +90,8 @@ final class GRPCProxyDispatcher: ProxyPart {
 
   private func beginOther(_ exchange: Exchange) {
     // The other parts check requests of browsers themselves.
-    if json != nil, exchange.target.starts(with: Self.gatewayPath), !access.admits(exchange, proxy.log) {
-      return
-    }
+    let isJSON: Bool = json != nil && exchange.target.starts(with: Self.gatewayPath)
+    if isJSON, !proxy.forwarder.access.admits(exchange, proxy.log) { return }
     next?.requestBegan(exchange)
   }
   private static let gatewayPath = "/v3".bytes

@@ -38,12 +38,10 @@ final class GRPCProxyCommand {
     let http = HTTPServer(
       loop, clients: settings.clientPorts, log: log, descriptorsPerConnection: settings.forwardsPages ? 2 : 1,
       ioThreads: ioThreads)
-    let metrics = MetricsPage(loop)
-    let access = AccessControl(.defaults)
     let forwarder: Forwarder = Forwarder(
       try source.connect(loop, ioThreads: ioThreads, connectionLimit: http.connectionLimit, seed: seed),
-      access: access,
-      metrics: metrics, hasConsole: settings.clientPorts.enableConsole, settings.features, log: log)
+      access: AccessControl(.defaults), hasConsole: settings.clientPorts.enableConsole, settings.features,
+      log: log)
     let limits = MessageLimits(
       send: settings.maxSendBytes > 0 ? settings.maxSendBytes : Limits.Client.sendBytes,
       receive: settings.maxReceiveBytes > 0 ? settings.maxReceiveBytes : Limits.Client.receiveBytes)
@@ -58,8 +56,7 @@ final class GRPCProxyCommand {
     engine = ProxyEngine(
       loop, http,
       .init(
-        calls: calls, forwarder: forwarder, forwardsPages: settings.forwardsPages, metrics: metrics,
-        access: access,
+        calls: calls, forwarder: forwarder, forwardsPages: settings.forwardsPages,
         isReadOnly: settings.features.isReadOnly, messageLimit: limits.send, hasHealthPage: true,
         profiles: Self.profiles(loop, settings, log: log), memberSource: source,
         accessLog: try AccessLog.open(settings.clientPorts, loop, log)), log: log)

@@ -71,13 +71,11 @@ final class HTTPProxy {
   ) throws {
     self.settings = settings
     self.members = members
-    let metrics = MetricsPage(loop)
-    self.metrics = metrics
-    let access = AccessControl(settings)
     let features: ProxyFeatures = settings.proxyFeatures
     let forwarder: Forwarder = Forwarder(
-      members, access: access, metrics: metrics, hasConsole: settings.clientPorts.enableConsole, features,
+      members, access: AccessControl(settings), hasConsole: settings.clientPorts.enableConsole, features,
       log: log)
+    metrics = forwarder.metricsPage
     // `send` is the longest message that members with these settings accept.
     let limits: MessageLimits = MessageLimits(
       send: settings.maxRequestBytes + Limits.Request.grpcOverheadBytes, receive: Limits.Client.receiveBytes)
@@ -89,8 +87,7 @@ final class HTTPProxy {
     engine = ProxyEngine(
       loop, http,
       .init(
-        calls: calls, forwarder: forwarder, metrics: metrics, access: access,
-        isReadOnly: features.isReadOnly, messageLimit: limits.send,
+        calls: calls, forwarder: forwarder, isReadOnly: features.isReadOnly, messageLimit: limits.send,
         accessLog: try AccessLog.open(settings.clientPorts, loop, log)), log: log)
   }
 

@@ -15,21 +15,18 @@ final class MirroredV2Keys: ProxyPart, V2KeyServer {
   private let members: UpstreamMembers
   private let access: AccessControl
   private let log: Log
-  /// Called for each read that the mirror answers.
-  private let onAnswer: () -> Void
+  /// Counts the reads that either mirror answers.
+  private unowned let v3Host: MirrorHost
   private lazy var watches = V2Watches(self)
 
-  init(
-    _ options: Mirror.Options, _ members: UpstreamMembers, access: AccessControl, log: Log,
-    next: any ExchangeHandler, onAnswer: @escaping () -> Void
-  ) {
-    host = V2MirrorHost(options, members, log: log)
-    self.members = members
-    self.access = access
+  init(_ v3Host: MirrorHost, _ forwarder: Forwarder, log: Log) {
+    self.v3Host = v3Host
     self.log = log
-    self.onAnswer = onAnswer
+    host = V2MirrorHost(v3Host.mirror.options, forwarder.members, log: log)
+    members = forwarder.members
+    access = forwarder.access
     super.init()
-    self.next = next
+    next = forwarder
   }
 
   func start() { host.start() }
@@ -83,7 +80,7 @@ final class MirroredV2Keys: ProxyPart, V2KeyServer {
   func admit(_ request: V2Request, toKey key: String, _ call: V2Call, _ done: @escaping (Bool) -> Void) {
     let serve: (Bool) -> Void = { [self] isOld in
       if isOld { call.exchange.replyFields.add("etcd-stale-seconds", "\(host.staleSeconds)") }
-      onAnswer()
+      v3Host.answered += 1
       done(true)
     }
     switch host.mirror.access(to: request, now: host.now) {
