@@ -31,11 +31,7 @@ final class AuthenticationMonitor {
       guard let self else { return }
       isChecking = false
       if verdict == .allowed { return refusesAnonymous = false }
-      guard case .refused(let refusal) = verdict,
-        [RPCStatus.userEmpty, .permissionDenied].contains(where: { $0.message == refusal.message })
-      else {
-        return
-      }
+      guard case .refused(let refusal) = verdict, refusal.isLackOfRights else { return }
       if !refusesAnonymous {
         proxy.log(.info, "members refuse anonymous clients now: the replies and watches that they share end")
       }

@@ -102,31 +102,19 @@ final class GRPCProxy {
     }
   }
 
-  private func askRight(
-    to keys: KeyRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void
-  ) {
-    var request = RangeRequest(key: keys.key, rangeEnd: keys.rangeEnd)
-    request.serializable = serializable
-    request.countOnly = true
+  private func askRight(to keys: KeyRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    var request = RangeRequest(
+      key: keys.key, rangeEnd: keys.rangeEnd, serializable: serializable, countOnly: true)
     namespace.into(&request)
-    client.callOnce("/etcdserverpb.KV/Range", request, timeout: Limits.GRPCProxy.connectWaitTime) {
-      result in
-      if case .failure(let status) = result { done(ReadRights.verdict(status)) } else { done(.allowed) }
-    }
+    client.probe(request, timeout: Limits.GRPCProxy.connectWaitTime) { done(ReadRights.verdict($0)) }
   }
 
   /// A linearizable read. A refusal for lack of rights shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
   /// A proxy that answers from its mirror during an outage stays healthy.
   func checkHealth(_ done: @escaping (Bool) -> Void) {
     if let mirror, mirror.staleSeconds > 0, mirror.answersDuringOutage { return done(true) }
-    client.callOnce(
-      "/etcdserverpb.KV/Range", RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout
-    ) { result in
-      switch result {
-      case .success: done(true)
-      case .failure(let status):
-        done([RPCStatus.permissionDenied, .userEmpty].contains { $0.message == status.message })
-      }
+    client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) {
+      done($0?.isLackOfRights ?? true)
     }
   }
 
@@ -189,4 +177,17 @@ extension Client {
       done($0.mapError(\.status))
     }
   }
+
+  /// Reads once, and calls `done` with the reason of a failure; with nil after a success.
+  func probe(
+    _ range: RangeRequest, metadata: HeaderList = [:], timeout: TimeSpan, _ done: @escaping (RPCStatus?) -> Void
+  ) {
+    callOnce("/etcdserverpb.KV/Range", range, metadata: metadata, timeout: timeout) {
+      if case .failure(let status) = $0 { done(status) } else { done(nil) }
+    }
+  }
+}
+
+extension RPCStatus {
+  var isLackOfRights: Bool { [Self.permissionDenied, .userEmpty].contains { $0.message == message } }
 }

@@ -253,10 +253,8 @@ final class MirrorHost {
       var range = probe.range
       namespace.into(&range)
       let metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
-      judging.callOnce("/etcdserverpb.KV/Range", range, metadata: metadata, timeout: Limits.Mirror.rightTime) {
-        [weak link] result in
+      judging.probe(range, metadata: metadata, timeout: Limits.Mirror.rightTime) { [weak link] refusal in
         guard let host = link?.host else { return }
-        let refusal: RPCStatus? = if case .failure(let status) = result { status } else { nil }
         host.rights.replied(refusal, to: probe.number, now: host.now)
       }
     }
@@ -264,11 +262,9 @@ final class MirrorHost {
 
   /// Whether a client without a name may read these keys.
   func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
-    let caller = RightsCallback(done)
-    guard let verdict = rights.check(key, rangeEnd, token: [], now: loop.now, caller) else {
-      return sendProbes()
-    }
-    caller.rightsReplied(verdict)
+    let verdict: ReadRights.Verdict? = rights.check(
+      key, rangeEnd, token: [], now: loop.now, RightsCallback(done))
+    if let verdict { done(verdict) } else { sendProbes() }
   }
 
   // MARK: Age
