@@ -231,7 +231,8 @@ final class LeasingHub {
   }
   func deleted(_ key: Key, at revision: Int64) { perform(table.deleted(key, at: revision)) }
   func changed(_ key: Key, _ pair: KeyValue?, at revision: Int64) { table.changed(key, pair, at: revision) }
-  func unwatched(_ key: Key) { perform(table.unwatched(key)) }
+  /// The watch of an owned key ended, so writes that bypass the protocol would go unnoticed.
+  func unwatched(_ key: Key) { perform(table.giveBack(key)) }
 
   // MARK: Effects
 

@@ -58,13 +58,10 @@ struct LeasingKeys: Sendable {
 
   /// Asks the owner of a key to give it back. Does nothing if it has none.
   func revocation(of key: Key) -> RequestOp {
-    RequestOp(
-      request: .requestTxn(
-        TxnRequest(
-          compare: [born(key, .greater, 0)],
-          success: [
-            RequestOp(request: .requestPut(PutRequest(key: of(key), value: Self.revoke, ignoreLease: true)))
-          ])))
+    let put: PutRequest = PutRequest(key: of(key), value: Self.revoke, ignoreLease: true)
+    let txn: TxnRequest = TxnRequest(
+      compare: [born(key, .greater, 0)], success: [RequestOp(request: .requestPut(put))])
+    return RequestOp(request: .requestTxn(txn))
   }
 
   /// Holds while no other proxy owns the key.

@@ -113,8 +113,7 @@ final class LeasingSession {
   /// - Parameter isGone: the lease has ended at the members.
   func end(_ reason: String, isGone: Bool) {
     guard id != 0 else { return }
-    let lease = id
-    id = 0
+    let lease: Int64 = exchange(&id, with: 0)
     timer = nil
     proxy.log(.warning, "leasing session ended", LogField("reason", reason))
     onChange(nil)
@@ -134,16 +133,13 @@ final class LeasingSession {
   func leave(_ done: @escaping () -> Void) {
     isOver = true
     timer = nil
-    let lease = id
-    id = 0
+    let lease: Int64 = exchange(&id, with: 0)
     guard lease != 0 else { return proxy.loop.post(done) }
     onChange(nil)
     revoke(lease, done)
   }
 
   private func later(_ span: TimeSpan, _ work: @escaping (LeasingSession) -> Void) {
-    timer = Timer(proxy.loop, after: span) { [weak self] in
-      if let self { work(self) }
-    }
+    timer = Timer(proxy.loop, after: span) { [weak self] in self.map(work) }
   }
 }

@@ -60,6 +60,24 @@ struct LeasingTable {
       pair = nil
       isKnown = false
     }
+
+    /// Applies a write. Returns true if the key must be given back: the outcome is unknown, or the write gave it a lease.
+    mutating func apply(_ outcome: Outcome, to key: Key) -> Bool {
+      if case .unknown = outcome { return true }
+      guard case .committed(let changes, let revision) = outcome else { return false }
+      let touching = changes.filter { $0.touches(key) }
+      let isOwnChange = eventRevision == 0 || eventRevision == revision
+      if isKnown, asOf >= revision {
+        // The key was read after the write.
+      } else if isKnown, !isAmbiguous, isOwnChange, floor <= revision {
+        for change in touching { pair = change.applied(to: pair, at: revision) }
+        asOf = revision
+      } else {
+        forget()
+      }
+      if !touching.isEmpty { floor = max(floor, revision) }
+      return touching.contains { if case .put(let put) = $0 { put.lease != 0 } else { false } }
+    }
   }
   private enum State {
     /// The request is under way. Others have already claimed leasing keys created up to revision `spoiled`.
@@ -267,13 +285,10 @@ struct LeasingTable {
       guard case .owned(var owned)? = states[key], owned.born == born else { continue }
       owned.writes -= 1
       byteCount -= owned.size
-      let hasLease: Bool
-      (owned, hasLease) = Self.after(outcome, of: key, owned)
+      let isLost: Bool = owned.apply(outcome, to: key)
       if owned.writes == 0 { (owned.isAmbiguous, owned.eventRevision) = (false, 0) }
       byteCount += owned.size
       states[key] = .owned(owned)
-      var isLost = hasLease
-      if case .unknown = outcome { isLost = true }
       if isLost {
         rest(key, at: now)
         effects += giveBack(key)
@@ -287,25 +302,6 @@ struct LeasingTable {
     return effects + shrink()
   }
 
-  /// The state of a key after a write. `hasLease`: the write gave it a lease.
-  private static func after(_ outcome: Outcome, of key: Key, _ owned: Owned) -> (Owned, hasLease: Bool) {
-    guard case .committed(let changes, let revision) = outcome else { return (owned, false) }
-    var owned = owned
-    let touching = changes.filter { $0.touches(key) }
-    let isOwnChange = owned.eventRevision == 0 || owned.eventRevision == revision
-    if owned.isKnown, owned.asOf >= revision {
-      // The key was read after the write.
-    } else if owned.isKnown, !owned.isAmbiguous, isOwnChange, owned.floor <= revision {
-      for change in touching { owned.pair = change.applied(to: owned.pair, at: revision) }
-      owned.asOf = revision
-    } else {
-      owned.forget()
-    }
-    if !touching.isEmpty { owned.floor = max(owned.floor, revision) }
-    let hasLease = touching.contains { if case .put(let put) = $0 { put.lease != 0 } else { false } }
-    return (owned, hasLease)
-  }
-
   /// A client's write deleted leasing keys directly. The proxy has lost those keys.
   private mutating func deletedLeasingKeys(_ range: KeyRange, at revision: Int64) -> [Effect] {
     Array(states.keys).filter { range.overlaps(KeyRange(keys.of($0), [])) }.flatMap {
@@ -316,7 +312,7 @@ struct LeasingTable {
   // MARK: Giving back
 
   /// Stops reading from the key, and has its leasing key deleted.
-  private mutating func giveBack(_ key: Key) -> [Effect] {
+  mutating func giveBack(_ key: Key) -> [Effect] {
     guard case .owned(let owned)? = states[key] else { return [] }
     byteCount -= owned.size
     states[key] = .returning(born: owned.born)
@@ -392,6 +388,4 @@ struct LeasingTable {
     states[key] = .owned(owned)
   }
 
-  /// The watch of an owned key ended, so writes that bypass the protocol would go unnoticed.
-  mutating func unwatched(_ key: Key) -> [Effect] { giveBack(key) }
 }
