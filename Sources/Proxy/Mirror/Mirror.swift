@@ -113,11 +113,7 @@ package final class Mirror {
   package func age(now: Instant) -> TimeSpan { freshSince.map { now - $0 } ?? .always }
 
   /// What the owner has to do now, in this order.
-  package func removeEffects() -> [MirrorEffect] {
-    if effects.isEmpty { return [] }
-    defer { effects = [] }
-    return effects
-  }
+  package func removeEffects() -> [MirrorEffect] { effects.isEmpty ? [] : exchange(&effects, with: []) }
 
   func nextNumber() -> UInt64 {
     lastNumber += 1

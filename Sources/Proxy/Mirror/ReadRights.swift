@@ -70,11 +70,7 @@ package final class ReadRights {
 
   package init() {}
 
-  package func removeProbes() -> [Probe] {
-    if probes.isEmpty { return [] }
-    defer { probes = [] }
-    return probes
-  }
+  package func removeProbes() -> [Probe] { probes.isEmpty ? [] : exchange(&probes, with: []) }
 
   /// Authentication is off, so that nobody has to look at tokens.
   package func allowEverything(now: Instant) -> Bool {
@@ -117,9 +113,8 @@ package final class ReadRights {
   package func replied(_ status: RPCStatus?, to number: UInt64, now: Instant) {
     guard let read = probed.removeValue(forKey: number), var check = checks[read] else { return }
     let verdict = verdict(status, on: read, isLate: now - check.probedAt >= Limits.Mirror.rightTime)
-    let callers = check.callers
+    let callers: [any RightsCaller] = exchange(&check.callers, with: [])
     check.verdict = verdict
-    check.callers = []
     checks[read] = verdict == .passOn ? nil : check
     if read == .open, verdict == .allowed { openUntil = check.probedAt + Limits.Mirror.rightTime }
     for caller in callers { caller.rightsReplied(verdict) }

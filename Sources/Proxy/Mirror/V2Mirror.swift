@@ -55,10 +55,7 @@ package final class V2Mirror {
 
   package init(_ options: Mirror.Options) { self.options = options }
 
-  package func removeEffects() -> [V2MirrorEffect] {
-    defer { effects = [] }
-    return effects
-  }
+  package func removeEffects() -> [V2MirrorEffect] { exchange(&effects, with: []) }
 
   /// The state is not older than this. `TimeSpan.always` if nobody knows.
   package func age(now: Instant) -> TimeSpan { freshSince.map { now - $0 } ?? .always }

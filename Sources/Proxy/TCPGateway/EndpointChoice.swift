@@ -31,7 +31,7 @@ struct EndpointChoice {
 
   var endpoints: [Endpoint] { entries.map(\.endpoint) }
   var inactive: [Endpoint] { entries.filter { !$0.isActive }.map(\.endpoint) }
-  func contains(_ name: String) -> Bool { entries.contains { $0.endpoint.name == name } }
+  func contains(_ name: String) -> Bool { index(of: name) != nil }
   var hasActive: Bool { entries.contains { $0.isActive } }
   var hasInactive: Bool { entries.contains { !$0.isActive } }
   func isActive(_ name: String) -> Bool { entries.contains { $0.endpoint.name == name && $0.isActive } }
@@ -62,9 +62,10 @@ struct EndpointChoice {
     return index.map { entries[$0].endpoint }
   }
 
+  private func index(of name: String) -> Int? { entries.firstIndex { $0.endpoint.name == name } }
+
   mutating func measured(_ name: String, _ roundTrip: TimeSpan) {
-    guard let index = entries.firstIndex(where: { $0.endpoint.name == name }) else { return }
-    entries[index].facts.measured(roundTrip)
+    if let index = index(of: name) { entries[index].facts.measured(roundTrip) }
   }
 
   /// A connection could not be made. Returns true if the endpoint was active before.
@@ -74,9 +75,7 @@ struct EndpointChoice {
   mutating func recovered(_ name: String) -> Bool { set(name, isActive: true) }
 
   private mutating func set(_ name: String, isActive: Bool) -> Bool {
-    guard let index = entries.firstIndex(where: { $0.endpoint.name == name }),
-      entries[index].isActive != isActive
-    else { return false }
+    guard let index = index(of: name), entries[index].isActive != isActive else { return false }
     entries[index].isActive = isActive
     return true
   }

@@ -8,8 +8,5 @@ struct OwedWindow {
   mutating func add(_ count: Int) { byteCount += count }
 
   /// The bytes to give back now. Nothing is owed afterwards.
-  mutating func settle() -> Int {
-    defer { byteCount = 0 }
-    return byteCount
-  }
+  mutating func settle() -> Int { exchange(&byteCount, with: 0) }
 }

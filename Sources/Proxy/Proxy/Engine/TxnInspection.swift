@@ -14,7 +14,6 @@ final class TxnInspection: PendingRequest {
     case fault(GRPC.Fault)
   }
 
-  private let isGRPC: Bool
   private let limit: Int
   private var body = Bytes()
   private var isTooLong = false
@@ -22,8 +21,7 @@ final class TxnInspection: PendingRequest {
 
   /// - Parameter limit: the longest message that members accept (`--max-request-bytes`).
   init(_ exchange: Exchange, limit: Int, _ done: @escaping (Outcome) -> Void) {
-    isGRPC = exchange.isGRPC
-    self.limit = isGRPC ? limit + 5 : limit * Limits.Request.jsonBytesPerByte
+    self.limit = exchange.isGRPC ? limit + 5 : limit * Limits.Request.jsonBytesPerByte
     self.done = done
     super.init(exchange)
   }
@@ -47,7 +45,7 @@ final class TxnInspection: PendingRequest {
       done?(
         .fault(GRPC.Fault(code: 8, message: "etcdproxy: received message larger than max (\(limit) bytes)")))
     } else {
-      done?(isGRPC ? checkMessage() : checkJSON())
+      done?(exchange.isGRPC ? checkMessage() : checkJSON())
     }
   }
 

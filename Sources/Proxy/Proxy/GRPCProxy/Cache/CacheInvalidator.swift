@@ -61,10 +61,8 @@ final class CacheInvalidator: WatchOwner {
 
   /// Drops all kept replies. The next read of a range starts its watch again.
   func watchInterrupted() {
-    let lost = ranges
-    ranges = [:]
     watchers = [:]
-    for (id, range) in lost {
+    for (id, range) in exchange(&ranges, with: [:]) {
       proxy.cache.watchEnded(range)
       proxy.watches.cancel(id)
     }

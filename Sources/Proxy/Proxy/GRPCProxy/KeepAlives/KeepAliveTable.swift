@@ -73,8 +73,7 @@ struct KeepAliveTable {
   /// A member replied. Returns the streams that get the reply, each once for every renewal that it sent.
   mutating func renewed(_ renewal: Renewal) -> [StreamID] {
     guard var lease = leases[renewal.lease], lease.isPending else { return [] }
-    let waiting = lease.waiting
-    lease.waiting = []
+    let waiting: [StreamID] = exchange(&lease.waiting, with: [])
     lease.isPending = false
     lease.ttl = renewal.ttl
     // Counted from the sending: the member's own time began later.

@@ -242,8 +242,7 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   }
 
   override func clientDrained() {
-    let waiting = paused
-    paused = []
+    let waiting: [WatchTable.WatcherID] = Swift.exchange(&paused, with: [])
     for watcher in waiting where watches[watcher] != nil { proxy.watches.resume(watcher) }
   }
 

@@ -71,8 +71,7 @@ final class MirroredWatches {
     guard !mirror.hub.output.isEmpty, !isDelivering else { return }
     isDelivering = true
     defer { isDelivering = false }
-    var output = WatchOutput()
-    swap(&output, &mirror.hub.output)
+    var output: WatchOutput = exchange(&mirror.hub.output, with: WatchOutput())
     for delivery in output.deliveries {
       mirror.hub.eventsSent(output.eventCount(of: delivery))
       guard groups[delivery.watchID] != nil else { continue }

@@ -111,9 +111,7 @@ final class SharedWatchStream: SharedStream {
 
   private func progressed(_ header: ResponseHeader?) {
     progressTimer.cancel()
-    let waiting = waitingForProgress
-    waitingForProgress = []
-    for done in waiting { done(header) }
+    for done in exchange(&waitingForProgress, with: []) { done(header) }
     sendProgressRequest()
   }
 }
