@@ -98,43 +98,24 @@ package enum Base64 {
   /// The value of each character; 0xff if it is not in the alphabet.
   private static let values: [UInt8] = (0...255).map { digit(UInt8($0)) ?? 0xff }
 
+  /// Finds the first invalid character, or decodes the text without its line ends.
   private static func decodeOther(_ source: Bytes) throws(Malformed) -> Bytes {
-    var out = Bytes()
-    out.reserveCapacity(source.count / 4 * 3)
-    var word: UInt32 = 0
-    var digits = 0
-    var index = 0
-    while index < source.count {
-      let character = source[index]
-      if character == 0x0a || character == 0x0d {
-        index += 1
-        continue
-      }
+    var plain: Bytes = []
+    plain.reserveCapacity(source.count)
+    for (index, character) in source.enumerated() where character != 0x0a && character != 0x0d {
       if character == 0x3d {
-        try finish(source, padding: index, digits: digits)
-        appendRest(of: word, digits: digits, to: &out)
-        return out
+        try finish(source, padding: index, digits: plain.count % 4)
+        while plain.count % 4 != 0 { plain.append(0x3d) }
+        break
       }
-      guard let value = digit(character) else { throw Malformed(offset: index) }
-      word = word << 6 | UInt32(value)
-      digits += 1
-      index += 1
-      if digits == 4 {
-        out.append(UInt8(truncatingIfNeeded: word >> 16))
-        out.append(UInt8(truncatingIfNeeded: word >> 8))
-        out.append(UInt8(truncatingIfNeeded: word))
-        word = 0
-        digits = 0
-      }
+      guard digit(character) != nil else { throw Malformed(offset: index) }
+      plain.append(character)
     }
-    guard digits == 0 else { throw Malformed(offset: index - digits) }
-    return out
-  }
-
-  private static func appendRest(of word: UInt32, digits: Int, to out: inout Bytes) {
-    if digits == 2 { return out.append(UInt8(truncatingIfNeeded: word >> 4)) }
-    out.append(UInt8(truncatingIfNeeded: word >> 10))
-    out.append(UInt8(truncatingIfNeeded: word >> 2))
+    // Only a last group that is too short can fail here.
+    guard let bytes = plain.withUnsafeBufferPointer(decodePlain) else {
+      throw Malformed(offset: source.count - plain.count % 4)
+    }
+    return bytes
   }
 
   /// Checks the padding, from the first `=` to the end.
