@@ -68,18 +68,10 @@ package func hexValue(_ character: UInt8) -> UInt8? {
 
 /// Parses hex digits and ignores spaces. Nil if a character is not a digit, or if their number is odd.
 package func bytes(hex text: some StringProtocol) -> Bytes? {
-  var out = Bytes()
-  var high: UInt8?
-  for character in text.utf8 where character != 0x20 {
-    guard let digit = hexValue(character) else { return nil }
-    if let h = high {
-      out.append(h << 4 | digit)
-      high = nil
-    } else {
-      high = digit
-    }
-  }
-  return high == nil ? out : nil
+  let characters: Bytes = text.utf8.filter { $0 != 0x20 }
+  let digits: Bytes = characters.compactMap(hexValue)
+  guard digits.count == characters.count, digits.count % 2 == 0 else { return nil }
+  return stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
 }
 
 /// Sixteen digits with leading zeros, as in the names of log and snapshot files.

@@ -71,11 +71,8 @@ package struct EndpointURL: Hashable, Comparable, Sendable {
 
   /// Parses URLs separated by commas and sorts them. Keeps duplicates; for listening use `uniqueList`.
   package static func list(parsing text: String) throws(Failure) -> [EndpointURL] {
-    var urls: [EndpointURL] = []
-    for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-      urls.append(try EndpointURL(parsing: String(part)))
-    }
-    return urls.sorted()
+    try text.split(separator: ",", omittingEmptySubsequences: false)
+      .map { part throws(Failure) in try EndpointURL(parsing: String(part)) }.sorted()
   }
 
   /// Parses URLs separated by commas, sorts them and removes duplicates.
@@ -214,13 +211,12 @@ private struct GoURL {
       user = String(authority[...at])
       hostPart = authority[authority.index(after: at)...]
     }
+    var port: Substring = hostPart[(hostPart.lastIndex(of: ":") ?? hostPart.endIndex)...]
     if hostPart.hasPrefix("[") {
       guard let close = hostPart.lastIndex(of: "]") else { throw failure("missing ']' in host") }
-      let port = hostPart[hostPart.index(after: close)...]
-      guard Self.isPort(port) else { throw failure("invalid port \(goQuoted(String(port))) after host") }
-    } else if let colon = hostPart.lastIndex(of: ":"), !Self.isPort(hostPart[colon...]) {
-      throw failure("invalid port \(goQuoted(String(hostPart[colon...]))) after host")
+      port = hostPart[hostPart.index(after: close)...]
     }
+    guard Self.isPort(port) else { throw failure("invalid port \(goQuoted(String(port))) after host") }
     for character in hostPart.unicodeScalars where " \"<>\\^`{|}".unicodeScalars.contains(character) {
       if hostPart.hasPrefix("[") || !"<>\"".unicodeScalars.contains(character) {
         throw failure("invalid character \(goQuoted(String(character))) in host name")

@@ -47,23 +47,21 @@ package enum GoDuration {
   private static func nextPart(
     _ rest: inout Substring.UTF8View, of text: String
   ) throws(Failure) -> UInt64 {
-    let (whole, wholeDigits) = try leadingNumber(&rest, of: text)
-    var fraction = 0.0
-    var scale = 1.0
-    var fractionDigits = 0
+    let wholeDigits: String = takeDigits(&rest)
+    var fractionDigits: String = ""
     if rest.first == UInt8(ascii: ".") {
       rest.removeFirst()
-      while let digit = rest.first, isDigit(digit) {
-        // As in Go, digits below a nanosecond have no effect.
-        if fractionDigits < 18 {
-          fraction = fraction * 10 + Double(digit - 0x30)
-          scale *= 10
-        }
-        fractionDigits += 1
-        rest.removeFirst()
-      }
+      fractionDigits = takeDigits(&rest)
     }
-    guard wholeDigits + fractionDigits > 0 else { throw invalid(text) }
+    if wholeDigits.isEmpty, fractionDigits.isEmpty { throw invalid(text) }
+    guard let whole = UInt64("0" + wholeDigits), whole <= 1 << 63 else { throw invalid(text) }
+    var fraction: Double = 0
+    var scale: Double = 1
+    // As in Go, digits below a nanosecond have no effect.
+    for digit in fractionDigits.utf8.prefix(18) {
+      fraction = fraction * 10 + Double(digit - 0x30)
+      scale *= 10
+    }
     let nanoseconds = try unit(&rest, of: text)
     let (product, overflow) = whole.multipliedReportingOverflow(by: nanoseconds)
     guard !overflow, product <= 1 << 63 else { throw invalid(text) }
@@ -72,19 +70,10 @@ package enum GoDuration {
     return product + parts
   }
 
-  private static func leadingNumber(
-    _ rest: inout Substring.UTF8View, of text: String
-  ) throws(Failure) -> (UInt64, digits: Int) {
-    var value: UInt64 = 0
-    var digits = 0
-    while let digit = rest.first, isDigit(digit) {
-      guard value <= (1 << 63) / 10 else { throw invalid(text) }
-      value = value * 10 + UInt64(digit - 0x30)
-      guard value <= 1 << 63 else { throw invalid(text) }
-      digits += 1
-      rest.removeFirst()
-    }
-    return (value, digits)
+  private static func takeDigits(_ rest: inout Substring.UTF8View) -> String {
+    let digits: Substring.UTF8View = rest.prefix(while: isDigit)
+    rest = rest.dropFirst(digits.count)
+    return String(utf8: digits)
   }
 
   private static func unit(_ rest: inout Substring.UTF8View, of text: String) throws(Failure) -> UInt64 {
@@ -110,15 +99,9 @@ package enum GoDuration {
   }
 
   private static func decimal(_ value: UInt64, unit: UInt64) -> String {
-    let whole = value / unit
-    var rest = value % unit
-    if rest == 0 { return String(whole) }
-    var width = String(unit).utf8.count - 1
-    while rest % 10 == 0 {
-      rest /= 10
-      width -= 1
-    }
-    let digits = String(rest)
-    return "\(whole)." + String(repeating: "0", count: width - digits.utf8.count) + digits
+    // Adding `unit` gives the remainder its leading zeros.
+    var fraction: Substring = String(unit + value % unit).dropFirst()
+    while fraction.last == "0" { fraction.removeLast() }
+    return "\(value / unit)" + (fraction.isEmpty ? "" : ".\(fraction)")
   }
 }

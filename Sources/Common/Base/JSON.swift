@@ -23,10 +23,6 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The position where parsing failed.
   package var offset: Int
   package var description: String { text }
-  init(_ text: String, at offset: Int) {
-    self.text = text
-    self.offset = offset
-  }
   /// Go's error if the bytes end inside a value.
   package static let truncatedText = "unexpected end of JSON input"
 }
@@ -36,7 +32,9 @@ extension JSONValue {
   package init(parsing bytes: Bytes) throws(JSONError) {
     self = try bytes.span.bytes.withUnsafeBytes { buffer throws(JSONError) in
       var parser = JSONParser(buffer)
-      guard let value = try parser.next() else { throw JSONError(JSONError.truncatedText, at: buffer.count) }
+      guard let value = try parser.next() else {
+        throw JSONError(text: JSONError.truncatedText, offset: buffer.count)
+      }
       try parser.expectEnd()
       return value
     }

@@ -31,7 +31,7 @@ package struct JSONParser {
     while let byte = current, byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09 { offset += 1 }
   }
 
-  private func failure(_ text: String) -> JSONError { JSONError(text, at: offset) }
+  private func failure(_ text: String) -> JSONError { JSONError(text: text, offset: offset) }
 
   /// The error for the byte at `offset`, or for the end of the bytes.
   private func unexpected(_ context: String) -> JSONError {

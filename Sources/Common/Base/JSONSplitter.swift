@@ -61,8 +61,7 @@ package struct JSONSplitter {
     scanner = JSONScanner()
     if partial.isEmpty { return each(value) }
     // Reset the state before the callback runs. Do not keep a large value's memory.
-    var whole = Bytes()
-    swap(&whole, &partial)
+    var whole: Bytes = exchange(&partial, with: [])
     whole.append(contentsOf: value)
     return whole.withUnsafeBytes(each)
   }
