@@ -29,34 +29,16 @@ struct YAMLReader {
     input.initialize(from: bytes, count: bytes.count)
     yaml_parser_set_input_string(parser, input, bytes.count)
     var reader = YAMLReader(parser: parser)
-    return try reader.document()
+    return try reader.next() ?? .null
   }
 
-  private mutating func document() throws(YAMLFailure) -> JSONValue {
-    while true {
-      switch try next() {
-      case .value(let value): return value
-      case .end: return .null
-      case .closed: broken("YAML closed what was never opened")
-      case .skipped: continue
-      }
-    }
-  }
-
-  private enum Step {
-    case value(JSONValue)
-    /// The end of a list or map.
-    case closed
-    case end
-    case skipped
-  }
-
-  private mutating func next() throws(YAMLFailure) -> Step {
+  /// The next value. Nil at the end of a list, a map or the document.
+  private mutating func next() throws(YAMLFailure) -> JSONValue? {
     var event = yaml_event_t()
     guard yaml_parser_parse(parser, &event) == 1 else { throw failure() }
     defer { yaml_event_delete(&event) }
     switch event.type {
-    case YAML_STREAM_END_EVENT, YAML_DOCUMENT_END_EVENT: return .end
+    case YAML_STREAM_START_EVENT, YAML_DOCUMENT_START_EVENT: return try next()
     case YAML_SCALAR_EVENT:
       let scalar = event.data.scalar
       let text = Self.text(scalar.value, count: scalar.length)
@@ -64,20 +46,19 @@ struct YAMLReader {
       let tag = Self.text(scalar.tag)
       let value = isPlain && tag != Self.tags + "str" ? YAMLScalar.resolve(text) : .string(text)
       try check(value, text, tag)
-      return .value(named(value, Self.text(scalar.anchor)))
+      return named(value, Self.text(scalar.anchor))
     case YAML_ALIAS_EVENT:
       let name = Self.text(event.data.alias.anchor)
       if open.contains(name) { throw YAMLFailure(text: "yaml: anchor '\(name)' value contains itself") }
       guard let value = anchors[name] else {
         throw YAMLFailure(text: "yaml: unknown anchor '\(name)' referenced")
       }
-      return .value(value)
+      return value
     case YAML_SEQUENCE_START_EVENT:
-      return .value(try collection(isMap: false, Self.text(event.data.sequence_start.anchor)))
+      return try collection(isMap: false, Self.text(event.data.sequence_start.anchor))
     case YAML_MAPPING_START_EVENT:
-      return .value(try collection(isMap: true, Self.text(event.data.mapping_start.anchor)))
-    case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT: return .closed
-    default: return .skipped
+      return try collection(isMap: true, Self.text(event.data.mapping_start.anchor))
+    default: return nil
     }
   }
 
@@ -94,14 +75,14 @@ struct YAMLReader {
 
   private mutating func list() throws(YAMLFailure) -> [JSONValue] {
     var values: [JSONValue] = []
-    while case .value(let value) = try next() { values.append(value) }
+    while let value = try next() { values.append(value) }
     return values
   }
 
   private mutating func map() throws(YAMLFailure) -> [JSONValue.Member] {
     var pairs: [JSONValue.Member] = []
-    while case .value(let key) = try next() {
-      guard case .value(let value) = try next() else { break }
+    while let key = try next() {
+      guard let value = try next() else { break }
       switch key {
       case .string("<<"):
         guard case .object(let merged) = value else {
