@@ -12,7 +12,6 @@ package struct BackupSettings: Hashable, Sendable {
   package var endpoint = ""
   package var region = ""
   package var credentialsFile = ""
-  package init() {}
 
   /// What is wrong with the settings; nil if nothing is.
   var fault: String? {

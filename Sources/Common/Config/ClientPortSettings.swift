@@ -54,16 +54,13 @@ extension ClientPortOwner {
         "Addresses or networks (10.0.0.0/8) of proxies whose X-Forwarded-For names the client, for the access log and limits per client. Not in 3.4."
       ),
       Flag(
-        "max-open-requests-per-client", .uint(\.clientPorts.maxOpenRequestsPerClient, goType: "uint"), "0",
+        "max-open-requests-per-client", .uint(\.clientPorts.maxOpenRequestsPerClient), "0",
         "Requests, watches included, that one user of a certificate or one address may have open; 0 sets no limit. Not in 3.4."
       ),
       Flag(
-        "max-requests-per-second-per-client",
-        .uint(\.clientPorts.maxRequestsPerSecondPerClient, goType: "uint"),
-        "0", "Requests that the same client may begin in a second; 0 sets no limit. Not in 3.4."),
-      Flag(
-        "threads", .uint(\.clientPorts.threads.wanted, goType: "uint"), "0",
-        ThreadSettings.help + " Not in 3.4."),
+        "max-requests-per-second-per-client", .uint(\.clientPorts.maxRequestsPerSecondPerClient), "0",
+        "Requests that the same client may begin in a second; 0 sets no limit. Not in 3.4."),
+      Flag("threads", .uint(\.clientPorts.threads.wanted), "0", ThreadSettings.help + " Not in 3.4."),
       Flag(
         "enable-console", .bool(\.clientPorts.enableConsole), "true",
         "Serve a page for browsers at /, with the state of the cluster and its keys. Not in 3.4."),

@@ -15,15 +15,12 @@ package enum ConfigFailure: Error, Hashable, Sendable, CustomStringConvertible {
   /// `--listen-client-urls` is set without `--advertise-client-urls`. Printed as `verifying`, with a second line.
   case unadvertised
 
-  static let advertiseRequired =
-    "--advertise-client-urls is required when --listen-client-urls is set explicitly"
-
   /// The reason, without the form of a log line.
   package var text: String {
     switch self {
     case .verifying(let text), .fatal(let text), .conflict(let text), .bare(let text), .unnamed(let text):
       text
-    case .unadvertised: Self.advertiseRequired
+    case .unadvertised: "--advertise-client-urls is required when --listen-client-urls is set explicitly"
     }
   }
 

@@ -21,9 +21,7 @@ struct ConfigFile {
     let keys = Set(pairs.map { $0.key.lowercased() })
     // Of two names, the one of 3.6 counts.
     pairs.removeAll { pair in
-      guard let flag = MemberFlag.named(pair.key.lowercased()), let later = flag.nameSince36 else {
-        return false
-      }
+      guard let later = MemberFlag.named(pair.key.lowercased())?.nameSince36 else { return false }
       return pair.key.lowercased() != later && keys.contains(later)
     }
     let isProxyKey = { (pair: Pair) in MemberFlag.named(pair.key.lowercased())?.file == .proxy }
@@ -34,13 +32,10 @@ struct ConfigFile {
 
   /// Of equal keys, the last one counts.
   private static func sortedPairs(_ map: JSONValue, _ expected: String) throws(ConfigFailure) -> [Pair] {
-    switch map {
-    case .null: return []
-    case .object(let pairs):
-      let latest = Dictionary(pairs.map { ($0.name, $0.value) }) { $1 }
-      return latest.sorted { compareBytes($0.key.bytes, $1.key.bytes) < 0 }.map { ($0.key, $0.value) }
-    default: throw mismatch(map.typeName, expected)
-    }
+    if map.isNull { return [] }
+    guard let pairs = map.members else { throw mismatch(map.typeName, expected) }
+    let latest = Dictionary(pairs.map { ($0.name, $0.value) }) { $1 }
+    return latest.sorted { compareBytes($0.key.bytes, $1.key.bytes) < 0 }.map { ($0.key, $0.value) }
   }
 
   private mutating func read(_ pair: Pair) throws(ConfigFailure) {
@@ -138,16 +133,11 @@ struct ConfigFile {
   private mutating func storeList(
     _ items: [JSONValue], in flag: MemberFlag, _ field: String
   ) throws(ConfigFailure) {
-    var words: [String] = []
-    for item in items {
-      switch item {
-      case .string(let word): words.append(word)
-      case .null: words.append("")
-      default: throw Self.mismatch(item.typeName, field + "string")
-      }
+    if let other = items.first(where: { $0.string == nil && !$0.isNull }) {
+      throw Self.mismatch(other.typeName, field + "string")
     }
     switch flag.flag.kind {
-    case .uniqueList(let path, _), .list(let path): settings[keyPath: path] = words
+    case .uniqueList(let path, _), .list(let path): settings[keyPath: path] = items.map { $0.string ?? "" }
     default: broken("--\(flag.name) is no list")
     }
   }

@@ -44,7 +44,7 @@ extension ConfigInput {
       pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &length) }
     }
     guard named == 0 else { return .none(reason: systemText(errno)) }
-    return .address(withUnsafeBytes(of: own.sin_addr) { $0.map { String($0) }.joined(separator: ".") })
+    return .address(withUnsafeBytes(of: own.sin_addr) { addressText(Bytes($0)) })
   }
 }
 

@@ -17,7 +17,6 @@ package struct TLSFiles: Hashable, Sendable {
   package var isAutomatic = false
   /// Do not compare a peer's address with the names in its certificate.
   package var skipsNameCheck = false
-  package init() {}
 
   /// True if neither certificate nor key is set. As etcd 3.4: transport.TLSInfo.Empty.
   package var isEmpty: Bool { certificateFile.isEmpty && keyFile.isEmpty }

@@ -6,8 +6,6 @@ package struct ThreadSettings: Sendable {
   /// As given; 0 leaves it to the program.
   package var wanted = 0
 
-  package init() {}
-
   static let help =
     "Threads for the connections of clients: 1 leaves them to the main thread, 0 chooses by the number of processors."
 

@@ -29,7 +29,7 @@ package struct Flag<Target: Sendable>: Sendable {
     case int(any Path<Int>)
     case int64(any Path<Int64>)
     /// Go's `uint` or `uint64`. A value above `Int.max` is stored as `Int.max`.
-    case uint(any Path<Int>, goType: String)
+    case uint(any Path<Int>, goType: String = "uint")
     case uint32(any Path<UInt32>)
     /// A whole number of milliseconds or seconds.
     case time(any Path<TimeSpan>, unit: TimeSpan)
@@ -106,11 +106,7 @@ extension Flag {
       target[keyPath: path] = text == "*" ? ["*"] : text.isEmpty ? [] : try readURLs(text).map(\.text)
     case .list(let path):
       let words: [String] = text.isEmpty ? [] : dialect == .pflag ? listedWords(text) : commaSeparated(text)
-      if isRepeated, dialect == .pflag {
-        target[keyPath: path] += words
-      } else {
-        target[keyPath: path] = words
-      }
+      target[keyPath: path] = isRepeated && dialect == .pflag ? target[keyPath: path] + words : words
     case .uniqueList(let path, _): target[keyPath: path] = Set(commaSeparated(text)).sorted()
     case .repeated(let path): target[keyPath: path].append(text)
     case .trustedCA(let path):
@@ -178,7 +174,8 @@ private func commaSeparated(_ text: String) -> [String] {
 private func readUInt32(_ text: String) throws(InvalidFlagValue) -> UInt32 {
   let number = try FlagDialect.pflag.uint64(text)
   guard let fitting = UInt32(exactly: number) else {
-    throw InvalidFlagValue(reason: GoNumber.Failure("ParseUint", text, isOutOfRange: true).text)
+    throw InvalidFlagValue(
+      reason: GoNumber.Failure(function: "ParseUint", input: text, isOutOfRange: true).text)
   }
   return fitting
 }

@@ -6,13 +6,7 @@ extension GoNumber {
     /// Name of the Go function, such as `ParseInt`.
     let function: String
     let input: String
-    package let isOutOfRange: Bool
-
-    init(_ function: String, _ input: String, isOutOfRange: Bool = false) {
-      self.function = function
-      self.input = input
-      self.isOutOfRange = isOutOfRange
-    }
+    package var isOutOfRange: Bool = false
 
     package var text: String {
       "strconv.\(function): parsing \(goQuoted(input)): \(isOutOfRange ? "value out of range" : "invalid syntax")"
@@ -23,7 +17,7 @@ extension GoNumber {
     switch text {
     case "1", "t", "T", "TRUE", "true", "True": return true
     case "0", "f", "F", "FALSE", "false", "False": return false
-    default: throw Failure("ParseBool", text)
+    default: throw Failure(function: "ParseBool", input: text)
     }
   }
 
@@ -31,15 +25,15 @@ extension GoNumber {
   package static func int64(_ text: String, base: Int = 0) throws(Failure) -> Int64 {
     let isNegative = text.hasPrefix("-")
     let digits = isNegative || text.hasPrefix("+") ? text.dropFirst() : text[...]
-    let magnitude = try magnitude(digits, base, Failure("ParseInt", text))
+    let magnitude = try magnitude(digits, base, Failure(function: "ParseInt", input: text))
     guard magnitude <= UInt64(Int64.max) + (isNegative ? 1 : 0) else {
-      throw Failure("ParseInt", text, isOutOfRange: true)
+      throw Failure(function: "ParseInt", input: text, isOutOfRange: true)
     }
     return Int64(truncatingIfNeeded: isNegative ? 0 &- magnitude : magnitude)
   }
 
   package static func uint64(_ text: String, base: Int = 0) throws(Failure) -> UInt64 {
-    try magnitude(text[...], base, Failure("ParseUint", text))
+    try magnitude(text[...], base, Failure(function: "ParseUint", input: text))
   }
 
   private static func magnitude(
@@ -55,7 +49,7 @@ extension GoNumber {
       throw syntaxError
     }
     guard let value = UInt64(digits, radix: radix) else {
-      throw Failure(syntaxError.function, syntaxError.input, isOutOfRange: true)
+      throw Failure(function: syntaxError.function, input: syntaxError.input, isOutOfRange: true)
     }
     return value
   }

@@ -71,7 +71,7 @@ extension MemberFlag {
       "Names, separated by commas, of which a member's certificate must carry one; not together with --peer-cert-allowed-cn."
     ),
     MemberFlag(
-      "self-signed-cert-validity", .uint(\.selfSignedYears, goType: "uint"), "1", .security,
+      "self-signed-cert-validity", .uint(\.selfSignedYears), "1", .security,
       "Years that a certificate of --auto-tls or --peer-auto-tls is valid. Since 3.5."),
     MemberFlag(
       "peer-ca-file", .trustedCA(\.peerTLS), "", .deprecated, file: .peer("ca-file"),

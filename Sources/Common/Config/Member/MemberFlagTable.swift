@@ -50,10 +50,10 @@ extension MemberFlag {
       "URLs, separated by commas, for HTTP: JSON, pages and the v2 API. --listen-client-urls then serves gRPC only. Since 3.4.25."
     ),
     MemberFlag(
-      "max-snapshots", .uint(\.maxSnapshots, goType: "uint"), "5", .member,
+      "max-snapshots", .uint(\.maxSnapshots), "5", .member,
       "Snapshot files that are kept; 0 keeps all."),
     MemberFlag(
-      "max-wals", .uint(\.maxWALs, goType: "uint"), "5", .member,
+      "max-wals", .uint(\.maxWALs), "5", .member,
       "Files of the write-ahead log that are kept; 0 keeps all."),
     MemberFlag(
       "quota-backend-bytes", .int64(\.quotaBackendBytes), "0", .member,
@@ -66,10 +66,10 @@ extension MemberFlag {
       "backend-batch-limit", .int(\.backendBatchLimit), "0", .member,
       "Changes after which they are committed to the store's file; 0 means 10000."),
     MemberFlag(
-      "max-txn-ops", .uint(\.maxTxnOps, goType: "uint"), "128", .member,
+      "max-txn-ops", .uint(\.maxTxnOps), "128", .member,
       "Operations that one transaction may hold."),
     MemberFlag(
-      "max-request-bytes", .uint(\.maxRequestBytes, goType: "uint"), "1572864", .member,
+      "max-request-bytes", .uint(\.maxRequestBytes), "1572864", .member,
       "Largest request of a client, in bytes."),
     MemberFlag(
       "max-concurrent-streams", .uint32(\.maxConcurrentStreams), "4294967295", .member,
@@ -89,7 +89,7 @@ extension MemberFlag {
     ),
     MemberFlag(
       "experimental-bootstrap-defrag-threshold-megabytes",
-      .uint(\.defragmentThresholdMegabytes, goType: "uint"), "0", .member,
+      .uint(\.defragmentThresholdMegabytes), "0", .member,
       nameSince36: "bootstrap-defrag-threshold-megabytes",
       "Defragment the store at the start if that frees this many megabytes; 0 never does. Since 3.5."),
   ]
@@ -215,7 +215,7 @@ extension MemberFlag {
       "Kind of token that a signed-in user gets: 'simple', 'jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=5m', or nothing for none."
     ),
     MemberFlag(
-      "bcrypt-cost", .uint(\.bcryptCost, goType: "uint"), "10", .auth,
+      "bcrypt-cost", .uint(\.bcryptCost), "10", .auth,
       "Work that goes into the hash of a password, 4 to 31; each step doubles it."),
     MemberFlag(
       "auth-token-ttl", .time(\.authTokenTTL, unit: .seconds(1)), "300", .auth,

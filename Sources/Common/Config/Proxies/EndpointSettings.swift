@@ -6,8 +6,6 @@ package struct EndpointSettings: Sendable, Equatable {
   /// Others serve only when no near one can be reached.
   package var prefersNearest = false
 
-  package init() {}
-
   /// Shares in the order of `--endpoints`. Empty: all are equal.
   package var weights: [UInt16] { weightTexts.compactMap { UInt16($0) } }
 

@@ -65,8 +65,9 @@ package struct ProxyKeepAlives: Sendable, Equatable {
 
 extension GRPCProxySettings {
   static let command = ProxyCommand(
-    "grpc-proxy", "Forward gRPC to the members of a cluster: watches are shared, reads answered from a cache.",
-    GRPCProxySettings(), flags, verify: conflict)
+    name: "grpc-proxy",
+    purpose: "Forward gRPC to the members of a cluster: watches are shared, reads answered from a cache.",
+    empty: GRPCProxySettings(), flags: flags, verify: conflict)
 
   private static let flags: [Flag<GRPCProxySettings>] =
     addressFlags + [
@@ -169,7 +170,7 @@ extension GRPCProxySettings {
       "tls-max-version", .text(\.tlsMaxVersion), "",
       "Newest version of TLS that clients may speak; empty sets no bound."),
     Flag(
-      "self-signed-cert-validity", .uint(\.selfSignedYears, goType: "uint"), "1",
+      "self-signed-cert-validity", .uint(\.selfSignedYears), "1",
       "Years that the certificate of --auto-tls is valid."),
     Flag(
       "experimental-enable-grpc-logging", .bool(\.logsCalls), "false",

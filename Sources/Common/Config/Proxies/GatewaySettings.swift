@@ -17,14 +17,12 @@ package struct GatewaySettings: ProxySettings {
   /// `host:port` of a listener for metrics. Empty: none.
   package var metricsAddress = ""
   package var threads = ThreadSettings()
-
-  package init() {}
 }
 
 extension GatewaySettings {
   static let command = ProxyCommand(
-    "gateway", "Forward TCP connections to the members of a cluster.", GatewaySettings(),
-    addressFlags + [
+    name: "gateway", purpose: "Forward TCP connections to the members of a cluster.", empty: GatewaySettings(),
+    flags: addressFlags + [
       Flag(
         "trusted-ca-file", .text(\.trustedCAFile), "",
         "CA bundle against which discovered members are checked, unless --insecure-discovery is given."),
@@ -40,7 +38,7 @@ extension GatewaySettings {
       Flag(
         "metrics-addr", .text(\.metricsAddress), "",
         "Address of a page /metrics (and /health) of the gateway's own; without it there is none."),
-      Flag("threads", .uint(\.threads.wanted, goType: "uint"), "0", ThreadSettings.help),
+      Flag("threads", .uint(\.threads.wanted), "0", ThreadSettings.help),
     ],
     verify: conflict)
 

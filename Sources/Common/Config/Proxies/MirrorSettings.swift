@@ -13,8 +13,6 @@ package struct MirrorSettings: Sendable, Equatable {
   /// `NAME:PASSWORD`, if the cluster has authentication enabled.
   package var user = ""
 
-  package init() {}
-
   package var isOn: Bool { !prefixes.isEmpty }
   package var mirrorsAll: Bool { prefixes.contains("all") }
 

@@ -6,29 +6,16 @@ struct ProxyCommand<Target: Sendable>: Sendable {
   let name: String
   /// One sentence for the help text.
   let purpose: String
+  /// Settings to which the defaults of the flags are applied.
+  let empty: Target
   let flags: [Flag<Target>]
-  /// The flags at their defaults.
-  let defaults: Target
   /// Returns the first conflict between the values, or nil.
   let verify: @Sendable (Target) -> String?
 
-  /// - Parameter empty: settings to which the defaults of the flags are applied.
-  init(
-    _ name: String, _ purpose: String, _ empty: Target, _ flags: [Flag<Target>],
-    verify: @escaping @Sendable (Target) -> String?
-  ) {
-    self.name = name
-    self.purpose = purpose
-    self.flags = flags
-    self.verify = verify
-    var defaults = empty
-    for flag in flags { flag.applyDefault(to: &defaults) }
-    self.defaults = defaults
-  }
-
   /// - Parameter words: the arguments that follow the command's name.
   func outcome(_ words: ArraySlice<Argument>, start: (Target) -> ConfigOutcome) -> ConfigOutcome {
-    var target = defaults
+    var target: Target = empty
+    for flag in flags { flag.applyDefault(to: &target) }
     var parser = FlagParser(flags, .pflag)
     let operands: [Argument]
     do throws(FlagParser<Target>.Stop) { operands = try parser.parse(Array(words), into: &target) } catch {
