@@ -44,9 +44,7 @@ package final class Mailbox<Message: Sendable>: @unchecked Sendable {
   package func takeAll() -> [Message] {
     pthread_mutex_lock(mutex)
     defer { pthread_mutex_unlock(mutex) }
-    var taken: [Message] = []
-    swap(&taken, &messages)
-    return taken
+    return exchange(&messages, with: [])
   }
 
   /// Waits for messages, then removes and returns all of them. Nil once the mailbox is closed and empty.
@@ -59,9 +57,7 @@ package final class Mailbox<Message: Sendable>: @unchecked Sendable {
       pthread_cond_wait(arrival, mutex)
     }
     isAwaited = false
-    var taken: [Message] = []
-    swap(&taken, &messages)
-    return taken
+    return exchange(&messages, with: [])
   }
 
   /// Closes the mailbox. A waiting thread gets the remaining messages, then nil.

@@ -9,31 +9,25 @@ package final class Thread: @unchecked Sendable {
   private var isJoined = false
   private static let politeness: Int32 = 6
   private final class Body {
-    let name: String
-    let givesWay: Bool
     let run: @Sendable () -> Void
-    init(name: String, givesWay: Bool, run: @escaping @Sendable () -> Void) {
-      self.name = name
-      self.givesWay = givesWay
-      self.run = run
-    }
+    init(_ run: @escaping @Sendable () -> Void) { self.run = run }
   }
 
   /// - Parameter givesWay: where processors are short, other threads go first. This one still gets a fifth of the time.
   package init(name: String, givesWay: Bool = false, _ run: @escaping @Sendable () -> Void) {
-    // The thread itself releases it.
-    let body = Unmanaged.passRetained(Body(name: name, givesWay: givesWay, run: run))
+    let body: Body = Body {
+      cshim_name_thread(name)
+      // On Linux this is the calling thread alone.
+      if givesWay { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, Thread.politeness) }
+      run()
+    }
     let result = pthread_create(
       &handle, nil,
       { pointer in
-        guard let pointer else { return nil }
-        let body = Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue()
-        cshim_name_thread(body.name)
-        // On Linux this is the calling thread alone.
-        if body.givesWay { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, Thread.politeness) }
-        body.run()
+        // The thread itself releases the body.
+        if let pointer { Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue().run() }
         return nil
-      }, body.toOpaque())
+      }, Unmanaged.passRetained(body).toOpaque())
     invariant(result == 0, "thread \(name) could not be started: error \(result)")
   }
 
