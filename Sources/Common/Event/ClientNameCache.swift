@@ -86,11 +86,7 @@ package final class ClientNameCache {
     guard entries.count >= Limits.Resolver.cachedNames else { return }
     let now = loop.now
     entries = entries.filter { now - $0.value.since < Limits.Resolver.acceptedNameTime }
-    guard entries.count >= Limits.Resolver.cachedNames,
-      let oldest = entries.min(by: { $0.value.since < $1.value.since })
-    else {
-      return
-    }
-    entries[oldest.key] = nil
+    guard entries.count >= Limits.Resolver.cachedNames else { return }
+    if let oldest = entries.min(by: { $0.value.since < $1.value.since }) { entries[oldest.key] = nil }
   }
 }

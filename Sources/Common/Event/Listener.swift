@@ -140,19 +140,14 @@ package final class Listener {
       // The wildcard serves IPv4 too, as Go's does; a literal IPv6 address does not.
       setOption(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, wanted.host == "::" ? 0 : 1)
     }
-    do throws(EventError) {
-      try check(wanted.withC { Glibc.bind(descriptor, $0, $1) } ?? -1, action, "bind")
-      if listens { try check(listen(descriptor, Limits.Server.backlog), action, "listen") }
-    } catch {
-      Glibc.close(descriptor)
-      throw error
+    func failure(of call: String) -> EventError {
+      defer { Glibc.close(descriptor) }
+      return EventError(action, call: call, errno: errno)
     }
+    guard wanted.withC({ Glibc.bind(descriptor, $0, $1) }) == 0 else { throw failure(of: "bind") }
+    if listens, listen(descriptor, Limits.Server.backlog) != 0 { throw failure(of: "listen") }
     let (result, bound) = SocketAddress.reading { getsockname(descriptor, $0, $1) }
     return (descriptor, result == 0 ? bound : wanted)
-  }
-
-  private static func check(_ result: Int32, _ action: String, _ call: String) throws(EventError) {
-    if result != 0 { throw EventError(action, call: call, errno: errno) }
   }
 
   package func start() {

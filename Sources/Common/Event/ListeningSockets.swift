@@ -29,9 +29,7 @@ package enum ListeningSockets {
     return (first..<(first + min(count, 1_000))).filter(isKept)
   }
 
-  private static func number(_ variable: String) -> Int32? {
-    getenv(variable).flatMap { Int32(String(cString: $0)) }
-  }
+  private static func number(_ name: String) -> Int32? { ProcessEnvironment[name].flatMap { Int32($0) } }
 
   /// Keeps all listening sockets of the process open for its next version, also when their `Listener`s close.
   package static func keep() {

@@ -124,16 +124,10 @@ package final class Resolver {
       return .failure(Failure(name: host, reason: reason, isTemporary: true))
     }
     defer { freeaddrinfo(list) }
-    var found: [SocketAddress] = []
-    var next = list
-    while let entry = next {
-      if let address = entry.pointee.ai_addr {
-        found.append(
-          SocketAddress(c: UnsafeRawBufferPointer(start: address, count: Int(entry.pointee.ai_addrlen))))
-      }
-      next = entry.pointee.ai_next
-    }
-    return .success(found)
+    guard let first = list?.pointee else { return .success([]) }
+    let entries: [addrinfo] = sequence(first: first) { $0.ai_next?.pointee }.filter { $0.ai_addr != nil }
+    return .success(
+      entries.map { SocketAddress(c: UnsafeRawBufferPointer(start: $0.ai_addr, count: Int($0.ai_addrlen))) })
   }
 
   private static func lookUpNames(_ address: SocketAddress) -> [String] {

@@ -40,7 +40,6 @@ package final class Socket {
     self.loop = loop
     self.descriptor = descriptor
     self.peer = peer
-    link = nil
     watchDescriptor()
     if isNew, peer.family != AF_UNIX { setTCPOptions(descriptor) }
   }
