@@ -44,29 +44,25 @@ struct NameConstraints {
 
   /// The first name for which the authority may not sign, in Go's form: `DNS name "a"`; nil if all are allowed.
   func refused(of certificate: PeerCertificate) -> String? {
-    for name in certificate.dnsNames where !allows(name, \.domains, { Self.isDomain(name, below: $0) }) {
+    for name in certificate.dnsNames where !allows(\.domains, { Self.isDomain(name, below: $0) }) {
       return "DNS name " + goQuoted(name)
     }
-    for address in certificate.ipAddresses
-    where !allows(address, \.ranges, { Self.isAddress(address, inside: $0) }) {
+    for address in certificate.ipAddresses where !allows(\.ranges, { Self.isAddress(address, inside: $0) }) {
       return "IP address " + goQuoted(addressText(address))
     }
-    for email in certificate.emailAddresses where !allows(email, \.emails, { Self.isEmail(email, within: $0) })
-    {
+    for email in certificate.emailAddresses where !allows(\.emails, { Self.isEmail(email, within: $0) }) {
       return "email address " + goQuoted(email)
     }
     let limitsURIs = !permitted.uriDomains.isEmpty || !excluded.uriDomains.isEmpty
     for uri in certificate.uris where limitsURIs {
-      guard let host = Self.host(of: uri), allows(host, \.uriDomains, { Self.isDomain(host, below: $0) }) else {
+      guard let host = Self.host(of: uri), allows(\.uriDomains, { Self.isDomain(host, below: $0) }) else {
         return "URI " + goQuoted(uri)
       }
     }
     return nil
   }
 
-  private func allows<Name, Constraint>(
-    _ name: Name, _ list: KeyPath<Subtrees, [Constraint]>, _ matches: (Constraint) -> Bool
-  ) -> Bool {
+  private func allows<Rule>(_ list: KeyPath<Subtrees, [Rule]>, _ matches: (Rule) -> Bool) -> Bool {
     if excluded[keyPath: list].contains(where: matches) { return false }
     let permitted = permitted[keyPath: list]
     return permitted.isEmpty || permitted.contains(where: matches)

@@ -141,12 +141,8 @@ package final class TLSContext {
     let fresh = FileStamp(settings.crlFile)
     if revoked == nil || fresh != revokedStamp {
       revokedStamp = fresh
-      do throws(TLSError) {
-        revoked = .success(try RevocationList(file: settings.crlFile))
-      } catch {
-        revoked = .failure(error)
-        onReloadFailure?(error)
-      }
+      revoked = Result { () throws(TLSError) in try RevocationList(file: settings.crlFile) }
+      if case .failure(let error) = revoked { onReloadFailure?(error) }
     }
     return revoked
   }

@@ -267,22 +267,19 @@ extension TLSSession {
   }
 
   private func checkAllowed(_ names: PeerCertificate) throws(TLSError) {
-    let settings = context.settings
-    let isAllowed =
-      if !settings.allowedCNs.isEmpty {
-        // In etcd 3.4 the flag is one name, which may have commas.
-        settings.allowedCNs.contains(names.commonName)
-          || settings.allowedCNs.joined(separator: ",") == names.commonName
-      } else if !settings.allowedHostnames.isEmpty {
-        settings.allowedHostnames.contains { names.isGood(for: $0) }
-      } else {
-        true
+    let commonNames: [String] = context.settings.allowedCNs
+    let hosts: [String] = context.settings.allowedHostnames
+    let wanted: String
+    if !commonNames.isEmpty {
+      // In etcd 3.4 the flag is one name, which may have commas.
+      if commonNames.contains(names.commonName) || commonNames.joined(separator: ",") == names.commonName {
+        return
       }
-    if isAllowed { return }
-    let wanted =
-      settings.allowedCNs.isEmpty
-      ? "be good for the host \(settings.allowedHostnames.map { goQuoted($0) }.joined(separator: " or "))"
-      : "have the common name \(settings.allowedCNs.map { goQuoted($0) }.joined(separator: " or "))"
+      wanted = "have the common name \(commonNames.map { goQuoted($0) }.joined(separator: " or "))"
+    } else {
+      if hosts.isEmpty || hosts.contains(where: names.isGood) { return }
+      wanted = "be good for the host \(hosts.map { goQuoted($0) }.joined(separator: " or "))"
+    }
     throw TLSError(
       "client certificate authentication failed",
       explanation: "the certificate with the common name \(goQuoted(names.commonName)) should \(wanted)")
