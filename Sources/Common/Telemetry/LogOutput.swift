@@ -16,15 +16,9 @@ final class LogOutput: Sendable {
   private let name: String
   private let descriptor: Int32
 
-  private init(_ standard: Int32) {
-    name = ""
-    descriptor = standard
-  }
-
-  /// Opens a file, or creates it with mode 0644.
-  private init(file name: String) throws(LogSinkFailure) {
+  private init(_ descriptor: Int32, name: String = "") {
     self.name = name
-    descriptor = try Self.open(name)
+    self.descriptor = descriptor
   }
 
   /// - Parameter name: `stdout`, `stderr`, or a file.
@@ -32,7 +26,7 @@ final class LogOutput: Sendable {
     switch name {
     case "stdout": standardOutput
     case "stderr": standardError
-    default: try LogOutput(file: name)
+    default: LogOutput(try open(name), name: name)
     }
   }
 
@@ -48,6 +42,7 @@ final class LogOutput: Sendable {
     return fstat(descriptor, &info) == 0 ? Int(info.st_size) : 0
   }
 
+  /// Opens a file, or creates it with mode 0644.
   private static func open(_ name: String) throws(LogSinkFailure) -> Int32 {
     let path = path(of: name)
     let descriptor = Glibc.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)

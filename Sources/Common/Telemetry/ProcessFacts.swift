@@ -61,7 +61,12 @@ package enum ProcessFacts {
     var found = Memory()
     for byte in text[(close + 1)...] {
       if byte == 0x20 {
-        store(field, number, &found)
+        switch field {
+        case 20: found.threads = number
+        case 23: found.virtual = number
+        case 24: found.resident = number * Int(sysconf(Int32(_SC_PAGESIZE)))
+        default: break
+        }
         field += 1
         number = 0
       } else if byte &- 0x30 < 10 {
@@ -69,15 +74,6 @@ package enum ProcessFacts {
       }
     }
     return found
-  }
-
-  private static func store(_ field: Int, _ number: Int, _ found: inout Memory) {
-    switch field {
-    case 20: found.threads = number
-    case 23: found.virtual = number
-    case 24: found.resident = number * Int(sysconf(Int32(_SC_PAGESIZE)))
-    default: break
-    }
   }
 
   /// Bytes that the kernel has received and sent over IP, in the network namespace of this process.

@@ -116,17 +116,9 @@ package final class Pages: ExchangeHandler {
 
   /// As Go: net/http/server.go, htmlReplacer.
   static func htmlEscaped(_ text: String) -> String {
-    var escaped = ""
-    for character in text.unicodeScalars {
-      switch character {
-      case "&": escaped += "&amp;"
-      case "<": escaped += "&lt;"
-      case ">": escaped += "&gt;"
-      case "\"": escaped += "&#34;"
-      case "'": escaped += "&#39;"
-      default: escaped.unicodeScalars.append(character)
-      }
-    }
-    return escaped
+    let escapes: [Unicode.Scalar: String] = [
+      "&": "&amp;", "<": "&lt;", ">": "&gt;", "\"": "&#34;", "'": "&#39;",
+    ]
+    return text.unicodeScalars.map { escapes[$0] ?? String($0) }.joined()
   }
 }

@@ -13,9 +13,7 @@ struct ProcessThread {
   }
 
   var name: String {
-    String(utf8: contentsOfSystemFile("/proc/self/task/\(id)/comm")).split(separator: "\n").first.map(
-      String.init)
-      ?? ""
+    String(utf8: contentsOfSystemFile("/proc/self/task/\(id)/comm").prefix { $0 != 0x0A })
   }
 
   /// The state (`S`, `R`, ...) and the CPU time in seconds: fields 3, 14 and 15 of proc(5).
