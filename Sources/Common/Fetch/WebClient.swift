@@ -45,13 +45,9 @@ package final class WebClient {
     defer { ccurl_list_free(headers) }
     // libcurl keeps pointers to all of them until the transfer ends.
     return withExtendedLifetime((received, request)) {
-      guard let body = request.body else {
+      (request.body ?? []).withUnsafeBytes { body in
         prepare(request, received, headers)
-        return perform(request, received, cancel)
-      }
-      return body.withUnsafeBytes {
-        prepare(request, received, headers)
-        add($0)
+        if request.body != nil { add(body) }
         return perform(request, received, cancel)
       }
     }
