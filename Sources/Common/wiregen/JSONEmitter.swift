@@ -43,7 +43,5 @@ struct JSONEmitter {
   }
 
   /// `target_union` → `TargetUnion`.
-  private func goName(_ oneof: String) -> String {
-    oneof.split(separator: "_").map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
-  }
+  private func goName(_ oneof: String) -> String { oneof.split(separator: "_").map(upperFirst).joined() }
 }

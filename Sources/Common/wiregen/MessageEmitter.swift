@@ -55,10 +55,7 @@ struct MessageEmitter {
     }
   }
 
-  func oneofType(_ oneof: String) -> String {
-    let name = lowerCamel(oneof)
-    return name.prefix(1).uppercased() + name.dropFirst()
-  }
+  func oneofType(_ oneof: String) -> String { upperFirst(lowerCamel(oneof)) }
 
   private func tag(_ field: ProtoField, packed: Bool = false) -> Int {
     field.number << 3 | (field.type.isNumber && !packed ? 0 : 2)
@@ -290,13 +287,8 @@ struct MessageEmitter {
 
   private func read(_ type: FieldType) -> String {
     switch type {
-    case .int64: "try reader.int64()"
+    case .int64, .uint32, .int32, .bool, .string, .bytes: "try reader.\(type)()"
     case .uint64: "try reader.varint()"
-    case .uint32: "try reader.uint32()"
-    case .int32: "try reader.int32()"
-    case .bool: "try reader.bool()"
-    case .string: "try reader.string()"
-    case .bytes: "try reader.bytes()"
     case .enumeration: "try reader.enumeration()"
     case .message(let name): name
     }

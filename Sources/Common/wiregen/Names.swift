@@ -2,21 +2,12 @@
 
 /// `create_revision` → `createRevision`, `ID` → `id`, `cluster_id` → `clusterID`, `PrevValue` → `prevValue`.
 func lowerCamel(_ name: String) -> String {
-  let words = name.split(separator: "_").map(String.init)
-  var result = ""
-  for (position, word) in words.enumerated() {
-    if position == 0 {
-      result += lowerFirst(word)
-    } else if word.lowercased() == "id" {
-      result += "ID"
-    } else if word == word.uppercased() && word.count <= 3 {
-      result += word
-    } else {
-      result += word.prefix(1).uppercased() + word.dropFirst()
-    }
-  }
-  return result
+  let words: [String] = name.split(separator: "_").map(String.init)
+  let later: [String] = words.dropFirst().map { $0.lowercased() == "id" ? "ID" : upperFirst($0) }
+  return lowerFirst(words.first ?? "") + later.joined()
 }
+
+func upperFirst(_ word: some StringProtocol) -> String { word.prefix(1).uppercased() + word.dropFirst() }
 
 /// Converts the leading capitals to lower case: `TTL` → `ttl`, `NodeID` → `nodeID`, `PrevIndex` → `prevIndex`.
 private func lowerFirst(_ word: String) -> String {

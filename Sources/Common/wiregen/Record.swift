@@ -27,8 +27,7 @@ struct Record {
   func has(_ field: UInt64) -> Bool { numbers[field] != nil || contents[field] != nil }
   func number(_ field: UInt64) -> Int { numbers[field]?.last ?? 0 }
   func flag(_ field: UInt64) -> Bool { number(field) != 0 }
-  func text(_ field: UInt64) -> String { texts(field).last ?? "" }
-  func texts(_ field: UInt64) -> [String] { (contents[field] ?? []).map { String(utf8: $0) } }
+  func text(_ field: UInt64) -> String { String(utf8: contents[field]?.last ?? []) }
   func records(_ field: UInt64) -> [Record] { (contents[field] ?? []).map(Record.init) }
 
   /// A packed list of numbers.
