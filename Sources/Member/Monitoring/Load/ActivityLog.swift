@@ -20,26 +20,12 @@ package final class ActivityLog {
 
   /// Counters since the start of the member.
   private struct Totals {
-    var requests = Requests()
-    var requestTimes = TimeCounts()
-    var syncTimes = TimeCounts()
-    var leaderChanges: UInt64 = 0
-  }
-
-  private struct Requests {
     var reads: UInt64 = 0
     var writes: UInt64 = 0
     var others: UInt64 = 0
-
-    init(_ v2: V2Metrics? = nil) {
-      for (method, requests) in v2?.requests ?? [:] {
-        if ["GET", "QGET"].contains(method) {
-          reads &+= requests.received
-        } else {
-          writes &+= requests.received
-        }
-      }
-    }
+    var requestTimes = TimeCounts()
+    var syncTimes = TimeCounts()
+    var leaderChanges: UInt64 = 0
   }
 
   private(set) var steps: [Step] = []
@@ -69,18 +55,24 @@ package final class ActivityLog {
   }
 
   private func totals(_ v2: V2Metrics?) -> Totals {
-    var requests = Requests(v2)
-    for (method, line) in zip(Wire.Method.all, metrics.calls.lines) {
-      switch method.path {
-      case "/etcdserverpb.KV/Range": requests.reads &+= line.started
-      case "/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn":
-        requests.writes &+= line.started
-      default: requests.others &+= line.started
+    var totals: Totals = Totals(
+      requestTimes: metrics.calls.times, syncTimes: metrics.syncTimes, leaderChanges: metrics.leaderChanges)
+    for (method, line) in v2?.requests ?? [:] {
+      if ["GET", "QGET"].contains(method) {
+        totals.reads &+= line.received
+      } else {
+        totals.writes &+= line.received
       }
     }
-    return Totals(
-      requests: requests, requestTimes: metrics.calls.times, syncTimes: metrics.syncTimes,
-      leaderChanges: metrics.leaderChanges)
+    for (method, line) in zip(Wire.Method.all, metrics.calls.lines) {
+      switch method.path {
+      case "/etcdserverpb.KV/Range": totals.reads &+= line.started
+      case "/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn":
+        totals.writes &+= line.started
+      default: totals.others &+= line.started
+      }
+    }
+    return totals
   }
 
   private static func step(from old: Totals, to new: Totals) -> Step {
@@ -91,9 +83,9 @@ package final class ActivityLog {
       Int(new.syncTimes.percentile(part, since: old.syncTimes).nanoseconds / 1_000)
     }
     return Step(
-      reads: Int(clamping: new.requests.reads &- old.requests.reads),
-      writes: Int(clamping: new.requests.writes &- old.requests.writes),
-      others: Int(clamping: new.requests.others &- old.requests.others),
+      reads: Int(clamping: new.reads &- old.reads),
+      writes: Int(clamping: new.writes &- old.writes),
+      others: Int(clamping: new.others &- old.others),
       requestMedian: requests(0.5), requestTail: requests(0.99), syncMedian: syncs(0.5), syncTail: syncs(0.99),
       leaderChanges: Int(clamping: new.leaderChanges &- old.leaderChanges))
   }

@@ -48,7 +48,7 @@ package final class CostLog: ReadAccounting {
 
   /// Records an applied entry. `took` is the time on the loop, without the write to the log.
   package func record(_ applied: Applied, _ entry: Entry, changes: [Change], took: TimeSpan) {
-    metrics.applies.observe(AppliedKind(applied.result), took)
+    metrics.applies[AppliedKind(applied.result).rawValue].observe(took)
     if let key = changes.first?.key {
       topPrefixes.current.record(key, bytes: entry.data?.count ?? 0, took: took)
     }

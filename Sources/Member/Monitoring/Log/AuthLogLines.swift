@@ -12,6 +12,10 @@ struct AuthLogLine {
     self.zap = zap
   }
 
+  private init(user: String, _ text: String, _ message: String) {
+    self.init(text + user, ZapLine(.info, message, LogField("user-name", user)))
+  }
+
   /// Writes the line of an applied entry; nothing if it changed neither users nor roles.
   static func write(_ entry: Entry, to log: Log) {
     guard let request = try? InternalRaftRequest(decoding: entry.data ?? []), let body = request.body,
@@ -39,16 +43,6 @@ struct AuthLogLine {
         ZapLine(
           .info, "revoked a role from a user", LogField("user-name", request.name),
           LogField("revoked-role-name", request.role)))
-    default: self.init(ofRole: body)
-    }
-  }
-
-  private init(user: String, _ text: String, _ message: String) {
-    self.init(text + user, ZapLine(.info, message, LogField("user-name", user)))
-  }
-
-  private init?(ofRole body: InternalRaftRequest.Body) {
-    switch body {
     case .authRoleAdd(let request):
       self.init(
         "Role \(request.name) is created",

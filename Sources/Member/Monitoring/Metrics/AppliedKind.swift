@@ -1,6 +1,4 @@
-import Base
 import StateMachine
-import Telemetry
 
 /// The kind of an applied entry, for the labels of the histogram.
 enum AppliedKind: Int, CaseIterable {
@@ -23,27 +21,17 @@ enum AppliedKind: Int, CaseIterable {
 
   /// The words of etcd 3.5: etcdserver/apply.go, Apply. All failed requests have the same label.
   var labels: String {
-    let (version, operation) =
+    let operation: String =
       switch self {
-      case .put: ("v3", "Put")
-      case .deleteRange: ("v3", "DeleteRange")
-      case .txn: ("v3", "Txn")
-      case .compaction: ("v3", "Compaction")
-      case .leaseGrant: ("v3", "LeaseGrant")
-      case .leaseRevoke: ("v3", "LeaseRevoke")
-      case .alarm: ("v3", "Alarm")
-      case .other, .failed: ("v3", "unknown")
-      case .v2: ("v2", "unknown")
+      case .put: "Put"
+      case .deleteRange: "DeleteRange"
+      case .txn: "Txn"
+      case .compaction: "Compaction"
+      case .leaseGrant: "LeaseGrant"
+      case .leaseRevoke: "LeaseRevoke"
+      case .alarm: "Alarm"
+      case .other, .failed, .v2: "unknown"
       }
-    return "op=\"\(operation)\",success=\"\(self != .failed)\",version=\"\(version)\""
+    return "op=\"\(operation)\",success=\"\(self != .failed)\",version=\"\(self == .v2 ? "v2" : "v3")\""
   }
-}
-
-/// Times of applied entries by kind.
-struct ApplyDurations {
-  private var histograms = AppliedKind.allCases.map { _ in Histogram(.apply) }
-
-  subscript(kind: AppliedKind) -> Histogram { histograms[kind.rawValue] }
-
-  mutating func observe(_ kind: AppliedKind, _ took: TimeSpan) { histograms[kind.rawValue].observe(took) }
 }

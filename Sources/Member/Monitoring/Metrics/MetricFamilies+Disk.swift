@@ -6,39 +6,35 @@ extension MetricFamily {
   static let diskFamilies: [MetricFamily] = [
     .histogram(
       "etcd_disk_wal_fsync_duration_seconds", "The latency distributions of fsync called by WAL.",
-      \.walSync),
+      \.counters.walSync),
     // A gauge in etcd, too.
-    .gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.") {
-      Double($0.counters.walBytes)
-    },
+    .gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.", \.counters.walBytes),
     // As etcd 3.5.
     .histogram(
       "etcd_disk_wal_write_duration_seconds", "The latency distributions of write called by WAL.",
-      \.walWrite),
+      \.counters.walWrite),
     .histogram(
       "etcd_disk_backend_commit_duration_seconds", "The latency distributions of commit called by backend.",
-      \.backendCommit),
+      \.counters.backendCommit),
     .histogram(
       "etcd_disk_backend_snapshot_duration_seconds", "The latency distribution of backend snapshots.",
-      \.backendSnapshot),
+      \.counters.backendSnapshot),
     .histogram(
       "etcd_disk_backend_defrag_duration_seconds", "The latency distribution of backend defragmentation.",
-      \.backendDefragment),
+      \.counters.backendDefragment),
     .gauge(
-      "etcd_disk_defrag_inflight", "Whether or not defrag is active on the member. 1 means active, 0 means not."
-    ) { Double($0.counters.defragmentsUnderWay) },
+      "etcd_disk_defrag_inflight",
+      "Whether or not defrag is active on the member. 1 means active, 0 means not.",
+      \.counters.defragmentsUnderWay),
     // Ours alone.
-    .gauge("etcd_disk_free_bytes", "Free space on the disk of the store or of the WAL, whichever has less.") {
-      Double($0.diskFreeBytes)
-    },
-    .gauge("etcd_disk_size_bytes", "Size of the disk that etcd_disk_free_bytes is about.") {
-      Double($0.diskBytes)
-    },
+    .gauge(
+      "etcd_disk_free_bytes", "Free space on the disk of the store or of the WAL, whichever has less.",
+      \.diskFreeBytes),
+    .gauge("etcd_disk_size_bytes", "Size of the disk that etcd_disk_free_bytes is about.", \.diskBytes),
     // A commit of our store writes and syncs; it neither rebalances nor spills, so those two stay empty.
     .histogram(
       "etcd_debugging_disk_backend_commit_write_duration_seconds",
-      "The latency distributions of commit.write called by bboltdb backend.",
-      \.backendCommit),
+      "The latency distributions of commit.write called by bboltdb backend.", \.counters.backendCommit),
     .histogram(
       "etcd_debugging_disk_backend_commit_rebalance_duration_seconds",
       "The latency distributions of commit.rebalance called by bboltdb backend."
@@ -49,32 +45,27 @@ extension MetricFamily {
     ) { _ in Histogram(.sync) },
     .histogram(
       "etcd_snap_fsync_duration_seconds", "The latency distributions of fsync called by snap.",
-      \.snapWrite),
+      \.counters.snapWrite),
     .histogram(
       "etcd_debugging_snap_save_marshalling_duration_seconds",
-      "The marshalling cost distributions of save called by snapshot.",
-      \.snapMarshalling),
+      "The marshalling cost distributions of save called by snapshot.", \.counters.snapMarshalling),
     .histogram(
       "etcd_debugging_snap_save_total_duration_seconds",
-      "The total latency distributions of save called by snapshot.",
-      \.snapSave),
+      "The total latency distributions of save called by snapshot.", \.counters.snapSave),
     .histogram(
       "etcd_snap_db_fsync_duration_seconds", "The latency distributions of fsyncing .snap.db file",
-      \.snapStoreSync),
+      \.counters.snapStoreSync),
     .histogram(
       "etcd_snap_db_save_total_duration_seconds", "The total latency distributions of v3 snapshot save",
-      \.snapStoreSave),
+      \.counters.snapStoreSave),
     .gauge(
       "etcd_backup_last_success_timestamp_seconds",
-      "Unix time up to which everything can be restored from the backups of this member; 0 without --backup-dir."
-    ) { $0.lastGoodBackup },
+      "Unix time up to which everything can be restored from the backups of this member; 0 without --backup-dir.",
+      \.lastGoodBackup),
     .counter(
-      "etcd_backup_failures_total", "The total number of backup files that could not be written or checked."
-    ) {
-      $0.backupFailures
-    },
-    .counter("etcd_backup_written_bytes_total", "The total number of bytes written to --backup-dir.") {
-      $0.backupBytes
-    },
+      "etcd_backup_failures_total", "The total number of backup files that could not be written or checked.",
+      \.backupFailures),
+    .counter(
+      "etcd_backup_written_bytes_total", "The total number of bytes written to --backup-dir.", \.backupBytes),
   ]
 }

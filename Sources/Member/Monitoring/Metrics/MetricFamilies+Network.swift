@@ -11,22 +11,21 @@ extension MetricFamily {
 
   private static let clientFamilies: [MetricFamily] = [
     .counter(
-      "etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients."
-    ) { $0.counters.calls.receivedBytes },
-    .counter("etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients.") {
-      $0.counters.calls.sentBytes
-    },
-    .gauge("etcd_network_client_held_bytes", "Bytes of replies and requests that client connections hold.") {
-      Double($0.clientPort.heldBytes)
-    },
+      "etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients.",
+      \.counters.calls.receivedBytes),
+    .counter(
+      "etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients.",
+      \.counters.calls.sentBytes),
+    .gauge(
+      "etcd_network_client_held_bytes", "Bytes of replies and requests that client connections hold.",
+      \.clientPort.heldBytes),
     .counter(
       "etcd_network_client_dropped_connections_total",
-      "The total number of connections dropped because they held too much memory."
-    ) { $0.clientPort.droppedConnections },
+      "The total number of connections dropped because they held too much memory.",
+      \.clientPort.droppedConnections),
     .counter(
       "etcd_network_client_ended_calls_total",
-      "The total number of calls ended because they held too much memory."
-    ) { $0.clientPort.endedCalls },
+      "The total number of calls ended because they held too much memory.", \.clientPort.endedCalls),
     .vector(
       .counter, "etcd_server_client_requests_total", "The total number of client requests per client version."
     ) { snapshot, page in
@@ -46,13 +45,10 @@ extension MetricFamily {
         page.sample("API=\"\(api)\",Type=\"receive\"", count)
       }
     },
-    .gauge("etcd_network_client_connections", "Connections that clients hold open.") {
-      Double($0.clientPort.connections)
-    },
+    .gauge("etcd_network_client_connections", "Connections that clients hold open.", \.clientPort.connections),
     .gauge(
-      "etcd_network_client_buffered_bytes",
-      "Bytes of replies that wait to be sent."
-    ) { Double($0.clientPort.bufferedBytes) },
+      "etcd_network_client_buffered_bytes", "Bytes of replies that wait to be sent.", \.clientPort.bufferedBytes
+    ),
     .vector(
       .gauge, "etcd_server_certificate_expiry_timestamp_seconds",
       "Unix time at which a certificate ends that this member depends on: its own, an authority's, another member's."

@@ -11,29 +11,24 @@ extension MetricFamily {
     .vector(.counter, "process_cpu_seconds_total", "Total user and system CPU time spent in seconds.") {
       $1.sample(ProcessFacts.cpuSeconds)
     },
-    .gauge("process_open_fds", "Number of open file descriptors.", descriptors),
-    .gauge("process_max_fds", "Maximum number of open file descriptors.", limit),
-    .gauge("process_resident_memory_bytes", "Resident memory size in bytes.") {
-      Double($0.memory.resident)
-    },
-    .gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.") {
-      Double($0.memory.virtual)
-    },
+    .gauge("process_open_fds", "Number of open file descriptors.", \.openDescriptors),
+    .gauge("process_max_fds", "Maximum number of open file descriptors.", \.descriptorLimit),
+    .gauge("process_resident_memory_bytes", "Resident memory size in bytes.", \.memory.resident),
+    .gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", \.memory.virtual),
     .gauge("process_virtual_memory_max_bytes", "Maximum amount of virtual memory available in bytes.") { _ in
       Double(ProcessFacts.addressSpaceLimit)
     },
-    .counter("process_network_receive_bytes_total", "Number of bytes received by the process over the network.")
-    {
-      $0.network.received
-    },
-    .counter("process_network_transmit_bytes_total", "Number of bytes sent by the process over the network.") {
-      $0.network.sent
-    },
+    .counter(
+      "process_network_receive_bytes_total", "Number of bytes received by the process over the network.",
+      \.network.received),
+    .counter(
+      "process_network_transmit_bytes_total", "Number of bytes sent by the process over the network.",
+      \.network.sent),
     .gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.") {
       Double($0.startedWall / 10_000_000) / 100
     },
-    .gauge("os_fd_used", "The number of used file descriptors.", descriptors),
-    .gauge("os_fd_limit", "The file descriptor limit.", limit),
+    .gauge("os_fd_used", "The number of used file descriptors.", \.openDescriptors),
+    .gauge("os_fd_limit", "The file descriptor limit.", \.descriptorLimit),
     .gauge("promhttp_metric_handler_requests_in_flight", "Current number of scrapes being served.") { _ in 1 },
     .vector(
       .counter, "promhttp_metric_handler_requests_total", "Total number of scrapes by HTTP status code."
@@ -47,13 +42,11 @@ extension MetricFamily {
     .gauge("go_goroutines", "Requests and streams that are open.") {
       Double($0.pendingProposals + $0.watches.streams)
     },
-    .gauge("go_threads", "Number of OS threads created.") { Double($0.memory.threads) },
-    .gauge("go_memstats_alloc_bytes", "Number of bytes allocated and still in use.") { Double($0.heap.used) },
-    .gauge("go_memstats_heap_alloc_bytes", "Number of heap bytes allocated and still in use.") {
-      Double($0.heap.used)
-    },
-    .gauge("go_memstats_heap_inuse_bytes", "Number of heap bytes that are in use.") { Double($0.heap.used) },
-    .gauge("go_memstats_heap_idle_bytes", "Number of heap bytes waiting to be used.") { Double($0.heap.free) },
+    .gauge("go_threads", "Number of OS threads created.", \.memory.threads),
+    .gauge("go_memstats_alloc_bytes", "Number of bytes allocated and still in use.", \.heap.used),
+    .gauge("go_memstats_heap_alloc_bytes", "Number of heap bytes allocated and still in use.", \.heap.used),
+    .gauge("go_memstats_heap_inuse_bytes", "Number of heap bytes that are in use.", \.heap.used),
+    .gauge("go_memstats_heap_idle_bytes", "Number of heap bytes waiting to be used.", \.heap.free),
     .gauge("go_memstats_heap_sys_bytes", "Number of heap bytes obtained from system.") {
       Double($0.heap.arenas + $0.heap.mapped)
     },
@@ -62,6 +55,4 @@ extension MetricFamily {
     },
   ]
 
-  private static let descriptors: @Sendable (MetricsSnapshot) -> Double = { Double($0.openDescriptors) }
-  private static let limit: @Sendable (MetricsSnapshot) -> Double = { Double($0.descriptorLimit) }
 }

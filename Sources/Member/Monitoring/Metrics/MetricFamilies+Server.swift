@@ -9,15 +9,12 @@ import Wire
 extension MetricFamily {
   static let serverFamilies: [MetricFamily] =
     [
-      .gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.") {
-        $0.hasLeader ? 1 : 0
-      },
-      .gauge("etcd_server_is_leader", "Whether or not this member is a leader. 1 if is, 0 otherwise.") {
-        $0.isLeader ? 1 : 0
-      },
-      .gauge("etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.") {
-        $0.isLearner ? 1 : 0
-      },
+      .gauge(
+        "etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", \.hasLeader),
+      .gauge(
+        "etcd_server_is_leader", "Whether or not this member is a leader. 1 if is, 0 otherwise.", \.isLeader),
+      .gauge(
+        "etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", \.isLearner),
       .label(
         "etcd_server_id",
         "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID."
@@ -34,51 +31,45 @@ extension MetricFamily {
         "etcd_cluster_version",
         "Which version is running. 1 for 'cluster_version' label with current cluster version"
       ) { $0.clusterVersion.map { "cluster_version=\"\($0.major).\($0.minor)\"" } },
-      .counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.") {
-        $0.counters.leaderChanges
-      },
+      .counter(
+        "etcd_server_leader_changes_seen_total", "The number of leader changes seen.", \.counters.leaderChanges),
       .counter(
         "etcd_server_heartbeat_send_failures_total",
-        "The total number of leader heartbeat send failures (likely overloaded from slow disk)."
-      ) { $0.counters.heartbeatSendFailures },
+        "The total number of leader heartbeat send failures (likely overloaded from slow disk).",
+        \.counters.heartbeatSendFailures),
       .counter(
         "etcd_server_slow_apply_total",
-        "The total number of slow apply requests (likely overloaded from slow disk)."
-      ) { $0.counters.slowApplies },
+        "The total number of slow apply requests (likely overloaded from slow disk).", \.counters.slowApplies),
       .counter(
         "etcd_server_slow_read_indexes_total",
-        "The total number of pending read indexes not in sync with leader's or timed out read index requests."
-      ) { $0.replicaCounters.slowReadIndexes },
-      .counter("etcd_server_read_indexes_failed_total", "The total number of failed read indexes seen.") {
-        $0.replicaCounters.failedReadIndexes
-      },
-      .gauge("etcd_server_proposals_committed_total", "The total number of consensus proposals committed.") {
-        Double($0.committedIndex)
-      },
-      .gauge("etcd_server_proposals_applied_total", "The total number of consensus proposals applied.") {
-        Double($0.appliedIndex)
-      },
-      .gauge("etcd_server_proposals_pending", "The current number of pending proposals to commit.") {
-        Double($0.pendingProposals)
-      },
+        "The total number of pending read indexes not in sync with leader's or timed out read index requests.",
+        \.replicaCounters.slowReadIndexes),
+      .counter(
+        "etcd_server_read_indexes_failed_total", "The total number of failed read indexes seen.",
+        \.replicaCounters.failedReadIndexes),
+      .gauge(
+        "etcd_server_proposals_committed_total", "The total number of consensus proposals committed.",
+        \.committedIndex),
+      .gauge(
+        "etcd_server_proposals_applied_total", "The total number of consensus proposals applied.",
+        \.appliedIndex),
+      .gauge(
+        "etcd_server_proposals_pending", "The current number of pending proposals to commit.",
+        \.pendingProposals),
       .counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.") {
         $0.counters.proposalsFailed + $0.replicaCounters.failedProposals
       },
-      .gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.") {
-        Double($0.quotaBytes)
-      },
+      .gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", \.quotaBytes),
       .gauge(
         "etcd_server_quota_nearly_used",
-        "1 if more of the storage quota is in use than a warning asks for. 0 if not."
-      ) { $0.isQuotaNearlyUsed ? 1 : 0 },
+        "1 if more of the storage quota is in use than a warning asks for. 0 if not.", \.isQuotaNearlyUsed),
       .gauge(
         "etcd_server_snapshot_apply_in_progress_total",
-        "1 if the server is applying the incoming snapshot. 0 if none."
-      ) { $0.counters.isApplyingSnapshot ? 1 : 0 },
+        "1 if the server is applying the incoming snapshot. 0 if none.", \.counters.isApplyingSnapshot),
       .counter(
         "etcd_server_learner_promote_successes",
-        "The total number of successful learner promotions while this member is leader."
-      ) { $0.counters.learnerPromotions },
+        "The total number of successful learner promotions while this member is leader.",
+        \.counters.learnerPromotions),
       .vector(
         .counter, "etcd_server_learner_promote_failures",
         "The total number of failed learner promotions (likely learner not ready) while this member is leader."
@@ -87,19 +78,15 @@ extension MetricFamily {
           page.sample("Reason=\(MetricsText.quoted(reason))", count)
         }
       },
-      .gauge("etcd_debugging_auth_revision", "The current revision of auth store.") {
-        Double($0.authRevision)
-      },
+      .gauge("etcd_debugging_auth_revision", "The current revision of auth store.", \.authRevision),
     ]
     + healthFamilies + applyFamilies
 
   private static let healthFamilies: [MetricFamily] = [
-    .counter("etcd_server_health_success", "The total number of successful health checks") {
-      $0.counters.healthSuccesses
-    },
-    .counter("etcd_server_health_failures", "The total number of failed health checks") {
-      $0.counters.healthFailures
-    },
+    .counter(
+      "etcd_server_health_success", "The total number of successful health checks", \.counters.healthSuccesses),
+    .counter(
+      "etcd_server_health_failures", "The total number of failed health checks", \.counters.healthFailures),
     // As etcd 3.5: etcdserver/api/etcdhttp/health.go.
     .vector(.gauge, "etcd_server_healthcheck", "The result of each kind of healthcheck.") { snapshot, page in
       for (check, counts) in snapshot.counters.sortedHealthChecks {
@@ -133,14 +120,12 @@ extension MetricFamily {
       .histogram, "etcd_server_apply_duration_seconds",
       "The latency distributions of v2 apply called by backend."
     ) { snapshot, page in
-      for kind in AppliedKind.allCases {
-        let durations = snapshot.counters.applies[kind]
-        if durations.count > 0 { page.samples(durations, labels: kind.labels) }
+      for (kind, durations) in zip(AppliedKind.allCases, snapshot.counters.applies) where durations.count > 0 {
+        page.samples(durations, labels: kind.labels)
       }
     },
     // As etcd 3.6: etcdserver/txn/metrics.go.
     .histogram(
-      "etcd_server_range_duration_seconds", "The latency distributions of txn.Range"
-    ) { $0.counters.ranges },
+      "etcd_server_range_duration_seconds", "The latency distributions of txn.Range", \.counters.ranges),
   ]
 }

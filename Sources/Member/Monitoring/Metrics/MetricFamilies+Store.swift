@@ -10,74 +10,61 @@ extension MetricFamily {
     keySpaceFamilies + [
       .gauge(
         "etcd_mvcc_db_total_size_in_use_in_bytes",
-        "Total size of the underlying database logically in use in bytes."
-      ) { Double($0.storeBytesInUse) },
+        "Total size of the underlying database logically in use in bytes.", \.storeBytesInUse),
       // Includes the loop's own transaction, and the frozen views of snapshots and hashes.
       .gauge(
-        "etcd_mvcc_db_open_read_transactions", "The number of currently open read transactions"
-      ) { Double($0.storeReaders) },
+        "etcd_mvcc_db_open_read_transactions", "The number of currently open read transactions", \.storeReaders),
       .histogram(
-        "etcd_mvcc_hash_duration_seconds", "The latency distribution of storage hash operation."
-      ) { $0.counters.hash },
+        "etcd_mvcc_hash_duration_seconds", "The latency distribution of storage hash operation.",
+        \.counters.hash),
       .histogram(
-        "etcd_mvcc_hash_rev_duration_seconds", "The latency distribution of storage hash by revision operation."
-      ) { $0.counters.hashAtRevision },
-      .gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.") {
-        Double($0.keyCount)
-      },
-      .gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.") {
-        Double($0.currentRevision)
-      },
-      .gauge("etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.") {
-        Double($0.compactRevision)
-      },
+        "etcd_mvcc_hash_rev_duration_seconds",
+        "The latency distribution of storage hash by revision operation.", \.counters.hashAtRevision),
+      .gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", \.keyCount),
+      .gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.", \.currentRevision),
       .gauge(
-        "etcd_debugging_mvcc_total_put_size_in_bytes", "The total size of put kv pairs seen by this member."
-      ) { Double($0.store.putBytes) },
+        "etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.",
+        \.compactRevision),
+      .gauge(
+        "etcd_debugging_mvcc_total_put_size_in_bytes", "The total size of put kv pairs seen by this member.",
+        \.store.putBytes),
     ] + compactionFamilies + treeFamilies
 
   /// Each has its current name, and the older one that some dashboards still use.
   private static let keySpaceFamilies: [MetricFamily] = [
-    .counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", puts),
-    .counter("etcd_debugging_mvcc_put_total", "Total number of puts seen by this member.", puts),
-    .counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.", deletes),
-    .counter("etcd_debugging_mvcc_delete_total", "Total number of deletes seen by this member.", deletes),
-    .counter("etcd_mvcc_range_total", "Total number of ranges seen by this member.", ranges),
-    .counter("etcd_debugging_mvcc_range_total", "Total number of ranges seen by this member.", ranges),
-    .counter("etcd_mvcc_txn_total", "Total number of txns seen by this member.", txns),
-    .counter("etcd_debugging_mvcc_txn_total", "Total number of txns seen by this member.", txns),
-    .gauge("etcd_mvcc_db_total_size_in_bytes", allocated, size),
-    .gauge("etcd_debugging_mvcc_db_total_size_in_bytes", allocated, size),
+    .counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", \.store.puts),
+    .counter("etcd_debugging_mvcc_put_total", "Total number of puts seen by this member.", \.store.puts),
+    .counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.", \.store.deletes),
+    .counter(
+      "etcd_debugging_mvcc_delete_total", "Total number of deletes seen by this member.", \.store.deletes),
+    .counter("etcd_mvcc_range_total", "Total number of ranges seen by this member.", \.store.ranges),
+    .counter("etcd_debugging_mvcc_range_total", "Total number of ranges seen by this member.", \.store.ranges),
+    .counter("etcd_mvcc_txn_total", "Total number of txns seen by this member.", \.store.txns),
+    .counter("etcd_debugging_mvcc_txn_total", "Total number of txns seen by this member.", \.store.txns),
+    .gauge("etcd_mvcc_db_total_size_in_bytes", allocated, \.storeBytes),
+    .gauge("etcd_debugging_mvcc_db_total_size_in_bytes", allocated, \.storeBytes),
   ]
 
   private static let allocated: StaticString =
     "Total size of the underlying database physically allocated in bytes."
-  private static let puts: @Sendable (MetricsSnapshot) -> UInt64 = { $0.store.puts }
-  private static let deletes: @Sendable (MetricsSnapshot) -> UInt64 = { $0.store.deletes }
-  private static let ranges: @Sendable (MetricsSnapshot) -> UInt64 = { $0.store.ranges }
-  private static let txns: @Sendable (MetricsSnapshot) -> UInt64 = { $0.store.txns }
-  private static let size: @Sendable (MetricsSnapshot) -> Double = { Double($0.storeBytes) }
 
   private static let compactionFamilies: [MetricFamily] = [
-    .counter("etcd_debugging_mvcc_db_compaction_keys_total", "Total number of db keys compacted.") {
-      $0.store.compactedRows
-    },
+    .counter(
+      "etcd_debugging_mvcc_db_compaction_keys_total", "Total number of db keys compacted.",
+      \.store.compactedRows),
     .histogram(
       "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
-      "Bucketed histogram of db compaction pause duration."
-    ) { $0.counters.compactionPause },
+      "Bucketed histogram of db compaction pause duration.", \.counters.compactionPause),
     .histogram(
       "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-      "Bucketed histogram of db compaction total duration."
-    ) { $0.counters.compactionTotal },
+      "Bucketed histogram of db compaction total duration.", \.counters.compactionTotal),
     .histogram(
       "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds",
-      "Bucketed histogram of index compaction pause duration."
-    ) { $0.counters.indexCompactionPause },
+      "Bucketed histogram of index compaction pause duration.", \.counters.indexCompactionPause),
     // As etcd 3.5.
     .gauge(
-      "etcd_debugging_mvcc_db_compaction_last", "The unix time of the last db compaction. Resets to 0 on start."
-    ) { Double($0.counters.lastCompactionSeconds) },
+      "etcd_debugging_mvcc_db_compaction_last",
+      "The unix time of the last db compaction. Resets to 0 on start.", \.counters.lastCompactionSeconds),
   ]
 
   private static let treeFamilies: [MetricFamily] = [
@@ -96,15 +83,10 @@ extension MetricFamily {
         ("compareAndDelete", stats.compareAndDeleteSuccess),
       ] { page.sample("action=\"\(action)\"", count) }
     },
-    .counter("etcd_debugging_store_expires_total", "Total number of expired keys.") {
-      $0.v2Stats.expireCount
-    },
+    .counter("etcd_debugging_store_expires_total", "Total number of expired keys.", \.v2Stats.expireCount),
     .counter(
       "etcd_debugging_store_watch_requests_total",
-      "Total number of incoming watch requests (new or reestablished)."
-    ) { $0.v2.watches },
-    .gauge("etcd_debugging_store_watchers", "Count of currently active watchers.") {
-      Double($0.v2Watchers)
-    },
+      "Total number of incoming watch requests (new or reestablished).", \.v2.watches),
+    .gauge("etcd_debugging_store_watchers", "Count of currently active watchers.", \.v2Watchers),
   ]
 }

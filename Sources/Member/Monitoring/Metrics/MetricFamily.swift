@@ -40,9 +40,10 @@ package struct MetricFamily: Sendable {
   }
 
   static func gauge(
-    _ name: StaticString, _ help: StaticString, _ value: @escaping @Sendable (MetricsSnapshot) -> Double
+    _ name: StaticString, _ help: StaticString,
+    _ value: @escaping @Sendable (MetricsSnapshot) -> some GaugeValue
   ) -> MetricFamily {
-    MetricFamily(name: name, kind: .gauge, help: help) { $1.sample(value($0)) }
+    MetricFamily(name: name, kind: .gauge, help: help) { $1.sample(value($0).sample) }
   }
 
   /// The value 1 with labels that hold the information. No sample while `labels` is nil.
@@ -60,12 +61,6 @@ package struct MetricFamily: Sendable {
     MetricFamily(name: name, kind: .histogram, help: help) { $1.samples(value($0)) }
   }
 
-  static func histogram(
-    _ name: StaticString, _ help: StaticString, _ counter: any KeyPath<Metrics, Histogram> & Sendable
-  ) -> MetricFamily {
-    histogram(name, help) { $0.counters[keyPath: counter] }
-  }
-
   /// Any number of samples with labels. As Go's vectors, it has none before the first event.
   static func vector(
     _ kind: MetricKind, _ name: StaticString, _ help: StaticString,
@@ -74,3 +69,13 @@ package struct MetricFamily: Sendable {
     MetricFamily(name: name, kind: kind, help: help, write: write)
   }
 }
+
+/// A value that a gauge can show.
+protocol GaugeValue: Sendable { var sample: Double { get } }
+
+extension BinaryInteger { var sample: Double { Double(self) } }
+extension Int: GaugeValue {}
+extension Int64: GaugeValue {}
+extension UInt64: GaugeValue {}
+extension Double: GaugeValue { var sample: Double { self } }
+extension Bool: GaugeValue { var sample: Double { self ? 1 : 0 } }

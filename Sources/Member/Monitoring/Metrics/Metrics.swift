@@ -14,8 +14,8 @@ package final class Metrics {
   package var learnerPromotions: UInt64 = 0
   package var learnerPromotionFailures: [String: UInt64] = [:]
   package var isApplyingSnapshot = false
-  // Time that requests cost the loop.
-  var applies = ApplyDurations()
+  // Time that requests cost the loop. `applies` has one histogram for each `AppliedKind`.
+  var applies: [Histogram] = AppliedKind.allCases.map { _ in Histogram(.apply) }
   var ranges = Histogram(.apply)
   // Health pages.
   package var healthSuccesses: UInt64 = 0
