@@ -17,9 +17,7 @@ package struct V2Image: Sendable {
     write(root, to: &writer)
     writer.raw(",\"WatcherHub\":{\"EventHistory\":")
     writeHistory(to: &writer)
-    writer.raw("},\"CurrentIndex\":")
-    writer.integer(index)
-    writer.raw(",\"Stats\":")
+    writer.raw("},\"CurrentIndex\":\(index),\"Stats\":")
     stats.write(to: &writer)
     writer.raw(",\"CurrentVersion\":2}")
     return writer.bytes
@@ -63,16 +61,8 @@ package struct V2Image: Sendable {
       if place > 0 { writer.raw(",") }
       if place < events.count { events[place].write(to: &writer) } else { writer.null() }
     }
-    writer.raw("],\"Size\":")
-    writer.integer(Int64(events.count))
-    writer.raw(",\"Front\":0,\"Back\":")
-    writer.integer(Int64(events.count % capacity))
-    writer.raw(",\"Capacity\":")
-    writer.integer(Int64(capacity))
-    writer.raw("},\"StartIndex\":")
-    writer.integer(history.startIndex)
-    writer.raw(",\"LastIndex\":")
-    writer.integer(history.lastIndex)
-    writer.raw("}")
+    writer.raw("],\"Size\":\(events.count),\"Front\":0,\"Back\":\(events.count % capacity)")
+    writer.raw(",\"Capacity\":\(capacity)},\"StartIndex\":\(history.startIndex)")
+    writer.raw(",\"LastIndex\":\(history.lastIndex)}")
   }
 }

@@ -18,19 +18,12 @@ package struct WebToken: Equatable, Sendable {
 
   /// The part of a new token that must be signed. Fields are in Go's order.
   package static func unsigned(_ caller: Credential, algorithm: String, expiry: Int64) -> Bytes {
-    var header = JSONWriter()
-    header.raw("{\"alg\":")
-    header.string(algorithm)
-    header.raw(",\"typ\":\"JWT\"}")
-    var claims = JSONWriter()
-    claims.raw("{\"exp\":")
-    claims.integer(expiry)
-    claims.raw(",\"revision\":")
-    claims.integer(caller.revision)
-    claims.raw(",\"username\":")
-    claims.string(caller.user)
-    claims.raw("}")
-    return encode(header.bytes) + [0x2E] + encode(claims.bytes)
+    let header: JSONValue = .object([.init("alg", .string(algorithm)), .init("typ", .string("JWT"))])
+    let claims: JSONValue = .object([
+      .init("exp", .integer(expiry)), .init("revision", .integer(caller.revision)),
+      .init("username", .string(caller.user)),
+    ])
+    return encode(header.serialized()) + [0x2E] + encode(claims.serialized())
   }
 
   /// The token's text.

@@ -48,13 +48,8 @@ extension ClusterMembership {
   /// The cluster is taken down to a version, or no longer is. As etcd 3.5: membership/cluster.go, SetDowngradeInfo.
   package func announceDowngrade(to target: SemanticVersion?) {
     announcedTarget = target
-    var writer = JSONWriter()
-    writer.raw("{\"target-version\":")
-    writer.string(target?.text ?? "")
-    writer.raw(",\"enabled\":")
-    writer.bool(target != nil)
-    writer.raw("}")
-    backend?.put(.cluster, Row.downgrade, writer.bytes)
+    let row: String = #"{"target-version":"\#(target?.text ?? "")","enabled":\#(target != nil)}"#
+    backend?.put(.cluster, Row.downgrade, row.bytes)
   }
 
   /// Reads the version from the tree, as the members, and what is not in the tree from the store.

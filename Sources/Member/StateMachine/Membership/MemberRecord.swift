@@ -57,75 +57,38 @@ package struct MemberRecord: Sendable, Equatable {
 
   /// The whole record: `{"id":…,"peerURLs":[…],"isLearner":true,"name":…,"clientURLs":[…]}`. Empty fields among the
   /// last three are left out.
-  package var json: Bytes {
-    var writer = JSONWriter()
-    write(to: &writer)
-    writer.raw("}")
-    return writer.bytes
-  }
+  package var json: Bytes { JSONValue.object(fields).serialized() }
 
   /// The context of a membership change that adds or promotes at run time. As etcd 3.4:
   /// membership.ConfigChangeContext.
   package func changeContext(isPromotion: Bool) -> Bytes {
-    var writer = JSONWriter()
-    write(to: &writer)
-    writer.raw(",\"isPromote\":")
-    writer.bool(isPromotion)
-    writer.raw("}")
-    return writer.bytes
+    JSONValue.object(fields + [.init("isPromote", .bool(isPromotion))]).serialized()
   }
 
   /// Stored at `/0/members/<id>/raftAttributes`.
-  var raftAttributesJSON: String {
-    var writer = JSONWriter()
-    var isFirst = true
-    writeRaftAttributes(to: &writer, &isFirst)
-    writer.endObject(isFirst)
-    return String(utf8: writer.bytes)
-  }
+  var raftAttributesJSON: String { String(utf8: JSONValue.object(raftAttributes).serialized()) }
 
   /// Stored at `/0/members/<id>/attributes`, and the value of the request with which a member publishes itself.
-  package var attributesJSON: String {
-    var writer = JSONWriter()
-    var isFirst = true
-    writeAttributes(to: &writer, &isFirst)
-    writer.endObject(isFirst)
-    return String(utf8: writer.bytes)
-  }
+  package var attributesJSON: String { String(utf8: JSONValue.object(attributes).serialized()) }
 
   /// The body of a peer's `/members`: all records, ascending by id. Go ends it with a line feed.
   package static func list(_ members: [MemberRecord]) -> Bytes {
-    var writer = JSONWriter()
-    writer.array(members.sorted { $0.id < $1.id }) { $1.raw($0.json) }
-    return writer.bytes
+    JSONValue.array(members.sorted { $0.id < $1.id }.map { .object($0.fields) }).serialized()
   }
 
-  private func write(to writer: inout JSONWriter) {
-    var isFirst = true
-    writer.member("id", &isFirst)
-    writer.integer(id.rawValue)
-    writeRaftAttributes(to: &writer, &isFirst)
-    writeAttributes(to: &writer, &isFirst)
+  private var fields: [JSONValue.Member] { [.init("id", .integer(id.rawValue))] + raftAttributes + attributes }
+
+  private var raftAttributes: [JSONValue.Member] {
+    var fields: [JSONValue.Member] = [.init("peerURLs", .array(peerURLs.map { .string($0) }))]
+    if isLearner { fields.append(.init("isLearner", .bool(true))) }
+    return fields
   }
 
-  private func writeRaftAttributes(to writer: inout JSONWriter, _ isFirst: inout Bool) {
-    writer.member("peerURLs", &isFirst)
-    writer.array(peerURLs) { $1.string($0) }
-    if isLearner {
-      writer.member("isLearner", &isFirst)
-      writer.bool(true)
-    }
-  }
-
-  private func writeAttributes(to writer: inout JSONWriter, _ isFirst: inout Bool) {
-    if !name.isEmpty {
-      writer.member("name", &isFirst)
-      writer.string(name)
-    }
-    if !clientURLs.isEmpty {
-      writer.member("clientURLs", &isFirst)
-      writer.array(clientURLs) { $1.string($0) }
-    }
+  private var attributes: [JSONValue.Member] {
+    var fields: [JSONValue.Member] = []
+    if !name.isEmpty { fields.append(.init("name", .string(name))) }
+    if !clientURLs.isEmpty { fields.append(.init("clientURLs", .array(clientURLs.map { .string($0) }))) }
+    return fields
   }
 
   /// Reads a whole record, including the context of a membership change. Nil if the JSON is none.

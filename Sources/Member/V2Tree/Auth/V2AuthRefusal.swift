@@ -47,10 +47,7 @@ struct V2AuthFields {
   }
 }
 
-extension JSONWriter {
+extension JSONValue {
   /// A list of texts. Null if there is none.
-  mutating func texts(_ texts: [String]?) {
-    guard let texts else { return null() }
-    array(texts) { $1.string($0) }
-  }
+  static func texts(_ texts: [String]?) -> JSONValue { texts.map { .array($0.map { .string($0) }) } ?? .null }
 }

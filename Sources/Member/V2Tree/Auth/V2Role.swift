@@ -76,22 +76,13 @@ package struct V2Role: Sendable, Equatable {
 
   // MARK: JSON
 
-  package var json: Bytes {
-    var writer = JSONWriter()
-    writer.raw("{\"role\":")
-    writer.string(name)
-    writer.raw(",\"permissions\":")
-    permissions.write(to: &writer)
-    if let grant {
-      writer.raw(",\"grant\":")
-      grant.write(to: &writer)
-    }
-    if let revoke {
-      writer.raw(",\"revoke\":")
-      revoke.write(to: &writer)
-    }
-    writer.raw("}")
-    return writer.bytes
+  package var json: Bytes { value.serialized() }
+
+  var value: JSONValue {
+    var fields: [JSONValue.Member] = [.init("role", .string(name)), .init("permissions", permissions.value)]
+    if let grant { fields.append(.init("grant", grant.value)) }
+    if let revoke { fields.append(.init("revoke", revoke.value)) }
+    return .object(fields)
   }
 }
 
@@ -101,11 +92,7 @@ extension V2Role.Permissions {
     self.init(read: try fields.texts("read"), write: try fields.texts("write"))
   }
 
-  fileprivate func write(to writer: inout JSONWriter) {
-    writer.raw("{\"kv\":{\"read\":")
-    writer.texts(read)
-    writer.raw(",\"write\":")
-    writer.texts(write)
-    writer.raw("}}")
+  fileprivate var value: JSONValue {
+    .object([.init("kv", .object([.init("read", .texts(read)), .init("write", .texts(write))]))])
   }
 }

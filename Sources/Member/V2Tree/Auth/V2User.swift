@@ -46,37 +46,18 @@ package struct V2User: Sendable, Equatable {
   }
 
   package var json: Bytes {
-    var writer = JSONWriter()
-    writer.raw("{\"user\":")
-    writer.string(name)
-    if !password.isEmpty {
-      writer.raw(",\"password\":")
-      writer.string(password)
-    }
-    writer.raw(",\"roles\":")
-    writer.texts(roles)
-    if let grant, !grant.isEmpty {
-      writer.raw(",\"grant\":")
-      writer.texts(grant)
-    }
-    if let revoke, !revoke.isEmpty {
-      writer.raw(",\"revoke\":")
-      writer.texts(revoke)
-    }
-    writer.raw("}")
-    return writer.bytes
+    var fields: [JSONValue.Member] = [.init("user", .string(name))]
+    if !password.isEmpty { fields.append(.init("password", .string(password))) }
+    fields.append(.init("roles", .texts(roles)))
+    if grant?.isEmpty == false { fields.append(.init("grant", .texts(grant))) }
+    if revoke?.isEmpty == false { fields.append(.init("revoke", .texts(revoke))) }
+    return JSONValue.object(fields).serialized()
   }
 
   /// The user with all fields of its roles. As etcd 3.4: v2http/client_auth.go, userWithRoles.
   package static func json(_ name: String, roles: [V2Role]) -> Bytes {
-    var writer = JSONWriter()
-    writer.raw("{\"user\":")
-    writer.string(name)
-    if !roles.isEmpty {
-      writer.raw(",\"roles\":")
-      writer.array(roles) { $1.raw($0.json) }
-    }
-    writer.raw("}")
-    return writer.bytes
+    var fields: [JSONValue.Member] = [.init("user", .string(name))]
+    if !roles.isEmpty { fields.append(.init("roles", .array(roles.map(\.value)))) }
+    return JSONValue.object(fields).serialized()
   }
 }
