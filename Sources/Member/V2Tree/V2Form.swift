@@ -42,11 +42,10 @@ package struct V2Form: Sendable {
     guard let decodedName = PercentEncoding.decoded(name, plusIsSpace: true) else {
       return Self.fault(in: name)
     }
-    guard let field = Field(rawValue: String(utf8: decodedName)) else {
-      return PercentEncoding.decoded(value, plusIsSpace: true) == nil ? Self.fault(in: value) : nil
-    }
     guard let decoded = PercentEncoding.decoded(value, plusIsSpace: true) else { return Self.fault(in: value) }
-    if self[field] == nil { values.append((field, String(utf8: decoded))) }
+    if let field = Field(rawValue: String(utf8: decodedName)), self[field] == nil {
+      values.append((field, String(utf8: decoded)))
+    }
     return nil
   }
 

@@ -34,12 +34,12 @@ package struct V2KeyRequest: Sendable {
     }
     request.prevValue = form[.prevValue] ?? ""
     hidesNodes = try Self.flag(form, .noValueOnSuccess)
-    if let ttl = try Self.ttl(form) {
+    if form[.ttl] != "", let ttl = try Self.read(form[.ttl], Self.number, or: .ttlNotANumber, name: "\"ttl\"") {
       // Overflows as Go's does.
       request.expiration = unixNow &+ Int64(truncatingIfNeeded: ttl) &* 1_000_000_000
     }
-    request.prevExist = try Self.optionalFlag(form, .prevExist)
-    request.refresh = try Self.optionalFlag(form, .refresh)
+    request.prevExist = try Self.read(form[.prevExist], Self.flag, or: .invalidField, name: "prevExist")
+    request.refresh = try Self.read(form[.refresh], Self.flag, or: .invalidField, name: "refresh")
     if request.refresh == true { try Self.checkRefresh(form) }
     guard V2Path.parts(place).count <= Limits.V2.pathDepth else {
       throw V2Error(.invalidForm, cause: "a key may lie \(Limits.V2.pathDepth) directories deep")
@@ -54,33 +54,20 @@ package struct V2KeyRequest: Sendable {
   }
 
   private static func index(_ form: V2Form, _ field: V2Form.Field) throws(V2Error) -> UInt64 {
-    guard let text = form[field] else { return 0 }
-    guard let number = number(text) else {
-      throw V2Error(.indexNotANumber, cause: "invalid value for \"\(field.rawValue)\"")
-    }
-    return number
-  }
-
-  private static func ttl(_ form: V2Form) throws(V2Error) -> UInt64? {
-    guard let text = form[.ttl], !text.isEmpty else { return nil }
-    guard let number = number(text) else { throw V2Error(.ttlNotANumber, cause: "invalid value for \"ttl\"") }
-    return number
+    try read(form[field], number, or: .indexNotANumber, name: "\"\(field.rawValue)\"") ?? 0
   }
 
   private static func flag(_ form: V2Form, _ field: V2Form.Field) throws(V2Error) -> Bool {
-    guard let text = form[field] else { return false }
-    guard let flag = flag(text) else {
-      throw V2Error(.invalidField, cause: "invalid value for \"\(field.rawValue)\"")
-    }
-    return flag
+    try read(form[field], flag, or: .invalidField, name: "\"\(field.rawValue)\"") ?? false
   }
 
-  private static func optionalFlag(_ form: V2Form, _ field: V2Form.Field) throws(V2Error) -> Bool? {
-    guard let text = form[field] else { return nil }
-    guard let flag = flag(text) else {
-      throw V2Error(.invalidField, cause: "invalid value for \(field.rawValue)")
-    }
-    return flag
+  /// Nil for a field that was not given. Go quotes the name of some fields in its error, and not that of others.
+  private static func read<Value>(
+    _ text: String?, _ parse: (String) -> Value?, or code: V2Error.Code, name: @autoclosure () -> String
+  ) throws(V2Error) -> Value? {
+    guard let text else { return nil }
+    guard let value = parse(text) else { throw V2Error(code, cause: "invalid value for \(name())") }
+    return value
   }
 
   /// As Go: strconv.ParseUint in base ten.
@@ -120,9 +107,7 @@ extension V2Event {
     writer.raw(0x0a)
     return writer.bytes
   }
-}
 
-extension V2Event {
   /// Reads a line that a member sent to a client. Nil if it is no event.
   ///
   /// - Parameter index: the store's index, from the reply's header. Events of a watch have none.

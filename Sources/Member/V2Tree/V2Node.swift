@@ -89,31 +89,23 @@ final class V2Node: @unchecked Sendable {
 
   // MARK: Views
 
-  /// The node. With `recursive`, also everything below that is not hidden.
-  func view(recursive: Bool, now: Int64) -> V2NodeView {
-    var view = bareView(now: now)
-    if isDirectory, recursive { view.nodes = visibleChildren(recursive: true, now: now) }
-    return view
-  }
-
-  /// The node with at least one level below, as reads return it.
-  func listing(key: String, recursive: Bool, now: Int64) -> V2NodeView {
-    var view = bareView(now: now)
-    view.key = key
-    guard isDirectory else { return view }
-    view.nodes = visibleChildren(recursive: recursive, now: now)
-    return view
-  }
-
-  private func bareView(now: Int64) -> V2NodeView {
+  /// The node without its children.
+  func view(now: Int64) -> V2NodeView {
     var view = V2NodeView(key: path, modifiedIndex: modifiedIndex, createdIndex: createdIndex)
     if isDirectory { view.isDirectory = true } else { view.value = value }
     (view.expiration, view.ttl) = expirationAndTTL(now: now)
     return view
   }
 
-  private func visibleChildren(recursive: Bool, now: Int64) -> [V2NodeView] {
-    sortedChildren.filter { !$0.isHidden }.map { $0.view(recursive: recursive, now: now) }
+  /// The node with one level below, as reads return it; with `recursive` all levels. Hidden nodes are left out.
+  func listing(key: String, recursive: Bool, now: Int64) -> V2NodeView {
+    var view = view(now: now)
+    view.key = key
+    guard isDirectory else { return view }
+    view.nodes = sortedChildren.filter { !$0.isHidden }.map {
+      recursive && $0.isDirectory ? $0.listing(key: $0.path, recursive: true, now: now) : $0.view(now: now)
+    }
+    return view
   }
 
   /// True if a listing would have more than `limit` nodes.

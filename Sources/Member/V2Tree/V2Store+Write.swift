@@ -137,7 +137,7 @@ extension V2Store {
   private func change(_ action: V2Action, key: String, to value: String, _ lifetime: V2Lifetime) -> V2Event {
     let node: V2Node = writable(key)
     var event = V2Event(action, key: key, modifiedIndex: index + 1, createdIndex: node.createdIndex)
-    event.previous = node.view(recursive: false, now: unixNow)
+    event.previous = node.view(now: unixNow)
     if node.isDirectory {
       event.node.isDirectory = true
       index += 1
@@ -174,7 +174,7 @@ extension V2Store {
     index += 1
     var event = V2Event(action, key: key, modifiedIndex: index, createdIndex: node.createdIndex)
     event.etcdIndex = index
-    event.previous = node.view(recursive: false, now: unixNow)
+    event.previous = node.view(now: unixNow)
     event.node.isDirectory = node.isDirectory
     remove(node, at: key, announcing: event)
     record(event)
@@ -196,7 +196,7 @@ extension V2Store {
     if let old = directory.children?[name] {
       guard replace else { throw failure(.nodeExists, path) }
       if old.isDirectory { throw failure(.notFile, path) }
-      event.previous = old.view(recursive: false, now: unixNow)
+      event.previous = old.view(now: unixNow)
     }
     let node: V2Node = V2Node(
       path: path, value: value, isDirectory: isDirectory, index: next, expiry: expiry)
