@@ -12,17 +12,10 @@ struct V2AuthPages {
   // MARK: On and off
 
   func enable(_ call: V2Call) {
-    if call.method == .get { return enableAsRoot(call) }
-    asRoot(call) { enableAsRoot(call) }
-  }
-
-  private func enableAsRoot(_ call: V2Call) {
+    if call.method == .put { return asRoot(call) { store.enable { reply(call, $0) } } }
+    if call.method == .delete { return asRoot(call) { store.disable { reply(call, $0) } } }
     call.clusterID = api.clusterID
-    switch call.method {
-    case .put: store.enable { reply(call, $0) }
-    case .delete: store.disable { reply(call, $0) }
-    default: call.replyJSON(200, "{\"enabled\":\(store.isEnabled)}\n".bytes)
-    }
+    call.replyJSON(200, "{\"enabled\":\(store.isEnabled)}\n".bytes)
   }
 
   private func asRoot(_ call: V2Call, _ body: @escaping () -> Void) {
@@ -47,8 +40,7 @@ struct V2AuthPages {
   func roles(_ call: V2Call) {
     guard let name = name(call) else { return }
     if name.isEmpty { return list(call, roleList) }
-    guard allows(call) else { return }
-    asRoot(call) {
+    asRootIfAllowed(call) {
       switch call.method {
       case .put: putRole(name, call)
       case .delete: store.deleteRole(name) { reply(call, $0) }
@@ -80,8 +72,7 @@ struct V2AuthPages {
   func users(_ call: V2Call) {
     guard let name = name(call) else { return }
     if name.isEmpty { return list(call, userList) }
-    guard allows(call) else { return }
-    asRoot(call) {
+    asRootIfAllowed(call) {
       switch call.method {
       case .put: putUser(name, call)
       case .delete: store.deleteUser(name) { reply(call, $0) }
@@ -141,10 +132,9 @@ struct V2AuthPages {
     "{\"\(name)\":[".bytes + Bytes(values.joined(separator: ",".bytes)) + "]}".bytes
   }
 
-  private func allows(_ call: V2Call) -> Bool {
-    if [.get, .put, .delete].contains(call.method) { return true }
+  private func asRootIfAllowed(_ call: V2Call, _ body: @escaping () -> Void) {
+    if [.get, .put, .delete].contains(call.method) { return asRoot(call, body) }
     call.refusePlainly(405, "Method Not Allowed\n", ["allow": "GET,PUT,DELETE"])
-    return false
   }
 
   /// The first JSON value of the body; the rest is ignored. As Go: json.Decoder.

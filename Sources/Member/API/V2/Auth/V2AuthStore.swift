@@ -80,12 +80,10 @@ final class V2AuthStore {
     }
     hash(user.password, orFail: done) { [self] hash in
       user.password = hash
-      set("users", user.name, user.json, exists: false) { [self] in
-        if case .failure(.store(let error)) = $0, error.code == .nodeExists {
-          return done(.refused(409, "User \(user.name) already exists."))
-        }
-        done(logged($0.map { user }, "created user \(user.name)"))
-      }
+      write(
+        Self.put("users", user.name, user.json, exists: false), log: "created user \(user.name)",
+        refusing: (.nodeExists, V2AuthRefusal(409, "User \(user.name) already exists."))
+      ) { done($0.map { user }) }
     }
   }
 
@@ -115,8 +113,8 @@ final class V2AuthStore {
     if user == old {
       return done(.refused(400, "User not updated. Use grant/revoke/password to update the user."))
     }
-    set("users", user.name, user.json, exists: true) { [self] in
-      done(logged($0.map { user }, "updated user \(user.name)"))
+    write(Self.put("users", user.name, user.json, exists: true), log: "updated user \(user.name)") {
+      done($0.map { user })
     }
   }
 
@@ -124,24 +122,19 @@ final class V2AuthStore {
     if isEnabled, name == "root" {
       return done(.refused(403, "Cannot delete root user while auth is enabled."))
     }
-    delete("users", name) { [self] in
-      if case .failure(.store(let error)) = $0, error.code == .keyNotFound {
-        return done(.refused(404, "User \(name) does not exist"))
-      }
-      done(logged($0, "deleted user \(name)"))
-    }
+    write(
+      Self.delete("users", name), log: "deleted user \(name)",
+      refusing: (.keyNotFound, V2AuthRefusal(404, "User \(name) does not exist")), done)
   }
 
   // MARK: Roles
 
   func create(_ role: V2Role, _ done: @escaping (Outcome<V2Role>) -> Void) {
     if role.name == V2Role.root.name { return done(.isRoot(role.name)) }
-    set("roles", role.name, role.json, exists: false) { [self] in
-      if case .failure(.store(let error)) = $0, error.code == .nodeExists {
-        return done(.refused(409, "Role \(role.name) already exists."))
-      }
-      done(logged($0.map { role }, "created new role \(role.name)"))
-    }
+    write(
+      Self.put("roles", role.name, role.json, exists: false), log: "created new role \(role.name)",
+      refusing: (.nodeExists, V2AuthRefusal(409, "Role \(role.name) already exists."))
+    ) { done($0.map { role }) }
   }
 
   func update(_ change: V2Role, _ done: @escaping (Outcome<V2Role>) -> Void) {
@@ -153,20 +146,17 @@ final class V2AuthStore {
         return done(.failure(.refused(error)))
       }
       if role == old { return done(.refused(400, "Role not updated. Use grant/revoke to update the role.")) }
-      set("roles", role.name, role.json, exists: true) { [self] in
-        done(logged($0.map { role }, "updated role \(role.name)"))
+      write(Self.put("roles", role.name, role.json, exists: true), log: "updated role \(role.name)") {
+        done($0.map { role })
       }
     }
   }
 
   func deleteRole(_ name: String, _ done: @escaping (Outcome<Void>) -> Void) {
     if name == V2Role.root.name { return done(.isRoot(name)) }
-    delete("roles", name) { [self] in
-      if case .failure(.store(let error)) = $0, error.code == .keyNotFound {
-        return done(.refused(404, "Role \(name) doesn't exist."))
-      }
-      done(logged($0, "deleted role \(name)"))
-    }
+    write(
+      Self.delete("roles", name), log: "deleted role \(name)",
+      refusing: (.keyNotFound, V2AuthRefusal(404, "Role \(name) doesn't exist.")), done)
   }
 
   // MARK: On and off
@@ -196,14 +186,8 @@ final class V2AuthStore {
   }
 
   private func setEnabled(_ isOn: Bool, _ done: @escaping (Outcome<Void>) -> Void) {
-    set("", "enabled", "\(isOn)".bytes, exists: true) { [self] in
-      done(logged($0, isOn ? "auth: enabled auth" : "auth: disabled auth"))
-    }
-  }
-
-  private func logged<Value>(_ outcome: Outcome<Value>, _ text: String) -> Outcome<Value> {
-    if case .success = outcome { log(.notice, text) }
-    return outcome
+    let text: String = isOn ? "auth: enabled auth" : "auth: disabled auth"
+    write(Self.put("", "enabled", "\(isOn)".bytes, exists: true), log: text, done)
   }
 
   // MARK: Through the log
@@ -234,45 +218,56 @@ final class V2AuthStore {
     }
   }
 
-  private func set(
-    _ kind: String, _ name: String, _ value: Bytes, exists: Bool, _ done: @escaping (Outcome<Void>) -> Void
+  private static func put(_ kind: String, _ name: String, _ value: Bytes, exists: Bool) -> V2Request {
+    V2Request(method: "PUT", path: path(kind, name), val: String(utf8: value), prevExist: exists)
+  }
+
+  private static func delete(_ kind: String, _ name: String) -> V2Request {
+    V2Request(method: "DELETE", path: path(kind, name), prevExist: true)
+  }
+
+  /// Logs `text` after a success. The caller gets the refusal in place of the tree's error with the expected code.
+  private func write(
+    _ request: V2Request, log text: String,
+    refusing expected: (code: V2Error.Code, refusal: V2AuthRefusal)? = nil,
+    _ done: @escaping (Outcome<Void>) -> Void
   ) {
-    write(
-      V2Request(method: "PUT", path: Self.path(kind, name), val: String(utf8: value), prevExist: exists), done)
-  }
-
-  private func delete(_ kind: String, _ name: String, _ done: @escaping (Outcome<Void>) -> Void) {
-    write(V2Request(method: "DELETE", path: Self.path(kind, name), prevExist: true), done)
-  }
-
-  private func write(_ request: V2Request, _ done: @escaping (Outcome<Void>) -> Void) {
-    afterDirectories { [self] failure in
-      if let failure { return done(.failure(failure)) }
-      api.execute(request) { done($0.map { _ in }.mapError { .store($0) }) }
+    func fail(_ error: V2Error) {
+      if let expected, error.code == expected.code { return done(.failure(.refused(expected.refusal))) }
+      done(.failure(.store(error)))
+    }
+    afterDirectories(orFail: fail) { [self] in
+      api.execute(request) { [self] outcome in
+        if case .failure(let error) = outcome { return fail(error) }
+        log(.notice, text)
+        done(.success(()))
+      }
     }
   }
 
   /// Creates missing directories and the `enabled` flag first. As etcd 3.4: v2auth/auth_requests.go, ensureAuthDirectories.
-  private func afterDirectories(_ done: @escaping (Failure?) -> Void) {
-    if hasDirectories { return done(nil) }
+  private func afterDirectories(orFail fail: @escaping (V2Error) -> Void, then next: @escaping () -> Void) {
+    if hasDirectories { return next() }
     var missing = ["", "/users", "/roles"].map {
       V2Request(method: "PUT", path: Self.root + $0, dir: true, prevExist: false)
     }
     missing.append(V2Request(method: "PUT", path: Self.root + "/enabled", val: "false", prevExist: false))
-    make(missing[...], done)
+    make(missing[...], fail, next)
   }
 
-  private func make(_ requests: ArraySlice<V2Request>, _ done: @escaping (Failure?) -> Void) {
+  private func make(
+    _ requests: ArraySlice<V2Request>, _ fail: @escaping (V2Error) -> Void, _ next: @escaping () -> Void
+  ) {
     guard let request = requests.first else {
       hasDirectories = true
-      return done(nil)
+      return next()
     }
     api.execute(request) { [self] outcome in
       if case .failure(let error) = outcome, error.code != .nodeExists {
         log(.error, "failed to create auth directories in the store (\(error.code.message))")
-        return done(.store(error))
+        return fail(error)
       }
-      make(requests.dropFirst(), done)
+      make(requests.dropFirst(), fail, next)
     }
   }
 
