@@ -113,9 +113,7 @@ final class ClusterSurvey {
     // Members may have come or gone meanwhile. Only those that are there now are reported.
     facts.members = records.compactMap { found[$0.id] }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     facts.etcdctl.endpoints = member.settings.advertiseClientURLs.map(\.text)
-    let done = waiting
-    waiting = []
-    for each in done { each(facts) }
+    for done in exchange(&waiting, with: []) { done(facts) }
   }
 }
 

@@ -31,32 +31,22 @@ final class ConsolePages {
   func install(in table: inout PageTable) {
     table.root = .any { Self.file($0) }
     table["/console/"] = .any { Self.file($0) }
-    table["/console/activity"] = .get { [self] request in
-      authorizer.requireRoot(request) { [self] in
-        let since = Self.since(request)
-        cluster.reply(request.exchange, path: "/console/activity?since=\(since)", own: activity(since: since))
-      }
+    table["/console/activity"] = authorizer.rootPage { [self] request in
+      let since = Self.since(request)
+      cluster.reply(request.exchange, path: "/console/activity?since=\(since)", own: activity(since: since))
     }
-    table["/console/load"] = .get { [self] request in
-      authorizer.requireRoot(request) { [self] in
-        cluster.reply(request.exchange, path: "/console/load", own: load)
-      }
+    table["/console/load"] = authorizer.rootPage { [self] request in
+      cluster.reply(request.exchange, path: "/console/load", own: load)
     }
-    table["/console/space"] = .get { [self] request in
-      authorizer.requireRoot(request) { [self] in space.reply(request.exchange) }
-    }
+    table["/console/space"] = authorizer.rootPage { [self] in space.reply($0.exchange) }
   }
 
   /// The peer port, where other members ask for their consoles.
   func installForPeers(in table: inout PageTable) {
-    table["/console/activity"] = .get { [self] request in
-      authorizer.requireRoot(request) { [self] in
-        Self.reply(request.exchange, activity(since: Self.since(request)))
-      }
+    table["/console/activity"] = authorizer.rootPage { [self] request in
+      Self.reply(request.exchange, activity(since: Self.since(request)))
     }
-    table["/console/load"] = .get { [self] request in
-      authorizer.requireRoot(request) { [self] in Self.reply(request.exchange, load) }
-    }
+    table["/console/load"] = authorizer.rootPage { [self] in Self.reply($0.exchange, load) }
   }
 
   private static func file(_ request: PageRequest) {

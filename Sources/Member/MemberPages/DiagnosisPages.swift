@@ -11,12 +11,8 @@ struct DiagnosisPages {
   let survey: ClusterSurvey
 
   func install(in table: inout PageTable) {
-    table["/diagnosis"] = .get { request in
-      authorizer.requireRoot(request) { Self.reply(request, survey.facts().json) }
-    }
-    table["/diagnosis/cluster"] = .get { request in
-      authorizer.requireRoot(request) { cluster(request) }
-    }
+    table["/diagnosis"] = authorizer.rootPage { Self.reply($0, survey.facts().json) }
+    table["/diagnosis/cluster"] = authorizer.rootPage(cluster)
   }
 
   private func cluster(_ request: PageRequest) {

@@ -50,7 +50,7 @@ package struct MemberPages {
   package func client(_ v2API: V2API?) -> Pages {
     let settings: Settings = member.settings
     var table: PageTable = monitoring
-    table["/version"] = .get { VersionPage(membership: member.stateMachine.membership).handle($0) }
+    table["/version"] = .get { version($0) }
     DiagnosisPages(authorizer: authorizer, survey: ClusterSurvey(member, transport, facts: facts)).install(
       in: &table)
     let debug: DebugPages = DebugPages(calls: member.metrics.calls, replica: replica, hashes: hashes)
@@ -63,7 +63,7 @@ package struct MemberPages {
     if settings.enableProfiling || settings.debug {
       ProfilePages(member.loop).install(in: &table)
       let top: TopPrefixesPage = TopPrefixesPage(prefixes: costs.topPrefixes, loop: member.loop)
-      table["/debug/top"] = .get { request in authorizer.requireRoot(request) { top.handle(request) } }
+      table["/debug/top"] = authorizer.rootPage(top.handle)
     }
     if settings.debug {
       table["/debug/requests"] = .any { debug.requests($0) }
@@ -82,10 +82,9 @@ package struct MemberPages {
   /// The peer port. `PeerPortHandler` handles the streams, messages and snapshots of other members itself.
   /// As etcd 3.4: etcdserver/api/etcdhttp/peer.go.
   package func peers() -> Pages {
-    let membership: ClusterMembership = member.stateMachine.membership
-    let pages: PeerPages = PeerPages(membership: membership, loop: member.loop)
+    let pages: PeerPages = PeerPages(membership: member.stateMachine.membership, loop: member.loop)
     var table: PageTable = PageTable()
-    table["/version"] = .get { VersionPage(membership: membership, headers: PeerVersion.header).handle($0) }
+    table["/version"] = .get { version($0, PeerVersion.header) }
     table["/downgrade/enabled"] = .get {
       pages.downgradeEnabled($0, awaitReadIndex: member.proposer.awaitReadIndex)
     }
@@ -94,6 +93,15 @@ package struct MemberPages {
     table["/raft/probing"] = .any { pages.probing($0) }
     console?.installForPeers(in: &table)
     return Pages(table, access: nil, log: log)
+  }
+
+  /// `/version`: the versions of this server and of the cluster. As etcd 3.4: etcdserver/api/etcdhttp/base.go.
+  private func version(_ request: PageRequest, _ headers: HeaderList = HeaderList()) {
+    let cluster: String = member.stateMachine.membership.version?.text ?? "not_decided"
+    let body: String = "{\"etcdserver\":\"\(etcdVersion)\",\"etcdcluster\":\"\(cluster)\"}"
+    var headers: HeaderList = headers
+    headers.add("content-type", "application/json")
+    request.exchange.respond(200, headers, body: body.bytes)
   }
 
   /// Metrics and health, which the client port and the metrics port have in common.

@@ -44,6 +44,11 @@ extension Authorizer {
       for: exchange, done)
   }
 
+  /// A page for GET that `requireRoot` guards.
+  package func rootPage(_ page: @escaping (PageRequest) -> Void) -> Route {
+    .get { [self] request in requireRoot(request) { page(request) } }
+  }
+
   /// Runs `serve` if a page may be served: while authentication is on, only for root, with basic authentication or with a token.
   package func requireRoot(_ request: PageRequest, _ serve: @escaping () -> Void) {
     guard isEnabled else { return serve() }
