@@ -42,9 +42,7 @@ package final class LeaderCalls: LeaderClient {
   package func whenWorthRepeating(_ work: @escaping () -> Void) { paused.append(work) }
 
   package func tick() {
-    let due: [() -> Void] = paused
-    paused = []
-    for work in due { work() }
+    for work in exchange(&paused, with: []) { work() }
   }
 
   /// Ends all attempts. Call it when the leader has changed, since the former one may never reply, and when the member stops.

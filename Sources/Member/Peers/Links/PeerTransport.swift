@@ -47,38 +47,26 @@ package final class PeerTransport {
     guard id != identity.id, !urls.isEmpty else { return }
     remotes.removeValue(forKey: id)?.pipeline.stop()
     if let peer = peers[id] {
-      if peer.update(urls) {
-        log(
-          .info, "updated peer \(id.hex)",
-          zap: ZapLine(.info, "updated remote peer", LogField("updated-remote-peer-id", id.hex)))
-      }
+      if peer.update(urls) { logPeer("updated", id, field: "updated-remote-peer-id") }
       return
     }
     let peer = Peer(id, urls: urls, self)
     peers[id] = peer
     peer.start()
-    log(
-      .info, "started peer \(id.hex)",
-      zap: ZapLine(.info, "started remote peer", LogField("remote-peer-id", id.hex)))
-    log(
-      .info, "added peer \(id.hex)",
-      zap: ZapLine(.info, "added remote peer", LogField("remote-peer-id", id.hex)))
+    logPeer("started", id)
+    logPeer("added", id)
   }
 
   func remove(_ id: MemberID) {
     guard let peer = peers.removeValue(forKey: id) else { return }
     peer.stop()
     metrics[id] = nil
-    logStop(id)
-    log(
-      .info, "removed peer \(id.hex)",
-      zap: ZapLine(.info, "removed remote peer", LogField("removed-remote-peer-id", id.hex)))
+    logPeer("stopped", id)
+    logPeer("removed", id, field: "removed-remote-peer-id")
   }
 
-  private func logStop(_ id: MemberID) {
-    log(
-      .info, "stopped peer \(id.hex)",
-      zap: ZapLine(.info, "stopped remote peer", LogField("remote-peer-id", id.hex)))
+  private func logPeer(_ event: String, _ id: MemberID, field: String = "remote-peer-id") {
+    log(.info, "\(event) peer \(id.hex)", zap: ZapLine(.info, "\(event) remote peer", LogField(field, id.hex)))
   }
 
   /// Adds and removes links so that they match `members`.
@@ -110,7 +98,7 @@ package final class PeerTransport {
     heartbeat = nil
     for peer in peers.values {
       peer.stop()
-      logStop(peer.id)
+      logPeer("stopped", peer.id)
     }
     for remote in remotes.values { remote.pipeline.stop() }
     for sender in snapshotSenders { sender.stop() }

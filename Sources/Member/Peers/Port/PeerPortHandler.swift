@@ -83,9 +83,7 @@ package final class PeerPortHandler: ExchangeHandler {
       }
     } else if PeerLeaseHandler.paths.contains(path) {
       guard allows(exchange, .post, "POST") else { return }
-      collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] exchange, body in
-        leases.handle(exchange, body)
-      }
+      collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes, leases.handle)
     } else {
       pages.requestBegan(exchange)
     }
@@ -108,10 +106,7 @@ package final class PeerPortHandler: ExchangeHandler {
 
   package func requestEnded(_ exchange: Exchange) {
     switch exchange.userData {
-    case let request as Request:
-      var body = Bytes()
-      swap(&body, &request.body)
-      request.handle(exchange, body)
+    case let request as Request: request.handle(exchange, Swift.exchange(&request.body, with: []))
     case let receiving as SnapshotReceiver: receiving.end()
     case is IgnoredBody: break
     default: pages.requestEnded(exchange)
