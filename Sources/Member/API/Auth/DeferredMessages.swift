@@ -53,9 +53,7 @@ final class DeferredMessages: MessageDeferral {
   /// Delivers, in order, the messages whose entries are applied now. Refuses those that waited too long.
   func release() {
     guard !waiting.isEmpty else { return }
-    let deferred = waiting
-    waiting = []
-    for message in deferred where !message.call.isFinished {
+    for message in exchange(&waiting, with: []) where !message.call.isFinished {
       if message.deadline <= loop.now {
         message.call.fail(.invalidAuthToken)
       } else if message.index > status.appliedIndex {

@@ -28,7 +28,8 @@ final class LockDispatcher {
   /// The removal of a key or lease that nobody holds any more.
   private struct Release {
     let body: InternalRaftRequest.Body
-    var attempts = 0
+    /// With the one that is about to be made.
+    var attempts: Int = 1
   }
 
   private unowned let requests: any ClientRequests
@@ -100,8 +101,8 @@ final class LockDispatcher {
     case .verify(let range): verify(range, lockCall)
     case .grant(let grant): reply(grant, lockCall)
     case .refuse(let status): lockCall.call.fail(status)
-    case .release(.lease(let id)): release(.leaseRevoke(LeaseRevokeRequest(id: id)))
-    case .release(.key(let txn)): release(.txn(txn))
+    case .release(.lease(let id)): propose(Release(body: .leaseRevoke(LeaseRevokeRequest(id: id))))
+    case .release(.key(let txn)): propose(Release(body: .txn(txn)))
     }
   }
 
@@ -248,9 +249,7 @@ final class LockDispatcher {
     renewLeases(now: now)
     guard !failedReleases.isEmpty, now >= nextRetry else { return }
     nextRetry = now + Limits.Lock.releaseRetryInterval
-    var retried: [Release] = []
-    swap(&retried, &failedReleases)
-    for release in retried { propose(release) }
+    for release in exchange(&failedReleases, with: []) { propose(release) }
   }
 
   private func renewLeases(now: Instant) {
@@ -269,18 +268,14 @@ final class LockDispatcher {
 
   /// Deletes a key, or revokes its lease. A key that stays would block all waiters behind it while its lease is kept alive, so a
   /// release that cannot be proposed now is retried.
-  private func release(_ body: InternalRaftRequest.Body) { propose(Release(body: body)) }
-
   private func propose(_ release: Release) {
-    var release = release
-    release.attempts += 1
     proposer.proposeOwn(release.body) { [self] result in
       guard case .failed(let status) = result else { return }
       let isTransient = status.code == .unavailable || status.code == .resourceExhausted
       guard isTransient, release.attempts < Limits.Lock.releaseAttempts,
         failedReleases.count < Limits.Lock.pendingReleases
       else { return }
-      failedReleases.append(release)
+      failedReleases.append(Release(body: release.body, attempts: release.attempts + 1))
     }
   }
 }

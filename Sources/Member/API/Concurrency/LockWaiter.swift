@@ -157,10 +157,7 @@ struct LockWaiter {
   /// The last effect failed.
   mutating func failed(_ status: RPCStatus) -> [Effect] {
     switch phase {
-    case .granting:
-      phase = .over
-      return isAbandoned ? [] : [.refuse(LockRecipe.error(status))]
-    case .entering:
+    case .granting, .entering:
       phase = .over
       let refusal: [Effect] = isAbandoned ? [] : [.refuse(LockRecipe.error(status))]
       // The proposal may still be applied. Revoking the call's own lease deletes the key then.

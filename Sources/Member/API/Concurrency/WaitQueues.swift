@@ -92,9 +92,7 @@ final class WaitQueues {
   func settle(_ notify: (WaitQueue.Notice) -> Void) {
     if !scanning.isEmpty { scan() }
     guard !changed.isEmpty else { return }
-    var names: [Key] = []
-    swap(&names, &changed)
-    for name in names {
+    for name in exchange(&changed, with: []) {
       guard let opened = open[name] else { continue }
       for notice in opened.queue.takeNotices() { notify(notice) }
       closeIfEmpty(name)

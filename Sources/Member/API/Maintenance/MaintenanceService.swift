@@ -142,8 +142,7 @@ final class MaintenanceService: Service {
   }
 
   private func finishDefragment(_ result: Result<Void, BackendError>) {
-    let calls = defragmentCalls
-    defragmentCalls = []
+    let calls: [ServerCall] = exchange(&defragmentCalls, with: [])
     metrics.defragmentsUnderWay = 0
     metrics.backendDefragment.observe(loop.now - defragmentBegan)
     switch result {
