@@ -80,10 +80,7 @@ extension BoltMeta {
     for value in [root, sequence, freeList, highWater, transaction] { meta.append(u64: value) }
     meta.append(u64: meta.withUnsafeBytes(fnv1a64))
     var page = Bytes()
-    page.append(u64: number)
-    page.append(u16: BoltPage.meta)
-    page.append(u16: 0)
-    page.append(u32: 0)
+    appendHeader(to: &page, number, BoltPage.meta, count: 0, overflow: 0)
     page += meta
     return page + Bytes(repeating: 0, count: Int(pageBytes) - page.count)
   }

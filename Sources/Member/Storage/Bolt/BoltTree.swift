@@ -24,7 +24,7 @@ struct BoltOutput {
   }
 }
 
-private func appendHeader(to page: inout Bytes, _ number: UInt64, _ flags: UInt16, count: Int, overflow: Int) {
+func appendHeader(to page: inout Bytes, _ number: UInt64, _ flags: UInt16, count: Int, overflow: Int) {
   page.append(u64: number)
   page.append(u16: flags)
   page.append(u16: UInt16(count))

@@ -44,9 +44,7 @@ package final class BoltWriter {
         writing.pages.next == counting.pages.next && writing.root == counting.root,
         "an image of \(counting.pages.next) pages came out with \(writing.pages.next)")
     }
-    var part = Bytes()
-    swap(&part, &writing.pages.output)
-    return part
+    return exchange(&writing.pages.output, with: [])
   }
 
   private func metaPages() -> Bytes {
