@@ -27,12 +27,7 @@ struct ForcedCluster {
     self.state = state
     var voters = Set(confState.voters)
     var learners = Set(confState.learners)
-    for entry in entries {
-      guard entry.type == .confChange, let change = try? ConfChange(decoding: entry.data ?? []) else {
-        continue
-      }
-      Self.follow(change, &voters, &learners)
-    }
+    for change in Self.changes(in: entries) { Self.follow(change, &voters, &learners) }
     if voters == [id.rawValue], learners.isEmpty { return }
     self.state.commit = max(state.commit, entries.last?.index ?? 0)
     // First, so that there is always a voter.
@@ -62,14 +57,17 @@ struct ForcedCluster {
       try tree.recover(data)
       try membership.recover()
     }
-    for entry in entries where entry.type == .confChange {
-      guard let change = try? ConfChange(decoding: entry.data ?? []) else { continue }
+    for change in changes(in: entries) {
       do throws(MembershipError) {
         try membership.validate(change)
         try membership.apply(change)
       } catch { continue }  // it was refused when it was applied, too
     }
     return membership
+  }
+
+  private static func changes(in entries: [Entry]) -> [ConfChange] {
+    entries.compactMap { $0.type == .confChange ? try? ConfChange(decoding: $0.data ?? []) : nil }
   }
 
   private static func follow(_ change: ConfChange, _ voters: inout Set<UInt64>, _ learners: inout Set<UInt64>) {

@@ -102,11 +102,9 @@ package final class ClusterMembership {
     switch change.type {
     case .addNode, .addLearnerNode:
       let (member, isPromotion) = try ClusterMembership.context(change)
-      if isPromotion {
-        try validatePromotion(of: known[id])
-      } else {
-        try validateAddition(of: member, id: id, known)
-      }
+      guard isPromotion else { return try validateAddition(of: member, id: id, known) }
+      guard let learner: MemberRecord = known[id] else { throw .idNotFound }
+      if !learner.isLearner { throw .notLearner }
     case .removeNode:
       if known[id] == nil { throw .idNotFound }
       if known.values.allSatisfy({ $0.isLearner || $0.id == id }) { throw .lastVoter }
@@ -129,11 +127,6 @@ package final class ClusterMembership {
       throw .unreadableContext
     }
     return (member, json["isPromote"]?.bool ?? false)
-  }
-
-  private func validatePromotion(of member: MemberRecord?) throws(MembershipError) {
-    guard let member else { throw .idNotFound }
-    if !member.isLearner { throw .notLearner }
   }
 
   private func validateAddition(
