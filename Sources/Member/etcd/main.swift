@@ -11,18 +11,7 @@ import Telemetry
 // The program `etcd`: reads the settings, then runs a member, a proxy or a small command. Only this file gets random
 // numbers from the system, and only this file ends the process.
 
-func write(_ text: String, to descriptor: Int32) {
-  var rest = text
-  rest.withUTF8 { bytes in
-    var bytes = UnsafeRawBufferPointer(bytes)
-    while bytes.count > 0 {
-      let count = Glibc.write(descriptor, bytes.baseAddress, bytes.count)
-      if count < 0, errno == EINTR { continue }
-      if count <= 0 { return }
-      bytes = UnsafeRawBufferPointer(rebasing: bytes[count...])
-    }
-  }
-}
+func write(_ text: String, to descriptor: Int32) { _ = BlockingIO.write(text.bytes, to: descriptor) }
 
 func complain(_ text: String) { write(text + "\n", to: 2) }
 
@@ -78,7 +67,7 @@ case .token(let settings):
     write(try DiscoveryToken.make(token, size: settings.size, endpoints: settings.endpoints) + "\n", to: 1)
     exit(0)
   } catch {
-    write("\(error)\n", to: 2)
+    complain("\(error)")
     exit(1)
   }
 case .run(let settings, let notes):
