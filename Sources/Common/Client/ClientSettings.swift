@@ -16,8 +16,6 @@ package struct ClientSettings {
   package var password = ""
   /// Etcd's clients send nothing without a password, and a server knows them by their certificate or not at all.
   var canSignIn: Bool { !user.isEmpty && !password.isEmpty }
-  /// Limit for the authentication; zero for none.
-  package var dialTimeout = TimeSpan.zero
   /// Limits how long calls wait for a connection; nil: until their own deadline.
   package var connectWait: ConnectWait?
   package struct ConnectWait {

@@ -181,7 +181,6 @@ package final class Invocation {
     var settings: ClientSettings = ClientSettings(endpoints: endpoints)
     settings.keepaliveTime = flags.duration("keepalive-time")
     settings.keepaliveTimeout = flags.duration("keepalive-timeout")
-    settings.dialTimeout = flags.duration("dial-timeout")
     settings.sendBytes = try messageLimit("max-request-bytes", or: Limits.Client.sendBytes)
     settings.receiveBytes = try messageLimit("max-recv-bytes", or: Limits.Client.receiveBytes)
     settings.seed = UInt64(bitPattern: loop.wallNanoseconds)
