@@ -7,8 +7,9 @@ package struct Unary<Query: WireMessage, Reply: WireMessage>: Sendable {
   package let method: Wire.Method
   package let policy: RetryPolicy
 
+  /// - Parameter path: `Service/Method`, in the package `etcdserverpb`.
   init(_ path: String, _ policy: RetryPolicy = .once) {
-    method = EtcdRPC.method("/" + path)
+    method = EtcdRPC.method("/etcdserverpb." + path)
     self.policy = policy
   }
 }
