@@ -101,7 +101,7 @@ extension ClusterFacts {
 
   /// Endpoints that reply, so that a remedy does not wait for one that is down.
   private var reachable: [String] {
-    let found = replies.flatMap { member, _ in member.clientURLs.filter { member.unreachable[$0] == nil } }
+    let found = replies.flatMap(\.member.reachableURLs)
     return found.isEmpty ? etcdctl.endpoints : found
   }
 

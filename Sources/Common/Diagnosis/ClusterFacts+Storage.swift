@@ -22,17 +22,15 @@ extension ClusterFacts {
   }
 
   private func corrupt(_ name: String) -> Finding {
-    var finding = Finding(
-      .problem, .alarm, member: name, "CORRUPT: the members do not hold the same data. Requests are refused")
-    finding.remedy =
+    let replacement: Finding.Step =
       name.isEmpty
-      ? [
-        Finding.Step(
-          "replace the member whose data differs. If none is named here, compare",
-          run: etcdctl("endpoint", "hashkv", "--cluster"))
-      ] : [Finding.Step(run: etcdctl("member", "replace", "--force", name))]
-    finding.remedy.append(Finding.Step("then", run: etcdctl("alarm", "disarm")))
-    return finding
+      ? Finding.Step(
+        "replace the member whose data differs. If none is named here, compare",
+        run: etcdctl("endpoint", "hashkv", "--cluster"))
+      : Finding.Step(run: etcdctl("member", "replace", "--force", name))
+    return Finding(
+      .problem, .alarm, member: name, "CORRUPT: the members do not hold the same data. Requests are refused",
+      remedy: replacement, Finding.Step("then", run: etcdctl("alarm", "disarm")))
   }
 
   // MARK: Hashes
@@ -81,7 +79,7 @@ extension ClusterFacts {
       Finding(
         .note, .fragmentation, member: member.title,
         "\(sizeText(free)) of its store's \(sizeText(store.sizeBytes)) are empty",
-        remedy: Finding.Step(run: etcdctl("defrag", at: endpoints(of: member))))
+        remedy: Finding.Step(run: etcdctl("defrag", at: Array(member.reachableURLs.prefix(1)))))
     ]
   }
 
@@ -93,10 +91,6 @@ extension ClusterFacts {
       remedy: Finding.Step("remove old revisions", run: etcdctl("space", "recover")),
       Finding.Step("see which keys fill it", run: etcdctl("space")),
       Finding.Step("or raise --quota-backend-bytes on all members"))
-  }
-
-  private func endpoints(of member: Member) -> [String] {
-    Array(member.clientURLs.filter { member.unreachable[$0] == nil }.prefix(1))
   }
 
   // MARK: The disk

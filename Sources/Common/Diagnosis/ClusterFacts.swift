@@ -41,6 +41,7 @@ package struct ClusterFacts: Hashable, Sendable {
 
     /// The name, or the ID of a member without one.
     package var title: String { name.isEmpty ? id.hex : name }
+    var reachableURLs: [String] { clientURLs.filter { unreachable[$0] == nil } }
   }
 
   package struct KeyHash: Hashable, Sendable {
