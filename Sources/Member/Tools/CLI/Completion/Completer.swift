@@ -19,26 +19,15 @@ struct Completer {
   /// - Parameter words: the words after the program's name. The last one is incomplete and may be empty.
   func complete(_ words: [String]) -> Completion {
     guard let typed = words.last else { return Completion() }
-    let (path, awaited, hasPlainWords, isLiteral) = place(words.dropLast())
-    if isLiteral { return Completion() }
-    if let awaited { return values(of: awaited, typed, before: "") }
-    if typed.hasPrefix("-") { return flag(typed, path) }
-    return command(typed, path, hasPlainWords)
-  }
-
-  /// Parses the complete words. Returns their command, the flag that still needs a value, whether there are arguments,
-  /// and whether `--` has ended the flags.
-  private func place(
-    _ words: ArraySlice<String>
-  ) -> (path: CommandPath, awaited: CommandFlag?, hasPlainWords: Bool, isLiteral: Bool) {
     var path = CommandPath(root)
+    // The flag that still needs a value.
     var awaited: CommandFlag?
     var hasPlainWords = false
-    for word in words {
+    for word in words.dropLast() {
       if awaited != nil {
         awaited = nil
       } else if word == "--" {
-        return (path, nil, hasPlainWords, true)
+        return Completion()
       } else if word.hasPrefix("-") {
         awaited = waiting(word, path)
       } else if !hasPlainWords, path.command.name == "help", path.commands.count == 2 {
@@ -50,11 +39,12 @@ struct Completer {
         hasPlainWords = true
       }
     }
-    return (path, awaited, hasPlainWords, false)
+    if let awaited { return values(of: awaited, typed, before: "") }
+    if typed.hasPrefix("-") { return flag(typed, path) }
+    return command(typed, path, hasPlainWords)
   }
 
   private func waiting(_ word: String, _ path: CommandPath) -> CommandFlag? {
-    if word.contains("=") { return nil }
     let flag = path.allFlags.first { "--\($0.name)" == word || $0.shorthand.map { "-\($0)" } == word }
     return flag?.isSwitch == true ? nil : flag
   }

@@ -53,16 +53,11 @@ enum Completion {
   }
 
   private static func line(_ candidate: Completer.Candidate, _ form: String) -> String {
-    if candidate.about.isEmpty { return form == "zsh" ? escaped(candidate.text) : candidate.text }
-    switch form {
-    case "zsh": return escaped(candidate.text) + ":" + candidate.about
-    case "fish": return candidate.text + "\t" + candidate.about
-    default: return candidate.text
-    }
+    // For zsh, an unescaped colon would end the word.
+    let text: String = form == "zsh" ? candidate.text.replacing(":", with: "\\:") : candidate.text
+    guard !candidate.about.isEmpty, let separator = ["zsh": ":", "fish": "\t"][form] else { return text }
+    return text + separator + candidate.about
   }
-
-  /// An unescaped colon would end the word.
-  private static func escaped(_ text: String) -> String { text.replacing(":", with: "\\:") }
 }
 
 /// Bash splits words at `=`. The script joins them again, and returns only the part after `=`.
