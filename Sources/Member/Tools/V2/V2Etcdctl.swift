@@ -38,9 +38,14 @@ package struct V2Etcdctl {
     _ name: Argument, _ words: ArraySlice<Argument>, in commands: [V2Command], path: [String],
     _ page: () -> String
   ) -> Int32 {
-    if name.text == "help" || name.text == "h" { return help(words.first, in: commands, path, page) }
-    guard let command = commands.first(where: { $0.name == name.text }) else { return unknown(name.text) }
+    let isHelp: Bool = name.text == "help" || name.text == "h"
+    guard let wanted = isHelp ? words.first?.text : name.text else { return show(page()) }
+    guard let command = commands.first(where: { $0.name == wanted }) else {
+      Output.errorLine("No help topic for '\(wanted)'")
+      return 3
+    }
     let path = path + [command.name]
+    if isHelp { return show(V2Help.page(of: command, path, isTopic: true)) }
     var flags = FlagValues(command.allFlags)
     var rest: ArraySlice<Argument>
     do throws(V2FlagParser.Stop) {
@@ -64,22 +69,9 @@ package struct V2Etcdctl {
     }
   }
 
-  private func help(
-    _ topic: Argument?, in commands: [V2Command], _ path: [String], _ page: () -> String
-  ) -> Int32 {
-    guard let topic else { return show(page()) }
-    guard let command = commands.first(where: { $0.name == topic.text }) else { return unknown(topic.text) }
-    return show(V2Help.page(of: command, path + [command.name], isTopic: true))
-  }
-
   private func show(_ page: String) -> Int32 {
     Output.write(page)
     return 0
-  }
-
-  private func unknown(_ topic: String) -> Int32 {
-    Output.errorLine("No help topic for '\(topic)'")
-    return 3
   }
 
   private func misused(_ start: String, _ stop: V2FlagParser.Stop, _ page: String) -> Int32 {
