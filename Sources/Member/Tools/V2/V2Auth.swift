@@ -20,9 +20,8 @@ enum V2Auth {
     _ client: V2Client, _ method: String, _ place: String, _ content: JSONValue? = nil,
     good: Set<Int> = [200, 201]
   ) throws(V2Failure) -> JSONValue {
-    try V2Failure.plainly { () throws(V2Fault) in
-      try client.json(method, ("/v2/auth/" + place).cleanPath, content, good: good) { _ in true }
-    }
+    try V2Failure.plainly(
+      client.json(method, ("/v2/auth/" + place).cleanPath, content, good: good) { _ in true })
   }
 }
 

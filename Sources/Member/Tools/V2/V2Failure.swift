@@ -16,8 +16,8 @@ struct V2Failure: Error {
   static func plain(_ line: String) -> V2Failure { V2Failure(code: .badArguments, text: line + "\n") }
 
   /// Turns a `V2Fault` into a plain failure, with `prefix` before its text.
-  static func plainly<Value>(_ prefix: String = "", _ body: () throws(V2Fault) -> Value) throws(V2Failure)
-    -> Value
+  static func plainly<Value>(_ body: @autoclosure () throws(V2Fault) -> Value, prefix: String = "")
+    throws(V2Failure) -> Value
   {
     do throws(V2Fault) { return try body() } catch { throw .plain("\(prefix)\(error)") }
   }
@@ -56,8 +56,7 @@ enum V2Fault: Error, CustomStringConvertible {
   }
 
   var isConnection: Bool {
-    if case .unavailable(_, let isConnection, _) = self { return isConnection }
-    return false
+    if case .unavailable(_, let isConnection, _) = self { isConnection } else { false }
   }
 
   static let deadline = V2Fault.other("context deadline exceeded")

@@ -73,7 +73,7 @@ struct V2Invocation {
       dialTimeout: dialTimeout)
     let client = V2Client(dialer, endpoints, headerTimeout: global.duration("timeout"), totalTimeout: total)
     client.isDebugging = global.bool("debug")
-    client.credentials = try credentials()
+    client.credentials = credentials()
     client.explain = advice
     return client
   }
@@ -97,7 +97,7 @@ struct V2Invocation {
       : discovered.joined(separator: ",")
     let text = given ?? "http://127.0.0.1:2379,http://127.0.0.1:4001"
     let urls: [String] = listedWords(text).map { $0.contains("://") ? $0 : "http://\($0)" }
-    return try V2Failure.plainly { () throws(V2Fault) in try V2Client.urls(urls) }
+    return try V2Failure.plainly(V2Client.urls(urls))
   }
 
   /// Endpoints from DNS. Empty without `--discovery-srv`. As etcd 3.4: ctlv2/command/util.go,
@@ -131,7 +131,7 @@ struct V2Invocation {
     do throws(TLSError) { return try TLSContext(.client, settings) } catch { throw .plain("\(error)") }
   }
 
-  private func credentials() throws(V2Failure) -> String? {
+  private func credentials() -> String? {
     let user = setting("username")
     if user.isEmpty { return nil }
     if user.contains(":") { return user }

@@ -24,10 +24,9 @@ enum V2Members {
 
   @Sendable static func list(_ run: V2Invocation) throws(V2Failure) {
     let client = try run.client(arguments: 0)
-    let members = try V2Failure.plainly { () throws(V2Fault) in try fetch(client) }
-    let leader: String = try V2Failure.plainly("Failed to get leader:  ") { () throws(V2Fault) in
-      Member(try client.json("GET", "/v2/members/leader")).id
-    }
+    let members = try V2Failure.plainly(fetch(client))
+    let leader: Member = try V2Failure.plainly(
+      Member(client.json("GET", "/v2/members/leader")), prefix: "Failed to get leader:  ")
     for member in members {
       let peers = member.peerURLs.joined(separator: ",")
       if member.name.isEmpty {
@@ -35,7 +34,7 @@ enum V2Members {
       } else {
         let clients = member.clientURLs.joined(separator: ",")
         Output.line(
-          "\(member.id): name=\(member.name) peerURLs=\(peers) clientURLs=\(clients) isLeader=\(member.id == leader)"
+          "\(member.id): name=\(member.name) peerURLs=\(peers) clientURLs=\(clients) isLeader=\(member.id == leader.id)"
         )
       }
     }
@@ -44,12 +43,9 @@ enum V2Members {
   @Sendable static func add(_ run: V2Invocation) throws(V2Failure) {
     let client = try run.client(arguments: 2, "Provide a name and a single member peerURL")
     let name = run.words[0]
-    let (added, members) = try V2Failure.plainly { () throws(V2Fault) in
-      let json: JSONValue = try client.json("POST", "/v2/members", peers([run.words[1]]), good: [201]) {
-        $0 == 409
-      }
-      return (Member(json), try fetch(client))
-    }
+    let added: Member = try V2Failure.plainly(
+      Member(client.json("POST", "/v2/members", peers([run.words[1]]), good: [201]) { $0 == 409 }))
+    let members: [Member] = try V2Failure.plainly(fetch(client))
     Output.line("Added member named \(name) with ID \(added.id) to cluster")
     let cluster = members.flatMap { member in
       member.peerURLs.map { "\(member.id == added.id ? name : member.name)=\($0)" }
@@ -63,9 +59,8 @@ enum V2Members {
   @Sendable static func remove(_ run: V2Invocation) throws(V2Failure) {
     let client = try run.client(arguments: 1, "Provide a single member ID")
     let id = run.words[0]
-    let members: [Member] = try V2Failure.plainly("Error while verifying ID against known members: ") {
-      () throws(V2Fault) in try fetch(client)
-    }
+    let members: [Member] = try V2Failure.plainly(
+      fetch(client), prefix: "Error while verifying ID against known members: ")
     for member in members where member.name == id {
       Output.errorLine(
         "Found a member named \(member.name); if this is correct, please use its ID, eg:\n"
@@ -89,9 +84,8 @@ enum V2Members {
       "Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)")
     let id = run.words[0]
     let urls = run.words[1].split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-    try V2Failure.plainly { () throws(V2Fault) in
-      _ = try client.json("PUT", "/v2/members/" + id, peers(urls), good: [204]) { $0 == 404 || $0 == 409 }
-    }
+    _ = try V2Failure.plainly(
+      client.json("PUT", "/v2/members/" + id, peers(urls), good: [204]) { $0 == 404 || $0 == 409 })
     Output.line("Updated member with ID \(id) in cluster")
   }
 

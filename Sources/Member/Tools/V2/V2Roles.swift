@@ -6,7 +6,7 @@ import Config
 enum V2Roles {
   @Sendable static func list(_ run: V2Invocation) throws(V2Failure) {
     let client = try run.client(arguments: 0)
-    let reply = try V2Failure.plainly { () throws(V2Fault) in try client.json("GET", "/v2/auth/roles") }
+    let reply = try V2Failure.plainly(client.json("GET", "/v2/auth/roles"))
     for role in reply["roles"]?.array ?? [] { Output.line(role["role"]?.string ?? "") }
   }
 
