@@ -5,43 +5,30 @@ import Event
 import Wire
 
 /// Waits until a learner has started and has caught up, and promotes it.
-final class LearnerWait {
-  private let invocation: Invocation
+struct LearnerWait {
+  let invocation: Invocation
   /// Calls the other members.
-  private let cluster: Client
+  let cluster: Client
   /// By member.
-  private let endpoints: [UInt64: String]
-  private let id: UInt64
-  private let name: String
-  private let interruption: Interruption
+  let endpoints: [UInt64: String]
+  let id: UInt64
+  let name: String
+  let interruption: Interruption
   private let progress = Progress()
   /// The client of the learner, once it has published its address.
-  private var learner: Client?
-  private var hasStarted = false
+  private(set) var learner: Client?
+  private(set) var hasStarted = false
   /// Polls in a row without the learner in the reply.
-  private var absences = 0
+  private(set) var absences = 0
 
   static let interrupted: Failure = Failure(.interrupted, "interrupted; the same command goes on from here")
-
-  init(
-    _ invocation: Invocation, _ cluster: Client, _ endpoints: [UInt64: String], _ member: ClusterMember,
-    name: String,
-    _ interruption: Interruption
-  ) {
-    self.invocation = invocation
-    self.cluster = cluster
-    self.endpoints = endpoints
-    self.name = name
-    self.interruption = interruption
-    id = member.id
-  }
 
   static func members(_ invocation: Invocation, _ cluster: Client) throws(Failure) -> [ClusterMember] {
     try invocation.call(EtcdRPC.memberList, MemberListRequest(), on: cluster, deadline: invocation.deadline)
       .reply().members
   }
 
-  func run() throws(Failure) {
+  mutating func run() throws(Failure) {
     defer { progress.clear() }
     Output.line("\nwaiting for \(name); an interrupt does no harm, the same command goes on later")
     Output.flush()
@@ -57,7 +44,7 @@ final class LearnerWait {
 
   /// The learner as the cluster lists it; nil if the reply is no use. A member that lags does not know it yet, and during an election
   /// none may answer.
-  private func member() throws(Failure) -> ClusterMember? {
+  private mutating func member() throws(Failure) -> ClusterMember? {
     let problem: Failure
     do throws(Failure) {
       let members = try Self.members(invocation, cluster)
@@ -74,7 +61,7 @@ final class LearnerWait {
 
   /// Whether the learner has what the others have. Its own index is the best measure. Where it cannot be asked, the leader decides
   /// alone, which accepts nine tenths of the log.
-  private func isLevel(_ member: ClusterMember) throws(Failure) -> Bool {
+  private mutating func isLevel(_ member: ClusterMember) throws(Failure) -> Bool {
     guard let leader = try status(of: cluster) else { return false }
     guard !member.name.isEmpty else {
       show("not started yet")

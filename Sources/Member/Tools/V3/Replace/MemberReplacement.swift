@@ -29,8 +29,7 @@ private final class MemberReplacement {
   private lazy var interruption = Interruption(invocation.loop)
   private var note = ReplacementNote(cluster: 0)
   private var old: MemberRecord?
-  /// Of all healthy members but the one that goes. Empty until the first change.
-  private var endpoints: [String] = []
+  private var places: [ClusterPlaces.Place] = []
   private var client: Client?
 
   init(_ invocation: Invocation) throws(Failure) {
@@ -50,20 +49,18 @@ private final class MemberReplacement {
   }
 
   func run() throws(Failure) {
-    let places = try ClusterPlaces.find(invocation)
+    places = try ClusterPlaces.find(invocation)
     note = ReplacementNote(cluster: places.lazy.compactMap(\.response?.status.header?.clusterID).first ?? 0)
     old = note.read()
     var members = places.map(\.member)
     while true {
       switch try ReplacementStep.next(wanted, peerURLs: peerURLs, members, old: old) {
       case .remove(let member):
-        try remove(member, places)
+        try remove(member)
         members.removeAll { $0.id == member.id }
       case .add(let name, let urls):
-        connect(places, without: old?.id.rawValue)
         members = try add(name, urls)
       case .promote(let member):
-        connect(places, without: old?.id.rawValue)
         printCommand(for: member, members)
         guard invocation.flags.bool("wait") else {
           return Output.line(
@@ -72,7 +69,10 @@ private final class MemberReplacement {
         let endpoints = Dictionary(
           places.compactMap { place in place.response.map { (place.member.id, $0.endpoint) } }
         ) { $1 }
-        try LearnerWait(invocation, cluster(), endpoints, member, name: name(of: member), interruption).run()
+        var wait: LearnerWait = LearnerWait(
+          invocation: invocation, cluster: try cluster(), endpoints: endpoints, id: member.id,
+          name: name(of: member), interruption: interruption)
+        try wait.run()
         note.remove()
         return Output.line("\(name(of: member)) (\(hex16(member.id))) is level and votes")
       case .finished(let member):
@@ -89,13 +89,13 @@ private final class MemberReplacement {
     return old?.name ?? wanted
   }
 
-  private func connect(_ places: [ClusterPlaces.Place], without gone: UInt64?) {
-    endpoints = places.filter { $0.member.id != gone && !$0.member.isLearner }.compactMap(\.response?.endpoint)
-  }
-
-  /// Made once, for the endpoints of the first change.
+  /// Calls all healthy members but the one that goes. Made once, with the first change.
   private func cluster() throws(Failure) -> Client {
     if let client { return client }
+    let staying: [ClusterPlaces.Place] = places.filter {
+      $0.member.id != old?.id.rawValue && !$0.member.isLearner
+    }
+    let endpoints: [String] = staying.compactMap(\.response?.endpoint)
     let made: Client = try invocation.client(for: endpoints.isEmpty ? invocation.endpoints() : endpoints)
     client = made
     return made
@@ -103,7 +103,7 @@ private final class MemberReplacement {
 
   // MARK: Removing
 
-  private func remove(_ member: ClusterMember, _ places: [ClusterPlaces.Place]) throws(Failure) {
+  private func remove(_ member: ClusterMember) throws(Failure) {
     let name = member.title
     func voter(_ place: ClusterPlaces.Place) -> RemovalCheck.Voter {
       RemovalCheck.Voter(name: place.member.title, isHealthy: (place.response?.status.leader ?? 0) != 0)
@@ -124,7 +124,6 @@ private final class MemberReplacement {
           + record.peerURLs.joined(separator: ","))
     }
     old = record
-    connect(places, without: member.id)
     try change(
       "remove \(name)", EtcdRPC.memberRemove, MemberRemoveRequest(id: member.id), isDone: .memberNotFound)
     Output.line("removed \(name) (\(hex16(member.id)))")

@@ -22,7 +22,8 @@ enum ReplacementStep: Equatable {
     _ wanted: String, peerURLs: [String], _ members: [ClusterMember], old: MemberRecord?
   ) throws(Failure) -> ReplacementStep {
     if let old {
-      let step = next(after: old, peerURLs: peerURLs.isEmpty ? old.peerURLs : peerURLs, members)
+      let removal: ReplacementStep? = members.first { $0.id == old.id.rawValue }.map { .remove($0) }
+      let step = removal ?? successor(old.name, at: peerURLs.isEmpty ? old.peerURLs : peerURLs, members)
       if old.name == wanted || old.id.rawValue == id(wanted) { return step }
       switch step {
       case .remove, .finished: break
@@ -39,10 +40,7 @@ enum ReplacementStep: Equatable {
       throw Failure(.error, "\(found.count) members are called \(wanted): give the id of one, \(ids)")
     }
     if let member = found.first { return member.isLearner ? .promote(member) : .remove(member) }
-    if !peerURLs.isEmpty {
-      guard let member = member(at: peerURLs, members) else { return .add(name: wanted, peerURLs: peerURLs) }
-      return member.isLearner ? .promote(member) : .finished(member)
-    }
+    if !peerURLs.isEmpty { return successor(wanted, at: peerURLs, members) }
     // A learner has no name until it has started.
     let unnamed = members.filter { $0.isLearner && $0.name.isEmpty }
     if unnamed.count == 1 { return .promote(unnamed[0]) }
@@ -53,16 +51,13 @@ enum ReplacementStep: Equatable {
         + "successor")
   }
 
-  private static func next(after old: MemberRecord, peerURLs: [String], _ members: [ClusterMember])
+  /// The step once the old member is gone.
+  private static func successor(_ name: String, at urls: [String], _ members: [ClusterMember])
     -> ReplacementStep
   {
-    if let member = members.first(where: { $0.id == old.id.rawValue }) { return .remove(member) }
-    guard let member = member(at: peerURLs, members) else { return .add(name: old.name, peerURLs: peerURLs) }
+    let member: ClusterMember? = members.first { !Set($0.peerURLs).isDisjoint(with: urls) }
+    guard let member else { return .add(name: name, peerURLs: urls) }
     return member.isLearner ? .promote(member) : .finished(member)
-  }
-
-  private static func member(at urls: [String], _ members: [ClusterMember]) -> ClusterMember? {
-    members.first { !Set($0.peerURLs).isDisjoint(with: urls) }
   }
 
   private static func id(_ text: String) -> UInt64? {
