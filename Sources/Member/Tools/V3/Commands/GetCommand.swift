@@ -38,7 +38,7 @@ private func runGet(_ invocation: Invocation) throws(Failure) {
     return try printer.get(reply)
   }
   let progress = Progress(besideOutput: true)
-  let reader = RangeReader(invocation, pager)
+  var reader = RangeReader(invocation: invocation, pager: pager)
   var pages: RangePages?
   while let page = try reader.next() {
     // As etcd 3.4: reject an unsupported output format only after the first reply.

@@ -5,17 +5,12 @@ import Event
 import Wire
 
 /// Reads a range page by page.
-final class RangeReader {
+struct RangeReader {
+  let invocation: Invocation
   private(set) var pager: RangePager
-  private let invocation: Invocation
-
-  init(_ invocation: Invocation, _ pager: RangePager) {
-    self.invocation = invocation
-    self.pager = pager
-  }
 
   /// Returns the next page, or nil after the last. Each page has the full `--command-timeout`.
-  func next(keysOnly: Bool = false) throws(Failure) -> RangeResponse? {
+  mutating func next(keysOnly: Bool = false) throws(Failure) -> RangeResponse? {
     let client = try invocation.client()
     let deadline = invocation.deadline
     while var request = pager.request {
@@ -33,7 +28,7 @@ final class RangeReader {
     return nil
   }
 
-  private func recover(from failure: RPCFailure, until deadline: Instant) throws(Failure) {
+  private mutating func recover(from failure: RPCFailure, until deadline: Instant) throws(Failure) {
     if failure.status.code == .resourceExhausted, failure.status.message.contains("larger than max"),
       pager.wasTooLarge()
     {

@@ -52,7 +52,7 @@ private func show(_ invocation: Invocation) throws(Failure) {
   }
   try printer.show(json: report.json.serialized(), table: report.table) { Output.write(report.text) }
   let isWhole =
-    report.members.allSatisfy { $0.problem == nil } && (report.keys != nil || report.keysProblem == "--no-keys")
+    places.allSatisfy { $0.response != nil } && (report.keys != nil || report.keysProblem == "--no-keys")
   if !isWhole { throw .reported }
 }
 
@@ -60,20 +60,12 @@ private func members(
   _ invocation: Invocation, _ places: [ClusterPlaces.Place]
 ) throws(Failure) -> [SpaceReport.Member] {
   let raised = try invocation.reply(EtcdRPC.alarm, AlarmRequest(action: .get)).alarms
-  var members: [SpaceReport.Member] = []
-  for place in places {
-    var member = SpaceReport.Member(endpoint: place.endpoint, id: place.member.id, name: place.member.name)
-    member.alarms = raised.filter { $0.memberID == place.member.id }.map(\.alarm.text)
-    if let (endpoint, status) = place.response {
-      member.sizeBytes = status.dbSize
-      member.inUseBytes = status.dbSizeInUse
-      member.quotaBytes = try ClusterPlaces.quota(status, at: endpoint, invocation)
-    } else {
-      member.problem = place.problem
-    }
-    members.append(member)
+  return try places.map { place throws(Failure) in
+    let alarms: [String] = raised.filter { $0.memberID == place.member.id }.map(\.alarm.text)
+    guard let (endpoint, status) = place.response else { return .init(place: place, alarms: alarms) }
+    return .init(
+      place: place, alarms: alarms, quotaBytes: try ClusterPlaces.quota(status, at: endpoint, invocation))
   }
-  return members
 }
 
 /// Reads the keys and adds up their sizes.
@@ -84,7 +76,7 @@ private struct SpaceSurvey {
     guard let pager = RangePager(RangeRequest(key: [0], rangeEnd: RangeEnd.open)) else {
       broken("all keys cannot be read in pages")
     }
-    let reader = RangeReader(invocation, pager)
+    var reader = RangeReader(invocation: invocation, pager: pager)
     let progress = Progress()
     var sizes = PrefixSizes(depth: Int(clamping: invocation.flags.integer("depth")))
     var history = History()

@@ -80,15 +80,13 @@ private final class SpaceRecovery {
       let id = hexText(alarm.memberID)
       if isDry {
         Output.line("would disarm the NOSPACE alarm of member \(id)")
-        continue
-      }
-      if let objection = try objection(to: alarm.memberID, places) {
+      } else if let objection = try objection(to: alarm.memberID, places) {
         fail("the NOSPACE alarm of member \(id) stays: \(objection)")
-        continue
+      } else {
+        let query = AlarmRequest(action: .deactivate, memberID: alarm.memberID, alarm: alarm.alarm)
+        try invocation.reply(EtcdRPC.alarm, query)
+        Output.line("disarmed the NOSPACE alarm of member \(id)")
       }
-      let query = AlarmRequest(action: .deactivate, memberID: alarm.memberID, alarm: alarm.alarm)
-      try invocation.reply(EtcdRPC.alarm, query)
-      Output.line("disarmed the NOSPACE alarm of member \(id)")
     }
   }
 

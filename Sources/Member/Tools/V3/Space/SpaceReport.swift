@@ -1,25 +1,14 @@
 import Base
 import CLI
+import Wire
 
 /// The result of `space`.
 struct SpaceReport {
   struct Member {
-    var endpoint: String
-    var id: UInt64
-    var name: String
-    var sizeBytes: Int64 = 0
-    var inUseBytes: Int64 = 0
+    var place: ClusterPlaces.Place
+    var alarms: [String]
     /// Nil: unknown.
     var quotaBytes: Int64?
-    var alarms: [String] = []
-    /// Why the member's status is unknown.
-    var problem: String?
-
-    /// Size of the store in percent of the quota.
-    var usedPercent: Int64? {
-      guard let quotaBytes, quotaBytes > 0 else { return nil }
-      return sizeBytes * 100 / quotaBytes
-    }
   }
   struct Keys {
     var revision: Int64
@@ -66,12 +55,15 @@ struct SpaceReport {
 
   private func memberRows() -> [[String]] {
     members.map { member in
-      let id = hexText(member.id)
-      if let problem = member.problem { return [member.endpoint, id, member.name, "", "", "", "", problem] }
-      return [
-        member.endpoint, id, member.name, sizeText(member.sizeBytes), sizeText(member.inUseBytes),
+      let start: [String] = [member.place.endpoint, hexText(member.place.member.id), member.place.member.name]
+      guard let status = member.place.response?.status else {
+        return start + ["", "", "", "", member.place.problem]
+      }
+      let usedPercent: Int64? = member.quotaBytes.flatMap { $0 > 0 ? status.dbSize * 100 / $0 : nil }
+      return start + [
+        sizeText(status.dbSize), sizeText(status.dbSizeInUse),
         member.quotaBytes.map { $0 > 0 ? sizeText($0) : "none" } ?? "unknown",
-        member.usedPercent.map { "\($0)%" } ?? "unknown", member.alarms.joined(separator: " "),
+        usedPercent.map { "\($0)%" } ?? "unknown", member.alarms.joined(separator: " "),
       ]
     }
   }
@@ -117,15 +109,16 @@ struct SpaceReport {
   }
 
   private static func json(of member: Member) -> JSONValue {
+    let place: ClusterPlaces.Place = member.place
     let (endpoint, id, name): (JSONValue, JSONValue, JSONValue) = (
-      .string(member.endpoint), .integer(member.id), .string(member.name)
+      .string(place.endpoint), .integer(place.member.id), .string(place.member.name)
     )
-    if let problem = member.problem {
-      return JSONValue(["endpoint": endpoint, "id": id, "name": name, "error": .string(problem)])
+    guard let status = place.response?.status else {
+      return JSONValue(["endpoint": endpoint, "id": id, "name": name, "error": .string(place.problem)])
     }
     return JSONValue([
-      "endpoint": endpoint, "id": id, "name": name, "dbSize": .integer(member.sizeBytes),
-      "dbSizeInUse": .integer(member.inUseBytes), "quota": member.quotaBytes.map { .integer($0) },
+      "endpoint": endpoint, "id": id, "name": name, "dbSize": .integer(status.dbSize),
+      "dbSizeInUse": .integer(status.dbSizeInUse), "quota": member.quotaBytes.map { .integer($0) },
       "alarms": JSONValue(strings: member.alarms),
     ])
   }
