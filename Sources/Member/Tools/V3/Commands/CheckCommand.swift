@@ -69,9 +69,8 @@ private struct Checking {
     // Each client connects to each endpoint.
     prepareDescriptors()
     let endpoints = try invocation.endpoints()
-    var clients: [Client] = []
-    for _ in 0..<count { clients.append(try invocation.client(for: endpoints)) }
-    self.clients = clients
+    clients = try (0..<count).map { _ throws(Failure) in try invocation.client(for: endpoints) }
+    try requireNoKeys()
   }
 
   private var everything: (key: Bytes, end: Bytes) { RangeEnd.range(ofPrefix: prefix.bytes) }
@@ -83,7 +82,7 @@ private struct Checking {
     return try invocation.call(unary, query, on: clients[0], deadline: deadline).reply()
   }
 
-  func requireNoKeys() throws(Failure) {
+  private func requireNoKeys() throws(Failure) {
     let found = try reply(
       EtcdRPC.range, RangeRequest(key: everything.key, rangeEnd: everything.end, limit: 1, keysOnly: true),
       seconds: CheckLoad.seconds)
@@ -119,7 +118,6 @@ private struct Checking {
 private func checkPerf(_ invocation: Invocation) throws(Failure) {
   let load = try CheckLoad(invocation.flags)
   let checking = try Checking(invocation, clients: load.clients)
-  try checking.requireNoKeys()
   let bar = ProgressBar(invocation.loop, total: CheckLoad.seconds)
   let timer: Timer = Timer(invocation.loop, every: .seconds(1)) {
     if bar.current < CheckLoad.seconds { bar.add(1) }
@@ -140,7 +138,6 @@ private func checkPerf(_ invocation: Invocation) throws(Failure) {
 private func checkDatascale(_ invocation: Invocation) throws(Failure) {
   let load = try CheckLoad(invocation.flags)
   let checking = try Checking(invocation, clients: load.clients)
-  try checking.requireNoKeys()
   let before = try residentBytes(invocation, "before")
   Output.line(
     "Start data scale check for work load [\(load.pairs) key-value pairs, 1024 bytes per key-value, "
@@ -154,7 +151,6 @@ private func checkDatascale(_ invocation: Invocation) throws(Failure) {
   let after = try residentBytes(invocation, "after")
   try checking.cleanUp()
   guard stats.errors.isEmpty else {
-    Output.line("FAIL: too many errors")
     for line in PerfVerdict.errorLines(stats.errors) { Output.line(line) }
     throw .reported
   }

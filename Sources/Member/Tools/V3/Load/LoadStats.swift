@@ -25,37 +25,31 @@ struct PerfVerdict: Equatable {
   /// - Parameter limit: the target rate, in puts per second. To pass, a run must reach 90 % of it, with no request
   /// slower than 0.5 s and a standard deviation of at most 0.1 s.
   init(_ stats: LoadStats, limit: Int) {
-    if !stats.errors.isEmpty {
-      fail("FAIL: too many errors")
-      lines += PerfVerdict.errorLines(stats.errors)
-    }
+    lines = Self.errorLines(stats.errors)
+    isPassed = stats.errors.isEmpty
     let rate = stats.rate.isFinite ? Int(stats.rate) + 1 : 0
-    if stats.rate / Double(limit) > 0.9 {
-      lines.append("PASS: Throughput is \(rate) writes/s")
-    } else {
-      fail("FAIL: Throughput too low: \(rate) writes/s")
-    }
+    judge(
+      stats.rate / Double(limit) > 0.9, "Throughput is \(rate) writes/s",
+      or: "FAIL: Throughput too low: \(rate) writes/s")
     let slowest = DecimalText.fixed(stats.slowest, digits: 6)
-    if stats.slowest > 0.5 {
-      fail("Slowest request took too long: \(slowest)s")
-    } else {
-      lines.append("PASS: Slowest request took \(slowest)s")
-    }
+    judge(
+      stats.slowest <= 0.5, "Slowest request took \(slowest)s", or: "Slowest request took too long: \(slowest)s"
+    )
     let deviation = DecimalText.fixed(stats.deviation, digits: 6)
-    if stats.deviation > 0.1 {
-      fail("Stddev too high: \(deviation)s")
-    } else {
-      lines.append("PASS: Stddev is \(deviation)s")
-    }
+    // NaN: no request succeeded.
+    let isEven: Bool = stats.deviation.isNaN || stats.deviation <= 0.1
+    judge(isEven, "Stddev is \(deviation)s", or: "Stddev too high: \(deviation)s")
     lines.append(isPassed ? "PASS" : "FAIL")
   }
 
   static func errorLines(_ errors: [String: Int]) -> [String] {
-    errors.sorted { $0.key < $1.key }.map { "FAIL: ERROR(\($0.key)) -> \($0.value)" }
+    if errors.isEmpty { return [] }
+    return ["FAIL: too many errors"]
+      + errors.sorted { $0.key < $1.key }.map { "FAIL: ERROR(\($0.key)) -> \($0.value)" }
   }
 
-  private mutating func fail(_ line: String) {
-    lines.append(line)
-    isPassed = false
+  private mutating func judge(_ isGood: Bool, _ good: String, or bad: String) {
+    lines.append(isGood ? "PASS: \(good)" : bad)
+    if !isGood { isPassed = false }
   }
 }
