@@ -21,11 +21,13 @@ extension Invocation {
   }
 
   /// Sends a request and waits for the reply. Without a deadline it may wait forever, as some commands of etcd 3.4 do.
+  /// `deadline` is computed after the sign-in, which may take long.
   func call<Query, Reply>(
-    _ unary: Unary<Query, Reply>, _ query: Query, on client: Client? = nil, deadline: Instant?
+    _ unary: Unary<Query, Reply>, _ query: Query, on client: Client? = nil,
+    deadline: @autoclosure () -> Instant?
   ) throws(Failure) -> Result<Reply, RPCFailure> {
     let client = if let client { client } else { try self.client() }
-    let result = loop.wait { client.call(unary, query, deadline: deadline, $0) }
+    let result = loop.wait { client.call(unary, query, deadline: deadline(), $0) }
     return unary.method == EtcdRPC.status.method ? result : result.mapError { explaining($0, client) }
   }
 
@@ -34,22 +36,18 @@ extension Invocation {
   func explaining(_ failure: RPCFailure, _ client: Client) -> RPCFailure {
     let settings = client.settings
     if failure.means(.userEmpty), !settings.user.isEmpty, settings.password.isEmpty {
-      return RPCFailure(
-        failure.status,
-        unusable: [
-          EndpointFailure(endpoint: settings.user, cause: .noPassword, reason: failure.status.message)
-        ])
+      let cause: EndpointFailure = EndpointFailure(
+        endpoint: settings.user, cause: .noPassword, reason: failure.status.message)
+      return RPCFailure(failure.status, unusable: [cause])
     }
     guard failure.isPastDeadline, failure.unusable.isEmpty else { return failure }
     let limit = loop.clock + Limits.Etcdctl.statusTimeout
     let status = loop.wait { client.call(EtcdRPC.status, StatusRequest(), deadline: limit, $0) }
     guard case .success(let reply) = status, reply.leader == 0 else { return failure }
-    var failure = failure
     let member = "member \(hex16(reply.header?.memberID ?? 0))"
-    failure.unusable = [
-      EndpointFailure(endpoint: member, cause: .noLeader, reason: RPCStatus.noLeader.message)
-    ]
-    return failure
+    let cause: EndpointFailure = EndpointFailure(
+      endpoint: member, cause: .noLeader, reason: RPCStatus.noLeader.message)
+    return RPCFailure(failure.status, isPastDeadline: true, unusable: [cause])
   }
 
   /// Sends a request and returns the reply. Throws `Error: …` with `code` if it fails.
@@ -57,8 +55,7 @@ extension Invocation {
   func reply<Query, Reply>(
     _ unary: Unary<Query, Reply>, _ query: Query, code: ExitCode = .error, isTimed: Bool = true
   ) throws(Failure) -> Reply {
-    _ = try client()
-    return try call(unary, query, deadline: isTimed ? deadline : nil).reply(code)
+    try call(unary, query, deadline: isTimed ? deadline : nil).reply(code)
   }
 
   /// Sends a request without a deadline. A signal ends it.

@@ -49,9 +49,7 @@ extension Command {
 /// missing.
 private func enable(_ invocation: Invocation) throws(Failure) {
   try invocation.expectArguments(0, "auth enable command does not accept any arguments")
-  _ = try invocation.client()
-  let deadline = invocation.deadline
-  let result = try invocation.call(EtcdRPC.authEnable, AuthEnableRequest(), deadline: deadline)
+  let result = try invocation.call(EtcdRPC.authEnable, AuthEnableRequest(), deadline: invocation.deadline)
   if case .failure(let failure) = result {
     guard failure.means(.rootRoleNotGranted) else { throw Failure(.error, failure.explained) }
     try invocation.reply(EtcdRPC.roleAdd, AuthRoleAddRequest(name: "root"))

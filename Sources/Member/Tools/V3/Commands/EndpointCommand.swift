@@ -43,9 +43,8 @@ extension Command {
 /// The endpoints of `--endpoints`, or with `--cluster` those of all members.
 private func targets(_ invocation: Invocation) throws(Failure) -> [String] {
   guard invocation.flags.bool("cluster") else { return try invocation.endpoints() }
-  let client = try invocation.client()
   let query = MemberListRequest(linearizable: true)
-  switch try invocation.call(EtcdRPC.memberList, query, on: client, deadline: invocation.deadline) {
+  switch try invocation.call(EtcdRPC.memberList, query, deadline: invocation.deadline) {
   case .success(let reply): return reply.members.flatMap(\.clientURLs)
   case .failure(let failure):
     throw Failure(.error, "failed to fetch endpoints from etcd cluster member list: \(failure)")

@@ -37,7 +37,6 @@ private func grant(_ invocation: Invocation) throws(Failure) {
   do throws(GoNumber.Failure) { ttl = try GoNumber.int64(word, base: 10) } catch {
     throw .badArguments("bad TTL (\(error.text))")
   }
-  _ = try invocation.client()
   let query = LeaseGrantRequest(ttl: ttl)
   switch try invocation.call(EtcdRPC.leaseGrant, query, deadline: invocation.deadline) {
   case .success(let reply): try invocation.printer().grant(reply)
@@ -47,7 +46,6 @@ private func grant(_ invocation: Invocation) throws(Failure) {
 
 private func revoke(_ invocation: Invocation) throws(Failure) {
   let id = try leaseID(invocation.expectArguments(1, "lease revoke command needs 1 argument")[0])
-  _ = try invocation.client()
   switch try invocation.call(EtcdRPC.leaseRevoke, LeaseRevokeRequest(id: id), deadline: invocation.deadline) {
   case .success(let reply):
     try invocation.printer().show(reply, "lease \(leaseText(id)) revoked", fields: reply.header.fields)
