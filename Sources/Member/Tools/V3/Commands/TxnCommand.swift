@@ -14,18 +14,17 @@ extension Command {
     try invocation.expectArguments(0, "txn command does not accept argument")
     _ = try invocation.client()
     let isInteractive = invocation.flags.bool("interactive")
-    let show = { (prompt: String) in
-      guard isInteractive else { return }
-      Output.line(prompt)
-      Output.flush()
+    func read<Line>(_ prompt: String, _ parse: (String) throws(Failure) -> Line) throws(Failure) -> [Line] {
+      if isInteractive {
+        Output.line(prompt)
+        Output.flush()
+      }
+      return try TxnLines.read(parse)
     }
-    var query = TxnRequest()
-    show("compares:")
-    query.compare = try TxnLines.read { line throws(Failure) in try TxnLines.compare(line) }
-    show("success requests (get, put, del):")
-    query.success = try TxnLines.read { line throws(Failure) in try TxnLines.operation(line) }
-    show("failure requests (get, put, del):")
-    query.failure = try TxnLines.read { line throws(Failure) in try TxnLines.operation(line) }
+    let query = TxnRequest(
+      compare: try read("compares:", TxnLines.compare),
+      success: try read("success requests (get, put, del):", TxnLines.operation),
+      failure: try read("failure requests (get, put, del):", TxnLines.operation))
     let reply = try invocation.reply(EtcdRPC.txn, query, isTimed: false)
     try invocation.printer().txn(reply)
   }
@@ -69,21 +68,15 @@ enum TxnLines {
         "malformed comparison: \(line); got \(target)(\(goQuoted(key ?? []))) \(sign) \(goQuoted(value ?? []))"
       )
     }
-    guard let result = result(sign) else {
+    guard let result = results[sign] else {
       throw Failure(.invalidInput, "malformed comparison: \(line) (unknown operator \(sign))")
     }
     return try compare(line, target, key, result, value)
   }
 
-  private static func result(_ sign: Substring) -> Compare.CompareResult? {
-    switch sign {
-    case "=": .equal
-    case "!=": .notEqual
-    case ">": .greater
-    case "<": .less
-    default: nil
-    }
-  }
+  private static let results: [Substring: Compare.CompareResult] = [
+    "=": .equal, "!=": .notEqual, ">": .greater, "<": .less,
+  ]
 
   private static func compare(
     _ line: String, _ target: String, _ key: Bytes, _ result: Compare.CompareResult, _ value: Bytes
@@ -129,23 +122,15 @@ enum Words {
     var words: [Argument] = []
     var rest = Substring(line)
     while let first = rest.first {
-      if first.isWhitespace {
-        rest.removeFirst()
-      } else if first == "'" {
-        guard let end = rest.dropFirst().firstIndex(of: "'") else {
-          rest.removeFirst()
-          continue
-        }
+      if first == "'", let end = rest.dropFirst().firstIndex(of: "'") {
         words.append(Argument(String(rest[rest.index(after: rest.startIndex)..<end])))
         rest = rest[rest.index(after: end)...]
-      } else if first == "\"" {
-        // Ignore a quote that is never closed.
-        guard hasEnd(rest.dropFirst()) else {
-          rest.removeFirst()
-          continue
-        }
+      } else if first == "\"", hasEnd(rest.dropFirst()) {
         guard let word = GoText.readQuoted(&rest) else { throw Failure(.invalidInput, "invalid syntax") }
         words.append(Argument(word))
+      } else if first.isWhitespace || first == "'" || first == "\"" {
+        // Ignore blanks, and a quote that is never closed.
+        rest.removeFirst()
       } else {
         let word = rest.prefix { !$0.isWhitespace }
         words.append(Argument(String(word)))
