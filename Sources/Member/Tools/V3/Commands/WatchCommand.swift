@@ -83,31 +83,23 @@ struct WatchWords: Equatable {
 private final class Watcher {
   private let invocation: Invocation
   private let printer: Printer
-  private let loop: EventLoop
+  private let client: Client
   private var commands: [Int: [Argument]] = [:]
   private var updates: [(Int, WatchStream.Update)] = []
-  private var stream: WatchStream?
+  private lazy var stream: WatchStream = WatchStream(client) { [unowned self] in updates.append(($0, $1)) }
 
   init(_ invocation: Invocation) throws(Failure) {
     self.invocation = invocation
     printer = try invocation.printer()
-    loop = invocation.loop
-  }
-
-  private func open() throws(Failure) -> WatchStream {
-    let stream = WatchStream(try invocation.client()) { [unowned self] in updates.append(($0, $1)) }
-    self.stream = stream
-    return stream
+    client = try invocation.client()
   }
 
   func watch(_ words: WatchWords, _ flags: FlagValues) throws(Failure) {
-    let stream = try open()
     let number = stream.watch(try words.request(flags))
     commands[number] = words.command
     while true {
-      let isOver = try show()
-      if isOver { throw Failure(.interrupted, "watch is canceled by the server") }
-      loop.turn(waits: true)
+      if try show() { throw Failure(.interrupted, "watch is canceled by the server") }
+      invocation.loop.turn(waits: true)
     }
   }
 
@@ -155,21 +147,20 @@ private final class Watcher {
 
   /// Reads commands from standard input: `watch …` starts another watch, `progress` requests a progress notification.
   func runInteractive(_ environment: [Argument]) throws(Failure) {
-    let stream = try open()
-    let lines = LineReader(loop)
+    let lines = LineReader(invocation.loop)
     while true {
       for line in lines.drain() {
         guard let line else {
           throw Failure(.invalidInput, "Error reading watch request line: EOF")
         }
-        try execute(line, stream, environment)
+        try execute(line, environment)
       }
       _ = try show()
-      loop.turn(waits: true)
+      invocation.loop.turn(waits: true)
     }
   }
 
-  private func execute(_ line: String, _ stream: WatchStream, _ environment: [Argument]) throws(Failure) {
+  private func execute(_ line: String, _ environment: [Argument]) throws(Failure) {
     let words = try Words.split(line)
     switch words.first?.text {
     case nil: Output.errorLine("Invalid command: \(line) (watch and progress supported)")

@@ -68,7 +68,7 @@ final class ClusterVisit {
 
   private func readsLinearizably(_ endpoints: [String]) throws(Failure) -> Bool {
     let read: RangeRequest = RangeRequest(key: "health".bytes, revision: .max)
-    return try call(EtcdRPC.rangeOnce, read, endpoints, timeout: Limits.Etcdctl.doctorTime).contains { reply in
+    return try call(EtcdRPC.rangeOnce, read, endpoints).contains { reply in
       // No cache of a proxy has this revision.
       if case .failure(let failure) = reply { failure.means(.futureRevision) } else { false }
     }
@@ -78,7 +78,6 @@ final class ClusterVisit {
     throws(Failure)
   {
     try askStatus(given + records.flatMap(\.clientURLs))
-    warnOfRefusals()
     cluster.members = records.map(row)
     cluster.strangers = strangers(given, records)
     // A remedy must not wait for an endpoint that is down.
@@ -95,8 +94,7 @@ final class ClusterVisit {
 
   /// Any member knows the list, also without a quorum.
   private func memberList(_ endpoints: [String]) throws(Failure) -> [ClusterMember] {
-    let replies = try call(
-      EtcdRPC.memberList, MemberListRequest(), endpoints, timeout: Limits.Etcdctl.doctorTime)
+    let replies = try call(EtcdRPC.memberList, MemberListRequest(), endpoints)
     let lists: [[ClusterMember]] = replies.compactMap { try? $0.get().members }
     if let list = lists.first(where: { $0.contains { $0.id != 0 } }) ?? lists.first {
       return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
@@ -110,11 +108,8 @@ final class ClusterVisit {
 
   private func askStatus(_ endpoints: [String]) throws(Failure) {
     let endpoints = Array(Set(endpoints))
-    let replies = try call(EtcdRPC.status, StatusRequest(), endpoints, timeout: Limits.Etcdctl.doctorTime)
+    let replies = try call(EtcdRPC.status, StatusRequest(), endpoints)
     statuses = Dictionary(uniqueKeysWithValues: zip(endpoints, replies))
-  }
-
-  private func warnOfRefusals() {
     if statuses.values.contains(where: \.isRefusal) {
       Output.errorLine("authentication is on: with --user root the members say more about themselves")
     }
@@ -122,11 +117,8 @@ final class ClusterVisit {
 
   /// An endpoint that reaches the member; nil for none. Its own URLs come first.
   private func place(of record: ClusterMember) -> String? {
-    if let own = record.clientURLs.first(where: { isPlace($0, of: record) || statuses[$0]?.isRefusal == true })
-    {
-      return own
-    }
-    return statuses.keys.sorted().first { isPlace($0, of: record) }
+    let own: String? = record.clientURLs.first { isPlace($0, of: record) || statuses[$0]?.isRefusal == true }
+    return own ?? statuses.keys.sorted().first { isPlace($0, of: record) }
   }
 
   private func isPlace(_ endpoint: String, of record: ClusterMember) -> Bool {
@@ -292,7 +284,8 @@ final class ClusterVisit {
 
   /// Calls all endpoints at once. The replies are in the order of the endpoints.
   private func call<Query, Reply>(
-    _ unary: Unary<Query, Reply>, _ query: Query, _ endpoints: [String], timeout: TimeSpan
+    _ unary: Unary<Query, Reply>, _ query: Query, _ endpoints: [String],
+    timeout: TimeSpan = Limits.Etcdctl.doctorTime
   ) throws(Failure) -> [Result<Reply, RPCFailure>] {
     var clients: [Client] = []
     for endpoint in endpoints {

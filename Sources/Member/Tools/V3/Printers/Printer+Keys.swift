@@ -4,18 +4,19 @@ import Wire
 
 extension Printer {
   func get(_ reply: RangeResponse) throws(Failure) {
-    try show(reply, fields: reply.fields) { lines(reply.kvs) }
+    try show(reply, fields: reply.header.fields + reply.kvs.fields() + reply.lastFields) { lines(reply.kvs) }
   }
 
   func put(_ reply: PutResponse) throws(Failure) {
-    try show(reply, fields: reply.fields) {
+    try show(reply, fields: reply.header.fields + (reply.prevKv?.fields("Prev") ?? "")) {
       Output.line("OK")
       if let pair = reply.prevKv { lines([pair]) }
     }
   }
 
   func delete(_ reply: DeleteRangeResponse) throws(Failure) {
-    try show(reply, fields: reply.fields) {
+    let count: String = fieldLines(["Deleted": reply.deleted])
+    try show(reply, fields: reply.header.fields + count + reply.prevKvs.fields("Prev")) {
       Output.line("\(reply.deleted)")
       lines(reply.prevKvs)
     }
@@ -76,19 +77,12 @@ extension KeyValue {
   }
 }
 
+extension [KeyValue] {
+  func fields(_ prefix: String = "") -> String { map { $0.fields(prefix) }.joined() }
+}
+
 extension RangeResponse {
-  fileprivate var fields: String { header.fields + kvs.map { $0.fields() }.joined() + lastFields }
   var lastFields: String { fieldLines(["More": more, "Count": count]) }
-}
-
-extension PutResponse {
-  fileprivate var fields: String { header.fields + (prevKv?.fields("Prev") ?? "") }
-}
-
-extension DeleteRangeResponse {
-  fileprivate var fields: String {
-    header.fields + fieldLines(["Deleted": deleted]) + prevKvs.map { $0.fields("Prev") }.joined()
-  }
 }
 
 extension KVEvent {
