@@ -5,7 +5,6 @@ import Glibc
 /// Sends HTTP requests, one at a time, on one connection that is kept open. Blocks its thread. Trusts the system's certificates.
 package final class WebClient {
   private let easy: UnsafeMutableRawPointer
-  private let multi: UnsafeMutableRawPointer
   private let proxy: String?
 
   /// Why no client could be made.
@@ -17,25 +16,15 @@ package final class WebClient {
   package init(proxy: String?) throws(Missing) {
     if let reason = ccurl_load() { throw Missing(reason: String(cString: reason)) }
     guard let easy = ccurl_easy_init() else { throw Missing(reason: "no memory") }
-    guard let multi = ccurl_multi_init() else {
-      ccurl_easy_cleanup(easy)
-      throw Missing(reason: "no memory")
-    }
     self.easy = easy
-    self.multi = multi
     self.proxy = proxy
   }
 
-  deinit {
-    ccurl_easy_cleanup(easy)
-    ccurl_multi_cleanup(multi)
-  }
+  deinit { ccurl_easy_cleanup(easy) }
 
-  /// - Parameters:
-  ///   - cancel: a descriptor that becomes readable when the request is to end; -1 for none.
-  ///   - receive: gets the body of a successful reply in pieces, and returns false to end the transfer.
+  /// - Parameter receive: gets the body of a successful reply in pieces, and returns false to end the transfer.
   package func send(
-    _ request: WebRequest, cancel: Int32 = -1, receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
+    _ request: WebRequest, receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
   ) -> Result<WebReply, WebFailure> {
     ccurl_easy_reset(easy)  // keeps the connection
     let received = ReceivedReply(limit: request.replyBytes, sink: receive)
@@ -48,7 +37,7 @@ package final class WebClient {
       (request.body ?? []).withUnsafeBytes { body in
         prepare(request, received, headers)
         if request.body != nil { add(body) }
-        return perform(request, received, cancel)
+        return perform(request, received)
       }
     }
   }
@@ -133,19 +122,8 @@ package final class WebClient {
     }
   }
 
-  private func perform(
-    _ request: WebRequest, _ received: ReceivedReply, _ cancel: Int32
-  ) -> Result<WebReply, WebFailure> {
-    guard ccurl_multi_add(multi, easy) == CURLM_OK else { return .failure(.unreachable("libcurl: no memory")) }
-    defer { ccurl_multi_remove(multi, easy) }
-    var running: Int32 = 1
-    var result = CURLE_OK
-    while true {
-      let code = ccurl_multi_perform(multi, &running)
-      guard code == CURLM_OK else { return .failure(.unreachable("libcurl: error \(code.rawValue)")) }
-      if ccurl_multi_ended(multi, &result) != 0 { break }
-      if ccurl_multi_wait(multi, cancel, 1_000) != 0 { return .failure(.cancelled) }
-    }
+  private func perform(_ request: WebRequest, _ received: ReceivedReply) -> Result<WebReply, WebFailure> {
+    let result: CURLcode = ccurl_easy_perform(easy)
     if received.isStopped { return .failure(.cancelled) }
     if received.isTooLarge {
       return .failure(.unreachable("\(request.url): the answer is larger than \(request.replyBytes) bytes"))

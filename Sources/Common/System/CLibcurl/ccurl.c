@@ -8,8 +8,7 @@
 #define FUNCTIONS(each)                                                                                                \
     each(curl_global_init) each(curl_easy_init) each(curl_easy_reset) each(curl_easy_cleanup) each(curl_easy_setopt)   \
     each(curl_easy_getinfo) each(curl_easy_strerror) each(curl_slist_append) each(curl_slist_free_all)                 \
-    each(curl_multi_init) each(curl_multi_cleanup) each(curl_multi_add_handle) each(curl_multi_remove_handle)          \
-    each(curl_multi_perform) each(curl_multi_poll) each(curl_multi_info_read)
+    each(curl_easy_perform)
 
 #define POINTER(name) __typeof__(&name) name##_;
 static struct { FUNCTIONS(POINTER) } curl;
@@ -36,6 +35,7 @@ const char *ccurl_load(void) {
 
 CURL *ccurl_easy_init(void) { return curl.curl_easy_init_(); }
 void ccurl_easy_reset(CURL *easy) { curl.curl_easy_reset_(easy); }
+CURLcode ccurl_easy_perform(CURL *easy) { return curl.curl_easy_perform_(easy); }
 void ccurl_easy_cleanup(CURL *easy) { curl.curl_easy_cleanup_(easy); }
 
 CURLcode ccurl_set_number(CURL *easy, CURLoption option, long value) {
@@ -62,27 +62,3 @@ struct curl_slist *ccurl_list_append(struct curl_slist *list, const char *line) 
     return curl.curl_slist_append_(list, line);
 }
 void ccurl_list_free(struct curl_slist *list) { curl.curl_slist_free_all_(list); }
-
-CURLM *ccurl_multi_init(void) { return curl.curl_multi_init_(); }
-void ccurl_multi_cleanup(CURLM *multi) { curl.curl_multi_cleanup_(multi); }
-CURLMcode ccurl_multi_add(CURLM *multi, CURL *easy) { return curl.curl_multi_add_handle_(multi, easy); }
-CURLMcode ccurl_multi_remove(CURLM *multi, CURL *easy) { return curl.curl_multi_remove_handle_(multi, easy); }
-CURLMcode ccurl_multi_perform(CURLM *multi, int *running) { return curl.curl_multi_perform_(multi, running); }
-
-int ccurl_multi_wait(CURLM *multi, int descriptor, int milliseconds) {
-    // `curl_multi_poll` waits even while a transfer has no socket yet because its name is being looked up.
-    struct curl_waitfd extra = {.fd = descriptor, .events = CURL_WAIT_POLLIN, .revents = 0};
-    int ready = 0;
-    curl.curl_multi_poll_(multi, &extra, 1, milliseconds, &ready);
-    return (extra.revents & CURL_WAIT_POLLIN) != 0;
-}
-
-int ccurl_multi_ended(CURLM *multi, CURLcode *result) {
-    int left = 0;
-    for (CURLMsg *message; (message = curl.curl_multi_info_read_(multi, &left));)
-        if (message->msg == CURLMSG_DONE) {
-            *result = message->data.result;
-            return 1;
-        }
-    return 0;
-}

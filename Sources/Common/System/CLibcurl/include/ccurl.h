@@ -11,6 +11,7 @@ const char *ccurl_load(void);
 // All below may be called only after `ccurl_load` has answered NULL.
 CURL *ccurl_easy_init(void);
 void ccurl_easy_reset(CURL *easy);
+CURLcode ccurl_easy_perform(CURL *easy);
 void ccurl_easy_cleanup(CURL *easy);
 /// The kinds of `curl_easy_setopt`, which takes any argument.
 CURLcode ccurl_set_number(CURL *easy, CURLoption option, long value);
@@ -22,14 +23,4 @@ long ccurl_status(CURL *easy);
 const char *ccurl_text(CURLcode code);
 struct curl_slist *ccurl_list_append(struct curl_slist *list, const char *line);
 void ccurl_list_free(struct curl_slist *list);
-
-CURLM *ccurl_multi_init(void);
-void ccurl_multi_cleanup(CURLM *multi);
-CURLMcode ccurl_multi_add(CURLM *multi, CURL *easy);
-CURLMcode ccurl_multi_remove(CURLM *multi, CURL *easy);
-CURLMcode ccurl_multi_perform(CURLM *multi, int *running);
-/// Waits until a transfer can go on, `descriptor` is readable or the time is over. 1 when `descriptor` is readable.
-int ccurl_multi_wait(CURLM *multi, int descriptor, int milliseconds);
-/// 1 and the result when a transfer has ended.
-int ccurl_multi_ended(CURLM *multi, CURLcode *result);
 #endif
