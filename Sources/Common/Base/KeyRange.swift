@@ -22,7 +22,7 @@ package struct KeyRange: Equatable, Sendable {
   package var isSingle: Bool { end == .single }
 
   /// The end as requests have it.
-  package var requestEnd: Bytes {
+  package var rangeEnd: Bytes {
     switch end {
     case .single: []
     case .open: RangeEnd.open

@@ -44,7 +44,7 @@ extension Mirror {
     let revision = copy.isBegun ? copy.store.currentRevision : 0
     self.copy?.requested = number
     var page = RangeRequest(
-      key: copy.nextKey, rangeEnd: options.coverage.ranges[copy.range].requestEnd, limit: copy.pageKeys,
+      key: copy.nextKey, rangeEnd: options.coverage.ranges[copy.range].rangeEnd, limit: copy.pageKeys,
       revision: revision)
     page.serializable = copy.isBegun
     effects.append(.fetchPage(page, number: number))

@@ -14,7 +14,7 @@ extension Mirror {
     upstream = watch
     let requests = ranges.map {
       WatchCreateRequest(
-        key: $0.key, rangeEnd: $0.requestEnd, startRevision: store.currentRevision + 1, fragment: true)
+        key: $0.key, rangeEnd: $0.rangeEnd, startRevision: store.currentRevision + 1, fragment: true)
     }
     effects.append(.openWatch(requests, stream: watch.number))
   }

@@ -29,7 +29,7 @@ struct MirrorRecord {
 
   /// A range response has all the fields: a header, and pairs of a key and a range end.
   func store(in backend: any Backend) {
-    let ranges = coverage.ranges.map { KeyValue(key: $0.key, value: $0.requestEnd) }
+    let ranges = coverage.ranges.map { KeyValue(key: $0.key, value: $0.rangeEnd) }
     backend.put(.meta, Self.key, RangeResponse(header: header, kvs: ranges).encoded())
   }
 }

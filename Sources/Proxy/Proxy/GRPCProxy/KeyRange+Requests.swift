@@ -10,15 +10,6 @@ extension KeyRange: Hashable {
 }
 
 extension KeyRange {
-  /// As requests have it.
-  var rangeEnd: Bytes {
-    switch end {
-    case .single: []
-    case .open: RangeEnd.open
-    case .before(let end): end
-    }
-  }
-
   func watch(from revision: Int64) -> WatchCreateRequest {
     WatchCreateRequest(key: key, rangeEnd: rangeEnd, startRevision: revision)
   }
