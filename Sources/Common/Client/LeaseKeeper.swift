@@ -54,7 +54,7 @@ package final class LeaseKeeper {
     guard !isOver, let reply = try? LeaseKeepAliveResponse(decoding: bytes) else { return }
     if reply.ttl <= 0 { return finish() }
     onReply(reply)
-    renewalTimer = later(.milliseconds(reply.ttl * 1_000 / 3)) { keeper in
+    renewalTimer = later(TimeSpan(nanoseconds: TimeSpan.seconds(reply.ttl).nanoseconds / 3)) { keeper in
       keeper.stream?.send(LeaseKeepAliveRequest(id: keeper.id))
     }
     expiryTimer = later(.seconds(reply.ttl)) { $0.finish() }

@@ -59,7 +59,7 @@ struct SpaceReport {
       guard let status = member.place.response?.status else {
         return start + ["", "", "", "", member.place.problem]
       }
-      let usedPercent: Int64? = member.quotaBytes.flatMap { $0 > 0 ? status.dbSize * 100 / $0 : nil }
+      let usedPercent: Int64? = member.quotaBytes.flatMap { $0 > 0 ? status.dbSize &* 100 / $0 : nil }
       return start + [
         sizeText(status.dbSize), sizeText(status.dbSizeInUse),
         member.quotaBytes.map { $0 > 0 ? sizeText($0) : "none" } ?? "unknown",
