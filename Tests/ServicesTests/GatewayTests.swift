@@ -1,4 +1,5 @@
 import Base
+import Event
 import HTTP
 import Testing
 import Wire
@@ -36,6 +37,7 @@ private final class EchoService: Service {
 /// Opens gateway calls as `CallDispatcher` does, with one service for all methods.
 private final class TestDispatcher: ExchangeHandler, CallOwner {
   let gateway: Gateway
+  var loop: EventLoop { fatalError("these tests send no long message") }
   let service = EchoService()
   var codes: [StatusCode] = []
   var isCancelled = false
