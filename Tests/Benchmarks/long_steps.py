@@ -3,11 +3,13 @@
 The other client goes on for ten seconds after the step's reply, since members write a large deletion after they have replied.
 """
 import argparse
+import os
+import subprocess
 import time
 
 from support import bulk
 from support.clusters import Cluster, Load
-from support.lib import GO, OURS, Client, message, until
+from support.lib import GO, OURS, Client, grpc_options, message, run, scratch, until
 
 # Go etcd revokes 1,000 leases a second.
 PATIENCE_SECONDS = 120
@@ -21,21 +23,48 @@ def deletion(cluster, count):
     return lambda: client.attempt("KV/DeleteRange", key=b"k", range_end=b"l", timeout=PATIENCE_SECONDS)
 
 
-def revocation(cluster, count):
-    """One lease with that many keys, and a watcher of them."""
+def leased_keys(cluster, count):
     client = Client(cluster.leader().endpoint)
     client.call("Lease/LeaseGrant", ID=1, TTL=3600)
     bulk.put_keys(cluster.leader(), range(count), lease=1)
-    create = message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k", range_end=b"l"))
-    # Not decoded: that would hold up the other client of this script.
-    watch = client.channel.stream_stream("/etcdserverpb.Watch/Watch")(iter([create.SerializeToString()]), timeout=3 * PATIENCE_SECONDS)
-    next(watch)
+    return lambda: client.attempt("Lease/LeaseRevoke", ID=1, timeout=PATIENCE_SECONDS)
 
-    def revoke():
-        client.attempt("Lease/LeaseRevoke", ID=1, timeout=PATIENCE_SECONDS)
-        print("  the watcher gets %d bytes" % len(next(watch)))
 
-    return revoke
+def revocation(cluster, count):
+    """One lease with that many keys, and a watcher of them."""
+    revoke = leased_keys(cluster, count)
+    # Not by gRPC's library: one message of that size would hold up the other client of this script.
+    watcher = bulk.Watchers(cluster.leader(), [0], end=b"l")
+    watcher.start()
+
+    def wait():
+        revoke()
+        assert until(lambda: watcher.received > count * 2 * bulk.KEY_BYTES, PATIENCE_SECONDS), "the watcher lacks events"
+
+    return wait
+
+
+def printing(cluster, count):
+    """The same with a watcher of the JSON gateway."""
+    revoke, output = leased_keys(cluster, count), scratch("events")
+    watcher = subprocess.Popen(["curl", "-sNo", output, "-m", str(PATIENCE_SECONDS), cluster.leader().url + "/v3/watch",
+                                "-d", '{"create_request":{"key":"aw==","range_end":"bA=="}}'])
+    until(lambda: os.path.exists(output))
+
+    def wait():
+        revoke()
+        is_complete = until(lambda: os.path.getsize(output) > count * 6 * bulk.KEY_BYTES, PATIENCE_SECONDS)
+        watcher.kill()
+        assert is_complete, "the watcher lacks events"
+
+    return wait
+
+
+def listing(cluster, count):
+    """A client asks for the keys of such a lease."""
+    leased_keys(cluster, count)
+    options = grpc_options(message("LeaseTimeToLiveRequest")(ID=1, keys=True))
+    return lambda: run(["h2load", "-n", "1", *options, cluster.leader().url + "/etcdserverpb.Lease/LeaseTimeToLive"], timeout=PATIENCE_SECONDS)
 
 
 def expiry(cluster, count):
@@ -88,7 +117,7 @@ def measure(program, prepare, count):
     cluster.kill()
 
 
-STEPS = {step.__name__: step for step in (deletion, revocation, expiry, reconnection)}
+STEPS = {step.__name__: step for step in (deletion, revocation, printing, listing, expiry, reconnection)}
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)

@@ -38,10 +38,11 @@ def grant_leases(member, count, seconds):
 
 
 class Watchers:
-    """One stream with a watcher of `key(number)` for each number. `start` sends the requests, and all replies are thrown away."""
+    """One stream with a watcher from `key(number)` for each number. `start` sends the requests. Replies are only counted, in bytes."""
 
-    def __init__(self, member, numbers, revision=0):
-        create = message("WatchRequest")(create_request=message("WatchCreateRequest")(key=key(0), start_revision=revision))
+    def __init__(self, member, numbers, revision=0, end=b""):
+        create = message("WatchRequest")(create_request=message("WatchCreateRequest")(key=key(0), range_end=end, start_revision=revision))
+        self.received = 0
         self.wire = H2(member.client, setting(4, 2**31 - 1), timeout=600)
         stream, head = self.wire.call_frames("Watch/Watch", message("WatchRequest")(), ends=False)
         request = numbered(message_bytes(create))
@@ -63,6 +64,7 @@ class Watchers:
         with contextlib.suppress(OSError), self.wire.socket.makefile("rb") as frames:
             while head := frames.read(9):
                 payload = frames.read(int.from_bytes(head[:3], "big"))
+                self.received += len(payload)
                 if head[3] == WINDOW_UPDATE:
                     self.open(int.from_bytes(head[5:], "big"), int.from_bytes(payload, "big"))
                 elif head[3] == SETTINGS:
