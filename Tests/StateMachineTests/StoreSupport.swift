@@ -106,3 +106,11 @@ func op(get key: String, _ end: Bytes = [], at revision: Int64 = 0) -> RequestOp
   RequestOp(request: .requestRange(RangeRequest(key: key.bytes, rangeEnd: end, revision: revision)))
 }
 func op(txn request: TxnRequest) -> RequestOp { RequestOp(request: .requestTxn(request)) }
+
+extension Store {
+  func keys(of lease: LeaseID) -> [Bytes] {
+    var keys: [Bytes] = []
+    forEachKey(of: lease) { keys.append(Bytes($0)) }
+    return keys
+  }
+}

@@ -19,17 +19,14 @@ extension Proposer {
   /// Looks at a lease as leader. `done` gets nil for an unknown one; `failed` is called if this member does not lead.
   package func timeToLive(
     _ request: LeaseTimeToLiveRequest, _ state: StateMachine, _ loop: EventLoop, failed: @escaping () -> Void,
-    _ done: @escaping (LeaseTimeToLiveResponse?) -> Void
+    _ done: @escaping (EncodedLease?) -> Void
   ) {
     let lessor: Lessor = state.lessor
     let look: (RPCStatus?) -> Void = { failure in
       guard failure == nil, lessor.isPrimary else { return failed() }
       guard let lease = lessor.state(of: LeaseID(request.id), now: loop.now) else { return done(nil) }
-      let keys: [Bytes] = request.keys ? state.store.keys(of: lease.id) : []
-      done(
-        LeaseTimeToLiveResponse(
-          header: ResponseHeader(), id: request.id, ttl: lease.remaining, grantedTTL: lease.grantedTTL,
-          keys: keys))
+      let times = LeaseTimeToLiveResponse(id: request.id, ttl: lease.remaining, grantedTTL: lease.grantedTTL)
+      done(EncodedLease(times, keysIn: request.keys ? state.store : nil))
     }
     // A new leader may not have applied the grant yet. Only a read index proves that the lease does not exist.
     if lessor.state(of: LeaseID(request.id), now: loop.now) == nil { awaitReadIndex(look) } else { look(nil) }

@@ -104,6 +104,18 @@ def with_go_member(score):
     score.check("all members have the same rows", cluster.is_equal())
 
 
+def keys_of_lease(score):
+    """Whoever leads, and whoever is asked."""
+    cluster = Cluster([OURS, OURS, GO], bulk.FLAGS + ["--heartbeat-interval", "500", "--election-timeout", "5000"])
+    fill(cluster.members[0])
+    for leader in (cluster.members[0], cluster.members[2]):
+        cluster.lead(leader)
+        replies = [member.call("Lease/LeaseTimeToLive", ID=1, keys=True) for member in cluster.members]
+        score.equal("all members list the keys of a lease", [(reply.grantedTTL, sorted(reply.keys)) for reply in replies],
+                    [(600, [bulk.key(number) for number in range(0, KEYS, 2)])] * 3)
+        score.equal("each under its own header", len({reply.header.member_id for reply in replies}), 3)
+
+
 def interrupted(score):
     for end in (Server.kill, Server.stop):
         server = Server(OURS, flags=bulk.FLAGS)
@@ -125,4 +137,4 @@ def large_reply(score):
     score.equal("70 MB of previous pairs", (reply.deleted, [len(pair.value) for pair in reply.prev_kvs]), (70, [1_000_000] * 70))
 
 
-Score("large_deletions").run([beside_go, json_watcher, with_go_member, interrupted, large_reply])
+Score("large_deletions").run([beside_go, json_watcher, with_go_member, keys_of_lease, interrupted, large_reply])

@@ -104,7 +104,7 @@ final class LeaseService: Service {
     }
     let forwarded: Bytes = LeaseInternalRequest(leaseTimeToLiveRequest: request).encoded()
     attempts.leader.call(LeaderPost(path: "/leases/internal", body: forwarded)) { [unowned self] outcome in
-      switch outcome.read({ (try? LeaseInternalResponse(decoding: $0))?.leaseTimeToLiveResponse }) {
+      switch outcome.read({ try? EncodedLease(internalResponse: $0) }) {
       case .answered(let lease): reply(lease, to: request, call)
       case .refused where outcome.isLeaseNotFound: reply(nil, to: request, call)
       case .refused, .noAnswer, .notUnderstood: again()
@@ -112,17 +112,15 @@ final class LeaseService: Service {
     }
   }
 
-  private func reply(_ lease: LeaseTimeToLiveResponse?, to request: LeaseTimeToLiveRequest, _ call: ServerCall)
-  {
-    var reply: LeaseTimeToLiveResponse = lease ?? LeaseTimeToLiveResponse(id: request.id, ttl: -1)
-    reply.header = status.header()
+  private func reply(_ found: EncodedLease?, to request: LeaseTimeToLiveRequest, _ call: ServerCall) {
+    let lease: EncodedLease = found ?? EncodedLease(LeaseTimeToLiveResponse(id: request.id, ttl: -1))
     // The leader may know of keys that were not attached here yet when the rights were checked.
     do throws(RPCStatus) {
       try authorizer.require(call) { auth, user throws(RPCStatus) in
-        for key in reply.keys { try auth.checkRead(user, key: key, rangeEnd: []) }
+        try lease.checkKeys(readableBy: user, auth)
       }
     } catch { return call.fail(error) }
-    call.reply(reply)
+    lease.response(status.header()).withUnsafeBytes { call.reply(encoded: $0) }
   }
 
   // MARK: Lists

@@ -27,7 +27,7 @@ struct PeerLeaseHandler {
     guard let request = try? LeaseKeepAliveRequest(decoding: body) else { return refuseAsUnreadable(exchange) }
     proposer.renewOnceConfirmed([request.id]) { ttls in
       guard let ttl = ttls?.first else { return refuseAsFollower(exchange) }
-      reply(exchange, ttl == 0 ? nil : LeaseKeepAliveResponse(id: request.id, ttl: ttl))
+      reply(exchange, ttl == 0 ? nil : LeaseKeepAliveResponse(id: request.id, ttl: ttl).encoded())
     }
   }
 
@@ -50,7 +50,7 @@ struct PeerLeaseHandler {
       }
       let failed: () -> Void = { refuseAsFollower(exchange) }
       proposer.timeToLive(request, state, loop, failed: failed) { lease in
-        reply(exchange, lease.map { LeaseInternalResponse(leaseTimeToLiveResponse: $0) })
+        reply(exchange, lease?.internalResponse)
       }
     }
   }
@@ -63,8 +63,8 @@ struct PeerLeaseHandler {
     PlainText.reply(exchange, 400, "error unmarshalling request\n")
   }
 
-  private func reply(_ exchange: Exchange, _ message: (some WireMessage)?) {
+  private func reply(_ exchange: Exchange, _ message: Bytes?) {
     guard let message else { return PlainText.reply(exchange, 404, "lease not found\n") }
-    exchange.respond(200, ["content-type": "application/protobuf"], body: message.encoded())
+    exchange.respond(200, ["content-type": "application/protobuf"], body: message)
   }
 }

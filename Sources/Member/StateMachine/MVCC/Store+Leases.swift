@@ -10,9 +10,9 @@ package protocol KnownLeases: AnyObject {
 extension Lessor: KnownLeases {}
 
 extension Store {
-  /// The keys of a lease in bytewise order.
-  package func keys(of lease: LeaseID) -> [Bytes] {
-    leasedKeys[lease]?.all.compactMap { exists($0) ? Bytes($0.key) : nil } ?? []
+  /// Visits the keys of a lease in bytewise order.
+  package func forEachKey(of lease: LeaseID, _ visit: (UnsafeRawBufferPointer) -> Void) {
+    for record in (leasedKeys[lease] ?? LeasedKeys()).all where exists(record) { visit(record.key) }
   }
 
   /// The first key of a lease that is not below `key`.
