@@ -1,11 +1,10 @@
 import Base
-import Storage
 
 /// A set of keys as merged ranges, so that one search shows whether a range lies inside.
 ///
 /// Ranges are written as in requests: an empty end means a single key, an end of one zero byte means no end. As etcd
 /// 3.4: pkg/adt/interval_tree.go as auth/range_perm_cache.go uses it.
-struct KeyIntervals: Equatable, Sendable {
+package struct KeyIntervals: Equatable, Sendable {
   struct Interval: Equatable, Sendable {
     var begin: Bytes
     /// The first key behind the range. Nil if there is no end.
@@ -45,12 +44,18 @@ struct KeyIntervals: Equatable, Sendable {
     ranges = merged
   }
 
+  package init(merging ranges: [KeyRange]) {
+    self.init(ranges.compactMap { Interval(key: $0.key, rangeEnd: $0.rangeEnd) })
+  }
+
+  package var keyRanges: [KeyRange] { ranges.map { KeyRange($0.begin, $0.end ?? RangeEnd.open) } }
+
   /// True if every key lies inside.
-  var holdsEverything: Bool { ranges.first.map { $0.begin == [0] && $0.end == nil } ?? false }
+  package var holdsEverything: Bool { ranges.first.map { $0.begin == [0] && $0.end == nil } ?? false }
 
   /// True if every key of the request's range lies inside. A range that ends before it begins has no keys. As in
   /// etcd, its first key decides, so that all members decide alike.
-  func contains(key: Bytes, rangeEnd: Bytes) -> Bool {
+  package func contains(key: Bytes, rangeEnd: Bytes) -> Bool {
     if rangeEnd.isEmpty { return contains(key) }
     let end: Bytes? = rangeEnd == [0] ? nil : rangeEnd
     if let end, compareBytes(key, end) >= 0 { return contains(key) }
