@@ -167,3 +167,8 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     #expect(throws: BackupError.self) { try plan(20, [first, other]) }
   }
 }
+
+extension BackupChain {
+  /// The newest entry in any file.
+  var last: UInt64 { files.map(\.last).max() ?? 0 }
+}

@@ -90,13 +90,6 @@ package struct JSONWriter {
       raw(0x7d)
     }
   }
-
-  /// Writes bytes as a base64 string.
-  package mutating func base64(_ content: Bytes) {
-    raw(0x22)
-    Base64.encode(content, into: &bytes)
-    raw(0x22)
-  }
 }
 
 extension JSONWriter {

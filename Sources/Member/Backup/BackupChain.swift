@@ -17,8 +17,6 @@ package struct BackupChain: Sendable {
 
   package var isEmpty: Bool { snapshots.isEmpty && entries.isEmpty }
   package var files: [BackupFile] { snapshots + entries }
-  /// The newest entry in any file; 0 if there is none.
-  package var last: UInt64 { max(snapshots.last?.last ?? 0, entries.last?.last ?? 0) }
   package var through: BackupTime? { files.map(\.through).max() }
 
   /// Mostly the newest one: then nothing is sorted, since a chain may have tens of thousands of files.

@@ -53,7 +53,9 @@ final class LeasingWatches: WatchOwner {
     proxy.watches.cancel(id)
   }
 
-  func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) { if id == all { hub.watchOpened() } }
+  func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
+    if id == all, !isOver { hub.watchOpened() }
+  }
 
   func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
     if id == all {
