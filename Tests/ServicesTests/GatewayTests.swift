@@ -37,7 +37,7 @@ private final class EchoService: Service {
 /// Opens gateway calls as `CallDispatcher` does, with one service for all methods.
 private final class TestDispatcher: ExchangeHandler, CallOwner {
   let gateway: Gateway
-  var loop: EventLoop { fatalError("these tests send no long message") }
+  let loop = EventLoop()
   let service = EchoService()
   var codes: [StatusCode] = []
   var isCancelled = false
@@ -310,6 +310,40 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
     #expect(bench.answer(to: [0x88, 0x82, 0, 0, 0, 0, 0x03, 0xe9]) == [0x88, 2, 0x03, 0xe9])
     #expect(bench.dispatcher.isCancelled && bench.dispatcher.codes == [.cancelled])
     #expect(bench.connection.wantsClose)
+  }
+
+  @Test func `A long message is printed over several turns, and the next one follows it`() throws {
+    let bench = Bench()
+    bench.dispatcher.service.isSilent = true
+    _ = bench.openSocket("/v3/watch")
+    _ = bench.say("{}")
+    let call = try #require(bench.dispatcher.service.lastCall)
+    let events = (0..<6).map {
+      Event(kv: KeyValue(key: Bytes(repeating: $0, count: Limits.Watch.printedBytes / 2)))
+    }
+    let replies = [WatchResponse(watchID: 1, events: events), WatchResponse(watchID: 2)]
+    for reply in replies { call.send(reply) }
+    var turns = 0
+    var output = bench.take()[...]
+    while !call.canSend, turns < 10 {
+      bench.dispatcher.loop.turn(waits: false)
+      output += bench.take()
+      turns += 1
+    }
+    #expect((3..<10).contains(turns))
+
+    var messages: [Bytes] = []
+    var finalFrames = 0
+    while let first = output.popFirst(), let short = output.popFirst() {
+      let lengthBytes = short == 126 ? 2 : short == 127 ? 8 : 0
+      let length = lengthBytes == 0 ? Int(short) : output.prefix(lengthBytes).reduce(0) { $0 << 8 | Int($1) }
+      if first & 0x0f == 1 { messages.append([]) }
+      if first & 0x80 != 0 { finalFrames += 1 }
+      messages[messages.count - 1] += output.dropFirst(lengthBytes).prefix(length)
+      output = output.dropFirst(lengthBytes + length)
+    }
+    let isEqual = messages == replies.map { #"{"result":"#.bytes + $0.json() + "}".bytes }
+    #expect(isEqual && finalFrames == 2)
   }
 
   @Test func `Whoever breaks the rules is told so and hears no more`() {
