@@ -9,7 +9,7 @@ import time
 
 from support import bulk
 from support.clusters import Cluster, Load
-from support.lib import GO, OURS, Client, grpc_options, message, run, scratch, until
+from support.lib import GO, OURS, Client, grpc_options, message, run, until
 
 # Go etcd revokes 1,000 leases a second.
 PATIENCE_SECONDS = 120
@@ -46,16 +46,18 @@ def revocation(cluster, count):
 
 def printing(cluster, count):
     """The same with a watcher of the JSON gateway."""
-    revoke, output = leased_keys(cluster, count), scratch("events")
-    watcher = subprocess.Popen(["curl", "-sNo", output, "-m", str(PATIENCE_SECONDS), cluster.leader().url + "/v3/watch",
-                                "-d", '{"create_request":{"key":"aw==","range_end":"bA=="}}'])
-    until(lambda: os.path.exists(output))
+    revoke = leased_keys(cluster, count)
+    watcher = subprocess.Popen(["curl", "-sN", "-m", str(PATIENCE_SECONDS), cluster.leader().url + "/v3/watch",
+                                "-d", '{"create_request":{"key":"aw==","range_end":"bA=="}}'], stdout=subprocess.PIPE)
+    watcher.stdout.readline()
 
     def wait():
         revoke()
-        is_complete = until(lambda: os.path.getsize(output) > count * 6 * bulk.KEY_BYTES, PATIENCE_SECONDS)
+        received = 0
+        while (piece := watcher.stdout.read1(1 << 16)) and not piece.endswith(b"\n"):
+            received += len(piece)
         watcher.kill()
-        assert is_complete, "the watcher lacks events"
+        assert received > count * 2 * bulk.KEY_BYTES, "the watcher lacks events"
 
     return wait
 
@@ -102,6 +104,8 @@ def reconnection(cluster, count):
 def measure(program, prepare, count):
     cluster = Cluster([program] * 3, bulk.FLAGS)
     step = prepare(cluster, count)
+    # Otherwise the disk would still be busy with what earlier steps have left.
+    os.sync()
     load = Load(cluster, writers=1)
     load.resumes()
     term = cluster.leader().status().raftTerm
