@@ -19,7 +19,7 @@ package struct ByteReader {
     return buffer[offset]
   }
 
-  @inline(__always) package mutating func bigEndian<T: FixedWidthInteger>(_ type: T.Type = T.self) -> T? {
+  package mutating func bigEndian<T: FixedWidthInteger>(_ type: T.Type = T.self) -> T? {
     guard remaining >= MemoryLayout<T>.size else { return nil }
     defer { offset += MemoryLayout<T>.size }
     return T(bigEndian: buffer.loadUnaligned(fromByteOffset: offset, as: T.self))

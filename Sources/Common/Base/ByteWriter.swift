@@ -70,7 +70,7 @@ package struct ByteWriter: ~Copyable {
   }
 
   /// Appends an integer with its most significant byte first.
-  @inline(__always) package mutating func append<T: FixedWidthInteger>(bigEndian value: T) {
+  package mutating func append<T: FixedWidthInteger>(bigEndian value: T) {
     var ordered = value.bigEndian
     Swift.withUnsafeBytes(of: &ordered) { append($0) }
   }
@@ -169,10 +169,15 @@ package struct ByteWriter: ~Copyable {
     return try body(UnsafeRawBufferPointer(start: memory + start, count: count))
   }
 
+  /// A part of the content, to be overwritten before anything else is done with the writer.
+  package mutating func part(at offset: Int, count length: Int) -> UnsafeMutableRawBufferPointer {
+    invariant(offset >= 0 && offset + length <= count, "a part beyond the content")
+    return UnsafeMutableRawBufferPointer(start: address + start + offset, count: length)
+  }
+
   /// Overwrites the bytes at `offset` with an integer, most significant byte first.
-  @inline(__always) package mutating func patch<T: FixedWidthInteger>(bigEndian value: T, at offset: Int) {
-    invariant(offset >= 0 && offset + MemoryLayout<T>.size <= count, "a patch beyond the content")
-    address.storeBytes(of: value.bigEndian, toByteOffset: start + offset, as: T.self)
+  package mutating func patch(bigEndian value: UInt32, at offset: Int) {
+    part(at: offset, count: 4).storeBytes(of: value.bigEndian, as: UInt32.self)
   }
 
   /// A copy of the content.

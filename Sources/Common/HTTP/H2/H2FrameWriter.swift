@@ -14,8 +14,9 @@ struct H2FrameWriter {
 
   mutating func request(_ id: Int32, _ request: Request, isEnd: Bool, frameBytes: Int) {
     let start: Int = beginBlock()
-    write(":method", request.method)
-    write(":scheme", request.scheme)
+    // These two are in the static table, and nearly every request has them.
+    if request.method == "POST" { output.writer.append(0x83) } else { write(":method", request.method) }
+    if request.scheme == "http" { output.writer.append(0x86) } else { write(":scheme", request.scheme) }
     write(":path", request.path)
     write(":authority", request.authority)
     write(request.headers)
@@ -97,9 +98,8 @@ struct H2FrameWriter {
     let length: Int = output.count - start - H2FrameHead.byteCount
     let endStream: UInt8 = isEnd ? Flag.endStream : 0
     guard length <= frameBytes else { return split(start, id, endStream, frameBytes) }
-    output.writer.patch(bigEndian: UInt32(length) << 8 | UInt32(Kind.headers), at: start)
-    output.writer.patch(bigEndian: endStream | Flag.endHeaders, at: start + 4)
-    output.writer.patch(bigEndian: id, at: start + 5)
+    let head: UnsafeMutableRawBufferPointer = output.writer.part(at: start, count: H2FrameHead.byteCount)
+    Self.head(length, Kind.headers, endStream | Flag.endHeaders, id, to: head, at: 0)
   }
 
   /// A block that is longer than a frame continues in others.
