@@ -1,10 +1,11 @@
 """What the mirror of a proxy promises: the cost of reads, a crowd of watchers, memory.
 
-usage: mirror.py [reads|watchers|memory] ...
+usage: mirror.py [reads|watchers|memory|pages] ...
 """
 import os, sys
 from bench import *
 from support.fronts import *
+from support import bulk
 import re, selectors, struct
 from support.wire import DATA, H2, WINDOW_UPDATE, frame, message_bytes, setting
 
@@ -130,6 +131,25 @@ def million(count=1000000):
     member.kill()
 
 
-PARTS = {"reads": reads, "watchers": watchers, "memory": million}
+def pages(count=1000000):
+    """A list in pages of 1,000 at one revision, while another key is written before each page."""
+    member = Server(OURS, flags=bulk.FLAGS)
+    bulk.put_keys(member, range(count), value=b"v" * 16)
+    writer, front = Client(member.endpoint), mirrored([member.endpoint])
+    for name, server in (("member", member), ("mirror", front)):
+        client, took = Client(server.endpoint), 0
+        revision = writer.call("KV/Put", key=b"other").header.revision
+        for first in range(0, count, 1000):
+            writer.call("KV/Put", key=b"other")
+            began = time.time()
+            page = client.call("KV/Range", key=bulk.key(first), range_end=b"l", limit=1000, revision=revision)
+            took += time.time() - began
+            assert (len(page.kvs), page.count) == (1000, count - first)
+        print("%d keys in pages from the %s: %.1f s" % (count, name, took))
+    front.kill()
+    member.kill()
+
+
+PARTS = {"reads": reads, "watchers": watchers, "memory": million, "pages": pages}
 for name in sys.argv[1:] or PARTS:
     PARTS[name]()
