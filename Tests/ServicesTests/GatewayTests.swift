@@ -319,7 +319,7 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
     _ = bench.say("{}")
     let call = try #require(bench.dispatcher.service.lastCall)
     let events = (0..<6).map {
-      Event(kv: KeyValue(key: Bytes(repeating: $0, count: Limits.Watch.printedBytes / 2)))
+      KVEvent(kv: KeyValue(key: Bytes(repeating: $0, count: Limits.Watch.printedBytes / 2)))
     }
     let replies = [WatchResponse(watchID: 1, events: events), WatchResponse(watchID: 2)]
     for reply in replies { call.send(reply) }

@@ -30,6 +30,35 @@ struct BackendCommitTests {
     #expect(try openStore(folder.file("db")).consistentIndex == 8)
   }
 
+  @Test func `a very large commit syncs each write, and later ones do not`() throws {
+    let folder = TemporaryFolder()
+    func syncsWrites() throws -> Bool {
+      try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").contains { name in
+        let path = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/" + name)
+        // LMDB has one such descriptor of its own, for the meta page, but only to write.
+        let flags = fcntl(Int32(name) ?? -1, F_GETFL)
+        return path == folder.file("db") && flags & (O_DSYNC | O_ACCMODE) == O_DSYNC | O_RDWR
+      }
+    }
+    let store = try LMDBBackend(path: folder.file("db")) {}
+    let count = Limits.Store.largeBatchRows + 1
+    for sub in 0..<count { store.appendRow(Revision(main: 2, sub: Int64(sub)), isTombstone: true, record: [1]) }
+    store.seal()
+    var didSync = false
+    while store.isCommitting {
+      if try syncsWrites() { didSync = true }
+      store.reapCommit()
+    }
+    #expect(didSync)
+    store.put(.lease, "l".bytes, "lease".bytes)
+    store.commitAndWait()
+    #expect(try !syncsWrites())
+    store.close()
+    let found = try openStore(folder.file("db"))
+    #expect(found.row(at: Revision(main: 2, sub: Int64(count - 1))) { _, _ in })
+    #expect(found.get(.lease, "l".bytes) == "lease".bytes)
+  }
+
   @Test func `nothing is committed while commits are held, not even at the end`() throws {
     let folder = TemporaryFolder()
     let store = try openStore(folder.file("db"))
