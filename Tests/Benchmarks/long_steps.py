@@ -71,7 +71,9 @@ def listing(cluster, count):
 
 def expiry(cluster, count):
     """A new leader gives all leases the same deadline. Their time to live is long enough to grant them."""
-    seconds = 20 + count // 12_000
+    began = time.time()
+    bulk.grant_leases(cluster.leader(), count // 50, 3600)
+    seconds = 20 + int(60 * (time.time() - began))
     bulk.grant_leases(cluster.leader(), count, seconds)
     cluster.lead(next(member for member in cluster.members if member is not cluster.leader()))
     leader = cluster.leader()
