@@ -20,6 +20,10 @@ struct SnapshotProgress {
   var term: UInt64 = 0
   /// Raft has accepted a leader's snapshot that is not installed yet.
   var isInstalling = false
+  /// The owner is opening the store of one.
+  var isOpening: Bool = false
+  /// The newest one that is durable in the log and waits for that.
+  var durable: RaftSnapshot?
   /// Bytes written to the log since the last snapshot.
   var logBytes = 0
   /// Callers of `captureState` that wait.
@@ -235,6 +239,13 @@ extension Replica {
 
   // MARK: Received snapshots
 
+  /// One at a time: otherwise an older store could be ready last, and replace the newer one.
+  func openNextSnapshot() {
+    guard !snapshots.isOpening, let snapshot: RaftSnapshot = snapshots.durable.take() else { return }
+    snapshots.isOpening = true
+    output.events.append(.installSnapshot(snapshot))
+  }
+
   /// Replaces the state with that of a leader's snapshot. Its store is durable and open.
   package func install(_ snapshot: RaftSnapshot, _ arrived: LoadedSnapshot) throws(V2RecoveryError) {
     try stateMachine.install(arrived, v2: snapshot.data ?? [])
@@ -244,7 +255,9 @@ extension Replica {
     stateMachine.store(snapshot.metadata)
     confState = snapshot.metadata.confState
     snapshots.index = index
-    snapshots.isInstalling = false
+    snapshots.isInstalling = snapshots.durable != nil || writes.arriving != nil
+    snapshots.isOpening = false
+    openNextSnapshot()
     // A snapshot that was sealed before does not match this store.
     snapshots.sealed = nil
     node.applied(through: index)

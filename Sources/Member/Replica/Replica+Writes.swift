@@ -76,7 +76,8 @@ extension Replica {
     }
     if let (snapshot, number) = writes.arriving, number <= batch {
       writes.arriving = nil
-      output.events.append(.installSnapshot(snapshot))
+      snapshots.durable = snapshot
+      openNextSnapshot()
     }
   }
 
