@@ -9,8 +9,15 @@ import Wire
 @testable import Replica
 
 @Suite struct ReceivedSnapshotTests {
-  private let replica = LoneReplica().replica
+  private let replica: Replica
   private let now = Instant(nanoseconds: 1)
+
+  init() throws {
+    let lone = LoneReplica()
+    _ = try lone.addLearner(2)
+    lone.run()
+    replica = lone.replica
+  }
 
   private func snapshot(at index: UInt64) -> RaftSnapshot {
     RaftSnapshot(
