@@ -18,6 +18,8 @@ final class SimulatedRun {
 
   /// The cluster has this much time to elect, to catch up and to serve once the faults stop.
   private static let healingTime: Int64 = 60_000_000_000
+  /// A commit that began on a stuck disk takes up to 68 s, and a snapshot for a new member waits for it.
+  private static let settlingTime: Int64 = 80_000_000_000
 
   func go() {
     world.runFaults(seconds: Int(minutes * 60))
@@ -29,7 +31,7 @@ final class SimulatedRun {
     }
     healedAfter = world.now - began
     world.stopClients()
-    let isQuiet = world.run(until: world.now + Self.healingTime) { [world] in world.isSettled }
+    let isQuiet = world.run(until: world.now + Self.settlingTime) { [world] in world.isSettled }
     if !isQuiet { finding("not settled:\n\(world.unwell)\n\(world.state)") }
     world.compareMembers()
   }
