@@ -10,7 +10,7 @@ package struct ReplyTranscription {
   /// The gateway must serve the method.
   package init(_ method: Method) { message = method.replyDescriptor }
 
-  /// The length of the first fields of a reply that together have at least `byteCount` bytes, or of all.
+  /// The length of the next piece. It ends with the field that reaches `byteCount` bytes, or with the reply.
   package static func pieceLength(of reply: UnsafeRawBufferPointer, atLeast byteCount: Int) throws(DecodeError)
     -> Int
   {

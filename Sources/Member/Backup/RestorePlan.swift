@@ -43,7 +43,7 @@ package struct RestorePlan: Sendable {
     self = best
     disagreements = plans.compactMap { best.disagreement(with: $0, at: moment) }
     guard case .time(let time) = moment else { return }
-    // Also a file behind a gap, which covers nothing: its marks still show what the member had applied.
+    // A file behind a gap counts too. It covers no moment, but its marks show what the member had applied.
     witnesses = plans.filter { $0.path != best.path }.compactMap { other in
       other.entries.first { time <= $0.through.nanoseconds }.map { "\(other.path)/\($0.name)" }
     }

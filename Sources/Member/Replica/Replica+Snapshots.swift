@@ -20,9 +20,9 @@ struct SnapshotProgress {
   var term: UInt64 = 0
   /// Raft has accepted a leader's snapshot that is not installed yet.
   var isInstalling = false
-  /// The owner is opening the store of one.
+  /// The owner is opening the store of a received snapshot.
   var isOpening: Bool = false
-  /// The newest one that is durable in the log and waits for that.
+  /// The newest received snapshot that is durable in the log. It is opened next.
   var durable: RaftSnapshot?
   /// Bytes written to the log since the last snapshot.
   var logBytes = 0
@@ -239,7 +239,7 @@ extension Replica {
 
   // MARK: Received snapshots
 
-  /// One at a time: otherwise an older store could be ready last, and replace the newer one.
+  /// Opens one snapshot at a time. Otherwise an older store could be ready last, and replace the newer one.
   func openNextSnapshot() {
     guard !snapshots.isOpening, let snapshot: RaftSnapshot = snapshots.durable.take() else { return }
     snapshots.isOpening = true

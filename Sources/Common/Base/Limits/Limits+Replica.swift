@@ -27,7 +27,7 @@ extension Limits {
     package static let keptLogBytes: Int = 64 * 1024 * 1024
     /// A leader keeps up to so many times that for a follower that is slow but receives entries. A snapshot would slow it more.
     package static let slowFollowerLogFactor: Int = 4
-    /// And so many times while it sends a snapshot: 1 GiB, or 10 MB/s of writes during a transfer of 100 s.
+    /// A leader that sends a snapshot keeps this multiple of `keptLogBytes`. That is 1 GiB: 10 MB/s of writes for 100 s.
     package static let heldLogFactor: Int = 16
     /// Applied entries, and their bytes, that a cluster of one keeps in memory before it drops them, many at once.
     package static let singleMemberEntries: UInt64 = 1_000

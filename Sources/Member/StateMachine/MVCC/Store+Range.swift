@@ -231,7 +231,7 @@ extension Store {
   private func planPage(_ plan: inout RangePlan, _ range: KeyRange, at: Int64?, limit: Int) {
     var hits: [RangePlan.Hit] = []
     var count = 0
-    // The visit counts a single key: that saves a descent.
+    // A single key is counted while it is visited. That saves a descent.
     let isCounted: Bool = at == nil && !range.isSingle
     if isCounted {
       count = index.countLive(range)

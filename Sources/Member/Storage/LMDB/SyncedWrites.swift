@@ -10,7 +10,7 @@ final class SyncedWrites {
   private var descriptor: Int32 = -1
   private let original: Int32
 
-  /// Nil if descriptors are short. The commit is as safe without.
+  /// Nil if the file cannot be opened again. The commit then syncs once at its end, which is just as safe.
   init?(_ environment: LMDBEnvironment) {
     mdb_env_get_fd(environment.handle, &descriptor)
     let synced: Int32 = cshim_open(environment.storePath, O_RDWR | O_DSYNC, 0)
