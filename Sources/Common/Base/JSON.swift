@@ -42,6 +42,14 @@ extension JSONValue {
 
   package init(parsing text: String) throws(JSONError) { try self.init(parsing: Bytes(text.utf8)) }
 
+  /// An object with these members, in their order. Leaves out those that are nil.
+  package init(_ members: KeyValuePairs<String, JSONValue?>) {
+    self = .object(members.compactMap { name, value in value.map { Member(name, $0) } })
+  }
+
+  /// An array of strings. Nil becomes null, as Go's nil slice does.
+  package init(strings: [String]?) { self = strings.map { .array($0.map { .string($0) }) } ?? .null }
+
   package static func integer(_ value: some BinaryInteger) -> JSONValue { .number(String(value)) }
 
   // MARK: Reading

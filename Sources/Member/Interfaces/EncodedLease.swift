@@ -49,9 +49,12 @@ package struct EncodedLease {
   package func checkKeys(readableBy user: Credential, _ auth: AuthStore) throws(RPCStatus) {
     // One check is enough for root, and for a user who may read everything.
     if (try? auth.checkRead(user, key: [0], rangeEnd: RangeEnd.open)) != nil { return }
-    var keys: [Bytes] = []
-    try? forEachKey { keys.append(Bytes($0)) }
-    for key in keys { try auth.checkRead(user, key: key, rangeEnd: []) }
+    var refusal: RPCStatus?
+    try? forEachKey { key in
+      guard refusal == nil else { return }
+      do throws(RPCStatus) { try auth.checkRead(user, key: Bytes(key), rangeEnd: []) } catch { refusal = error }
+    }
+    if let refusal { throw refusal }
   }
 
   private func forEachKey(_ visit: (UnsafeRawBufferPointer) -> Void) throws(DecodeError) {

@@ -21,7 +21,7 @@ struct DebugPages {
   func variables(_ request: PageRequest) {
     var json = JSONWriter(escapesHTML: false)
     json.raw("{\n\"cmdline\": ")
-    json.value(.array(ProcessArguments.texts.map { .string($0) }))
+    json.value(JSONValue(strings: ProcessArguments.texts))
     json.raw(",\n\"file_descriptor_limit\": \(ProcessFacts.descriptorLimit)")
     json.raw(",\n\"memstats\": ")
     json.value(Self.memory)

@@ -57,7 +57,7 @@ package struct ClusterFile: Sendable {
   }
 
   static func content(_ urls: [EndpointURL]) -> Bytes {
-    JSONValue.object([.init("PeerURLs", .array(urls.map { .string($0.text) }))]).serialized()
+    JSONValue(["PeerURLs": JSONValue(strings: urls.map(\.text))]).serialized()
   }
 
   /// Blocks until the file is on the disk, so it must not be called on the event loop.

@@ -147,8 +147,8 @@ extension MemberRecord {
   fileprivate var clientJSON: JSONValue {
     .object([
       .init("id", .string(id.hex)), .init("name", .string(name)),
-      .init("peerURLs", .array(peerURLs.map { .string($0) })),
-      .init("clientURLs", .array(clientURLs.map { .string($0) })),
+      .init("peerURLs", JSONValue(strings: peerURLs)),
+      .init("clientURLs", JSONValue(strings: clientURLs)),
     ])
   }
 }

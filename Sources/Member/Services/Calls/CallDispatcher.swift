@@ -254,7 +254,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
 
   package func exchangeDrained(_ exchange: Exchange) {
     guard let call = exchange.userData as? ServerCall else { return pages.exchangeDrained(exchange) }
-    if !call.isFinished, call.json?.backlog.isEmpty != false { call.service.drained(call) }
+    if !call.isFinished, !call.hasBacklog { call.service.drained(call) }
   }
 
   // MARK: Requests other than gRPC

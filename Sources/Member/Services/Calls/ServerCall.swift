@@ -109,7 +109,10 @@ package final class ServerCall {
   // MARK: Streams
 
   /// False while earlier messages wait for the client, or to be printed. The service's `drained` follows.
-  package var canSend: Bool { exchange.canSend && json?.backlog.isEmpty != false }
+  package var canSend: Bool { exchange.canSend && !hasBacklog }
+
+  /// True while JSON messages wait to be printed.
+  var hasBacklog: Bool { json?.backlog.isEmpty == false }
 
   /// Sends one message of a stream. Check `canSend` before producing more.
   package func send(_ message: some WireMessage) {
@@ -143,11 +146,11 @@ package final class ServerCall {
 
   /// Prints a slice of the JSON messages that wait, and another one in each further turn.
   func continueBacklog(byteCount: Int = Limits.Watch.printedBytes) {
-    guard !isFinished, let json, !json.backlog.isEmpty else { return }
+    guard !isFinished, let json, hasBacklog else { return }
     do throws(DecodeError) { try json.sendBacklog(byteCount: byteCount, for: self) } catch {
       return failToTranscode(error)
     }
-    if !json.backlog.isEmpty { return owner.loop.post { self.continueBacklog() } }
+    if hasBacklog { return owner.loop.post { self.continueBacklog() } }
     if canSend { service.drained(self) }
   }
 

@@ -79,7 +79,7 @@ package struct MemberRecord: Sendable, Equatable {
   private var fields: [JSONValue.Member] { [.init("id", .integer(id.rawValue))] + raftAttributes + attributes }
 
   private var raftAttributes: [JSONValue.Member] {
-    var fields: [JSONValue.Member] = [.init("peerURLs", .array(peerURLs.map { .string($0) }))]
+    var fields: [JSONValue.Member] = [.init("peerURLs", JSONValue(strings: peerURLs))]
     if isLearner { fields.append(.init("isLearner", .bool(true))) }
     return fields
   }
@@ -87,7 +87,7 @@ package struct MemberRecord: Sendable, Equatable {
   private var attributes: [JSONValue.Member] {
     var fields: [JSONValue.Member] = []
     if !name.isEmpty { fields.append(.init("name", .string(name))) }
-    if !clientURLs.isEmpty { fields.append(.init("clientURLs", .array(clientURLs.map { .string($0) }))) }
+    if !clientURLs.isEmpty { fields.append(.init("clientURLs", JSONValue(strings: clientURLs))) }
     return fields
   }
 

@@ -60,12 +60,3 @@ package struct Printer {
 package func fieldLines(_ fields: KeyValuePairs<String, any CustomStringConvertible>) -> String {
   fields.map { "\"\($0.key)\" : \($0.value.description)\n" }.joined()
 }
-
-extension JSONValue {
-  /// An object with these members, in their order. Leaves out those that are nil.
-  package init(_ members: KeyValuePairs<String, JSONValue?>) {
-    self = .object(members.compactMap { name, value in value.map { Member(name, $0) } })
-  }
-
-  package init(strings: [String]) { self = .array(strings.map { .string($0) }) }
-}

@@ -46,8 +46,3 @@ struct V2AuthFields {
     }
   }
 }
-
-extension JSONValue {
-  /// A list of texts. Null if there is none.
-  static func texts(_ texts: [String]?) -> JSONValue { texts.map { .array($0.map { .string($0) }) } ?? .null }
-}

@@ -93,6 +93,6 @@ extension V2Role.Permissions {
   }
 
   fileprivate var value: JSONValue {
-    .object([.init("kv", .object([.init("read", .texts(read)), .init("write", .texts(write))]))])
+    JSONValue(["kv": JSONValue(["read": JSONValue(strings: read), "write": JSONValue(strings: write)])])
   }
 }

@@ -48,9 +48,9 @@ package struct V2User: Sendable, Equatable {
   package var json: Bytes {
     var fields: [JSONValue.Member] = [.init("user", .string(name))]
     if !password.isEmpty { fields.append(.init("password", .string(password))) }
-    fields.append(.init("roles", .texts(roles)))
-    if grant?.isEmpty == false { fields.append(.init("grant", .texts(grant))) }
-    if revoke?.isEmpty == false { fields.append(.init("revoke", .texts(revoke))) }
+    fields.append(.init("roles", JSONValue(strings: roles)))
+    if grant?.isEmpty == false { fields.append(.init("grant", JSONValue(strings: grant))) }
+    if revoke?.isEmpty == false { fields.append(.init("revoke", JSONValue(strings: revoke))) }
     return JSONValue.object(fields).serialized()
   }
 

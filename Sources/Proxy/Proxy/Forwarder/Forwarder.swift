@@ -107,7 +107,7 @@ final class Forwarder: ProxyPart {
   /// As etcd 3.4: proxy/httpproxy/proxy.go, configHandler.
   private func sendConfig(_ exchange: Exchange) {
     guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
-    let urls = JSONValue.array(members.available.map { .string($0.text) })
+    let urls = JSONValue(strings: members.available.map(\.text))
     let body = JSONValue.object([.init("endpoints", urls)]).serialized()
     exchange.respond(200, ["content-type": "text/plain; charset=utf-8"], body: body + [0x0A])
   }
