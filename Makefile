@@ -25,6 +25,7 @@ RELEASE := -c release $(CHECKED) --static-swift-stdlib -debug-info-format none
 # Debug information costs a third of the build, and a failure shows logs and values instead. The index stays: tests are found by it.
 DEBUG := $(CHECKED) -debug-info-format none
 DEBUG_PROGRAMS := .build/debug
+UNIT_LOG := .build/unit.log
 PROTOS := Sources/Common/Wire/Protos
 
 LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev pkg-config binutils
@@ -97,8 +98,11 @@ $(OWN_RUFF):
 debug: libraries
 	$(SWIFT) build $(DEBUG) --build-tests
 
+# Of the thousands of lines, it prints those of skipped and failed tests, last. A crash is at the end of the log.
 unit: debug
-	$(SWIFT) test --skip-build --parallel $(if $(ONLY),--filter '(?i)$(ONLY)')
+	$(SWIFT) test --skip-build --parallel $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
+	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '^✘' $(UNIT_LOG); exit 1; }
+	@grep -a -e '^➜' -e 'Test run with' $(UNIT_LOG)
 
 conformance: debug
 	SWIFT_ETCD=$(CURDIR)/$(DEBUG_PROGRAMS)/etcd SWIFT_ETCDCTL=$(CURDIR)/$(DEBUG_PROGRAMS)/etcdctl \

@@ -110,12 +110,12 @@ struct OriginalTests {
   }
 
   private func compare(_ mistake: Mistake) throws {
-    let theirs = try run(mistake)
     let ours: Ended
     switch outcome(mistake.arguments, environment: mistake.environment, file: mistake.file) {
     case .run, .gateway, .grpcProxy, .token, .check: ours = Ended(code: -1, output: "", errors: "started")
     case .exit(let code, let output, let errors): ours = Ended(code: code, output: output, errors: errors)
     }
+    let theirs = try run(mistake, seconds: ours.errors == "started" ? 3 : 30)
     #expect(ours.code == theirs.code, "\(mistake.testDescription): \(ours.errors) against \(theirs.errors)")
     #expect(verdict(ours) == verdict(theirs), "\(mistake.testDescription)")
   }
@@ -133,7 +133,7 @@ struct OriginalTests {
     return line.hasPrefix("20") ? String(line.dropFirst(27)) : line
   }
 
-  private func run(_ mistake: Mistake) throws -> Ended {
+  private func run(_ mistake: Mistake, seconds: Double) throws -> Ended {
     let directory = FileManager.default.temporaryDirectory.appending(path: "etcd-config-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: false)
     defer { try? FileManager.default.removeItem(at: directory) }
@@ -153,7 +153,7 @@ struct OriginalTests {
     process.standardOutput = FileHandle.nullDevice
     try process.run()
     // A mistake that is none for the original would leave it running.
-    let patience = Date.now.addingTimeInterval(3)
+    let patience = Date.now.addingTimeInterval(seconds)
     while process.isRunning, Date.now < patience { usleep(2_000) }
     if process.isRunning {
       process.terminate()

@@ -64,7 +64,7 @@ final class TemporaryDirectory {
     never.once(after: .milliseconds(10))
     again.every(.milliseconds(4))
     never.cancel()
-    run(loop) { fired.count == 2 }
+    run(loop) { fired.count == 2 && count >= 3 }
     #expect(fired == ["early", "late"])
     #expect(count >= 3)
     #expect(!early.isRunning && again.isRunning)

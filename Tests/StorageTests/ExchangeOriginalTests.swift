@@ -56,7 +56,8 @@ struct ExchangeOriginalTests {
     for number in 0..<12 { try member.ctl("put", "key\(number)", "value\(number)") }
     try member.ctl("del", "key3")
     try member.ctl("lease", "grant", "600")
-    usleep(300_000)  // the original commits ten times a second
+    // The original commits its store for a snapshot.
+    try member.ctl("snapshot", "save", folder.file("unused"))
     let hash = try #require(try hashKV(member))
     member.kill()
 

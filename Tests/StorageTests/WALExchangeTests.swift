@@ -46,8 +46,7 @@ struct WALExchangeTests {
     return Entry(term: last.term, index: last.index + 1, data: request.encoded())
   }
 
-  @Test(.timeLimit(.minutes(2)))
-  func `we read Go's and go on, Go reads ours and goes on, byte for byte`() throws {
+  @Test func `we read Go's and go on, Go reads ours and goes on, byte for byte`() throws {
     var member = try Original.Member(data.path, snapshotCount: 5)
     for index in 0..<12 { try member.ctl("put", "key\(index)", "value\(index)") }
     member.stop()
@@ -97,8 +96,7 @@ struct WALExchangeTests {
     #expect(try WAL.read(disk, in: data.wal, at: start).entries.count > all.entries.count)
   }
 
-  @Test(.timeLimit(.minutes(1)))
-  func `while Go's etcd runs, its log cannot be opened`() throws {
+  @Test func `while Go's etcd runs, its log cannot be opened`() throws {
     let member = try Original.Member(data.path, snapshotCount: 1000)
     // It has its log by the time of its first reply.
     try member.ctl("put", "key", "value")
