@@ -48,6 +48,16 @@ private func split(_ text: String, size: Int, limit: Int = 1000) -> (values: [St
     }
   }
 
+  @Test(arguments: 0..<20)
+  func `a quote, an escape and a control character are seen at every place of a string`(place: Int) throws {
+    let (before, after) = (String(repeating: "!", count: place), "é#[]\u{7f} ÿ¢ and so on")
+    let escaped = "\"\(before)\\\"\(after)\""
+    #expect(split(escaped + escaped, size: 1000).values == [escaped, escaped])
+    #expect(try JSONValue(parsing: escaped) == .string(before + "\"" + after))
+    #expect(
+      split("\"\(before)\u{1f}\(after)\"", size: 1000).end == #"invalid character '\x1f' in string literal"#)
+  }
+
   @Test(arguments: [
     ("{bad", "invalid character 'b' looking for beginning of object key string"),
     ("}", "invalid character '}' looking for beginning of value"),

@@ -166,10 +166,26 @@ package struct JSONParser {
 
   // MARK: Strings
 
+  /// The position of the next quote, backslash or control character, or the end. Values are long: it skips eight bytes at a time.
+  static func endOfPlainText(in bytes: UnsafeRawBufferPointer, from start: Int) -> Int {
+    var index: Int = start
+    let ones: UInt64 = 0x0101_0101_0101_0101
+    while index + 8 <= bytes.count {
+      let word: UInt64 = bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self)
+      // A subtraction sets the high bit of each byte that is too small for it.
+      let borrows: UInt64 =
+        (word &- ones * 0x20) | ((word ^ ones * 0x22) &- ones) | ((word ^ ones * 0x5c) &- ones)
+      if borrows & ~word & (ones * 0x80) != 0 { break }
+      index += 8
+    }
+    while index < bytes.count, bytes[index] != 0x22, bytes[index] != 0x5c, bytes[index] >= 0x20 { index += 1 }
+    return index
+  }
+
   private mutating func string() throws(JSONError) -> String {
     offset += 1
     let start = offset
-    while let byte = current, byte != 0x22, byte != 0x5c, byte >= 0x20 { offset += 1 }
+    offset = Self.endOfPlainText(in: buffer, from: start)
     if current == 0x22 {
       defer { offset += 1 }
       return String(decoding: buffer[start..<offset], as: UTF8.self)

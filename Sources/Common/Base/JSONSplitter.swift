@@ -124,9 +124,7 @@ struct JSONScanner {
       switch state {
       case .string:
         // Fast path: most bytes of a request are inside strings.
-        while index < bytes.count, bytes[index] != 0x22, bytes[index] != 0x5c, bytes[index] >= 0x20 {
-          index += 1
-        }
+        index = JSONParser.endOfPlainText(in: bytes, from: index)
         guard index < bytes.count else { return .incomplete }
         guard textPart(bytes[index]) else { return .malformed }
       case .escape, .hex: guard escaped(byte) else { return .malformed }
