@@ -1,8 +1,8 @@
 /// Stores many small elements by index, and reuses free indices. Cheaper than separate objects or a dictionary.
 ///
 /// An index is valid until its element is removed. Then it may belong to a new element.
-package struct Slab<Element> {
-  private var elements: [Element?] = []
+@usableFromInline package struct Slab<Element> {
+  @usableFromInline var elements: [Element?] = []
   private var free: [Int] = []
   package init() {}
 
@@ -25,15 +25,10 @@ package struct Slab<Element> {
     return element
   }
 
-  package subscript(index: Int) -> Element {
-    _read {
-      guard index < elements.count, elements[index] != nil else { broken("slab index \(index) is empty") }
-      yield elements[index]!
-    }
-    _modify {
-      guard index < elements.count, elements[index] != nil else { broken("slab index \(index) is empty") }
-      yield &elements[index]!
-    }
+  /// Inlinable: unspecialised, each read would cost 900 instructions. An index that is not in use stops the process.
+  @inlinable package subscript(index: Int) -> Element {
+    _read { yield elements[index]! }
+    _modify { yield &elements[index]! }
   }
 
   package func contains(_ index: Int) -> Bool { index >= 0 && index < elements.count && elements[index] != nil }

@@ -15,7 +15,8 @@ package struct WatchMessage: Sendable, Equatable {
 /// Create one for each delivery, get its `messages`, then encode each into memory of its `size`.
 package struct WatchEncoding {
   private let delivery: WatchDelivery
-  private let output: WatchOutput
+  private let changes: [Change]
+  private let picks: [Int32]
   private let header: ResponseHeader
   /// The picked changes with the records before them. Empty if those are not wanted.
   private var paired: [WatchEvent] = []
@@ -38,7 +39,7 @@ package struct WatchEncoding {
     previous: (Change) -> Bytes? = { _ in nil }
   ) {
     self.delivery = delivery
-    self.output = output
+    (changes, picks) = (output.changes, output.picks)
     var header = header
     header.revision = delivery.revision
     self.header = header
@@ -52,7 +53,7 @@ package struct WatchEncoding {
     var bytes = 0
     paired.reserveCapacity(delivery.picks.count)
     for pick in delivery.picks {
-      let change = output.changes[Int(output.picks[pick])]
+      let change: Change = changes[Int(picks[pick])]
       guard let event: WatchEvent = WatchEvent(change, previous) else {
         return fault = .pairCompacted(change.revision.main)
       }
@@ -138,7 +139,6 @@ package struct WatchEncoding {
   }
 
   private func event(at pick: Int) -> WatchEvent {
-    paired.isEmpty
-      ? WatchEvent(output.changes[Int(output.picks[pick])]) : paired[pick - delivery.picks.lowerBound]
+    paired.isEmpty ? WatchEvent(changes[Int(picks[pick])]) : paired[pick - delivery.picks.lowerBound]
   }
 }
