@@ -28,8 +28,7 @@ extension Replica {
   /// Requests an index for the reads that gathered, unless one is requested already.
   func requestReadIndex(now: Instant) {
     guard !reads.isRequested, reads.hasGathered, node.lead != 0 else { return }
-    // Not `node.isOnlyVoter`, which would copy the node.
-    if !isLeader || confState.voters.count > 1, reads.waitForMore(now: now) { return }
+    if !isOnlyVoter, reads.waitForMore(now: now) { return }
     reads.beginRequest()
     sendReadIndex(now: now)
   }

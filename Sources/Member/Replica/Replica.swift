@@ -63,6 +63,8 @@ package final class Replica {
   }
 
   package var isLeader: Bool { node.role == .leader }
+  /// Not `node.isOnlyVoter`, which would copy the node.
+  package var isOnlyVoter: Bool { confState.voters.count == 1 && confState.voters[0] == id.rawValue }
   /// This member has no vote.
   package var isLearner: Bool { confState.learners.contains(id.rawValue) }
   var backend: any Backend { stateMachine.backend }

@@ -13,7 +13,7 @@ extension ReplicaDriver: ReplicaStatus {
   var id: MemberID { replica.id }
   var clusterID: ClusterID { replica.stateMachine.membership.clusterID }
   var isLeader: Bool { replica.isLeader }
-  var isAlone: Bool { replica.node.isOnlyVoter }
+  var isAlone: Bool { replica.isOnlyVoter }
   var isLearner: Bool { replica.isLearner }
   var isStopping: Bool { replica.isStopped }
   var isStalledFollower: Bool { replica.isStalled && !replica.isLeader }
