@@ -82,8 +82,6 @@ extension ClusterFacts.KeyHash: JSONRecord {
 extension ClusterFacts {
   /// `{"members":[…],"findings":[…],"omissions":[…]}`
   package var json: JSONValue {
-    .object([
-      .init("members", members.json), .init("findings", findings().json), .init("omissions", omissions.json),
-    ])
+    JSONValue(["members": members.json, "findings": findings().json, "omissions": omissions.json])
   }
 }

@@ -70,22 +70,19 @@ final class ConsolePages {
   }
 
   private var load: Bytes {
-    JSONValue.object([
-      .init("prefixes", recent(costs.topPrefixes)), .init("clients", recent(costs.topClients)),
-    ]).serialized()
+    JSONValue(["prefixes": recent(costs.topPrefixes), "clients": recent(costs.topClients)]).serialized()
   }
 
   /// Names are written in Base64, since keys may hold any bytes.
   private func recent(_ windows: TopPrefixWindows) -> JSONValue {
     let (span, entries): (TimeSpan, [TopPrefixes.Entry]) = windows.recent(now: loop.now)
     let rows: [JSONValue] = entries.prefix(Limits.Page.consoleRows).map { entry in
-      .object([
-        .init("name", .string(Base64.encode(entry.prefix))), .init("requests", .integer(entry.row.requests)),
-        .init("bytes", .integer(entry.row.bytes)),
-        .init("microseconds", .integer(entry.row.nanoseconds / 1_000)),
+      JSONValue([
+        "name": .string(Base64.encode(entry.prefix)), "requests": .integer(entry.row.requests),
+        "bytes": .integer(entry.row.bytes), "microseconds": .integer(entry.row.nanoseconds / 1_000),
       ])
     }
-    return .object([.init("seconds", .integer(max(1, Int64(span.seconds)))), .init("rows", .array(rows))])
+    return JSONValue(["seconds": .integer(max(1, Int64(span.seconds))), "rows": .array(rows)])
   }
 }
 

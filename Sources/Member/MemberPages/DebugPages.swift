@@ -73,16 +73,14 @@ extension Node {
     let progress = progress.map { member in
       JSONValue.Member(
         String(member.id, radix: 16),
-        .object([
-          .init("match", .integer(member.match)), .init("next", .integer(member.next)),
-          .init("state", .string(member.state.goName)),
+        JSONValue([
+          "match": .integer(member.match), "next": .integer(member.next), "state": .string(member.state.goName),
         ]))
     }
-    return .object([
-      .init("id", text(id)), .init("term", .integer(state.term)), .init("vote", text(state.vote)),
-      .init("commit", .integer(state.commit)), .init("lead", text(lead)),
-      .init("raftState", .string(softState.role.name)), .init("applied", .integer(appliedIndex)),
-      .init("progress", .object(progress)), .init("leadtransferee", text(leadTransferee)),
+    return JSONValue([
+      "id": text(id), "term": .integer(state.term), "vote": text(state.vote), "commit": .integer(state.commit),
+      "lead": text(lead), "raftState": .string(softState.role.name), "applied": .integer(appliedIndex),
+      "progress": .object(progress), "leadtransferee": text(leadTransferee),
     ])
   }
 }

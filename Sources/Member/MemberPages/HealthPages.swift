@@ -68,9 +68,7 @@ final class HealthPages {
 
   private func reply(_ request: PageRequest, _ problem: String?) {
     if problem == nil { metrics.healthSuccesses += 1 } else { metrics.healthFailures += 1 }
-    let body: JSONValue = .object([
-      .init("health", .string("\(problem == nil)")), .init("reason", .string(problem ?? "")),
-    ])
+    let body: JSONValue = JSONValue(["health": .string("\(problem == nil)"), "reason": .string(problem ?? "")])
     let text: String = String(utf8: body.serialized())
     if isNews(problem, of: "health") { log(.warning, "/health error: \(problem ?? "") (status code 503)") }
     if problem == nil { return PlainText.page(request.exchange, text) }

@@ -39,7 +39,7 @@ struct LogLevelPage {
   }
 
   private func refuse(_ request: PageRequest, _ text: String) {
-    let body: Bytes = JSONValue.object([.init("message", .string(text))]).serialized()
+    let body: Bytes = JSONValue(["message": .string(text)]).serialized()
     request.exchange.respond(400, ["content-type": "application/json"], body: body)
   }
 }

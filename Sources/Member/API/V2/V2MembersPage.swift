@@ -38,7 +38,7 @@ struct V2MembersPage {
     switch call.path(after: Self.prefix) {
     case "":
       let members: JSONValue = .array(api.member.stateMachine.membership.members.map(\.clientJSON))
-      call.replyJSON(200, JSONValue.object([.init("members", members)]).serialized() + [0x0a])
+      call.replyJSON(200, JSONValue(["members": members]).serialized() + [0x0a])
     case "leader":
       guard let leader = api.member.stateMachine.membership[MemberID(api.member.status.leaderID)] else {
         return call.refuse(503, "During election")
@@ -145,10 +145,9 @@ struct V2MembersPage {
 extension MemberRecord {
   /// As etcd 3.4: v2http/httptypes/member.go.
   fileprivate var clientJSON: JSONValue {
-    .object([
-      .init("id", .string(id.hex)), .init("name", .string(name)),
-      .init("peerURLs", JSONValue(strings: peerURLs)),
-      .init("clientURLs", JSONValue(strings: clientURLs)),
+    JSONValue([
+      "id": .string(id.hex), "name": .string(name), "peerURLs": JSONValue(strings: peerURLs),
+      "clientURLs": JSONValue(strings: clientURLs),
     ])
   }
 }

@@ -81,7 +81,7 @@ package final class V2Call {
 
   /// As etcd 3.4: v2http/httptypes/errors.go.
   package func refuse(_ status: Int, _ message: String) {
-    replyJSON(status, JSONValue.object([.init("message", .string(message))]).serialized())
+    replyJSON(status, JSONValue(["message": .string(message)]).serialized())
   }
 
   /// As etcd 3.4: v2error/error.go, WriteTo.

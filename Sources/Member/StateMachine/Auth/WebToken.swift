@@ -18,10 +18,9 @@ package struct WebToken: Equatable, Sendable {
 
   /// The part of a new token that must be signed. Fields are in Go's order.
   package static func unsigned(_ caller: Credential, algorithm: String, expiry: Int64) -> Bytes {
-    let header: JSONValue = .object([.init("alg", .string(algorithm)), .init("typ", .string("JWT"))])
-    let claims: JSONValue = .object([
-      .init("exp", .integer(expiry)), .init("revision", .integer(caller.revision)),
-      .init("username", .string(caller.user)),
+    let header: JSONValue = JSONValue(["alg": .string(algorithm), "typ": .string("JWT")])
+    let claims: JSONValue = JSONValue([
+      "exp": .integer(expiry), "revision": .integer(caller.revision), "username": .string(caller.user),
     ])
     return encode(header.serialized()) + [0x2E] + encode(claims.serialized())
   }

@@ -79,10 +79,9 @@ package struct V2Role: Sendable, Equatable {
   package var json: Bytes { value.serialized() }
 
   var value: JSONValue {
-    var fields: [JSONValue.Member] = [.init("role", .string(name)), .init("permissions", permissions.value)]
-    if let grant { fields.append(.init("grant", grant.value)) }
-    if let revoke { fields.append(.init("revoke", revoke.value)) }
-    return .object(fields)
+    JSONValue([
+      "role": .string(name), "permissions": permissions.value, "grant": grant?.value, "revoke": revoke?.value,
+    ])
   }
 }
 

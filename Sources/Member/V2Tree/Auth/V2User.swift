@@ -56,8 +56,6 @@ package struct V2User: Sendable, Equatable {
 
   /// The user with all fields of its roles. As etcd 3.4: v2http/client_auth.go, userWithRoles.
   package static func json(_ name: String, roles: [V2Role]) -> Bytes {
-    var fields: [JSONValue.Member] = [.init("user", .string(name))]
-    if !roles.isEmpty { fields.append(.init("roles", .array(roles.map(\.value)))) }
-    return JSONValue.object(fields).serialized()
+    JSONValue(["user": .string(name), "roles": roles.isEmpty ? nil : .array(roles.map(\.value))]).serialized()
   }
 }

@@ -8,7 +8,7 @@ enum ProxyReplies {
   static func message(
     _ exchange: Exchange, _ status: Int, _ text: String, _ fields: HeaderList = HeaderList()
   ) {
-    let body = JSONValue.object([.init("message", .string(text))]).serialized()
+    let body = JSONValue(["message": .string(text)]).serialized()
     var head: HeaderList = ["content-type": "application/json"]
     head.append(fields)
     exchange.respond(status, head, body: body)
@@ -20,9 +20,8 @@ enum ProxyReplies {
 
   /// A gRPC error in the JSON gateway's form. As grpc-gateway 1.x: runtime/errors.go.
   static func gateway(_ exchange: Exchange, _ fault: GRPC.Fault) {
-    let body = JSONValue.object([
-      .init("error", .string(fault.message)), .init("message", .string(fault.message)),
-      .init("code", .integer(fault.code)),
+    let body = JSONValue([
+      "error": .string(fault.message), "message": .string(fault.message), "code": .integer(fault.code),
     ]).serialized()
     let status =
       switch fault.code {

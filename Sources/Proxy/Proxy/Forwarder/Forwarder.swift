@@ -108,7 +108,7 @@ final class Forwarder: ProxyPart {
   private func sendConfig(_ exchange: Exchange) {
     guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
     let urls = JSONValue(strings: members.available.map(\.text))
-    let body = JSONValue.object([.init("endpoints", urls)]).serialized()
+    let body = JSONValue(["endpoints": urls]).serialized()
     exchange.respond(200, ["content-type": "text/plain; charset=utf-8"], body: body + [0x0A])
   }
 
