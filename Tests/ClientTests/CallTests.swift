@@ -241,4 +241,17 @@ import Wire
     #expect(seen == [11, 12])
     #expect(starts == [0, 12])
   }
+
+  @Test func `a lease is kept alive whatever time to live the reply names`() throws {
+    let server = try LocalServer(loop) { exchange, _, _ in
+      exchange.sendMessage(LeaseKeepAliveResponse(id: 1, ttl: .max).encoded())
+    }
+    var seen: [Int64] = []
+    let keeper = LeaseKeeper(
+      try client([server.endpoint]), 1, onReply: { seen.append($0.ttl) }, onEnd: { seen.append(0) })
+    turn { !seen.isEmpty }
+    for _ in 0..<10 { loop.turn(waits: false) }
+    #expect(seen == [.max])
+    keeper.cancel()
+  }
 }

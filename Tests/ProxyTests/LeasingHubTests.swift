@@ -111,4 +111,13 @@ import Wire
     #expect(run(setup.loop) { member.leases == [2] })
     #expect(member.value("lz/k") == nil)
   }
+
+  @Test func `a proxy that stops while it opens its watch takes no lease`() throws {
+    member.onWatch = { [unowned self] in setup.commands[2].engine.drain {} }
+    _ = try setup.start(
+      at: "10.0.0.7:2379", ["--endpoints", "10.0.0.1:2379", "--experimental-leasing-prefix", "lz/"])
+    #expect(run(setup.loop) { member.onWatch == nil })
+    _ = try call(other, EtcdRPC.put, PutRequest(key: "later".bytes))
+    #expect(member.leases == [1, 2])
+  }
 }

@@ -16,6 +16,8 @@ final class LeasingMember: ExchangeHandler {
   private(set) var leases: [Int64] = []
   /// `--max-txn-ops`.
   var txnOperations = Limits.Leasing.txnOperations
+  /// Called once, before the next watch is confirmed.
+  var onWatch: (() -> Void)?
   private let server: HTTPServer
   private var context: ServerContext?
   private var deframers: [ObjectIdentifier: GRPCDeframer] = [:]
@@ -117,6 +119,7 @@ final class LeasingMember: ExchangeHandler {
     guard case .createRequest(var create)? = request.requestUnion else { return }
     if create.startRevision == 0 { create.startRevision = store.revision + 1 }
     watches.append((exchange, create))
+    onWatch.take()?()
     exchange.sendMessage(WatchResponse(header: header, watchID: create.watchID, created: true).encoded())
   }
 

@@ -68,6 +68,13 @@ import Wire
     withExtendedLifetime((network, member)) {}
   }
 
+  @Test func `the greatest size in a status is printed`() {
+    let place = ClusterPlaces.Place(
+      member: ClusterMember(id: 7), response: ("a:1", StatusResponse(dbSize: .max)))
+    let report = SpaceReport(members: [SpaceReport.Member(place: place, alarms: [], quotaBytes: 1_000)])
+    #expect(report.text.contains("a:1, 7, , \(sizeText(Int64.max)), "))
+  }
+
   @Test func `a member whose status has no quota is asked for its metrics`() throws {
     let cluster = try ScriptedCluster()
     cluster.replies["GET /metrics"] = (200, "etcd_server_quota_backend_bytes 2.147483648e+09\n")
