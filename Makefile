@@ -101,8 +101,8 @@ debug: libraries
 # Of the thousands of lines, it prints those of skipped and failed tests, last. A crash is at the end of the log.
 unit: debug
 	$(SWIFT) test --skip-build --parallel $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
-	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '^✘' $(UNIT_LOG); exit 1; }
-	@grep -a -e '^➜' -e 'Test run with' $(UNIT_LOG)
+	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '✘' $(UNIT_LOG); exit 1; }
+	@grep -a -e '➜' -e 'Test run with' $(UNIT_LOG)
 
 conformance: debug
 	SWIFT_ETCD=$(CURDIR)/$(DEBUG_PROGRAMS)/etcd SWIFT_ETCDCTL=$(CURDIR)/$(DEBUG_PROGRAMS)/etcdctl \
