@@ -48,7 +48,7 @@ final class LoneReplica {
     } while replica.hasWork
   }
 
-  private func write() {
+  func write() {
     let tasks = replica.output.diskTasks
     replica.output.removeAll()
     for case .write(let batch, _, _, _, _) in tasks {

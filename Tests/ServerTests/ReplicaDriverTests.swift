@@ -51,7 +51,7 @@ private final class DriverBench {
     while !isDone(), loop.clock < deadline {
       loop.turn(waits: true)
       driver.run(
-        apply: { now in
+        apply: { now, _ in
           while let entry = driver.replica.applyNext(now: now) { entry.caller?.applied(entry.applied.result) }
         },
         handle)

@@ -184,6 +184,9 @@ package struct RaftLog {
     applying = max(applying, index)
   }
 
+  /// `nextCommitted` returns the entries that are not applied once more.
+  mutating func rewindApplying() { applying = applied }
+
   /// True if committed entries through `limit` wait to be applied.
   func hasCommitted(limit: UInt64) -> Bool {
     max(applying + 1, firstIndex) <= min(committed, limit)

@@ -151,6 +151,12 @@ extension Node {
     leaveJointIfDue(applied: index)
   }
 
+  /// Takes back all committed entries that the owner has not applied. A later `ready()` returns them again.
+  package mutating func postpone(_ entries: ArraySlice<Entry>) {
+    log.rewindApplying()
+    for entry in entries { uncommittedBytes += entry.data?.count ?? 0 }
+  }
+
   /// Entries passed to the state machine no longer count as uncommitted.
   private mutating func release(_ entries: [Entry]) {
     if uncommittedBytes == 0 { return }

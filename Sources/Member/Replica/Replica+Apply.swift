@@ -5,13 +5,20 @@ import Wire
 
 // Applies committed entries, and does what follows: changes of members, leases, snapshots.
 
+struct Applying {
+  /// Committed entries that `applyNext` has not applied yet.
+  var entries: ArraySlice<Entry> = []
+  /// This turn applies no further ones.
+  var isPaused: Bool = false
+}
+
 extension Replica {
   /// Whether `applyNext` has an entry.
-  package var hasCommitted: Bool { !applying.isEmpty }
+  package var hasCommitted: Bool { !applying.entries.isEmpty }
 
   /// Applies the next committed entry; nil when all are applied. The owner replies to `caller`.
   package func applyNext(now: Instant) -> AppliedEntry? {
-    guard let entry = applying.popFirst() else { return nil }
+    guard let entry = applying.entries.popFirst() else { return nil }
     let formerVersion = stateMachine.membership.version
     let applied = stateMachine.apply(entry, now: now) { proposals.contains($0) }
     if let formerVersion, let version = stateMachine.membership.version, version < formerVersion {
@@ -23,13 +30,24 @@ extension Replica {
     }
     let isFirstOfTerm = entry.term == node.term && (entry.data?.isEmpty ?? true)
     if isFirstOfTerm { newLeaderHasCommitted(now: now) }
-    if applying.isEmpty {
-      node.applied(through: entry.index)
-      forgetAppliedEntries(now: now)
-      snapshotIfDue()
-    }
+    if applying.entries.isEmpty { finishApplying(through: entry.index, now: now) }
+    if stateMachine.store.isSliceFull { pauseApplying(now: now) }
     let caller = applied.requestID == 0 ? nil : proposals.remove(applied.requestID)?.caller
     return AppliedEntry(entry: entry, applied: applied, caller: caller, isFirstOfTerm: isFirstOfTerm)
+  }
+
+  /// Leaves the other committed entries to the next turn, so that messages and reads are served in between.
+  package func pauseApplying(now: Instant) {
+    applying.isPaused = true
+    guard let next: Entry = applying.entries.first else { return }
+    finishApplying(through: next.index - 1, now: now)
+    node.postpone(exchange(&applying.entries, with: []))
+  }
+
+  private func finishApplying(through index: UInt64, now: Instant) {
+    node.applied(through: index)
+    forgetAppliedEntries(now: now)
+    snapshotIfDue()
   }
 
   /// Writes a slice of the rows of large deletions. True while more are left: the next turn should come at once.

@@ -41,8 +41,7 @@ package final class Replica {
   package internal(set) var confState: ConfState
   /// Whether a stream to another member is open. Set by the owner. Proposals wait while there is none to the leader.
   package var isLinked: (MemberID) -> Bool = { _ in true }
-  /// Committed entries that `applyNext` has not applied yet.
-  var applying: ArraySlice<Entry> = []
+  var applying: Applying = Applying()
   package private(set) var isStopped = false
   /// The disk takes nothing more, so no further entry can be applied here. See `setStalled`.
   package private(set) var isStalled: Bool = false
@@ -135,6 +134,7 @@ package final class Replica {
 
   /// Begins a turn: requests an index for new reads, and proposes requests that waited for a leader.
   package func beginTurn(now: Instant) {
+    applying.isPaused = false
     captureIfPossible()
     if let due = stateMachine.lessor.nextExpiry, due <= now { expireLeases(now: now) }
     requestReadIndex(now: now)
@@ -142,12 +142,12 @@ package final class Replica {
     proposeWaitingChange(now: now)
   }
 
-  /// Handles the next `Ready` of Raft. Returns false if there is none.
+  /// Handles the next `Ready` of Raft. Returns false if there is none, or after `pauseApplying`.
   ///
   /// Afterwards the owner carries out `output`, then applies the committed entries by `applyNext`.
   package func advance(now: Instant) -> Bool {
-    if !applying.isEmpty { return true }
-    guard let ready = node.ready() ?? campaignIfAlone() else { return false }
+    if hasCommitted { return true }
+    guard !applying.isPaused, let ready = node.ready() ?? campaignIfAlone() else { return false }
     if let state = ready.softState {
       roleChanged(state, now: now)
       proposeHeld(now: now)
@@ -155,7 +155,7 @@ package final class Replica {
     if let batch = ready.batch { write(ready, batch) }
     output.messages.append(contentsOf: ready.messages)
     for state in ready.readStates { reads.confirm(state) }
-    applying = ready.committed[...]
+    applying.entries = ready.committed[...]
     return true
   }
 

@@ -60,7 +60,7 @@ extension Member {
   // MARK: Entries
 
   /// Applies the committed entries, and gives each caller its result.
-  private func applyCommitted(now: Instant) {
+  private func applyCommitted(now: Instant, deadline: Instant) {
     guard driver.replica.hasCommitted else { return }
     // An entry may take long. Followers must hear of its commit first, or they would apply it only after this member.
     ports.peers.flush()
@@ -72,6 +72,7 @@ extension Member {
       let end: Instant = loop.clock
       costs.record(entry.applied, entry.entry, changes: stateMachine.changes, took: end - began)
       began = end
+      if end > deadline { driver.replica.pauseApplying(now: now) }
     }
     backups?.finishedApplying()
     changeLog.finishedApplying()

@@ -49,6 +49,8 @@ extension SimulatedMember {
         if verdict.isAccepted, change.type == .removeNode, change.nodeID == id.rawValue { isRemoved = true }
       }
       entry.caller?.applied(entry.applied.result)
+      // As if the entry had taken long.
+      if replica.hasCommitted, world.random.below(8) == 0 { replica.pauseApplying(now: now) }
     }
   }
 

@@ -17,7 +17,7 @@ extension Limits {
     package static let waitingChanges = 16
     /// Finished proposals that may stay in the queue of deadlines before it is compacted: a busy tick's worth.
     package static let finishedProposals = 16_384
-    /// After this time a turn applies no further batch of `Raft.messageBytes`.
+    /// After this time a turn applies no further entry.
     package static let applyTimePerTurn = TimeSpan.milliseconds(5)
     /// Entries kept behind a snapshot, so that a slow follower can catch up from the log. As etcd 3.4:
     /// etcdserver/server.go, DefaultSnapshotCatchUpEntries.

@@ -87,16 +87,16 @@ final class ReplicaDriver {
 
   /// Runs the replica until it has no work left or the turn has taken long enough. Call once at the end of each turn.
   ///
-  /// - Parameter apply: must call `Replica.applyNext` until that returns nil.
-  func run(apply: (Instant) -> Void, _ handler: Handler) {
+  /// - Parameter apply: must call `Replica.applyNext` until that returns nil, and pause it after the deadline.
+  func run(apply: (_ now: Instant, _ deadline: Instant) -> Void, _ handler: Handler) {
     let now = loop.now
     replica.beginTurn(now: now)
-    let began = loop.clock
+    let deadline: Instant = loop.clock + Limits.Replica.applyTimePerTurn
     while replica.advance(now: now) {
       carryOut(handler)
-      apply(now)
+      apply(now, deadline)
       // The rest of a burst is applied in the next turn, so that reads and connections are served in between.
-      if loop.clock - began > Limits.Replica.applyTimePerTurn {
+      if loop.clock > deadline {
         loop.post {}
         break
       }

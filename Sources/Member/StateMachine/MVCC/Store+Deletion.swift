@@ -52,6 +52,9 @@ extension Store {
     ) - 1
   }
 
+  /// Later writes have made the next slice as long as it should get. Further ones should wait for it.
+  package var isSliceFull: Bool { isDeleting && waitingRows.owedWork > Limits.Store.deletionSliceKeys }
+
   /// Writes one slice of rows.
   package func continueDeletions() {
     writeRows(
@@ -86,6 +89,7 @@ extension Store {
 
   private func setDeleting(_ isDeleting: Bool) {
     self.isDeleting = isDeleting
+    if !isDeleting { waitingRows.owedWork = 0 }
     backend.holdsCommits = isDeleting
   }
 

@@ -1,0 +1,54 @@
+import Base
+import Raft
+import StateMachine
+import Testing
+import Wire
+
+@testable import Replica
+
+@Suite struct PausedApplyingTests {
+  private let lone = LoneReplica()
+  private var replica: Replica { lone.replica }
+  private let now = Instant(nanoseconds: 1)
+
+  private func propose(_ body: InternalRaftRequest.Body) throws {
+    try replica.proposeOwn(body, id: replica.requestIDs.next(), by: nil, now: now)
+  }
+
+  private func put(_ key: String, bytes: Int = 1) throws {
+    try propose(.put(PutRequest(key: key.bytes, value: Bytes(repeating: 1, count: bytes))))
+  }
+
+  /// Runs one turn, and returns the number of entries that it applies.
+  private func turn(pausingAfter limit: Int = .max) -> Int {
+    var count = 0
+    replica.beginTurn(now: now)
+    while replica.advance(now: now) {
+      while !replica.output.isEmpty { lone.write() }
+      while replica.applyNext(now: now) != nil {
+        count += 1
+        if count == limit { replica.pauseApplying(now: now) }
+      }
+    }
+    _ = replica.continueDeletions()
+    return count
+  }
+
+  @Test func `entries that are committed together are applied once each, over several turns`() throws {
+    let before = replica.node.log.applied
+    for number in 0..<10 { try put("k\(number)") }
+    #expect(turn(pausingAfter: 3) == 3 && replica.node.log.applied == before + 3 && replica.hasWork)
+    #expect(turn(pausingAfter: 4) == 4 && turn() == 3 && !replica.hasWork)
+    #expect(replica.stateMachine.store.currentRevision == 11)
+  }
+
+  @Test func `large writes behind a deletion are applied one a turn`() throws {
+    for number in 0..<50 { try put("k\(number)") }
+    lone.run()
+    replica.stateMachine.store.deletionSlice = 1
+    try propose(.deleteRange(DeleteRangeRequest(key: "k".bytes, rangeEnd: "l".bytes)))
+    for number in 0..<3 { try put("large\(number)", bytes: 200_000) }
+    #expect(turn() == 2)
+    #expect(!replica.stateMachine.store.isDeleting && turn() == 2)
+  }
+}
