@@ -151,4 +151,52 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
     }
     #expect(test.store.pinCount == 0)
   }
+
+  @Test func `a range at a past revision costs what was there then`() throws {
+    let test = filled(11_000)
+    let past = test.store.currentRevision
+    func request(limit: Int64, count: Int) -> TxnRequest {
+      TxnRequest(success: Array(repeating: range { ($0.revision, $0.limit) = (past, limit) }, count: count))
+    }
+    // The next write makes it a past one.
+    #expect(throws: RPCStatus.requestTooLarge) {
+      try test.store.checkReply(of: request(limit: 1, count: 128), requestBytes: 1_000)
+    }
+    test.delete("k", "l".bytes)
+    try test.store.checkReply(of: request(limit: 1, count: 100), requestBytes: 1_000)
+    #expect(
+      !test.store.isLarge(request(limit: 1, count: 1)) && test.store.isLarge(request(limit: 1, count: 20)))
+    for costly in [request(limit: 0, count: 1), request(limit: 1, count: 128)] {
+      #expect(throws: RPCStatus.requestTooLarge) { try test.store.checkReply(of: costly, requestBytes: 1_000) }
+    }
+  }
+
+  @Test func `values that are sorted by or kept count with their bytes, although the reply is small`() throws {
+    let test = filled(70, valueBytes: 1_000_000)
+    let sorted = RangeRequest(
+      key: "k".bytes, rangeEnd: "l".bytes, limit: 1, sortOrder: .ascend, sortTarget: .value, keysOnly: true)
+    let sorting = TxnRequest(success: [RequestOp(request: .requestRange(sorted))])
+    var few = sorted
+    few.minModRevision = test.store.currentRevision
+    #expect(test.store.isLarge(sorted) && !test.store.isLarge(few))
+    #expect(throws: RPCStatus.replyTooLarge) { try test.store.checkReply(of: sorting, requestBytes: 1 << 20) }
+    let rules = TxnRules(skipsTopLevelRanges: false, needsReply: true, replyBytes: 1 << 20)
+    #expect(try test.store.txn(sorting, rules: rules, into: &test.changes).rangeError != nil)
+    let puts = (0..<70).map {
+      RequestOp(request: .requestPut(PutRequest(key: "k\(1_000_000 + $0)".bytes, ignoreValue: true)))
+    }
+    try test.store.checkReply(of: TxnRequest(success: Array(puts[..<66])), requestBytes: 1 << 20)
+    #expect(throws: RPCStatus.requestTooLarge) {
+      try test.store.checkReply(of: TxnRequest(success: puts), requestBytes: 1 << 20)
+    }
+  }
+
+  @Test func `a transaction of very many small deletions defers the later ones`() throws {
+    let test = filled(10_000)
+    test.store.deletionSlice = 200
+    test.changes = []
+    try test.txn(
+      TxnRequest(success: (0..<1_000).map { op(delete: "k\(100_000 + $0)", "k\(100_001 + $0)".bytes) }))
+    #expect(test.store.keyCount == 0 && test.changes.count < 1_000)
+  }
 }

@@ -6,6 +6,8 @@ extension Limits {
     /// Rows that the ranges of a writing transaction may read together. It is applied in one step. A read-only
     /// transaction is sent in slices and has no such bound.
     package static let rangeRows = 10_000
+    /// Keys of the index that count as one such row, when a range at a past revision visits them.
+    package static let visitedKeysPerRow: Int = 128
     /// Bytes that the reply of a writing transaction may have. It is built whole.
     package static let replyBytes = 64 * 1024 * 1024
     /// Cost of all comparisons, in keys compared in the index: two milliseconds, since they run in one step. Keys count

@@ -25,6 +25,17 @@ extension KeyIndex {
     }
   }
 
+  /// Number of existing and deleted keys in a range with an end, counted until `bound`. Costs one step for each leaf.
+  func countRecords(_ range: KeyRange, until bound: Int) -> Int {
+    let (start, end): (Place, Place?) = (range.key.withUnsafeBytes { seek($0) }, endPlace(range))
+    var (next, total): (KeyNode?, Int) = (start.leaf, -start.position)
+    while let leaf: KeyNode = next, total < bound {
+      if let end, leaf == end.leaf { return total + end.position }
+      (next, total) = (leaf.next, total + leaf.count)
+    }
+    return total
+  }
+
   /// Number of existing keys before `key`.
   package func rank(_ key: Bytes) -> Int {
     key.withUnsafeBytes { key in
@@ -67,7 +78,9 @@ extension KeyIndex {
 
   /// The same for about `keyBudget` keys of the index, existing or deleted (whole leaves, at least one). Returns the
   /// key to continue at, or nil if the range has ended or `visit` returned false.
-  func forEach(_ range: KeyRange, at: Int64?, keyBudget: Int, _ visit: (Visited) -> Bool) -> Bytes? {
+  func forEach(_ range: KeyRange, at: Int64?, keyBudget: Int, _ visit: (Visited) -> Bool)
+    -> Bytes?
+  {
     if range.isSingle {
       visitSingle(range.key, at: at, visit)
       return nil

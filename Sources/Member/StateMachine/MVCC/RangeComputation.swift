@@ -371,6 +371,9 @@ extension Store {
       return false
     }
     // A past revision is read key by key, including deleted keys.
-    return (isNow ? index.countLive(range) : index.keyCount) > Limits.Range.sliceRows
+    if (isNow ? index.countLive(range) : index.keyCount) > Limits.Range.sliceRows { return true }
+    // Sorting copies all values, however short the reply is.
+    return request.sortTarget == .value
+      && rowBytes(request, below: Limits.Range.sliceBytes) > Limits.Range.sliceBytes
   }
 }

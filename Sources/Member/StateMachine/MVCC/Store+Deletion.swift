@@ -95,10 +95,8 @@ extension Store {
 
   // MARK: In a transaction
 
-  /// True if a deletion of so many keys is too much for one step. A transaction of many deletions defers smaller ones too.
-  func mustDefer(_ count: Int) -> Bool {
-    count > (txnChanges > deletionSlice ? deletionSlice / 16 : deletionSlice)
-  }
+  /// True if a deletion of so many keys is too much for one step. The more a transaction has changed, the smaller ones it defers.
+  func mustDefer(_ count: Int) -> Bool { count > deletionSlice / (1 + txnChanges / deletionSlice * 15) }
 
   /// Adds a deletion that the index has deferred to the current transaction.
   func add(_ deletion: DeferredDeletion) {

@@ -36,6 +36,9 @@ extension Store {
 
   /// The same with at most `bytes` in its rows. They are subtracted.
   func range(_ request: RangeRequest, bytes: inout Int) throws(RPCStatus) -> RangeResponse {
+    if request.sortTarget == .value, !request.countOnly, rowBytes(request, below: bytes) > bytes {
+      throw .appliedReplyTooLarge
+    }
     let plan = try plan(request)
     var response = RangeResponse(
       header: ResponseHeader(revision: plan.revision), more: plan.more, count: Int64(plan.count))
@@ -44,9 +47,8 @@ extension Store {
       withRow(at: hit.modified) { record in
         bytes -= request.keysOnly ? 0 : record.count
         if bytes < 0 { return }
-        var pair = StoredRecord(record).decoded
-        if request.keysOnly { pair.value = [] }
-        response.kvs.append(pair)
+        response.kvs.append(
+          request.keysOnly ? StoredRecord(record).decodedWithoutValue : StoredRecord(record).decoded)
       }
       if bytes < 0 { throw .appliedReplyTooLarge }
     }

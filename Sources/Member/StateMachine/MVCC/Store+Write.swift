@@ -87,21 +87,21 @@ extension Store {
 
   /// Puts one key in the current transaction. Returns the replaced record if the request wants it.
   func putInTxn(_ request: PutRequest, into changes: inout [Change]) -> Bytes? {
-    var value = request.value
-    var lease = LeaseID(request.lease)
-    var previousRecord: Bytes?
-    if request.ignoreValue || request.ignoreLease || request.prevKv {
-      previousRecord = currentRecord(request.key)
-      if request.ignoreValue || request.ignoreLease {
-        let previous = previousRecord.map { $0.withUnsafeBytes { StoredRecord($0).decoded } }
-        if request.ignoreValue { value = previous?.value ?? [] }
-        if request.ignoreLease { lease = LeaseID(previous?.lease ?? 0) }
+    let previous: Bytes? = request.prevKv ? currentRecord(request.key) : nil
+    var value: Bytes = request.ignoreValue ? [] : request.value
+    var lease: LeaseID = request.ignoreLease ? .none : LeaseID(request.lease)
+    if request.ignoreValue || request.ignoreLease,
+      let kept: KeyState = request.key.withUnsafeBytes({ index.current($0) })
+    {
+      withRow(at: kept.modified) { record in
+        if request.ignoreValue { value = Bytes(StoredRecord(record).value) }
+        if request.ignoreLease { lease = StoredRecord(record).lease }
       }
     }
     put(request.key, value, lease, into: &changes)
     counters.puts += 1
     txnOperations += 1
-    return request.prevKv ? previousRecord : nil
+    return previous
   }
 
   private func put(_ key: Bytes, _ value: Bytes, _ lease: LeaseID, into changes: inout [Change]) {

@@ -54,6 +54,11 @@ struct StoredRecord {
     do throws(DecodeError) { return try KeyValue(decoding: raw) } catch { unreadable(error) }
   }
 
+  var decodedWithoutValue: KeyValue {
+    let (head, tail): (UnsafeRawBufferPointer, UnsafeRawBufferPointer) = withoutValue
+    return (Bytes(head) + tail).withUnsafeBytes { StoredRecord($0).decoded }
+  }
+
   /// The encoded fields before and behind the value. Together they are the record without its value.
   var withoutValue: (head: UnsafeRawBufferPointer, tail: UnsafeRawBufferPointer) {
     var start = raw.count

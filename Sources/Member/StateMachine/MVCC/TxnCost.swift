@@ -22,18 +22,21 @@ extension Store {
 
   /// Refuses a writing transaction whose reply would have too many rows or bytes.
   package func checkReply(of request: TxnRequest, requestBytes: Int) throws(RPCStatus) {
-    let rows = replyRows(request)
+    let rows = replyRows(request, limit: Limits.Txn.rangeRows)
     if rows > Limits.Txn.rangeRows { throw .requestTooLarge }
     // No row is larger than a request. With few rows, as nearly always, the sizes need not be read.
     if rows <= Limits.Txn.replyBytes / max(1, requestBytes) { return }
     var left = Limits.Txn.replyBytes
     try walk(request, chosenBranch(of: request)) { (operation: RequestOp, _) throws(RPCStatus) in
       switch operation.request {
-      case .requestRange(let range)? where !range.countOnly && !range.keysOnly:
-        left -= rowBytes(KeyRange(range.key, range.rangeEnd), limit: range.pageLimit, below: left)
-      case .requestPut(let put)? where put.prevKv: left -= rowBytes(KeyRange(put.key, []), below: left)
+      case .requestRange(let range)? where !range.countOnly && (!range.keysOnly || range.sortTarget == .value):
+        left -= rowBytes(range, below: left)
+      // A value that is kept is copied like one that is returned.
+      case .requestPut(let put)? where put.prevKv || put.ignoreValue:
+        left -= rowBytes(RangeRequest(key: put.key), below: left)
+        if left < 0, !put.prevKv { throw .requestTooLarge }
       case .requestDeleteRange(let delete)? where delete.prevKv:
-        left -= rowBytes(KeyRange(delete.key, delete.rangeEnd), below: left)
+        left -= rowBytes(RangeRequest(key: delete.key, rangeEnd: delete.rangeEnd), below: left)
       default: break
       }
       if left < 0 { throw .replyTooLarge }
@@ -41,13 +44,17 @@ extension Store {
   }
 
   /// True if a `TxnComputation` should run this read-only transaction.
-  package func isLarge(_ request: TxnRequest) -> Bool { replyRows(request) > Limits.Range.sliceRows }
+  package func isLarge(_ request: TxnRequest) -> Bool {
+    replyRows(request, limit: Limits.Range.sliceRows) > Limits.Range.sliceRows
+  }
 
-  /// Bytes of a range's newest rows, counted until they exceed `bound`.
-  private func rowBytes(_ range: KeyRange, limit: Int = .max, below bound: Int) -> Int {
+  /// Bytes of the rows that a range returns or sorts by, counted until they exceed `bound`.
+  func rowBytes(_ request: RangeRequest, below bound: Int) -> Int {
+    let limit: Int = request.sortTarget == .value ? request.sortedLimit : request.pageLimit
     var rows = 0
     var bytes = 0
-    index.forEach(range, at: nil) { found in
+    index.forEach(KeyRange(request.key, request.rangeEnd), at: try? revisionToRead(request.revision)) { found in
+      guard request.passes(found.state) else { return true }
       withRow(at: found.state.modified) { bytes += $0.count }
       rows += 1
       return rows < limit && bytes <= bound
@@ -74,18 +81,18 @@ extension Store {
 
   // MARK: Rows
 
-  /// Rows that the ranges of a transaction read, and previous rows that it returns, in the larger branch.
-  private func replyRows(_ request: TxnRequest) -> Int {
-    max(replyRows(request.success), replyRows(request.failure))
+  /// Rows that the ranges of a transaction read, and previous rows that it returns, in the larger branch. Counting ends above `limit`.
+  private func replyRows(_ request: TxnRequest, limit: Int) -> Int {
+    max(replyRows(request.success, limit: limit), replyRows(request.failure, limit: limit))
   }
 
-  private func replyRows(_ operations: [RequestOp]) -> Int {
+  private func replyRows(_ operations: [RequestOp], limit: Int) -> Int {
     var rows = 0
-    for operation in operations where rows <= Limits.Txn.rangeRows {
+    for operation in operations where rows <= limit {
       switch operation.request {
-      case .requestRange(let range)?: rows += replyRows(range)
-      case .requestTxn(let txn)?: rows += replyRows(txn)
-      case .requestPut(let put)?: rows += put.prevKv ? 1 : 0
+      case .requestRange(let range)?: rows += replyRows(range, limit: limit - rows)
+      case .requestTxn(let txn)?: rows += replyRows(txn, limit: limit - rows)
+      case .requestPut(let put)?: rows += put.prevKv || put.ignoreValue ? 1 : 0
       case .requestDeleteRange(let delete)?:
         rows += delete.prevKv ? index.countLive(KeyRange(delete.key, delete.rangeEnd)) : 0
       case nil: break
@@ -94,13 +101,21 @@ extension Store {
     return rows
   }
 
-  private func replyRows(_ request: RangeRequest) -> Int {
+  private func replyRows(_ request: RangeRequest, limit: Int) -> Int {
     let range = KeyRange(request.key, request.rangeEnd)
     if range.isSingle { return 1 }
-    let count = index.countLive(range)
-    // At a past revision keys are counted one by one, which costs a small part of reading their rows.
-    if request.countOnly { return 1 + (request.revision > 0 ? count / 16 : 0) }
-    return request.limit > 0 && request.isPlain ? min(count, Int(clamping: request.limit)) : count
+    let wanted: Int = request.countOnly ? 1 : request.isPlain ? request.pageLimit : .max
+    guard request.revision >= max(1, compactRevision) else { return min(index.countLive(range), wanted) }
+    // At a past revision all keys of the range are visited, deleted ones too. The current one may be past when the range is read.
+    let keysPerRow: Int = Limits.Txn.visitedKeysPerRow
+    let visits: Int = index.countRecords(range, until: (limit + 1) * keysPerRow) / keysPerRow
+    if visits > limit { return visits }
+    var rows: Int = 0
+    index.forEach(range, at: request.revision) { _ in
+      rows += 1
+      return rows < wanted && rows <= limit
+    }
+    return visits + rows
   }
 }
 
