@@ -26,6 +26,16 @@ import Wire
     #expect(test.rows.count == 310 && test.store.completeRevision == 301)
   }
 
+  @Test func `the first key of a lease lies behind those that are being deleted`() {
+    test.delete("k", "k301".bytes)
+    #expect(test.store.firstKey(of: LeaseID(7), from: []) == "k302".bytes)
+    test.put("k201", "free")
+    test.put("k203", "leased", lease: 7)
+    #expect(test.store.firstKey(of: LeaseID(7), from: []) == "k203".bytes)
+    test.delete("k202", "l".bytes)
+    #expect(test.store.firstKey(of: LeaseID(7), from: []) == nil)
+  }
+
   @Test func `a key that is put again meanwhile begins a new life`() throws {
     test.store.deleteKeys(of: LeaseID(7), into: &test.changes)
     #expect(test.put("k398", "new") == 303)

@@ -17,7 +17,15 @@ extension Store {
 
   /// The first key of a lease that is not below `key`.
   func firstKey(of lease: LeaseID, from key: Bytes) -> Bytes? {
-    leasedKeys[lease]?.records(from: key).first(where: exists).map { Bytes($0.key) }
+    var from: Bytes? = key
+    while let start: Bytes = from,
+      let record: KeyRecord = leasedKeys[lease]?.records(from: start).first(where: { _ in true })
+    {
+      if exists(record) { return Bytes(record.key) }
+      // A million deleted keys may follow. The index's counts lead past them.
+      from = index.liveKey(rank: index.rank(Bytes(record.key)))
+    }
+    return nil
   }
 
   /// For costs only: it still counts keys of a deletion that is being written.
