@@ -187,3 +187,13 @@ import Wire
     #expect(try whole.range(request) == compacted.range(request))
   }
 }
+
+@Test func `a slice of a compaction has fewer keys if they have many versions`() throws {
+  let test = TestStore()
+  for version in 0..<10_000 { test.put("k\(version % 10)", "") }
+  try test.store.compact(at: test.store.currentRevision)
+  _ = test.store.compactSlice()
+  #expect(test.store.compaction.pendingRows == 999)
+  test.store.finishCompactions()
+  #expect(test.rows.count == 10)
+}

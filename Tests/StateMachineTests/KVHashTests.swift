@@ -109,3 +109,11 @@ private func goldenStore() throws -> TestStore {
   #expect(hash.compactRevision == 60)
   #expect(try hash.hash == test.hash(90))
 }
+
+@Test func `a slice of a hash has fewer rows if they are large`() throws {
+  let test = TestStore()
+  for number in 0..<10 { test.put("k\(number)", String(repeating: "v", count: 100_000)) }
+  let hash = try HashComputation(store: test.store, revision: 0)
+  #expect(try (0..<3).allSatisfy { _ in try hash.step(budgetRows: 200) == nil })
+  #expect(try hash.finish().hash == test.hash())
+}

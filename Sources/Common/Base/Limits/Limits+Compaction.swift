@@ -4,8 +4,8 @@ extension Limits {
     /// A late reader holds up a compaction for at most this long. Then its range ends with the error "compacted". A
     /// late watcher never holds one up: it is cancelled as compacted.
     package static let readerWaitTime = TimeSpan.seconds(60)
-    /// Keys of the index scanned in one slice: a tenth of a millisecond, so that requests hardly wait.
-    package static let sliceKeys = 128
+    /// Keys of the index, and their old versions, in one slice: a tenth of a millisecond, so that requests hardly wait.
+    package static let sliceKeys = 256
     /// Rows removed in one slice, unless `--experimental-compaction-batch-limit` says otherwise.
     package static let sliceRows = 128
     /// Pause between two slices while requests wait, so that commits do not crowd the log's syncs. This removes about

@@ -109,18 +109,18 @@ package final class HashComputation {
     return keepsAny
   }
 
-  /// True if all rows are hashed.
+  /// True if all rows are hashed. Each kilobyte counts as a row.
   private func feed(_ budget: Int, keepsAny: Bool) -> Bool {
     var left = budget
     var isDone = true
     store.backend.scanRows(from: next, through: Revision(main: revision, sub: .max)) {
       row, isTombstone, record in
-      if left == 0 {
+      if left <= 0 {
         next = row
         isDone = false
         return false
       }
-      left -= 1
+      left -= 1 + record.count / 1024
       if isHashed(row, isTombstone: isTombstone, record, keepsAny: keepsAny) {
         RevisionKey.withEncoded(row, isTombstone: isTombstone) { crc.update($0) }
         crc.update(record)

@@ -15,22 +15,26 @@ extension KeyIndex {
     }
   }
 
-  /// Compacts about `keyBudget` more keys (whole leaves, at least one). Reports each change that no reader at or
+  /// Compacts about `keyBudget` more keys and changes, at least one key. Reports each change that no reader at or
   /// above the cursor's revision can reach. The changes of one key are reported ascending and in one slice.
   package mutating func compact(
     _ cursor: inout CompactionCursor, keyBudget: Int, dropped: (Revision, _ isTombstone: Bool) -> Void
   ) {
-    var left = keyBudget
+    var left: Int = max(1, keyBudget)
     while !cursor.isFinished {
       let from = cursor.next
       let (leaf, position, _) = from.withUnsafeBytes { descend(to: $0) }
-      let fence = upperFence()
       var gone: UInt64 = 0
-      for index in position..<leaf.count {
-        if leaf.record(index).compact(at: cursor.revision, dropped: dropped) { gone |= 1 << UInt64(index) }
+      var index: Int = position
+      while index < leaf.count, left > 0 {
+        let isGone: Bool = leaf.record(index).compact(at: cursor.revision) { revision, isTombstone in
+          left -= 1
+          dropped(revision, isTombstone)
+        }
+        if isGone { gone |= 1 << UInt64(index) }
+        (index, left) = (index + 1, left - 1)
       }
-      left -= leaf.count
-      cursor.advance(to: fence)
+      cursor.advance(to: index < leaf.count ? Bytes(leaf.key(index)) : upperFence())
       if gone != 0 {
         leaf.removeRecords(gone)
         noteRemoved(gone.nonzeroBitCount)
