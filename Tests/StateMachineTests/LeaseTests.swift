@@ -31,6 +31,19 @@ extension Lessor {
     #expect(throws: LeaseError.notFound) { try lessor.grant(.none, ttl: 5, now: at(0)) }
   }
 
+  @Test func `revoked leases leave the queues long before their deadlines, and the others end in order`() throws
+  {
+    var options = LessorOptions()
+    options.checkpoints = true
+    let lessor = lessor(options)
+    for id in 1...10_000 as ClosedRange<Int64> {
+      _ = try lessor.grant(LeaseID(id), ttl: 100_000 - id, now: at(0))
+      if id % 100 != 0 { try lessor.revoke(LeaseID(id)) }
+    }
+    #expect(lessor.expiries.count < 200 && lessor.checkpoints.count < 200)
+    #expect(lessor.expiring(now: at(100_000)) == (1...100).reversed().map { LeaseID($0 * 100) })
+  }
+
   @Test func `a lease is stored as Go stores it and comes back with its full time`() throws {
     let id = LeaseID(0x7921_a207_b8a7_8b0a)
     _ = try lessor().grant(id, ttl: 600, now: at(0))

@@ -13,7 +13,11 @@
 
   @inlinable package mutating func push(_ element: Element) {
     elements.append(element)
-    var child = elements.count - 1
+    lift(elements.count - 1)
+  }
+
+  @inlinable mutating func lift(_ start: Int) {
+    var child: Int = start
     while child > 0, elements[child] < elements[(child - 1) / 2] {
       elements.swapAt(child, (child - 1) / 2)
       child = (child - 1) / 2
@@ -46,6 +50,22 @@ extension BinaryHeap {
   /// About `count` elements, evenly spread over the heap.
   @inlinable package func sample(_ count: Int) -> [Element] {
     stride(from: 0, to: elements.count, by: max(1, elements.count / count)).map { elements[$0] }
+  }
+
+  /// Checks four elements that `seed` chooses, and drops those that do not pass. Call it with another seed whenever an element is
+  /// outdated. Then about a quarter of the heap is outdated, and no step has to visit all of it.
+  @inlinable package mutating func weed(seed: UInt64, keeping isWanted: (Element) -> Bool) {
+    for step: UInt64 in 0..<4 where !elements.isEmpty {
+      // Multiples of the golden ratio spread evenly.
+      let place: Int = Int(
+        ((seed &* 4 &+ step) &* 0x9E37_79B9_7F4A_7C15).multipliedFullWidth(by: UInt64(elements.count)).high)
+      if isWanted(elements[place]) { continue }
+      elements.swapAt(place, elements.count - 1)
+      elements.removeLast()
+      guard place < elements.count else { continue }
+      sink(place)
+      lift(place)
+    }
   }
 
   /// Drops the elements that do not pass.

@@ -105,6 +105,9 @@ package final class Lessor {
     revoking.remove(id)
     backend.delete(.lease, Lessor.rowKey(id))
     counters.revoked += 1
+    // The queues would keep revoked leases until their deadlines, which may be days away.
+    expiries.weed(seed: counters.revoked) { leases[$0.id]?.queuedAt == $0.at }
+    checkpoints.weed(seed: counters.revoked) { leases[$0.id] != nil }
   }
 
   /// Applies a checkpoint of the remaining seconds. Unknown leases are ignored.
