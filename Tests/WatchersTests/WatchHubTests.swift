@@ -50,6 +50,37 @@ import Wire
     #expect(world.hub.openStream(now: start).index == crowded.index)
   }
 
+  @Test func `beyond the bytes of a turn, watchers get their events from history`() throws {
+    var world = WatchWorld()
+    world.hub.slice.bytesPerTurn = 15 * (Limits.Watch.eventOverheadBytes + 10)
+    let stream = world.hub.openStream(now: start)
+    for _ in 0..<10 { _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0) }
+    for _ in 0..<3 {
+      world.write([("a", false)], publish: false)
+      world.hub.publish(Array(world.history.changes.suffix(1)), into: &world.output)
+    }
+    #expect(world.output.deliveries.count == 15 && world.hub.counters.slowWatchers == 10)
+    world.take()
+    world.catchUpFully()
+    #expect(world.received.count == 10 && world.received.values.allSatisfy { $0.map(\.main) == [2, 3, 4] })
+  }
+
+  @Test func `very many watchers of a stream take turns for their progress, each once an interval`() throws {
+    var world = WatchWorld(interval: .seconds(30))
+    world.hub.slice.progress = 4
+    let stream = world.hub.openStream(now: start)
+    for _ in 0..<9 {
+      _ = try world.hub.create(
+        on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0, options: .progressNotify)
+    }
+    for second in 1...59 as ClosedRange<Int64> {
+      world.hub.tick(now: start + .seconds(second), into: &world.output)
+      #expect(world.output.deliveries.count <= 3)
+      world.take()
+    }
+    #expect(world.progress.map(\.id).sorted() == Array(0..<9))
+  }
+
   @Test func `empty and reversed ranges are refused`() {
     let world = WatchWorld()
     let stream = world.hub.openStream(now: start)

@@ -10,6 +10,9 @@ package struct Change: Sendable {
   /// The encoded mvccpb.KeyValue sent to watchers.
   package var record: Bytes
 
+  /// The work of sending it to one watcher, in bytes.
+  var cost: Int { record.count + Limits.Watch.eventOverheadBytes }
+
   package init(revision: Revision, isDelete: Bool, isCreate: Bool, key: Bytes, record: Bytes) {
     self.revision = revision
     self.isDelete = isDelete

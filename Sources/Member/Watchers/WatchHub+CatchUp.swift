@@ -32,6 +32,7 @@ extension WatchHub {
     let seen = revision
     revision = newRevision
     compactedRevision = newCompacted
+    for stream in streams.indices { streams[stream].latestStart = max(streams[stream].latestStart, seen + 1) }
     for slot in watchers.indices where watchers[slot].entry >= 0 && watchers[slot].state == .synced {
       watchers[slot].nextRevision = max(watchers[slot].nextRevision, seen + 1)
       if watchers[slot].nextRevision <= newRevision { fallBehind(Int32(slot), at: seen + 1) }

@@ -18,10 +18,13 @@ extension WatchHub {
     earliestProgress = Instant(nanoseconds: .max)
     for stream in streams.indices where streams[stream].progressWatchers > 0 {
       if streams[stream].progressDue <= now {
-        reportProgress(stream, into: &output)
+        // Very many watchers take turns.
+        let parts: Int = 1 + streams[stream].progressWatchers / slice.progress
+        streams[stream].progressRound += 1
+        reportProgress(stream, parts: parts, into: &output)
         // From the time that was due: counted from now, each interval would be rounded up to whole ticks.
         streams[stream].progressDue = nextProgress(
-          after: max(streams[stream].progressDue, now - progressInterval))
+          after: max(streams[stream].progressDue, now - progressInterval), parts: parts)
       }
       earliestProgress = min(earliestProgress, streams[stream].progressDue)
     }
@@ -40,16 +43,18 @@ extension WatchHub {
     streams[stream].owesProgress = false
     if streams[stream].watchers.isEmpty { return }
     // As etcd 3.4.38: a watcher of a future revision has no progress yet, and the reply speaks for all.
-    for watcher in streams[stream].watchers.values where watchers[Int(watcher)].nextRevision > revision + 1 {
+    let isWaiting: (Int32) -> Bool = { self.watchers[Int($0)].nextRevision > self.revision + 1 }
+    if streams[stream].latestStart > revision + 1, streams[stream].watchers.values.contains(where: isWaiting) {
       return
     }
     output.deliveries.append(progress(stream, watchID: -1, options: []))
   }
 
   /// A paused stream is skipped: it is receiving events.
-  private func reportProgress(_ stream: Int, into output: inout WatchOutput) {
+  private func reportProgress(_ stream: Int, parts: Int, into output: inout WatchOutput) {
     guard !streams[stream].isPaused else { return }
-    for watcher in streams[stream].watchers.values {
+    let part: Int = streams[stream].progressRound % parts
+    for watcher in streams[stream].watchers.values where Int(watcher) % parts == part {
       let it = watchers[Int(watcher)]
       guard it.options.contains(.progressNotify) else { continue }
       if it.isQuiet, it.state == .synced, it.nextRevision <= revision + 1 {
@@ -66,8 +71,10 @@ extension WatchHub {
   }
 
   /// The interval and up to a tenth more, so that streams opened together do not report together.
-  func nextProgress(after now: Instant) -> Instant {
+  func nextProgress(after now: Instant, parts: Int = 1) -> Instant {
     let jitter = random.below(max(1, Int(progressInterval.nanoseconds / 10)))
-    return now + progressInterval + TimeSpan(nanoseconds: Int64(jitter))
+    return now
+      + TimeSpan(
+        nanoseconds: (progressInterval + TimeSpan(nanoseconds: Int64(jitter))).nanoseconds / Int64(parts))
   }
 }

@@ -21,8 +21,14 @@ extension WatchHub {
         matches.append(Match(watcher: watcher, change: base + Int32(offset)))
       }
     }
+    func cost() -> Int { matches.reduce(0) { $0 + changes[Int($1.change - base)].cost } }
+    let left: Int = slice.bytesPerTurn - output.cost
+    if matches.count > slice.watchers || cost() > left {
+      let affordable: Int = left / changes.reduce(0) { $0 + $1.cost }
+      keepMatches(ofWatchers: min(slice.watchers, max(affordable, output.isEmpty ? 1 : 0)))
+    }
     if matches.isEmpty { return }
-    if matches.count > slice.watchers { keepFirstMatches() }
+    output.cost += cost()
     output.changes.append(contentsOf: changes)
     deliverMatches(at: main, single: changes.count == 1, into: &output)
   }
@@ -56,11 +62,11 @@ extension WatchHub {
 
   /// Too many watchers match. The first ones get the change now. The others fall behind and read all changes of the
   /// revision from history.
-  private func keepFirstMatches() {
+  private func keepMatches(ofWatchers limit: Int) {
     var kept: Set<Int32> = []
     var first: [Match] = []
     for match in matches {
-      if kept.count < slice.watchers || kept.contains(match.watcher) {
+      if kept.count < limit || kept.contains(match.watcher) {
         kept.insert(match.watcher)
         first.append(match)
       } else if watchers[Int(match.watcher)].state == .synced {

@@ -54,6 +54,10 @@ package final class WatchHub {
     var behind = 0
     var progressWatchers = 0
     var progressDue: Instant
+    /// Counts the times that progress was due.
+    var progressRound: Int = 0
+    /// No watcher of the stream waits for a revision above this one, if it is in the future.
+    var latestStart: Int64 = 0
     var parked = List()
   }
 
@@ -76,6 +80,8 @@ package final class WatchHub {
     var batchSize: Int = Limits.Watch.watchersPerScan
     package var watchers: Int = Limits.Watch.watchersPerChange
     package var matches: Int = Limits.Watch.matchesPerRevision
+    var bytesPerTurn: Int = Limits.Watch.bytesPerTurn
+    var progress: Int = Limits.Watch.progressPerTick
     var responseBytes: Int = Limits.Watch.responseBytes
     var removals: Int = Limits.Watch.removalsPerCall
   }
@@ -201,6 +207,7 @@ package final class WatchHub {
       stream: Int32(stream.index), entry: index.insert(watcher: watcher, key: key, extent: extent),
       previous: -1, next: -1, mark: -1, state: .synced, options: options, isQuiet: true)
     streams[stream.index].watchers[id] = watcher
+    streams[stream.index].latestStart = max(streams[stream.index].latestStart, startRevision)
     counters.watchers += 1
     if options.contains(.progressNotify) {
       streams[stream.index].progressWatchers += 1

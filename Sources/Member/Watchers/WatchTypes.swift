@@ -90,6 +90,8 @@ package struct WatchOutput: Sendable {
   package var picks: [Int32] = []
   var encoded: [EncodedEvents] = []
   package var deliveries: [WatchDelivery] = []
+  /// The `Change.cost` of the events that `publish` has added.
+  var cost: Int = 0
   package init() {}
 
   package var isEmpty: Bool { deliveries.isEmpty }
@@ -99,6 +101,7 @@ package struct WatchOutput: Sendable {
     picks.removeAll(keepingCapacity: true)
     encoded.removeAll(keepingCapacity: true)
     deliveries.removeAll(keepingCapacity: true)
+    cost = 0
   }
 
   package func eventCount(of delivery: WatchDelivery) -> Int {

@@ -5,6 +5,12 @@ extension Limits {
     package static let progressTickInterval: TimeSpan = .milliseconds(25)
     /// Watchers that get a change at once. The others fall behind, and so many get events from history in one step.
     package static let watchersPerChange = 1_000
+    /// Bytes of events that watchers get in one turn as they happen: some ten milliseconds. Further watchers fall behind.
+    package static let bytesPerTurn: Int = 16 * 1024 * 1024
+    /// An event takes as long to send as so many more bytes.
+    package static let eventOverheadBytes: Int = 512
+    /// Watchers of a stream that get their periodic progress in one step.
+    package static let progressPerTick: Int = 16_384
     /// Changes of a revision times their watchers. Beyond it, all of them read the revision from history.
     package static let matchesPerRevision: Int = 16_384
     /// Watchers that share one scan of the history. They leave it in one step, of a few milliseconds.
