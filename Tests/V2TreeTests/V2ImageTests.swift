@@ -19,6 +19,17 @@ import Testing
     }
   }
 
+  @Test func `few large values make an image large, also if only the history has them`() throws {
+    let value = String(repeating: "v", count: 600_000)
+    _ = try store.set("/1/a", value: value)
+    #expect(!store.root.hasMore(than: 1_000, recursive: true))
+    _ = try store.set("/1/b", value: value)
+    #expect(
+      store.root.hasMore(than: 1_000, recursive: true) && !store.root.hasMore(than: 1_000, recursive: false))
+    for key in ["/1/a", "/1/b"] { _ = try store.delete(key) }
+    #expect(store.makeImage().isLarge)
+  }
+
   @Test(arguments: 1...4)
   func `images stay as they were, and change nothing that the store does later`(seed: Int) throws {
     let plain = V2Store()

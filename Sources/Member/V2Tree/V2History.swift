@@ -10,6 +10,9 @@ struct V2History: Sendable {
   private(set) var lastIndex: UInt64 = 0
   var startIndex: UInt64 { events.isEmpty ? 0 : events[start].index }
   var count: Int { events.count }
+  var valueBytes: Int {
+    events.reduce(0) { $0 + ($1.node.value?.utf8.count ?? 0) + ($1.previous?.value?.utf8.count ?? 0) }
+  }
 
   init() {}
 

@@ -9,7 +9,9 @@ package struct V2Image: Sendable {
   let stats: V2Stats
 
   /// True if encoding it would block the loop.
-  package var isLarge: Bool { root.hasMore(than: Limits.V2.listedNodes, recursive: true) }
+  package var isLarge: Bool {
+    root.hasMore(than: Limits.V2.listedNodes - history.valueBytes / 1024, recursive: true)
+  }
 
   package var json: Bytes {
     var writer = JSONWriter()

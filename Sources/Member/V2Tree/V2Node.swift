@@ -108,7 +108,7 @@ final class V2Node: @unchecked Sendable {
     return view
   }
 
-  /// True if a listing would have more than `limit` nodes.
+  /// True if a listing would have more than `limit` nodes. Each kilobyte of a value counts as one more.
   func hasMore(than limit: Int, recursive: Bool) -> Bool {
     var left = limit
     return exhausts(&left, recursive: recursive)
@@ -117,11 +117,10 @@ final class V2Node: @unchecked Sendable {
   private func exhausts(_ left: inout Int, recursive: Bool) -> Bool {
     left -= children?.count ?? 0
     if left < 0 { return true }
-    guard recursive, let children else { return false }
-    for child in children.values where child.isDirectory {
-      if child.exhausts(&left, recursive: true) { return true }
+    return (children ?? [:]).values.contains { child in
+      left -= child.value.utf8.count / 1024
+      return recursive ? child.exhausts(&left, recursive: true) : left < 0
     }
-    return false
   }
 
   /// Rounded up, so that an existing node never shows 0.
