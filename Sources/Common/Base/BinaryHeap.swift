@@ -67,9 +67,4 @@ extension BinaryHeap {
       lift(place)
     }
   }
-
-  /// Drops the elements that do not pass.
-  @inlinable package mutating func keep(_ isWanted: (Element) -> Bool) {
-    self = BinaryHeap(elements.filter(isWanted))
-  }
 }

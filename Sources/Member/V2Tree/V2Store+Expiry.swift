@@ -68,8 +68,6 @@ extension V2Store {
     let due: V2Due = V2Due(at: expiry, number: dueNumber, path: path, node: node)
     node.due = due
     expiries.push(due)
-    guard expiries.count > 2 * max(root.counts.expiring, keptDues) + 64 else { return }
-    expiries.keep(\.isCurrent)
-    keptDues = expiries.count
+    expiries.weed(seed: dueNumber, keeping: \.isCurrent)
   }
 }

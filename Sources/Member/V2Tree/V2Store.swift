@@ -26,8 +26,6 @@ package final class V2Store {
 
   var expiries = BinaryHeap<V2Due>()
   var dueNumber: UInt64 = 0
-  /// Entries of the queue after it was last cleared of outdated ones.
-  var keptDues: Int = 0
   var epoch: Int = 0
   var removed: V2Removed?
 
