@@ -222,6 +222,7 @@ let package = Package(
     tests("ClientTests", uses: ["Base", "Wire", "Event", "HTTP", "Client", "MemoryNetwork"]),
     tests("DiscoveryTests", uses: ["Base", "Platform", "Wire", "Config", "Discovery", "CShim"]),
     support("Golden", uses: []),
+    support("KeyIndexCheck", uses: ["Base", "StateMachine"]),
     support("MemoryNetwork", uses: ["Base", "Event", "HTTP"]),
     support("MemoryStore", uses: ["Base", "Storage"]),
     tests("BackupTests", uses: ["Base", "Platform", "Wire", "Storage", "Backup"]),
@@ -232,7 +233,10 @@ let package = Package(
     tests("WatchersTests", uses: ["Base", "Wire", "Watchers"]),
     tests(
       "StateMachineTests",
-      uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine", "Golden", "MemoryStore"]),
+      uses: [
+        "Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine", "Golden", "KeyIndexCheck",
+        "MemoryStore",
+      ]),
     tests(
       "ServicesTests",
       uses: [
@@ -293,7 +297,8 @@ let package = Package(
     .target(
       name: "FuzzTargets",
       dependencies: [
-        "Base", "Wire", "Config", "HTTP", "Storage", "V2Tree", "StateMachine", "Discovery", "MemoryStore",
+        "Base", "Wire", "Config", "HTTP", "Storage", "V2Tree", "StateMachine", "Discovery", "KeyIndexCheck",
+        "MemoryStore",
       ],
       path: "Tests/Fuzz/Targets", swiftSettings: settings),
     .executableTarget(

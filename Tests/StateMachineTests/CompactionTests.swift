@@ -1,4 +1,5 @@
 import Base
+import KeyIndexCheck
 import MemoryStore
 import Storage
 import Testing

@@ -1,4 +1,5 @@
 import Base
+import KeyIndexCheck
 import Testing
 
 @testable import StateMachine

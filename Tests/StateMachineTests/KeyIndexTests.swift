@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import KeyIndexCheck
 import Testing
 
 @testable import StateMachine

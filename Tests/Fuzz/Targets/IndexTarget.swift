@@ -1,4 +1,5 @@
 import Base
+import KeyIndexCheck
 import StateMachine
 
 /// Compares the key index with a simple model. The input chooses the operations, and both must agree after each.
