@@ -229,16 +229,6 @@ import Wire
     #expect(ready17?.readStates == [ReadState(index: 2, context: "a".bytes)])
   }
 
-  @Test func `with a lease the leader answers at once`() throws {
-    var node = try leader {
-      $0.checksQuorum = true
-      $0.reads = .leaseBased
-    }
-    try node.readIndex("a".bytes)
-    let ready18 = node.ready()
-    #expect(ready18?.readStates == [ReadState(index: 1, context: "a".bytes)])
-  }
-
   @Test func `waiting reads are bounded, and forgotten with the office`() throws {
     var node = try leader()
     for _ in 0..<Limits.Raft.pendingReads { try node.readIndex([1]) }

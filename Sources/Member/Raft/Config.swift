@@ -5,14 +5,6 @@ extension Node {
   ///
   /// As etcd 3.4: raft/raft.go, Config, and etcdserver/raft.go.
   package struct Config: Sendable {
-    /// How the leader makes sure that a read is linearizable.
-    package enum Reads: Sendable {
-      /// A quorum confirms that this member still leads.
-      case safe
-      /// The leader relies on its lease. This is only as safe as the clocks, and needs `checksQuorum`.
-      case leaseBased
-    }
-
     /// When a write counts as durable. See `Ready`.
     package enum Writing: Sendable {
       /// When the owner reports it. Many writes may be in progress.
@@ -41,7 +33,6 @@ extension Node {
     package var checksQuorum = true
     /// A member asks the others whether it could win before it raises the term (thesis 9.6).
     package var preVotes = false
-    package var reads = Reads.safe
     package var writing = Writing.behind
     /// A follower refuses proposals instead of forwarding them to the leader.
     package var refusesForwarding = false
@@ -60,9 +51,6 @@ extension Node {
       if heartbeatTicks <= 0 { return "heartbeat tick must be greater than 0" }
       if electionTicks <= heartbeatTicks { return "election tick must be greater than heartbeat tick" }
       if maxInflightMessages <= 0 { return "max inflight messages must be greater than 0" }
-      if reads == .leaseBased && !checksQuorum {
-        return "CheckQuorum must be enabled when ReadOnlyOption is ReadOnlyLeaseBased"
-      }
       return nil
     }
   }

@@ -66,7 +66,7 @@ extension Node {
   /// no leader or a message is lost: the owner then retries with a new context.
   package mutating func readIndex(_ context: Bytes) throws(RaftError) {
     // A leader that needs nobody's confirmation needs no message either.
-    if role == .leader, confirmsReadsAlone, log.term(at: log.committed) == term {
+    if role == .leader, isOnlyVoter, log.term(at: log.committed) == term {
       return readStates.append(ReadState(index: log.committed, context: context))
     }
     try receive(RaftMessage(type: .readIndex, entries: [Entry(data: context)]))
@@ -92,10 +92,8 @@ extension Node {
     startRead(m)
   }
 
-  private var confirmsReadsAlone: Bool { isOnlyVoter || config.reads == .leaseBased }
-
   private mutating func startRead(_ m: RaftMessage) {
-    if confirmsReadsAlone {
+    if isOnlyVoter {
       completeRead(m, index: log.committed)
       return
     }
@@ -110,7 +108,7 @@ extension Node {
   }
 
   mutating func confirmRead(_ m: RaftMessage) {
-    guard config.reads == .safe, let context = m.context, !context.isEmpty,
+    guard let context = m.context, !context.isEmpty,
       let (place, confirmed) = reads.confirm(context, by: m.from),
       tracker.membership.voters.result({ confirmed.contains($0) ? true : nil }) == .won
     else { return }
