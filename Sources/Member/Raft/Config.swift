@@ -34,8 +34,6 @@ extension Node {
     /// A member asks the others whether it could win before it raises the term (thesis 9.6).
     package var preVotes = false
     package var writing = Writing.behind
-    /// A follower refuses proposals instead of forwarding them to the leader.
-    package var refusesForwarding = false
     /// Draws the random part of the election timeout. The program seeds it.
     package var random: SeededRandom
     package var log = Log.silent

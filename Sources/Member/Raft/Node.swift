@@ -258,11 +258,6 @@ package struct Node {
         logger(electionLevel, "\(hexID) no leader at term \(term); dropping proposal")
         throw .proposalDropped
       }
-      if config.refusesForwarding {
-        logger(
-          .info, "\(hexID) not forwarding to leader \(lead.hex) at term \(term); dropping proposal")
-        throw .proposalDropped
-      }
       forward(m)
     case .app:
       noteLeader(m.from)
