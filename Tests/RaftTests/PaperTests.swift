@@ -482,10 +482,10 @@ private func append(
     let sent15 = node.takeMessages()
     #expect(sent15.contains { $0.type == .timeoutNow && $0.to == 3 })
     for _ in 0..<10 { node.tick() }
-    #expect(node.leadTransferee == 0, "given up after an election timeout")
+    #expect(node.transferee == 0, "given up after an election timeout")
     try node.propose([1])
     node.transferLeadership(to: 1)
-    #expect(node.leadTransferee == 0)
+    #expect(node.transferee == 0)
   }
 
   @Test func `a follower passes a wish for another leader on, with the chosen one's id`() throws {

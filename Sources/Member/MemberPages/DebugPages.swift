@@ -80,7 +80,7 @@ extension Node {
     return JSONValue([
       "id": text(id), "term": .integer(state.term), "vote": text(state.vote), "commit": .integer(state.commit),
       "lead": text(lead), "raftState": .string(softState.role.name), "applied": .integer(appliedIndex),
-      "progress": .object(progress), "leadtransferee": text(leadTransferee),
+      "progress": .object(progress), "leadtransferee": text(transferee),
     ])
   }
 }

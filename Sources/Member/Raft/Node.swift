@@ -136,8 +136,6 @@ package struct Node {
   package var appliedIndex: UInt64 { log.applied }
   /// Highest index durable on this member.
   package var stableIndex: UInt64 { log.stableIndex }
-  /// The member that leadership is being transferred to, or 0.
-  package var leadTransferee: UInt64 { transferee }
   /// What the leader knows of the members, ascending by id. Empty on other members.
   package var progress: [Progress] { isLeader ? tracker.members : [] }
 
