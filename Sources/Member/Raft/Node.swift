@@ -102,21 +102,13 @@ package struct Node {
     writes.forgetHardState()
     becomeFollower(term: 1, lead: 0)
     for peer in peers {
-      var change = ConfChange()
-      change.type = .addNode
-      change.nodeID = peer.id
-      change.context = peer.context
+      let change: ConfChange = ConfChange(type: .addNode, nodeID: peer.id, context: peer.context)
       log.append(Entry(type: .confChange, term: 1, index: log.lastIndex + 1, data: change.encoded()))
     }
     log.commit(through: log.lastIndex)
     // The additions are applied here, and again when the owner applies the entries, so that an election can start at
     // once.
-    for peer in peers {
-      var change = ConfChange()
-      change.type = .addNode
-      change.nodeID = peer.id
-      _ = applyConfigChange(.single(change))
-    }
+    for peer in peers { _ = applyConfigChange(.single(ConfChange(type: .addNode, nodeID: peer.id))) }
   }
 
   // MARK: - Views
