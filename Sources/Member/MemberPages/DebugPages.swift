@@ -74,7 +74,7 @@ extension Node {
       JSONValue.Member(
         String(member.id, radix: 16),
         JSONValue([
-          "match": .integer(member.match), "next": .integer(member.next), "state": .string(member.state.goName),
+          "match": .integer(member.match), "next": .integer(member.next), "state": .string(member.state.name),
         ]))
     }
     return JSONValue([
@@ -82,15 +82,5 @@ extension Node {
       "lead": text(lead), "raftState": .string(softState.role.name), "applied": .integer(appliedIndex),
       "progress": .object(progress), "leadtransferee": text(transferee),
     ])
-  }
-}
-
-extension Progress.State {
-  fileprivate var goName: String {
-    switch self {
-    case .probe: "StateProbe"
-    case .replicate: "StateReplicate"
-    case .snapshot: "StateSnapshot"
-    }
   }
 }

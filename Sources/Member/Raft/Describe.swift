@@ -94,15 +94,19 @@ extension Membership {
   }
 }
 
+extension Progress.State {
+  package var name: String {
+    switch self {
+    case .probe: "StateProbe"
+    case .replicate: "StateReplicate"
+    case .snapshot: "StateSnapshot"
+    }
+  }
+}
+
 extension Progress: CustomStringConvertible {
   package var description: String {
-    var text: String
-    switch state {
-    case .probe: text = "StateProbe"
-    case .replicate: text = "StateReplicate"
-    case .snapshot: text = "StateSnapshot"
-    }
-    text += " match=\(match) next=\(next)"
+    var text: String = "\(state.name) match=\(match) next=\(next)"
     if isLearner { text += " learner" }
     if isPaused { text += " paused" }
     if pendingSnapshot > 0 { text += " pendingSnap=\(pendingSnapshot)" }
