@@ -55,26 +55,11 @@ private final class ScriptOutput: LogSink {
   }
 }
 
-/// A store whose snapshot is always the newest state, as in the Go harness.
-private final class ScriptStore: LogStore {
-  let memory = MemoryLog()
-  var history: [RaftSnapshot] = []
-  var firstIndex: UInt64 { memory.firstIndex }
-  var lastIndex: UInt64 { memory.lastIndex }
-  func term(at index: UInt64) throws(LogStoreError) -> UInt64 { try memory.term(at: index) }
-  func entries(_ range: Range<UInt64>, maxBytes: Int) throws(LogStoreError) -> ArraySlice<Entry> {
-    try memory.entries(range, maxBytes: maxBytes)
-  }
-  func snapshot() throws(LogStoreError) -> RaftSnapshot { history[history.count - 1] }
-  func append(_ entries: ArraySlice<Entry>) { memory.append(entries) }
-  func apply(_ snapshot: RaftSnapshot) throws(LogStoreError) { try memory.apply(snapshot) }
-}
-
 /// The state of a script: nodes, their stores, and the messages between them.
 private final class Stage {
   private let output = ScriptOutput()
   private var nodes: [Node] = []
-  private var stores: [ScriptStore] = []
+  private var stores: [MemoryLog] = []
   private var inFlight: [RaftMessage] = []
 
   func handle(_ step: TranscriptStep) -> String {
@@ -95,7 +80,7 @@ private final class Stage {
     case "add-nodes": try addNodes(step)
     case "campaign": nodes[place].campaign()
     case "compact":
-      try stores[place].memory.compact(through: UInt64(step.arguments[1].key)!)
+      try stores[place].compact(through: UInt64(step.arguments[1].key)!)
       printLog(place)
     case "deliver-msgs": deliver(step)
     case "process-ready": processReady(place)
@@ -118,12 +103,11 @@ private final class Stage {
     snapshot.metadata.index = step["index"].flatMap { UInt64($0[0]) } ?? 0
     snapshot.data = step["content"].map { $0[0].bytes }
     for _ in 0..<(step.number ?? 0) {
-      let store = ScriptStore()
+      let store = MemoryLog()
       if snapshot != RaftSnapshot() {
         snapshot.metadata.term = 1
         try store.apply(snapshot)
       }
-      store.history = [snapshot]
       var config = Node.Config(id: UInt64(nodes.count + 1), random: SeededRandom(seed: 1))
       config.electionTicks = 3
       config.applied = snapshot.metadata.index
@@ -138,7 +122,7 @@ private final class Stage {
   }
 
   private func printLog(_ place: Int) {
-    let memory = stores[place].memory
+    let memory = stores[place]
     let (first, last) = (memory.firstIndex, memory.lastIndex)
     guard last >= first, let entries = try? memory.entries(first..<last + 1, maxBytes: .max) else {
       return output.add("log is empty: first index=\(first), last index=\(last)")
@@ -151,6 +135,7 @@ private final class Stage {
     // The scripts are those of 3.4, whose rejections carry no term.
     for index in ready.messages.indices where ready.messages[index].reject { ready.messages[index].logTerm = 0 }
     output.add(ready.described)
+    var updates: [(index: UInt64, state: ConfState?, data: Bytes)] = []
     for entry in ready.committed {
       var update = entry.data ?? []
       var state: ConfState?
@@ -158,15 +143,17 @@ private final class Stage {
         update = change.asV2.context ?? []
         state = nodes[place].applyConfigChange(change)
       }
-      var snapshot = stores[place].history.last!
-      snapshot.data = (snapshot.data ?? []) + update
-      snapshot.metadata.index = entry.index
-      snapshot.metadata.term = entry.term
-      if let state { snapshot.metadata.confState = state }
-      stores[place].history.append(snapshot)
+      updates.append((entry.index, state, update))
     }
     inFlight += ready.messages
     nodes[place].advance(ready)
+    // The snapshot is always the newest state, as in the Go harness.
+    #expect(throws: Never.self) {
+      for (index, state, data) in updates {
+        let before: Bytes = try stores[place].snapshot().data ?? []
+        try stores[place].createSnapshot(at: index, confState: state, data: before + data)
+      }
+    }
     Invariants.check(nodes[place])
   }
 

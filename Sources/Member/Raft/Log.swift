@@ -6,7 +6,7 @@ import Wire
 ///
 /// As etcd 3.4: raft/log.go.
 package struct RaftLog {
-  let store: any LogStore
+  let store: MemoryLog
   var unstable: UnstableLog
   /// Highest index known to be durable on a quorum. Never falls.
   package private(set) var committed: UInt64
@@ -20,7 +20,7 @@ package struct RaftLog {
   let maxApplyBytes: Int
   let log: Log
 
-  init(store: any LogStore, maxApplyBytes: Int, log: Log) {
+  init(store: MemoryLog, maxApplyBytes: Int, log: Log) {
     self.store = store
     self.maxApplyBytes = maxApplyBytes
     self.log = log

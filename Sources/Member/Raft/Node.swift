@@ -61,7 +61,7 @@ package struct Node {
   ///   - hardState: as last written; empty for a new member.
   ///   - confState: the members as of the store's snapshot.
   package init(
-    _ config: Config, store: any LogStore, hardState: HardState = HardState(),
+    _ config: Config, store: MemoryLog, hardState: HardState = HardState(),
     confState: ConfState = ConfState()
   ) {
     if let problem = config.problem { broken("raft configuration: \(problem)") }

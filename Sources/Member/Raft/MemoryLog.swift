@@ -9,45 +9,25 @@ package enum LogStoreError: Error, Equatable, CustomStringConvertible {
   case snapshotOutOfDate
   /// The index lies beyond the last entry.
   case unavailable
-  /// A snapshot is in progress. Retry later.
-  case snapshotTemporarilyUnavailable
 
   package var description: String {
     switch self {
     case .compacted: "requested index is unavailable due to compaction"
     case .snapshotOutOfDate: "requested index is older than the existing snapshot"
     case .unavailable: "requested entry at index is unavailable"
-    case .snapshotTemporarilyUnavailable: "snapshot is temporarily unavailable"
     }
   }
 }
 
-/// The durable part of the log, as the node reads it: the last snapshot and the entries behind it.
+/// The durable part of the log, as the node reads it: the last snapshot and the entries behind it. They are in memory.
+/// The log on disk is only read at start.
 ///
 /// The node appends entries when they are durable. The owner compacts the log and makes snapshots, between two calls
 /// of the node.
-package protocol LogStore: AnyObject {
-  /// First index whose entry is here.
-  var firstIndex: UInt64 { get }
-  /// Last index; `firstIndex - 1` when there is no entry.
-  var lastIndex: UInt64 { get }
-  /// The term at an index from `firstIndex - 1` through `lastIndex`.
-  func term(at index: UInt64) throws(LogStoreError) -> UInt64
-  /// Entries of `range` up to `maxBytes` (encoded), but at least one.
-  func entries(_ range: Range<UInt64>, maxBytes: Int) throws(LogStoreError) -> ArraySlice<Entry>
-  /// The newest snapshot, to send to a member that is too far behind.
-  func snapshot() throws(LogStoreError) -> RaftSnapshot
-  /// Adds entries, replacing what is held from the first one's index on.
-  func append(_ entries: ArraySlice<Entry>)
-  /// Drops everything and begins behind `snapshot`.
-  func apply(_ snapshot: RaftSnapshot) throws(LogStoreError)
-}
-
-/// Recent entries in memory. The log on disk is only read at start.
 ///
 /// As etcd 3.4: raft/storage.go, MemoryStorage. The owner bounds its entries and their bytes. Not for use from two
 /// threads.
-package final class MemoryLog: LogStore {
+package final class MemoryLog {
   /// `entries[0]` stands for the last compacted entry. It has an index and a term, but no data.
   private var entries: [Entry]
   private var newest = RaftSnapshot()
@@ -56,9 +36,12 @@ package final class MemoryLog: LogStore {
 
   package init() { entries = [Entry()] }
 
+  /// First index whose entry is here.
   package var firstIndex: UInt64 { entries[0].index + 1 }
+  /// Last index; `firstIndex - 1` when there is no entry.
   package var lastIndex: UInt64 { entries[0].index + UInt64(entries.count) - 1 }
 
+  /// The term at an index from `firstIndex - 1` through `lastIndex`.
   package func term(at index: UInt64) throws(LogStoreError) -> UInt64 {
     let offset = entries[0].index
     if index < offset { throw .compacted }
@@ -66,6 +49,7 @@ package final class MemoryLog: LogStore {
     return entries[Int(index - offset)].term
   }
 
+  /// Entries of `range` up to `maxBytes` (encoded), but at least one.
   package func entries(
     _ range: Range<UInt64>, maxBytes: Int
   ) throws(LogStoreError) -> ArraySlice<Entry> {
@@ -75,8 +59,10 @@ package final class MemoryLog: LogStore {
     return entries[Int(range.lowerBound - offset)..<Int(range.upperBound - offset)].limited(to: maxBytes)
   }
 
+  /// The newest snapshot, to send to a member that is too far behind.
   package func snapshot() throws(LogStoreError) -> RaftSnapshot { newest }
 
+  /// Adds entries, replacing what is held from the first one's index on.
   package func append(_ new: ArraySlice<Entry>) {
     guard let first = new.first, let last = new.last, last.index >= firstIndex else { return }
     let kept = first.index < firstIndex ? new.dropFirst(Int(firstIndex - first.index)) : new
@@ -90,6 +76,7 @@ package final class MemoryLog: LogStore {
     entries.append(contentsOf: kept)
   }
 
+  /// Drops everything and begins behind `snapshot`.
   package func apply(_ snapshot: RaftSnapshot) throws(LogStoreError) {
     if newest.metadata.index >= snapshot.metadata.index { throw .snapshotOutOfDate }
     newest = snapshot
