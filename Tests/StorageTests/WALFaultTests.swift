@@ -192,7 +192,8 @@ struct WALFaultTests {
     #expect(try disk.names(in: "/data/wal") == ["0000000000000000-0000000000000000.wal"])
     #expect(wal.isShortOfSpace(wasShort: true) && !wal.isShortOfSpace(wasShort: false))
     disk.free = 1 << 40
-    #expect(try wal.append([entry(21, "w")]).didCut)
+    _ = try wal.append([entry(21, "w")])
+    #expect(try disk.names(in: "/data/wal").contains("0000000000000001-0000000000000016.wal"))
     try wal.close()
     let (_, contents) = try WAL.open(disk, in: "/data/wal", at: WALSnapshot(), options: smallFiles(1024))
     #expect(contents.entries.count == 21)

@@ -30,7 +30,7 @@ struct WALTests {
       (1...1000).map { entry($0, "value \($0)") }, state: HardState(term: 1, vote: 1, commit: 1))
     #expect(disk.writes - writes == 1)
     #expect(disk.syncs - syncs == 1)
-    #expect(work.writes == 1 && work.syncs == 1 && work.bytes > 10_000 && !work.didCut)
+    #expect(work.writes == 1 && work.syncs == 1 && work.bytes > 10_000)
   }
 
   @Test func `a new commit index is written but not synced, a new term or vote is synced`() throws {
@@ -68,15 +68,13 @@ struct WALTests {
   @Test func `a full file is ended and the next begins with the chain, the metadata and the state`() throws {
     let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles())
     let value = String(repeating: "v", count: 300)
-    var cuts = 0
     for index in 1...60 {
       let state = HardState(term: 1, vote: 1, commit: UInt64(index - 1))
-      let work = try wal.append([entry(UInt64(index), value)], state: state)
-      if work.didCut { cuts += 1 }
+      _ = try wal.append([entry(UInt64(index), value)], state: state)
       if index % 7 == 0 { wal.prepareNextFile() }
     }
     let files = try disk.names(in: directory).filter { $0.hasSuffix(".wal") }
-    #expect(cuts == files.count - 1 && cuts > 3)
+    #expect(files.count > 4)
     // Twelve entries with their states and the head reach 4,096 bytes.
     #expect(files[1] == "0000000000000001-000000000000000d.wal")
     for file in files.dropLast() { #expect(disk.bytes(of: directory + "/" + file).count < 4096 + 400) }

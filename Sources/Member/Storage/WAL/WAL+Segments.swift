@@ -26,7 +26,6 @@ extension WAL {
       let (disk, directory) = (disk, directory)
       try timed(&work) { () throws(DiskError) in try disk.syncDirectory(directory) }
     }
-    work.didCut = true
     options.log(.info, "segmented wal file \(path(name.text)) is created")
   }
 

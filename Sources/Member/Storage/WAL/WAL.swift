@@ -23,8 +23,6 @@ package struct WALWork: Sendable, Equatable {
   /// Total time of all syncs, and of the slowest.
   package var syncTime = TimeSpan.zero
   package var slowestSync = TimeSpan.zero
-  /// True if a new file was started.
-  package var didCut = false
   package init() {}
 }
 
