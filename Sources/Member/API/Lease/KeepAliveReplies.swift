@@ -3,7 +3,7 @@ import Services
 import Wire
 
 /// The replies that one keep-alive stream waits for. They leave in the order of the requests, as etcd's do.
-final class KeepAliveReplies: RenewalCaller {
+final class KeepAliveReplies {
   /// Strong reference: the call drops its state when it finishes.
   private let call: ServerCall
   /// An index is the ticket of its renewal.
@@ -23,6 +23,7 @@ final class KeepAliveReplies: RenewalCaller {
     return replies.endIndex - 1
   }
 
+  /// `ttl` is in seconds, and 0 for an unknown lease.
   func renewed(ticket: Int, ttl: Int64) {
     guard isWaiting else { return }
     replies[ticket].reply.ttl = ttl

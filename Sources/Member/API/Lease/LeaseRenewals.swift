@@ -4,15 +4,6 @@ import Interfaces
 import StateMachine
 import Wire
 
-/// Gets the results of its renewals.
-protocol RenewalCaller: AnyObject {
-  /// False once it needs no result any more.
-  var isWaiting: Bool { get }
-  /// `ttl` is in seconds, and 0 for an unknown lease.
-  func renewed(ticket: Int, ttl: Int64)
-  func failed(_ status: RPCStatus)
-}
-
 /// Renews leases at the leader, which may be this member. Only the leader ends leases, so only a renewal there counts.
 ///
 /// Renewals gather while a request is under way, and go with the next one. Those without an answer are repeated, at the next leader too.
@@ -20,7 +11,7 @@ protocol RenewalCaller: AnyObject {
 final class LeaseRenewals {
   private struct Renewal {
     var lease: Int64
-    var caller: (any RenewalCaller)?
+    var caller: KeepAliveReplies?
     var ticket: Int
     var since: Instant
   }
@@ -43,7 +34,7 @@ final class LeaseRenewals {
   }
 
   /// `caller` gets `ticket` back with the result.
-  func add(_ lease: Int64, for caller: (any RenewalCaller)? = nil, ticket: Int = 0) {
+  func add(_ lease: Int64, for caller: KeepAliveReplies? = nil, ticket: Int = 0) {
     waiting.append(Renewal(lease: lease, caller: caller, ticket: ticket, since: loop.now))
   }
 
