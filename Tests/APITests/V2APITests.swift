@@ -36,17 +36,6 @@ private final class MemberChanges: ClusterChanges {
   func transferLeadership(to target: MemberID, _ done: @escaping (Bool) -> Void) { done(false) }
 }
 
-/// Knows one password.
-private final class OnePassword: PasswordChecks {
-  func checkPassword(
-    _ password: String, of user: String, hash: Bytes?, for exchange: Exchange,
-    _ done: @escaping (PasswordVerdict) -> Void
-  ) { done(password == "good" ? .good : .bad) }
-  func checkRootPassword(
-    _ credentials: BasicCredentials, for exchange: Exchange, _ done: @escaping (PasswordVerdict) -> Void
-  ) { done(credentials.name == "root" && credentials.password == "good" ? .good : .bad) }
-}
-
 /// The v2 API of a member that decides alone, in memory.
 private final class V2Bench {
   let replica = MemoryReplica(members: [
@@ -55,16 +44,16 @@ private final class V2Bench {
     )
   ])
   let changes = MemberChanges()
-  private let passwords = OnePassword()
   let api: V2API
   let server: MemoryClient
 
-  init() {
+  init() throws {
     var settings = Settings.defaults
     settings.name = "a"
     let context = replica.context(settings)
     api = V2API(
-      context, replica, changes, passwords, PasswordPool(keys: [], context.completions),
+      context, requests: replica, members: changes,
+      Authorizer(context, tokens: try TokenProvider(settings, .silent)),
       AppendStats(wall: 0, clock: context.loop.clock))
     var table = PageTable()
     api.install(in: &table)
@@ -73,8 +62,10 @@ private final class V2Bench {
 }
 
 @Suite struct V2APITests {
-  private let bench = V2Bench()
+  private let bench: V2Bench
   private var server: MemoryClient { bench.server }
+
+  init() throws { bench = try V2Bench() }
 
   @Test func `a key is created, read, changed and deleted`() {
     let created = server.form("PUT", "/v2/keys/a", "value=1")

@@ -18,37 +18,27 @@ package final class V2API: V2KeyServer {
   let log: Log
   unowned let members: any ClusterChanges
   private unowned let requests: any ClientRequests
-  private let passwords: any PasswordChecks
-  private let passwordPool: PasswordPool
+  private let v3Authorizer: Authorizer
   package var metrics: V2Metrics = V2Metrics()
 
   // Lazy: each of these refers back to this object.
   package private(set) lazy var watches: V2Watches = V2Watches(self)
   private lazy var listings: V2Listings = V2Listings(self)
   private(set) lazy var auth: V2AuthStore = V2AuthStore(
-    self, passwordPool, log: member.log.named("etcdserver/auth"))
-  private(set) lazy var authorizer: V2Authorizer = V2Authorizer(self, passwords)
+    self, v3Authorizer.passwords, log: member.log.named("etcdserver/auth"))
+  private(set) lazy var authorizer: V2Authorizer = V2Authorizer(self, v3Authorizer)
 
   /// The objects behind the interfaces must outlive this one.
-  package convenience init(
+  package init(
     _ member: MemberContext, requests: any ClientRequests, members: any ClusterChanges,
-    _ authorizer: Authorizer,
-    _ appendStats: AppendStats
-  ) {
-    self.init(member, requests, members, authorizer, authorizer.passwords, appendStats)
-  }
-
-  init(
-    _ member: MemberContext, _ requests: any ClientRequests, _ members: any ClusterChanges,
-    _ passwords: any PasswordChecks, _ passwordPool: PasswordPool, _ appendStats: AppendStats
+    _ v3Authorizer: Authorizer, _ appendStats: AppendStats
   ) {
     self.member = member
     self.appendStats = appendStats
     log = member.log.named("etcdserver/api/v2http")
     self.members = members
     self.requests = requests
-    self.passwords = passwords
-    self.passwordPool = passwordPool
+    self.v3Authorizer = v3Authorizer
   }
 
   package var loop: EventLoop { member.loop }

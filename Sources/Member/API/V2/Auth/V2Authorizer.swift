@@ -16,10 +16,10 @@ import V2Tree
 /// on too, a v2 user with the right.
 final class V2Authorizer {
   private unowned let api: V2API
-  private unowned let passwords: any PasswordChecks
+  private unowned let passwords: Authorizer
   private var log: Log { api.log }
 
-  init(_ api: V2API, _ passwords: any PasswordChecks) {
+  init(_ api: V2API, _ passwords: Authorizer) {
     self.api = api
     self.passwords = passwords
   }
