@@ -13,8 +13,7 @@ private final class Lines: LogSink {
   }
 }
 
-@Suite("The data directory")
-struct DataDirectoryTests {
+@Suite struct DataDirectoryTests {
   let place = TemporaryDirectory()
   let disk = SystemDisk()
   var data: DataDirectory { DataDirectory(place.path + "/data/") }

@@ -4,8 +4,7 @@ import MemoryStore
 import Storage
 import Testing
 
-@Suite("The disk")
-struct DiskTests {
+@Suite struct DiskTests {
   let place = TemporaryDirectory()
   let disk = SystemDisk()
 

@@ -4,8 +4,7 @@ import Storage
 import Testing
 import Wire
 
-@Suite("A data directory in the making")
-struct NewDataDirectoryTests {
+@Suite struct NewDataDirectoryTests {
   let disk = MemoryDisk()
 
   private func make(_ target: DataDirectory) throws -> NewDataDirectory {

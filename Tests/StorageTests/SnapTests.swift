@@ -5,8 +5,7 @@ import Wire
 
 @testable import Storage
 
-@Suite("Snapshot files")
-struct SnapTests {
+@Suite struct SnapTests {
   let disk = MemoryDisk(directories: ["/data", "/data/snap"])
   let store: SnapStore
   init() { store = SnapStore(disk, directory: "/data/snap") }

@@ -5,8 +5,7 @@ import Testing
 import Wire
 
 /// Damage that was tried on Go's etcd, and its results.
-@Suite("A damaged log")
-struct WALDamageTests {
+@Suite struct WALDamageTests {
   let path = "/data/wal/0000000000000000-0000000000000000.wal"
   let good = unhex(goldenLog)
 

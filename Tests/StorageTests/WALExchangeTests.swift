@@ -5,9 +5,7 @@ import Wire
 
 @testable import Storage
 
-@Suite(
-  "The log and snapshots, exchanged with Go's etcd", .enabled(if: Original.isInstalled, "etcd is not installed")
-)
+@Suite(.enabled(if: Original.isInstalled, "etcd is not installed"))
 struct WALExchangeTests {
   let place = TemporaryDirectory()
   let disk = SystemDisk()

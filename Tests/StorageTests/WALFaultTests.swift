@@ -79,8 +79,7 @@ private struct Life {
   }
 }
 
-@Suite("A log on a failing disk")
-struct WALFaultTests {
+@Suite struct WALFaultTests {
   @Test(arguments: [UInt64](1...3))
   func `whichever operation fails and whatever a power cut takes, nothing acknowledged is lost`(seed: UInt64)
     throws

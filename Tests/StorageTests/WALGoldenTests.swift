@@ -39,8 +39,7 @@ let goldenLog = """
   10c391e5d6021a0e080210fc97d1e585e9fba269180b
   """
 
-@Suite("The log against etcd's own bytes")
-struct WALGoldenTests {
+@Suite struct WALGoldenTests {
   let path = "/data/wal/0000000000000000-0000000000000000.wal"
   let bytes: Bytes
 

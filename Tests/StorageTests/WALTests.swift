@@ -4,8 +4,7 @@ import Storage
 import Testing
 import Wire
 
-@Suite("Writing the log")
-struct WALTests {
+@Suite struct WALTests {
   let disk = MemoryDisk()
   let directory = "/data/wal"
 
