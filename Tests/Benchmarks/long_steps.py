@@ -23,6 +23,36 @@ def deletion(cluster, count):
     return lambda: client.attempt("KV/DeleteRange", key=b"k", range_end=b"l", timeout=PATIENCE_SECONDS)
 
 
+def burst(cluster, count):
+    """Twice as many keys, by deletions of 2,000 that are sent at once. Puts wait behind them, but the leader must stay."""
+    bulk.put_keys(cluster.leader(), range(2 * count))
+    call = Client(cluster.leader().endpoint).channel.unary_unary("/etcdserverpb.KV/DeleteRange")
+    requests = [message("DeleteRangeRequest")(key=bulk.key(first), range_end=bulk.key(first + 2000)).SerializeToString()
+                for first in range(0, 2 * count, 2000)]
+    return lambda: [reply.exception() for reply in [call.future(request, timeout=PATIENCE_SECONDS) for request in requests]]
+
+
+def fan_out(cluster, count):
+    """A value of 1.4 MB for a thousandth as many watchers."""
+    watchers = bulk.Watchers(cluster.leader(), [0] * (count // 1000))
+    watchers.start()
+    assert until(lambda: cluster.leader().metric("etcd_debugging_mvcc_watcher_total") >= count // 1000, PATIENCE_SECONDS)
+
+    def put():
+        Client(cluster.leader().endpoint).call("KV/Put", key=bulk.key(0), value=bytes(1_400_000))
+        until(lambda: watchers.received > count * 1400, PATIENCE_SECONDS // 4)
+        print("  %d of %d watchers have their event" % (watchers.received // 1_400_000, count // 1000))
+
+    return put
+
+
+def hashing(cluster, count):
+    """The hash of a thousandth as many values of 1.4 MB."""
+    bulk.put_keys(cluster.leader(), range(count // 1000), value=bytes(1_400_000))
+    time.sleep(AFTERMATH_SECONDS)
+    return lambda: Client(cluster.leader().endpoint).attempt("Maintenance/HashKV", timeout=PATIENCE_SECONDS)
+
+
 def leased_keys(cluster, count):
     client = Client(cluster.leader().endpoint)
     client.call("Lease/LeaseGrant", ID=1, TTL=3600)
@@ -123,7 +153,7 @@ def measure(program, prepare, count):
     cluster.kill()
 
 
-STEPS = {step.__name__: step for step in (deletion, revocation, printing, listing, expiry, reconnection)}
+STEPS = {step.__name__: step for step in (deletion, burst, fan_out, hashing, revocation, printing, listing, expiry, reconnection)}
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
