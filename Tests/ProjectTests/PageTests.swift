@@ -62,7 +62,6 @@ import Testing
       #expect(page.holds(text), "\(path) does not have: \(text)")
     }
     #expect(try version("etcdVersion").hasPrefix(version("etcdAPIVersion") + "."))
-    #expect(try version("etcdClusterVersion") == version("etcdAPIVersion") + ".0")
   }
 
   @Test func `no file names a path of the computer it was written on`() {

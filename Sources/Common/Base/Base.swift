@@ -10,7 +10,5 @@ package typealias Bytes = [UInt8]
 package let etcdVersion = "3.5.30"
 /// The version of the gRPC API, which clients name in each call.
 package let etcdAPIVersion = "3.5"
-/// The cluster version that a cluster of such members agrees on: major and minor only.
-package let etcdClusterVersion = "3.5.0"
 /// Our own version, which `--version` prints on a separate line.
 package let projectVersion = "0.1.0"

@@ -162,7 +162,7 @@ extension SimulatedMember {
     }
     if isLeader, stateMachine.membership.version == nil, !isSettingVersion {
       isSettingVersion = true
-      put(path: MembershipPath.version, etcdClusterVersion) { [unowned self] _ in isSettingVersion = false }
+      put(path: MembershipPath.version, etcdAPIVersion + ".0") { [unowned self] _ in isSettingVersion = false }
     }
   }
 
