@@ -46,7 +46,7 @@ import Testing
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.renewed(renewal(9)) == [1])
     table.left(1)
-    #expect(table.leaseCount == 0)
+    #expect(table.leases.isEmpty)
     #expect(table.request(7, by: 2, at: at(0.1)) == .send)
     #expect(table.request(7, by: 3, at: at(0.1)) == .wait)
     table.left(2)
@@ -54,14 +54,14 @@ import Testing
     // The one that waited leads.
     #expect(table.request(7, by: 4, at: at(0.2)) == .reply(renewal(8)))
     table.left(3)
-    #expect(table.leaseCount == 0)
+    #expect(table.leases.isEmpty)
   }
 
   @Test func `replies about expired leases, and replies from before an invalidation, are not shared`() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
     #expect(table.renewed(renewal(0)) == [1])
-    #expect(table.leaseCount == 0)
+    #expect(table.leases.isEmpty)
     #expect(table.request(7, by: 1, at: at(1)) == .send)
     #expect(table.renewed(renewal(9)) == [1])
     table.invalidate()
@@ -80,6 +80,6 @@ import Testing
     #expect(table.pendingLeases.sorted() == [7, 8])
     #expect(table.failed() == [1, 2])
     #expect(table.pendingLeases.isEmpty)
-    #expect(table.leaseCount == 0)
+    #expect(table.leases.isEmpty)
   }
 }

@@ -22,7 +22,7 @@ struct KeepAliveTable {
     case reply(Renewal)
   }
 
-  private struct Lease {
+  struct Lease {
     var leader: StreamID?
     /// Streams that wait for the reply, one entry for each renewal that they sent.
     var waiting: [StreamID] = []
@@ -37,11 +37,10 @@ struct KeepAliveTable {
     var isInvalid = false
   }
 
-  private var leases: [Int64: Lease] = [:]
+  private(set) var leases: [Int64: Lease] = [:]
   /// Leases that a stream leads or waits for.
   private var byStream: [StreamID: Set<Int64>] = [:]
 
-  var leaseCount: Int { leases.count }
   /// Leases with a renewal under way, in no order.
   var pendingLeases: [Int64] { leases.filter { $0.value.isPending }.map { $0.key } }
 
