@@ -42,8 +42,10 @@ import Testing
     }
   }
 
-  @Test func `no property of a member is filled in later and unwrapped by force`() {
-    let files = Project.sources.filter { $0.path.hasPrefix("Sources/Member/") }
+  @Test func `no property of a member or a proxy is filled in later and unwrapped by force`() {
+    let files = Project.sources.filter {
+      ["Sources/Member/", "Sources/Proxy/"].contains(where: $0.path.hasPrefix)
+    }
     #expect(
       Project.places(files, ["!\n"]) { $0.hasSuffix("!") && $0.contains("var ") && !$0.contains("=") } == [])
   }

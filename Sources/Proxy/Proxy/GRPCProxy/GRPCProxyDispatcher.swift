@@ -21,10 +21,10 @@ final class GRPCProxyDispatcher: ProxyPart {
     "etcdserverpb.Maintenance", "etcdserverpb.Auth", "v3electionpb.Election", "v3lockpb.Lock",
   ]
 
-  private var mirrored: MirrorServices?
-  private var jsonCalls: JSONCalls?
-  /// Gets the calls in JSON; nil where they go to members as they come.
-  private var json: CallDispatcher? { mirrored?.dispatcher ?? jsonCalls?.dispatcher }
+  private let status: ProxyStatus
+  private let mirrored: MirrorServices?
+  /// Gets the calls that the mirror may answer, and those in JSON, which go on as gRPC calls. Nil where JSON goes to members as it comes.
+  private var json: CallDispatcher?
 
   /// - Parameter pages: gets the requests that are no calls.
   init(_ proxy: GRPCProxy, _ parts: ProxyEngine.Parts, _ pages: StatusPages) {
@@ -33,22 +33,28 @@ final class GRPCProxyDispatcher: ProxyPart {
     for method in Wire.Method.all where Self.services.contains(method.service) {
       routes[Key(method.path)] = method
     }
+    status = ProxyStatus(proxy.mirror)
+    mirrored = proxy.mirror.map { [status] in MirrorServices($0, status, loop: proxy.loop) }
     super.init()
-    next = pages
     parts.forwarder.metricsPage.add { [unowned self] text in
       proxy.appendMetrics(to: &text, calls: methods.map { ($0, counts[$0.id]) })
     }
+    let servesPages: Bool = forwarder != nil || parts.forwarder.hasConsole
+    if mirrored != nil || servesPages && proxy.changesCalls { json = makeDispatcher(pages) }
+    next = json ?? pages
+  }
+
+  private func makeDispatcher(_ pages: StatusPages) -> CallDispatcher {
     let forwarding = MirrorForwarding(proxy) { [unowned self] exchange, method, message in
       let call = kvCall(exchange, method, method.name == "Range" ? .range : .txn)
       exchange.userData = call
       call.begin(with: message)
     }
-    if let mirror = proxy.mirror {
-      mirrored = MirrorServices(mirror, forwarding: forwarding, pages: pages, loop: proxy.loop)
-    } else if forwarder != nil || parts.forwarder.hasConsole, proxy.changesCalls {
-      jsonCalls = JSONCalls(forwarding, pages: pages, loop: proxy.loop)
-    }
-    if let json { next = json }
+    let limit: Int = Limits.Client.sendBytes
+    return CallDispatcher(
+      services: mirrored.map { [$0.makeKV(forwarding: forwarding)] } ?? [], others: forwarding, pages: pages,
+      gateway: Gateway(messageLimit: limit), status: status, rights: nil, deferral: nil, metrics: CallMetrics(),
+      loop: proxy.loop, options: .init(messageLimit: limit))
   }
 
   /// Call it at the end of each turn of the loop, before the output is sent.
@@ -66,9 +72,9 @@ final class GRPCProxyDispatcher: ProxyPart {
   override func requestBegan(_ exchange: Exchange) {
     guard exchange.isGRPC else { return beginOther(exchange) }
     if proxy.members.via.isIn(exchange.headers) { return proxy.members.via.refuse(exchange) }
-    if let mirrored, let method = mirrored.methodID(at: exchange.target) {
+    if let method = mirrored?.methodID(at: exchange.target), let json {
       counts[method] += 1
-      return mirrored.dispatcher.requestBegan(exchange)
+      return json.requestBegan(exchange)
     }
     guard exchange.method == .post else {
       return exchange.replyError(13, "http2Server.operateHeaders parsed a :method field which should be POST")

@@ -282,6 +282,13 @@ final class MirrorHost {
   /// For replies while the cluster cannot be reached; otherwise 0.
   var staleSeconds: UInt64 { mirror.isClusterAway ? max(1, ageSeconds) : 0 }
 
+  /// The header of the mirror's replies.
+  var header: ResponseHeader {
+    var header: ResponseHeader = mirror.header
+    header.staleSeconds = staleSeconds
+    return header
+  }
+
   /// Tells the client that the reply may be old. The reply's own header says so too.
   func markOld(_ exchange: Exchange) { exchange.replyFields.add("etcd-stale-seconds", "\(staleSeconds)") }
 

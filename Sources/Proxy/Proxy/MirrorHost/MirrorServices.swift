@@ -1,36 +1,29 @@
 import Base
 import Event
-import HTTP
 import Mirror
 import Services
 import Wire
 
 /// The services that a proxy with a mirror offers itself: reads over gRPC and JSON.
-final class MirrorServices: ServerStatus, ReadAccounting, RequestHandling {
-  /// Gets the requests that the mirror may answer, and those in JSON.
-  private(set) var dispatcher: CallDispatcher!
+final class MirrorServices: RequestHandling {
   private let host: MirrorHost
-  private var responder: Responder!
+  private let status: ProxyStatus
+  private let responder: Responder
 
-  /// - Parameters:
-  ///   - forwarding: gets the calls that members must answer.
-  ///   - pages: gets all requests that are no calls.
-  init(
-    _ host: MirrorHost, forwarding: MirrorForwarding, pages: any ExchangeHandler, loop: EventLoop
-  ) {
+  init(_ host: MirrorHost, _ status: ProxyStatus, loop: EventLoop) {
     self.host = host
-    let store = host.mirror.store
+    self.status = status
     responder = Responder(
-      store: store, rights: nil, status: self, accounting: self, loop: loop,
+      store: host.mirror.store, rights: nil, status: status, accounting: status, loop: loop,
       requestBytes: Limits.Client.sendBytes)
-    let limit = Limits.Client.sendBytes
-    let kv = KVService(
-      requests: self, status: self, responder: responder, store: store, rights: nil,
-      limits: .init(requestBytes: limit, txnOperations: Limits.Leasing.txnOperations))
-    dispatcher = CallDispatcher(
-      services: [MirroredKV(host, kv, elsewhere: forwarding)], others: forwarding, pages: pages,
-      gateway: Gateway(messageLimit: limit), status: self, rights: nil, deferral: nil, metrics: CallMetrics(),
-      loop: loop, options: .init(messageLimit: limit))
+  }
+
+  /// - Parameter forwarding: gets the calls that members must answer.
+  func makeKV(forwarding: MirrorForwarding) -> MirroredKV {
+    let kv: KVService = KVService(
+      requests: self, status: status, responder: responder, store: host.mirror.store, rights: nil,
+      limits: .init(requestBytes: Limits.Client.sendBytes, txnOperations: Limits.Leasing.txnOperations))
+    return MirroredKV(host, kv, elsewhere: forwarding)
   }
 
   /// The methods whose calls the mirror may answer, the usual one first.
@@ -47,16 +40,7 @@ final class MirrorServices: ServerStatus, ReadAccounting, RequestHandling {
     responder.scheduler.step()
   }
 
-  // MARK: Interfaces of the services
-
-  var memberCount: Int { 1 }
-  func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? { nil }
-  func header() -> ResponseHeader {
-    var header = host.mirror.header
-    header.staleSeconds = host.staleSeconds
-    return header
-  }
-  func record(_ query: ReadQuery, bytes: Int, took: TimeSpan) {}
+  // MARK: RequestHandling
 
   /// The read has waited for its revision: `MirroredKV` confirms it first.
   func read(_ query: ReadQuery, for call: ServerCall) throws(RPCStatus) { responder.serve(query, for: call) }
