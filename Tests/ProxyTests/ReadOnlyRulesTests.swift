@@ -90,4 +90,11 @@ import Wire
     #expect(ReadOnlyRules.isSafe(gateway: "/v3beta/kv/range"))
     #expect(!ReadOnlyRules.isSafe(gateway: "/v3/kv/put"))
   }
+
+  @Test func `a call may be sent twice only if it reads and has no stream`() {
+    for method in Wire.Method.all {
+      let reads: Bool = ReadOnlyRules.verdict(call: method.path) == .pass
+      #expect(ReadOnlyRules.isSafe(call: method.path) == (reads && method.kind == .unary), "\(method.path)")
+    }
+  }
 }

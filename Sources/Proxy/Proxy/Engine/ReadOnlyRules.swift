@@ -20,6 +20,8 @@ package enum ReadOnlyRules {
     "/etcdserverpb.Lease/LeaseLeases", "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Maintenance/Status",
     "/etcdserverpb.Maintenance/Hash", "/etcdserverpb.Maintenance/HashKV", "/grpc.health.v1.Health/Check",
   ]
+  /// The readers without streams: only these may be sent twice.
+  private static let unaryReaders: Set<String> = readers.filter { Wire.Method.at($0)?.kind == .unary }
   private static let txn = "/etcdserverpb.KV/Txn"
 
   /// A call of gRPC by its path.
@@ -28,9 +30,7 @@ package enum ReadOnlyRules {
   }
 
   /// The call may be sent twice: it has one request, one reply, and changes nothing.
-  package static func isSafe(call path: String) -> Bool {
-    readers.contains(path) && path != "/etcdserverpb.Watch/Watch"
-  }
+  package static func isSafe(call path: String) -> Bool { unaryReaders.contains(path) }
 
   /// Sending the request twice has the same effect as sending it once.
   static func isSafe(_ exchange: Exchange) -> Bool {
