@@ -286,24 +286,22 @@ def _(score):
     for path, method in (("/version", "GET"), ("/health", "GET"), ("/nothing", "GET"), ("/version", "POST"), ("/version", "OPTIONS"), ("//version", "GET"), *[(path, "PUT") for path in LOG_LEVEL]):
         answers = [plain(ask(m.tls, path, method, secure=True, body="{}" if method == "PUT" else None)) for m in members]
         score.equal("TLS, HTTP/1.1: %s %s" % (method, path), *answers)
-        if shutil.which("curl"):
-            def curl(member, *options):
-                arguments = ["curl", "-s", "-k", "-i", "--path-as-is", "-X", method] + list(options) + (["-d", "{}"] if method == "PUT" else [])
-                code, out, err = run(arguments + ["https://127.0.0.1:%d%s" % (member.tls, path)])
-                head, _, body = out.replace("\r", "").partition("\n\n")
-                lines = head.split("\n")
-                framing = ("date", "Date", "content-length") if path == "/health" else ("date", "Date")
-                body = re.sub(r"3\.\d\.\d+\"", "V", body).replace(',"reason":""', "" if release(GO) == "3.4" else ',"reason":""')
-                return lines[0].strip(), sorted(l for l in lines[1:] if not l.startswith(framing)), body
-            score.equal("TLS, HTTP/2: %s %s" % (method, path), *[curl(m, "--http2") for m in members])
+        def curl(member, *options):
+            arguments = ["curl", "-s", "-k", "-i", "--path-as-is", "-X", method] + list(options) + (["-d", "{}"] if method == "PUT" else [])
+            code, out, err = run(arguments + ["https://127.0.0.1:%d%s" % (member.tls, path)])
+            head, _, body = out.replace("\r", "").partition("\n\n")
+            lines = head.split("\n")
+            framing = ("date", "Date", "content-length") if path == "/health" else ("date", "Date")
+            body = re.sub(r"3\.\d\.\d+\"", "V", body).replace(',"reason":""', "" if release(GO) == "3.4" else ',"reason":""')
+            return lines[0].strip(), sorted(l for l in lines[1:] if not l.startswith(framing)), body
+        score.equal("TLS, HTTP/2: %s %s" % (method, path), *[curl(m, "--http2") for m in members])
     # A name in the Host field does not matter where a certificate proves it.
     score.equal("TLS: any host", *[ask(m.tls, "/version", headers={"Host": "other.example"}, secure=True)[0] for m in members])
     score.equal("no TLS: not any host", *[ask(m.client, "/version", headers={"Host": "other.example"})[0] for m in members])
-    if shutil.which("curl"):
-        # Go's cleartext port takes HTTP/2 for gRPC and nothing else; ours answers the pages there, too, and says 404 to the rest.
-        for path, kind, wanted in (("/version", "application/json", "200"), ("/etcdserverpb.KV/Put", "application/json", "404"), ("/etcdserverpb.KV/Put", "text/plain", "404")):
-            code, out, err = run(["curl", "-s", "-i", "--http2-prior-knowledge", "-H", "content-type: " + kind, "http://127.0.0.1:%d%s" % (members[0].client, path)])
-            score.check("HTTP/2 without TLS: %s as %s" % (path, kind), out.startswith("HTTP/2 " + wanted), out + err)
+    # Go's cleartext port takes HTTP/2 for gRPC and nothing else; ours answers the pages there, too, and says 404 to the rest.
+    for path, kind, wanted in (("/version", "application/json", "200"), ("/etcdserverpb.KV/Put", "application/json", "404"), ("/etcdserverpb.KV/Put", "text/plain", "404")):
+        code, out, err = run(["curl", "-s", "-i", "--http2-prior-knowledge", "-H", "content-type: " + kind, "http://127.0.0.1:%d%s" % (members[0].client, path)])
+        score.check("HTTP/2 without TLS: %s as %s" % (path, kind), out.startswith("HTTP/2 " + wanted), out + err)
     for member in members:
         member.kill()
 

@@ -702,12 +702,11 @@ def own(score, c):
         score.equal("bad JSON is refused at its first byte", read_head(reply)[0], 400)
     s.close()
 
-    if shutil.which("curl"):
-        code, out, err = run(["curl", "-s", "--http2-prior-knowledge", "-w", " %{http_code} %{http_version}", "-d", '{"key":"Zm9v"}',
-                              c.server.url + "/v3/kv/range"])
-        score.check("HTTP/2 without TLS", out.endswith(" 200 2") and '"kvs"' in out, out + err)
-        code, out, err = run(["curl", "-s", "--http2-prior-knowledge", "-m", "1", "-d", '{"create_request":{"key":"Zm9v"}}', c.server.url + "/v3/watch"])
-        score.check("a stream over HTTP/2", '"created":true' in out, out + err)
+    code, out, err = run(["curl", "-s", "--http2-prior-knowledge", "-w", " %{http_code} %{http_version}", "-d", '{"key":"Zm9v"}',
+                          c.server.url + "/v3/kv/range"])
+    score.check("HTTP/2 without TLS", out.endswith(" 200 2") and '"kvs"' in out, out + err)
+    code, out, err = run(["curl", "-s", "--http2-prior-knowledge", "-m", "1", "-d", '{"create_request":{"key":"Zm9v"}}', c.server.url + "/v3/watch"])
+    score.check("a stream over HTTP/2", '"created":true' in out, out + err)
 
     # Bytes of the message, not of the JSON, are counted as received.
     def number(name):
@@ -821,12 +820,10 @@ def secure(score):
             ws.send({"key": b64("none")})
             out.append(re.sub(r'"revision":"\d+"', "", ws.text()))
         for body in ('{"key":"dGxz"}', "{bad", "", '{"key":"dGxz","revision":"99"}'):
-            if shutil.which("curl"):
-                _, text, _ = run(["curl", "-sk", "--http2", "-w", " %{http_code} %{http_version} %{content_type}", "-d", body, server.url + "/v3/kv/range"])
-                out.append(blank(text))
-        if shutil.which("curl"):
-            _, text, _ = run(["curl", "-sk", "--http2", "-m", "1", "-d", '{"create_request":{"key":"dGxz"}}', server.url + "/v3/watch"])
+            _, text, _ = run(["curl", "-sk", "--http2", "-w", " %{http_code} %{http_version} %{content_type}", "-d", body, server.url + "/v3/kv/range"])
             out.append(blank(text))
+        _, text, _ = run(["curl", "-sk", "--http2", "-m", "1", "-d", '{"create_request":{"key":"dGxz"}}', server.url + "/v3/watch"])
+        out.append(blank(text))
         answers.append([re.sub(r'"(revision|create_revision|mod_revision|version)":"\d+"', "", repr(x)) for x in out])
         server.kill()
     for index, (mine, theirs) in enumerate(zip(*answers)):
