@@ -1,6 +1,8 @@
 import Base
+import Client
 import HTTP
 import Upstream
+import Wire
 
 /// Errors that a proxy itself sends.
 enum ProxyReplies {
@@ -14,24 +16,11 @@ enum ProxyReplies {
     exchange.respond(status, head, body: body)
   }
 
+  /// A gRPC error. A call in JSON gets it in the gateway's form. As grpc-gateway 1.x: runtime/errors.go.
   static func fault(_ exchange: Exchange, _ fault: GRPC.Fault) {
-    exchange.isGRPC ? exchange.replyError(fault) : gateway(exchange, fault)
-  }
-
-  /// A gRPC error in the JSON gateway's form. As grpc-gateway 1.x: runtime/errors.go.
-  static func gateway(_ exchange: Exchange, _ fault: GRPC.Fault) {
-    let body = JSONValue([
-      "error": .string(fault.message), "message": .string(fault.message), "code": .integer(fault.code),
-    ]).serialized()
-    let status =
-      switch fault.code {
-      case 3: 400
-      case 7: 403
-      case 8: 429
-      case 14: 503
-      default: 500
-      }
-    exchange.respond(status, ["content-type": "application/json"], body: body)
+    if exchange.isGRPC { return exchange.replyError(fault) }
+    let status: RPCStatus = RPCStatus(fault)
+    exchange.respond(status.code.httpStatus, ["content-type": "application/json"], body: status.gatewayBody)
   }
 }
 
