@@ -3,8 +3,6 @@ import Base
 /// The URL of a token at a discovery service: `https://discovery.example/TOKEN`. Also a directory of any v2 API:
 /// `http://10.0.0.1:2379/v2/keys/some/dir`.
 package struct DiscoveryURL: Hashable, Sendable {
-  /// As given. Also used as the cluster token of the new cluster.
-  package let text: String
   /// Scheme and authority.
   let service: String
   /// Path of the token: a slash before each part, none at the end.
@@ -26,7 +24,6 @@ package struct DiscoveryURL: Hashable, Sendable {
     guard !parts.isEmpty else {
       throw refusal("has no token; a new one comes from the service's /new?size=N")
     }
-    self.text = text
     service = scheme + authority
     path = parts.map { "/" + $0 }.joined()
   }

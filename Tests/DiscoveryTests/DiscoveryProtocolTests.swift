@@ -273,7 +273,6 @@ private struct Talk {
     let url = try DiscoveryURL(parsing: text)
     #expect(url.service == service)
     #expect(url.path == path)
-    #expect(url.text == text)
   }
 
   @Test(arguments: [
