@@ -50,36 +50,36 @@ enum RegistryReply {
   case empty
   /// An error of the v2 API.
   case error(code: Int, text: String)
-  /// The service cannot serve requests now. Try again.
+  /// The service cannot be reached, or cannot serve requests now. Try again.
   case unavailable(String)
   /// Not a response of the v2 API.
   case foreign(String)
+}
 
+extension FetchResponse {
   /// As etcd 3.4: client/client.go, httpClusterClient.Do, and client/keys.go, unmarshalHTTPResponse.
-  init(status: Int, index: UInt64?, body: Bytes, service: String) {
-    if status >= 500 {
-      self = .unavailable(
-        status == 500 || status == 503
-          ? "client: etcd member \(service) has no leader"
-          : "client: etcd member \(service) returns server error [\(status)]")
-      return
+  func reply(of service: String) -> RegistryReply {
+    switch self {
+    case .unreachable(let reason): .unavailable(reason)
+    case .answered(500, _, _), .answered(503, _, _):
+      .unavailable("client: etcd member \(service) has no leader")
+    case .answered(let status, _, _) where status >= 500:
+      .unavailable("client: etcd member \(service) returns server error [\(status)]")
+    case .answered(let status, let index, let body): Self.parse(body, status: status, index: index)
     }
+  }
+
+  private static func parse(_ body: Bytes, status: Int, index: UInt64?) -> RegistryReply {
     let isGood = status == 200 || status == 201
-    if isGood, body.isEmpty {
-      self = .empty
-      return
-    }
-    guard let json = try? JSONValue(parsing: body) else {
-      self = .foreign("status \(status) and no JSON")
-      return
-    }
+    if isGood, body.isEmpty { return .empty }
+    guard let json = try? JSONValue(parsing: body) else { return .foreign("status \(status) and no JSON") }
     if isGood, let node = RegistryNode(json["node"]) {
-      self = .node(node, action: json["action"]?.string ?? "", index: index ?? node.modifiedIndex)
-    } else if !isGood, let code = json["errorCode"]?.integer(Int.self) {
-      let (message, cause) = (json["message"]?.string ?? "", json["cause"]?.string ?? "")
-      self = .error(code: code, text: "\(code): \(message) (\(cause)) [\(json["index"]?.uint64 ?? 0)]")
-    } else {
-      self = .foreign("status \(status) and JSON that is no answer of the v2 API")
+      return .node(node, action: json["action"]?.string ?? "", index: index ?? node.modifiedIndex)
     }
+    guard !isGood, let code = json["errorCode"]?.integer(Int.self) else {
+      return .foreign("status \(status) and JSON that is no answer of the v2 API")
+    }
+    let (message, cause) = (json["message"]?.string ?? "", json["cause"]?.string ?? "")
+    return .error(code: code, text: "\(code): \(message) (\(cause)) [\(json["index"]?.uint64 ?? 0)]")
   }
 }

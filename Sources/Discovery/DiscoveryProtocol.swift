@@ -54,20 +54,11 @@ package struct DiscoveryProtocol {
     return requestSize()
   }
 
-  package mutating func received(_ response: FetchResponse) -> Step {
-    switch response {
-    case .unreachable(let reason): return handleNoReply(reason)
-    case .answered(let status, let index, let body):
-      let reply = RegistryReply(status: status, index: index, body: body, service: url.service)
-      if case .unavailable(let reason) = reply { return handleNoReply(reason) }
-      return handle(reply)
-    }
-  }
-
   // MARK: Replies
 
-  private mutating func handle(_ reply: RegistryReply) -> Step {
-    switch (state, reply) {
+  package mutating func received(_ response: FetchResponse) -> Step {
+    switch (state, response.reply(of: url.service)) {
+    case (_, .unavailable(let reason)): return handleNoReply(reason)
     case (.size, .node(let node, _, _)): return handleSize(node.value)
     case (.directory(let size), .node(let node, _, let index)):
       return handleRegistrations(node.children, size: size, index: index)
@@ -86,7 +77,7 @@ package struct DiscoveryProtocol {
     case (_, .error(_, let text)): return fail(.refused(text))
     case (_, .empty): return fail(.badEndpoint("an empty answer"))
     case (_, .foreign(let text)): return fail(.badEndpoint(text))
-    case (.ended, _), (_, .unavailable): broken("an answer to no question of discovery")
+    case (.ended, _): broken("an answer to no question of discovery")
     }
   }
 

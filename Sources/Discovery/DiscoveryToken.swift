@@ -24,17 +24,13 @@ package enum DiscoveryToken {
       let request = FetchRequest(
         method: "PUT", url: "\(endpoint)/v2/keys\(sizeKey(token))?prevExist=false", body: "value=\(size)",
         timeout: Limits.Discovery.requestTimeout)
-      switch fetch.send(request) {
-      case .unreachable(let reason): reasons.append(reason)
-      case .answered(let status, let index, let body):
-        switch RegistryReply(status: status, index: index, body: body, service: endpoint) {
-        case .node: return "\(endpoint)/v2/keys/_etcd/registry/\(token)"
-        case .unavailable(let reason): reasons.append(reason)
-        case .error(_, let text): throw .refused("\(endpoint) refuses the token: \(text)")
-        case .empty: throw .badEndpoint("\(endpoint): an empty answer")
-        case .foreign(let text):
-          throw .badEndpoint("\(endpoint): \(text); it must serve the v2 API, etcd 3.4 of Go with --enable-v2")
-        }
+      switch fetch.send(request).reply(of: endpoint) {
+      case .node: return "\(endpoint)/v2/keys/_etcd/registry/\(token)"
+      case .unavailable(let reason): reasons.append(reason)
+      case .error(_, let text): throw .refused("\(endpoint) refuses the token: \(text)")
+      case .empty: throw .badEndpoint("\(endpoint): an empty answer")
+      case .foreign(let text):
+        throw .badEndpoint("\(endpoint): \(text); it must serve the v2 API, etcd 3.4 of Go with --enable-v2")
       }
     }
     throw .refused("no endpoint accepted the token: \(reasons.joined(separator: "; "))")
