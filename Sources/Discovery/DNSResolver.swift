@@ -1,5 +1,6 @@
 import Base
 import CShim
+import Event
 import Glibc
 
 /// Queries the name servers of `/etc/resolv.conf` through glibc's resolver, which applies the search list and the
@@ -64,35 +65,11 @@ enum HostResolver {
   /// Each result is `address port`, with the address in the form of `inet_ntop`. An IPv4 address mapped into IPv6
   /// becomes plain IPv4.
   static func of(_ host: String, port: String) -> Result<Set<String>, DNSFailure> {
-    var hints = addrinfo()
-    hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-    var list: UnsafeMutablePointer<addrinfo>?
-    let code = getaddrinfo(host, port.isEmpty ? nil : port, &hints, &list)
-    guard code == 0 else {
-      if code == EAI_NONAME || code == -5 { return .failure(.noSuchHost) }
-      return .failure(.temporary(gai_strerror(code).map { String(cString: $0) } ?? "error \(code)"))
-    }
-    defer { freeaddrinfo(list) }
-    var found: Set<String> = []
-    var next = list
-    while let entry = next {
-      if let text = numeric(entry.pointee) { found.insert(text) }
-      next = entry.pointee.ai_next
-    }
-    return .success(found)
+    Resolver.lookUp(host, port.isEmpty ? "0" : port).map { Set($0.compactMap(numeric)) }
+      .mapError { $0.isTemporary ? .temporary($0.reason) : .noSuchHost }
   }
 
-  private static func numeric(_ entry: addrinfo) -> String? {
-    var host = [CChar](repeating: 0, count: 64)
-    var port = [CChar](repeating: 0, count: 8)
-    guard
-      getnameinfo(
-        entry.ai_addr, entry.ai_addrlen, &host, socklen_t(host.count), &port, socklen_t(port.count),
-        NI_NUMERICHOST | NI_NUMERICSERV) == 0
-    else { return nil }
-    let text = String(utf8: host.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
-    let isMapped = text.hasPrefix("::ffff:") && text.contains(".")
-    let address = isMapped ? String(text.dropFirst(7)) : text
-    return address + " " + String(utf8: port.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
+  private static func numeric(_ address: SocketAddress) -> String? {
+    Resolver.name(of: address, flags: NI_NUMERICHOST).map { "\($0) \(address.port)" }
   }
 }

@@ -10,7 +10,7 @@ package final class Resolver {
     package var name: String
     package var reason: String
     /// No name server replied, so the failure says nothing about the host.
-    var isTemporary = false
+    package var isTemporary = false
     /// As Go words it.
     package var description: String { "lookup \(name): \(reason)" }
   }
@@ -57,7 +57,7 @@ package final class Resolver {
     callerCount += 1
     callers[host, default: []].append(done)
     guard cache.startLookup(of: host) else { return }
-    send({ Self.lookUp(name, port) }, done: { [unowned self] in finish($0, host) })
+    send({ Self.lookUp(name, String(port)) }, done: { [unowned self] in finish($0, host) })
     staleTimers[host] = Timer(loop, after: Limits.Resolver.staleAfterTime) { [unowned self] in
       staleTimers[host] = nil
       if let stale = cache.staleValue(for: host, at: loop.now) { report(stale, host) }
@@ -82,13 +82,13 @@ package final class Resolver {
   /// The addresses of a host; empty without any. Blocks the caller: for programs that have not started a loop.
   package static func addressesNow(of host: String, port: UInt16) -> [SocketAddress] {
     if let literal = SocketAddress(literal: host, port: port) { return [literal] }
-    return (try? lookUp(host, port).get()) ?? []
+    return (try? lookUp(host, String(port)).get()) ?? []
   }
 
   /// The names of an address, by reverse look-up; empty when it has none.
   package func names(of address: SocketAddress, _ done: @escaping ([String]) -> Void) {
     guard waiting.count < Limits.Resolver.waitingLookups else { return loop.post { done([]) } }
-    send({ Self.lookUpNames(address) }, done: done)
+    send({ Self.name(of: address, flags: NI_NAMEREQD).map { [$0] } ?? [] }, done: done)
   }
 
   /// Runs `query` on the thread, and `done` on the loop.
@@ -112,11 +112,12 @@ package final class Resolver {
     }
   }
 
-  private static func lookUp(_ host: String, _ port: UInt16) -> Result<[SocketAddress], Failure> {
+  /// Blocks the caller.
+  package static func lookUp(_ host: String, _ port: String) -> Result<[SocketAddress], Failure> {
     var hints = addrinfo()
     hints.ai_socktype = SOCK_STREAM_
     var list: UnsafeMutablePointer<addrinfo>?
-    let code = getaddrinfo(host, String(port), &hints, &list)
+    let code = getaddrinfo(host, port, &hints, &list)
     guard code == 0 else {
       // glibc has several errors for what Go calls "no such host".
       if code == EAI_NONAME || code == -5 { return .failure(Failure(name: host, reason: "no such host")) }
@@ -130,11 +131,10 @@ package final class Resolver {
       entries.map { SocketAddress(c: UnsafeRawBufferPointer(start: $0.ai_addr, count: Int($0.ai_addrlen))) })
   }
 
-  private static func lookUpNames(_ address: SocketAddress) -> [String] {
+  /// - Parameter flags: those of `getnameinfo`. Blocks the caller, unless they ask for the numeric form.
+  package static func name(of address: SocketAddress, flags: Int32) -> String? {
     var name = [CChar](repeating: 0, count: 1025)
-    let code =
-      address.withC { getnameinfo($0, $1, &name, socklen_t(name.count), nil, 0, NI_NAMEREQD) } ?? EAI_FAIL
-    guard code == 0 else { return [] }
-    return [String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)]
+    let code: Int32? = address.withC { getnameinfo($0, $1, &name, socklen_t(name.count), nil, 0, flags) }
+    return code == 0 ? String(utf8: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }) : nil
   }
 }
