@@ -26,7 +26,8 @@ final class MirrorHost {
   private var isInterrupted = false
   private(set) var isClosed = false
   private let loop: EventLoop
-  private lazy var link = MirrorLink(self)
+  /// For calls that may outlive the host. Weak references to it would slow each read.
+  private lazy var unownedSelf: UnownedReference<MirrorHost> = UnownedReference(self)
   /// With the mirror's own user.
   private let client: Client
   /// For the rights of clients, which are checked with their own tokens.
@@ -69,6 +70,8 @@ final class MirrorHost {
     if let backend = kept { rights.wasOpen = backend.get(.meta, Self.openMark) != nil }
     if kept != nil { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
   }
+
+  deinit { unownedSelf.cut() }
 
   private static func options(_ settings: MirrorSettings, _ namespace: Namespace, seed: UInt64)
     -> Mirror.Options
@@ -185,8 +188,8 @@ final class MirrorHost {
   private func confirm(_ range: RangeRequest, _ number: UInt64) {
     var inner = range
     namespace.into(&inner)
-    members.readAtLeader(inner) { [weak link] result in
-      guard let host = link?.host, !host.isClosed else { return }
+    members.readAtLeader(inner) { [unownedSelf] result in
+      guard let host = unownedSelf.target, !host.isClosed else { return }
       guard let result else { return host.read(range, number, timeout: Limits.Mirror.confirmationTimeout) }
       host.readEnded(number, result)
     }
@@ -195,8 +198,8 @@ final class MirrorHost {
   private func read(_ range: RangeRequest, _ number: UInt64, timeout: TimeSpan) {
     var range = range
     namespace.into(&range)
-    client.call(EtcdRPC.rangeOnce, range, deadline: loop.now + timeout) { [weak link] in
-      link?.host.readEnded(number, $0)
+    client.call(EtcdRPC.rangeOnce, range, deadline: loop.now + timeout) { [unownedSelf] in
+      unownedSelf.target?.readEnded(number, $0)
     }
   }
 
@@ -217,8 +220,8 @@ final class MirrorHost {
     closeWatch()
     let rpc = client.open(
       EtcdRPC.watch, RPCOptions(requiresLeader: true),
-      onMessage: { [weak link] in link?.host.received($0, number) },
-      onEnd: { [weak link] in link?.host.watchEnded(number, $0) })
+      onMessage: { [unownedSelf] in unownedSelf.target?.received($0, number) },
+      onEnd: { [unownedSelf] in unownedSelf.target?.watchEnded(number, $0) })
     stream = (number, rpc)
     for var request in requests {
       namespace.into(&request)
@@ -253,8 +256,8 @@ final class MirrorHost {
       var range = probe.range
       namespace.into(&range)
       let metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
-      judging.probe(range, metadata: metadata, timeout: Limits.Mirror.rightTime) { [weak link] refusal in
-        guard let host = link?.host else { return }
+      judging.probe(range, metadata: metadata, timeout: Limits.Mirror.rightTime) { [unownedSelf] refusal in
+        guard let host = unownedSelf.target else { return }
         host.rights.replied(refusal, to: probe.number, now: host.now)
       }
     }
@@ -314,13 +317,6 @@ final class MirrorHost {
     }
     return TimeSpan(nanoseconds: max(0, loop.wallNanoseconds - time))
   }
-}
-
-/// Calls that may outlive the host refer weakly to this object. Weak references to the host would slow each read, because
-/// they move its reference count elsewhere.
-private final class MirrorLink {
-  unowned let host: MirrorHost
-  init(_ host: MirrorHost) { self.host = host }
 }
 
 private final class RightsCallback: RightsCaller {
