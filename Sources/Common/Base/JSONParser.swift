@@ -27,6 +27,13 @@ package struct JSONParser {
 
   private var current: UInt8? { offset < buffer.count ? buffer[offset] : nil }
 
+  /// Moves past the current byte if it is this one.
+  private mutating func skip(_ byte: UInt8) -> Bool {
+    guard current == byte else { return false }
+    offset += 1
+    return true
+  }
+
   private mutating func skipSpace() {
     while let byte = current, byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09 { offset += 1 }
   }
@@ -81,59 +88,41 @@ package struct JSONParser {
   private mutating func object() throws(JSONError) -> JSONValue {
     var members: [JSONValue.Member] = []
     skipSpace()
-    if current == 0x7d {
-      offset += 1
-      return .object([])
-    }
-    while true {
+    if skip(0x7d) { return .object([]) }
+    repeat {
       skipSpace()
       guard current == 0x22 else { throw unexpected("looking for beginning of object key string") }
       let name = try string()
       skipSpace()
-      guard current == 0x3a else { throw unexpected("after object key") }
-      offset += 1
+      guard skip(0x3a) else { throw unexpected("after object key") }
       skipSpace()
       members.append(JSONValue.Member(name, try value()))
       skipSpace()
-      switch current {
-      case 0x2c: offset += 1
-      case 0x7d:
-        offset += 1
-        return .object(members)
-      default: throw unexpected("after object key:value pair")
-      }
-    }
+    } while skip(0x2c)
+    guard skip(0x7d) else { throw unexpected("after object key:value pair") }
+    return .object(members)
   }
 
   private mutating func array() throws(JSONError) -> JSONValue {
     var values: [JSONValue] = []
     skipSpace()
-    if current == 0x5d {
-      offset += 1
-      return .array([])
-    }
-    while true {
+    if skip(0x5d) { return .array([]) }
+    repeat {
       skipSpace()
       values.append(try value())
       skipSpace()
-      switch current {
-      case 0x2c: offset += 1
-      case 0x5d:
-        offset += 1
-        return .array(values)
-      default: throw unexpected("after array element")
-      }
-    }
+    } while skip(0x2c)
+    guard skip(0x5d) else { throw unexpected("after array element") }
+    return .array(values)
   }
 
   private mutating func word(_ text: StaticString, _ value: JSONValue) throws(JSONError) -> JSONValue {
     let start = offset
     while offset - start < text.utf8CodeUnitCount {
       let wanted = text.utf8Start[offset - start]
-      guard current == wanted else {
+      guard skip(wanted) else {
         throw unexpected("in literal \(text) (expecting \(quoted(wanted)))")
       }
-      offset += 1
     }
     return value
   }
@@ -141,17 +130,9 @@ package struct JSONParser {
   private mutating func number() throws(JSONError) -> String {
     let start = offset
     if current == 0x2d { offset += 1 }
-    if current == 0x30 {
-      offset += 1
-    } else {
-      try digits("in numeric literal")
-    }
-    if current == 0x2e {
-      offset += 1
-      try digits("after decimal point in numeric literal")
-    }
-    if current == 0x65 || current == 0x45 {
-      offset += 1
+    if !skip(0x30) { try digits("in numeric literal") }
+    if skip(0x2e) { try digits("after decimal point in numeric literal") }
+    if skip(0x65) || skip(0x45) {
       if current == 0x2b || current == 0x2d { offset += 1 }
       try digits("in exponent of numeric literal")
     }
