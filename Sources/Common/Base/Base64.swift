@@ -3,17 +3,9 @@ package enum Base64 {
   private static let alphabet: StaticString = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
   package static func encode(_ content: Bytes) -> String {
-    var out = Bytes()
-    encode(content, into: &out)
-    return String(utf8: out)
-  }
-
-  package static func encode(_ content: Bytes, into out: inout Bytes) {
-    let length = encodedCount(content.count)
-    out += Bytes(unsafeUninitializedCapacity: length) { buffer, count in
-      content.withUnsafeBytes { encode($0, into: UnsafeMutableRawBufferPointer(buffer)) }
-      count = length
-    }
+    var text: Bytes = Bytes(repeating: 0, count: encodedCount(content.count))
+    text.withUnsafeMutableBytes { out in content.withUnsafeBytes { encode($0, into: out) } }
+    return String(utf8: text)
   }
 
   /// The number of characters for `count` bytes, including padding.
