@@ -62,18 +62,16 @@ extension ClusterFacts {
 
   func settings() -> [Finding] {
     let names = Set(replies.flatMap { $0.facts.settings.keys }).sorted()
-    return names.flatMap { name -> [Finding] in
+    return names.compactMap { name -> Finding? in
       let known = replies.compactMap { member, facts in
         facts.settings[name].map { (name: member.title, value: $0) }
       }
       let groups = Self.groups(known)
-      guard groups.count > 1, let usual = groups.first else { return [] }
+      guard groups.count > 1, let usual = groups.first else { return nil }
       let odd = groups.dropFirst().flatMap(\.names)
-      return [
-        Finding(
-          .warning, .settings, "--\(name) differs: \(Self.text(groups))",
-          remedy: Finding.Step("restart \(Self.list(odd)) with --\(name)=\(usual.value)"))
-      ]
+      return Finding(
+        .warning, .settings, "--\(name) differs: \(Self.text(groups))",
+        remedy: Finding.Step("restart \(Self.list(odd)) with --\(name)=\(usual.value)"))
     }
   }
 

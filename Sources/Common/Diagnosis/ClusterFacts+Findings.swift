@@ -4,8 +4,8 @@ extension ClusterFacts {
   /// What is wrong, worst first. Empty: all is well.
   package func findings() -> [Finding] {
     var found = quorum() + members.flatMap(reachability) + unknownEndpoints() + leadership()
-    found += alarms() + hashes() + members.flatMap(space) + members.flatMap(disk)
-    found += members.flatMap(certificates) + clocks() + members.flatMap(progress)
+    found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
+    found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
     found += versions() + settings() + failedChecks()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)

@@ -144,19 +144,17 @@ extension ClusterFacts {
 
   // MARK: Who is behind
 
-  func progress(of member: Member) -> [Finding] {
-    guard let facts = member.facts, let newest = replies.map(\.facts.committedIndex).max() else { return [] }
+  func progress(of member: Member) -> Finding? {
+    guard let facts = member.facts, let newest = replies.map(\.facts.committedIndex).max() else { return nil }
     let missing = newest - min(newest, facts.appliedIndex)
     let isLate = missing > Threshold.lateEntries
-    if member.isLearner { return [learner(member, missing: isLate ? missing : 0)] }
-    guard isLate, facts.appliedIndex > 0 else { return [] }
-    return [
-      Finding(
-        .warning, .lag, member: member.title,
-        "is \(missing) entries behind: it answers serializable reads with old data",
-        remedy: Finding.Step(
-          "it catches up by itself if its disk, processor and network can. Run this again in a minute"))
-    ]
+    if member.isLearner { return learner(member, missing: isLate ? missing : 0) }
+    guard isLate, facts.appliedIndex > 0 else { return nil }
+    return Finding(
+      .warning, .lag, member: member.title,
+      "is \(missing) entries behind: it answers serializable reads with old data",
+      remedy: Finding.Step(
+        "it catches up by itself if its disk, processor and network can. Run this again in a minute"))
   }
 
   private func learner(_ member: Member, missing: UInt64) -> Finding {

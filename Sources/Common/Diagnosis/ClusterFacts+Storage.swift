@@ -65,22 +65,20 @@ extension ClusterFacts {
 
   // MARK: The store
 
-  func space(of member: Member) -> [Finding] {
-    guard let facts = member.facts, let store = facts.store else { return [] }
+  func space(of member: Member) -> Finding? {
+    guard let facts = member.facts, let store = facts.store else { return nil }
     let hasAlarm = replies.contains { $0.facts.alarms.contains(AlarmFacts("NOSPACE", of: member.id)) }
     if let quota = store.quotaBytes, quota > 0, !hasAlarm,
       store.sizeBytes >= quota / 100 * Limits.Store.quotaWarningPercent
     {
-      return [nearlyFull(member, store, quota)]
+      return nearlyFull(member, store, quota)
     }
     let free = store.sizeBytes - min(store.sizeBytes, max(0, store.inUseBytes))
-    guard free > Threshold.emptyBytes, free > store.sizeBytes / 2 else { return [] }
-    return [
-      Finding(
-        .note, .fragmentation, member: member.title,
-        "\(sizeText(free)) of its store's \(sizeText(store.sizeBytes)) are empty",
-        remedy: Finding.Step(run: etcdctl("defrag", at: Array(member.reachableURLs.prefix(1)))))
-    ]
+    guard free > Threshold.emptyBytes, free > store.sizeBytes / 2 else { return nil }
+    return Finding(
+      .note, .fragmentation, member: member.title,
+      "\(sizeText(free)) of its store's \(sizeText(store.sizeBytes)) are empty",
+      remedy: Finding.Step(run: etcdctl("defrag", at: Array(member.reachableURLs.prefix(1)))))
   }
 
   private func nearlyFull(_ member: Member, _ store: StoreFacts, _ quota: Int64) -> Finding {
