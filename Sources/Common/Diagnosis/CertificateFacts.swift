@@ -27,11 +27,10 @@ package struct CertificateFacts: Hashable, Sendable {
   }
 
   /// How urgent a renewal is. A member logs the warning again with each step.
-  package enum Urgency: Int, Comparable, Sendable {
+  package enum Urgency: Comparable, Sendable {
     /// 30, 7 and 1 day before the end: time to order a new one, time to install it, and the last moment.
-    case month = 1, week, day
+    case month, week, day
     case ended
-    package static func < (a: Urgency, b: Urgency) -> Bool { a.rawValue < b.rawValue }
   }
 
   /// `now` in seconds since 1970. Nil: there is time. Certificates that last less than 90 days are renewed often, so the warnings
