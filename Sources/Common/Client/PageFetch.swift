@@ -57,8 +57,6 @@ package final class PageFetch: ChannelOwner {
 }
 
 extension PageFetch: CallHandler {
-  package func callBegan(_ call: Call) {}
-
   package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
     call.consumed(bytes.count)
     guard body.count + bytes.count <= Limits.Client.pageBytes else {
@@ -69,5 +67,4 @@ extension PageFetch: CallHandler {
 
   package func callEnded(_ call: Call) { end(CallOutcome(status: call.status, body: body)) }
   package func callFailed(_ call: Call, _ failure: CallFailure) { end(.noAnswer("the connection ended")) }
-  package func callDrained(_ call: Call) {}
 }

@@ -177,6 +177,4 @@ extension RPC: CallHandler {
     if failure == .notProcessed, !hasBegun, !client.router.isClosed { return client.router.open(self) }
     end(RPCFailure(RPCStatus(failure)))
   }
-
-  package func callDrained(_ call: Call) {}
 }

@@ -70,6 +70,11 @@ package protocol CallHandler: AnyObject {
   func callDrained(_ call: Call)
 }
 
+extension CallHandler {
+  package func callBegan(_ call: Call) {}
+  package func callDrained(_ call: Call) {}
+}
+
 /// One request and its reply, seen from the client.
 package final class Call: MessageStream {
   /// Cleared when the call is closed.

@@ -90,6 +90,4 @@ package final class MemberFetch: RoutedRequest, CallHandler {
     self.call = nil
     hasBegun ? finish(isComplete: false) : route.callFailed(failure, isWhole: true, onlyReads: true)
   }
-
-  package func callDrained(_ call: HTTP.Call) {}
 }

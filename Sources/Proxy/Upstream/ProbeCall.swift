@@ -37,6 +37,4 @@ final class ProbeCall: CallHandler {
 
   func callEnded(_ call: Call) { done.take()?(call, .success(body)) }
   func callFailed(_ call: Call, _ failure: CallFailure) { done.take()?(call, .failure(failure)) }
-  func callBegan(_ call: Call) {}
-  func callDrained(_ call: Call) {}
 }

@@ -102,8 +102,6 @@ class SharedStream: RoutedRequest, CallHandler {
 
   final func refused(_ refusal: MemberRoute.Refusal) { lose(.unreachable(refusal.status)) }
 
-  final func callBegan(_ call: Call) {}
-
   final func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
     call.consumed(bytes.count)
     guard call === self.call else { return }
@@ -115,6 +113,4 @@ class SharedStream: RoutedRequest, CallHandler {
   final func callFailed(_ call: Call, _ failure: CallFailure) {
     if call === self.call { lose(.disconnected(RPCStatus(failure))) }
   }
-
-  final func callDrained(_ call: Call) {}
 }
