@@ -63,3 +63,8 @@ extension Ended {
       .map { $0.hasPrefix("2026-") ? String($0.dropFirst(27)) : $0 }
   }
 }
+
+extension MemberFlag {
+  /// The variable of the first name: `ETCD_DATA_DIR`.
+  var variable: String { variables[0] }
+}

@@ -26,8 +26,6 @@ package struct MemberFlag: Sendable {
   }
 
   package var name: String { flag.name }
-  /// `ETCD_DATA_DIR`.
-  package var variable: String { variableName("ETCD", flag: name) }
   /// The second name. Most flags lost their `experimental-` in etcd 3.6. Both names work everywhere.
   var nameSince36: String? { flag.shorthand }
   var names: [String] { [name] + (nameSince36.map { [$0] } ?? []) }
