@@ -30,8 +30,7 @@ package struct TLSSettings: Equatable, Sendable {
   /// Protocols for ALPN, the preferred first.
   package var protocols = ["h2", "http/1.1"]
 
-  package init() {}
-  package init(certFile: String, keyFile: String, trustedCAFile: String = "") {
+  package init(certFile: String = "", keyFile: String = "", trustedCAFile: String = "") {
     self.certFile = certFile
     self.keyFile = keyFile
     self.trustedCAFile = trustedCAFile

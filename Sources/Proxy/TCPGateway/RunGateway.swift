@@ -56,7 +56,7 @@ private final class GatewayProgram: ProxyProgram {
     _ settings: GatewaySettings, _ loop: EventLoop, _ log: Log
   ) throws -> EndpointDiscovery? {
     guard !settings.discoveryDomain.isEmpty else { return nil }
-    let files = TLSSettings(certFile: "", keyFile: "", trustedCAFile: settings.trustedCAFile)
+    let files = TLSSettings(trustedCAFile: settings.trustedCAFile)
     return try EndpointDiscovery(
       loop, domain: settings.discoveryDomain,
       tls: settings.insecureDiscovery
