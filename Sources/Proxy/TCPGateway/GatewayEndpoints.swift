@@ -142,9 +142,9 @@ final class GatewayEndpoints {
 extension SocketAddress {
   /// A connection to `target` arrives at a listener that is bound to this address.
   func leads(to target: SocketAddress) -> Bool {
-    guard case .ip(let own, let port, _) = kind, case .ip(let other, target.port, _) = target.kind,
-      port == target.port
-    else { return false }
-    return own == other || own.allSatisfy { $0 == 0 } && target.isLoopback
+    guard case .ip(let own, target.port, _) = kind, case .ip(let other, _, _) = target.kind else {
+      return false
+    }
+    return own == other || isWildcard && target.isLoopback
   }
 }
