@@ -13,7 +13,6 @@ final class Registration {
   }
 
   private let client: Client
-  private let loop: EventLoop
   private let prefix: Bytes
   private let address: String
   private let ttl: Int64
@@ -29,7 +28,6 @@ final class Registration {
   /// - Parameter prefix: with the name space in front.
   init(_ client: Client, prefix: Bytes, address: String, ttl: Int, log: Log) {
     self.client = client
-    loop = client.loop
     self.prefix = prefix
     self.address = address
     self.ttl = Int64(ttl)
@@ -82,10 +80,10 @@ final class Registration {
   }
 
   private func retryTimer(_ work: @escaping (Registration) -> Void) -> Timer {
-    Timer(loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in self.map(work) }
+    Timer(client.loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in self.map(work) }
   }
 
-  private var deadline: Instant { loop.now + Limits.GRPCProxy.connectWaitTime }
+  private var deadline: Instant { client.now + Limits.GRPCProxy.connectWaitTime }
 
   /// The form of clientv3/naming.
   private var value: String {
@@ -99,8 +97,8 @@ final class Registration {
     keeper.take()?.cancel()
     timer = nil
     watch = nil
-    guard lease != 0 else { return loop.post(done) }
-    client.call(EtcdRPC.leaseRevoke, LeaseRevokeRequest(id: lease), deadline: loop.now + .seconds(1)) { _ in
+    guard lease != 0 else { return client.loop.post(done) }
+    client.call(EtcdRPC.leaseRevoke, LeaseRevokeRequest(id: lease), deadline: client.now + .seconds(1)) { _ in
       done()
     }
   }
@@ -131,7 +129,7 @@ final class Registration {
           guard let pair = event.kv else { continue }
           known[Key(pair.key)] = event.type == .delete ? nil : Self.proxy(pair.value)
         }
-      case .ended: loop.post { [weak self] in self?.follow() }
+      case .ended: client.loop.post { [weak self] in self?.follow() }
       }
     }
     _ = stream.watch(WatchCreateRequest(key: key, rangeEnd: end, startRevision: revision))
