@@ -1,6 +1,12 @@
 import Base
 import Glibc
 
+/// This process's soft limit of a resource, such as `RLIMIT_NOFILE`; nil if the kernel gives none.
+package func softLimit(of resource: __rlimit_resource) -> UInt64? {
+  var limit: rlimit = rlimit()
+  return getrlimit(__rlimit_resource_t(resource.rawValue), &limit) == 0 ? UInt64(limit.rlim_cur) : nil
+}
+
 /// Raises the soft limit of open files to the hard one, as Go's programs do, and enlarges the kernel's table of descriptors. Call it before the
 /// first thread starts: later, this would take some 20 ms.
 package func prepareDescriptors() {

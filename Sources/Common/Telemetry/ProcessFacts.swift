@@ -1,18 +1,13 @@
 import Base
 import CShim
+import Event
 import Glibc
 
 /// Facts about this process, from the kernel.
 package enum ProcessFacts {
   /// The limit of open descriptors; 0 if the kernel gives none.
-  package static var descriptorLimit: UInt64 { limit(RLIMIT_NOFILE) }
-  package static var addressSpaceLimit: UInt64 { limit(RLIMIT_AS) }
-
-  private static func limit(_ kind: __rlimit_resource) -> UInt64 {
-    var limit = rlimit()
-    guard getrlimit(__rlimit_resource_t(kind.rawValue), &limit) == 0 else { return 0 }
-    return UInt64(limit.rlim_cur)
-  }
+  package static var descriptorLimit: UInt64 { softLimit(of: RLIMIT_NOFILE) ?? 0 }
+  package static var addressSpaceLimit: UInt64 { softLimit(of: RLIMIT_AS) ?? 0 }
 
   /// Since Linux 6.2 the directory's size is the number of descriptors. On older kernels its entries are counted.
   package static var openDescriptors: Int {

@@ -49,11 +49,7 @@ final class Ports {
     return (max(all - Limits.Server.reservedDescriptors - forwarding, 1), forwarding)
   }
 
-  static var descriptorLimit: Int? {
-    var limit: rlimit = rlimit()
-    return getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0
-      ? Int(clamping: limit.rlim_cur) : nil
-  }
+  static var descriptorLimit: Int? { softLimit(of: RLIMIT_NOFILE).map { Int(clamping: $0) } }
 
   /// The address to listen on for `url`. As etcd 3.4, `localhost` is the IPv4 loopback.
   static func address(of url: EndpointURL) throws(ListenError) -> SocketAddress {
