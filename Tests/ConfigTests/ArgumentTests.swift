@@ -127,7 +127,7 @@ import Testing
 
   @Test func `weights and trusted proxies are checked, and the message says what is expected`() throws {
     let proxy = ["grpc-proxy", "start", "--endpoints=a:1,b:2"]
-    guard case .grpcProxy(let given) = configure(ConfigInput(arguments: proxy + ["--endpoint-weights=5,1"]))
+    guard case .grpcProxy(let given) = outcome(proxy + ["--endpoint-weights=5,1"])
     else {
       Issue.record("no proxy")
       return
@@ -149,7 +149,7 @@ import Testing
 
   @Test func `the sub-commands have flags of their own, read as pflag reads them`() throws {
     func gateway(_ words: String...) -> GatewaySettings? {
-      if case .gateway(let settings) = configure(ConfigInput(arguments: ["gateway", "start"] + words)) {
+      if case .gateway(let settings) = outcome(["gateway", "start"] + words) {
         return settings
       }
       return nil
@@ -170,15 +170,14 @@ import Testing
       ["--endpoints=a:1,b:2", "start"], ["--endpoints", "a:1,b:2", "start", "--insecure-discovery"],
       ["--insecure-discovery", "start", "x", "--endpoints", "a:1,b:2"],
     ] {
-      guard case .gateway(let settings) = configure(ConfigInput(arguments: ["gateway"] + words)) else {
+      guard case .gateway(let settings) = outcome(["gateway"] + words) else {
         #expect(Bool(false), "\(words)")
         continue
       }
       #expect(settings.endpoints == ["a:1", "b:2"])
     }
     guard
-      case .grpcProxy(let mixed) = configure(
-        ConfigInput(arguments: ["grpc-proxy", "--endpoints", "a:1", "start", "--namespace=n"]))
+      case .grpcProxy(let mixed) = outcome(["grpc-proxy", "--endpoints", "a:1", "start", "--namespace=n"])
     else { return #expect(Bool(false), "grpc-proxy") }
     #expect(mixed.endpoints == ["a:1"] && mixed.features.namespace == "n")
     let forgotten = try ending(["gateway", "--endpoints=a:1"])
@@ -186,8 +185,7 @@ import Testing
       forgotten.code == 1 && forgotten.errors.hasPrefix("Error: unknown flag: --endpoints (it belongs to"))
     #expect(try ending(["gateway", "--help", "start"]).output.contains("--retry-delay"))
     guard
-      case .grpcProxy(let proxy) = configure(
-        ConfigInput(arguments: ["grpc-proxy", "start", "--namespace", "n"]))
+      case .grpcProxy(let proxy) = outcome(["grpc-proxy", "start", "--namespace", "n"])
     else {
       Issue.record("no proxy")
       return
@@ -213,8 +211,9 @@ import Testing
     ]
     let http = try settings(own).proxyFeatures
     guard
-      case .grpcProxy(let grpc) = configure(
-        ConfigInput(arguments: ["grpc-proxy", "start", "--namespace=n/", "--mirror=a,b", "--stale=10m"]))
+      case .grpcProxy(let grpc) = outcome([
+        "grpc-proxy", "start", "--namespace=n/", "--mirror=a,b", "--stale=10m",
+      ])
     else { return #expect(Bool(false), "grpc-proxy") }
     #expect(http == grpc.features && http.mirror.prefixes == ["a", "b"])
     #expect(try !settings([]).proxyFeatures.handlesCalls)

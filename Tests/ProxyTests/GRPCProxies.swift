@@ -46,7 +46,10 @@ final class GRPCProxies {
   @discardableResult
   func start(at address: String = "10.0.0.9:2379", _ flags: [String]) throws -> Client {
     let words = ["grpc-proxy", "start", "--listen-addr", address] + flags
-    guard case .grpcProxy(let settings) = configure(ConfigInput(arguments: words)) else {
+    let input: ConfigInput = ConfigInput(
+      arguments: words, environment: [], now: WallTime(nanoseconds: 0), readFile: { _ in .success([]) },
+      defaultHost: { .none(reason: "no default route") })
+    guard case .grpcProxy(let settings) = configure(input) else {
       throw ProxyFailure("no proxy")
     }
     let command = try GRPCProxyCommand(loop, settings, seed: 1, log: .silent)

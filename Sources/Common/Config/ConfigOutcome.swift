@@ -58,11 +58,9 @@ package struct ConfigInput: Sendable {
   package var mayExist: @Sendable (String) -> Bool = { _ in false }
 
   package init(
-    arguments: [String], environment: [String] = [], now: WallTime = WallTime(nanoseconds: 0),
-    readFile: @escaping @Sendable (String) -> Result<Bytes, FileFailure> = {
-      .failure(FileFailure("open \($0): no such file or directory"))
-    },
-    defaultHost: @escaping @Sendable () -> DefaultHost = { .none(reason: "no default route") }
+    arguments: [String], environment: [String], now: WallTime,
+    readFile: @escaping @Sendable (String) -> Result<Bytes, FileFailure>,
+    defaultHost: @escaping @Sendable () -> DefaultHost
   ) {
     self.arguments = arguments
     self.environment = environment
