@@ -28,16 +28,15 @@ package enum StartChecks {
   package static func obstacle(toLoggingTo output: String) -> String? {
     if ["default", "stderr", "stdout", "systemd/journal"].contains(output) { return nil }
     let path = output.hasPrefix("file://") ? String(output.dropFirst(7)) : output
+    func refusal(_ reason: String) -> String { "couldn't open sink \(goQuoted(output)): \(reason)" }
     var info = stat()
     if stat(path, &info) == 0 {
-      if info.st_mode & S_IFMT == S_IFDIR { return "couldn't open sink \(goQuoted(output)): it is a directory" }
-      return access(path, W_OK) == 0 ? nil : "couldn't open sink \(goQuoted(output)): \(systemText(errno))"
+      if info.st_mode & S_IFMT == S_IFDIR { return refusal("it is a directory") }
+      return access(path, W_OK) == 0 ? nil : refusal(systemText(errno))
     }
     let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-    guard stat(directory, &info) == 0 else {
-      return "couldn't open sink \(goQuoted(output)): \(systemText(errno))"
-    }
-    return obstacle(toWritingIn: directory).map { "couldn't open sink \(goQuoted(output)): \($0)" }
+    guard stat(directory, &info) == 0 else { return refusal(systemText(errno)) }
+    return obstacle(toWritingIn: directory).map(refusal)
   }
 
   /// The reason why listening at `url` would fail, or nil.
