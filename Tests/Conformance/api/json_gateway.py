@@ -4,7 +4,7 @@ Debian's python3-etcd3gw as a client of both.
 Bodies are compared as text, ids and sizes blanked, so that the order of members and the form of numbers count too.
 Intended differences are the ones of docs/differences.md; a case that meets one says so beside it.
 """
-import base64, hashlib, json, re, shutil, ssl, struct, sys, threading
+import base64, hashlib, json, re, ssl, struct, sys, threading
 from support import endpoints
 from support.lib import *
 
