@@ -11,6 +11,7 @@ import Wire
     let disk = MemoryDisk()
     let directory = "/data/member/wal"
     var reports: [DiskReport] = []
+    var asides: [() -> Void] = []
     private(set) var writer: LogWriter!
 
     init(_ fileBytes: Int = 512 * 1024) throws {
@@ -18,7 +19,8 @@ import Wire
       let wal = try WAL.create(disk, in: directory, metadata: metadataA, options: smallFiles(fileBytes))
       writer = LogWriter(
         wal: wal, snapshots: SnapStore(disk, directory: "/data/member/snap"), disk: disk, log: .silent,
-        waitForSpace: { true }, report: { [unowned self] in reports.append($0) })
+        waitForSpace: { true }, report: { [unowned self] in reports.append($0) },
+        runAside: { [unowned self] in asides.append($0) })
       // Makes the next file.
       #expect(writer.perform([]))
     }
@@ -38,6 +40,19 @@ import Wire
     }
     #expect(work.syncs == 1 && work.writes == 1 && setup.disk.syncs == syncs + 1)
     #expect(try WAL.read(setup.disk, in: setup.directory, at: WALSnapshot()).entries == [entry(1, "v")])
+  }
+
+  @Test func `writes do not wait while old files are removed`() throws {
+    let setup = try Setup(1_000)
+    func files() throws -> Int { try setup.disk.names(in: setup.directory).count { $0.hasSuffix(".wal") } }
+    for index in 1...10 as ClosedRange<UInt64> {
+      #expect(setup.writer.perform([setup.task(index, String(repeating: "v", count: 1_000))]))
+    }
+    let snapshot = RaftSnapshot(data: [], metadata: SnapshotMetadata(index: 10, term: 1))
+    #expect(setup.writer.perform([.snapshot(snapshot), .purge(logs: 3, snapshots: 1), setup.task(11)]))
+    #expect(try files() > 5)
+    for work in setup.asides { work() }
+    #expect(try files() == 3)
   }
 
   @Test func `what could take longer is left to the thread`() throws {

@@ -44,14 +44,16 @@ package final class LogWriter {
   private let log: Log
   private let waitForSpace: () -> Bool
   private let report: (DiskReport) -> Void
+  private let runAside: (@escaping () -> Void) -> Void
   private var reportedSpace = LogSpace.enough
 
   /// - Parameters:
   ///   - waitForSpace: called while the disk is full; returns false to give up.
   ///   - report: called for each task, or for each group of writes.
+  ///   - runAside: gets work that writes should not wait for, and that any thread may do. It must end before `close`.
   package init(
     wal: WAL, snapshots: SnapStore, disk: any Disk, log: Log, waitForSpace: @escaping () -> Bool,
-    report: @escaping (DiskReport) -> Void
+    report: @escaping (DiskReport) -> Void, runAside: @escaping (@escaping () -> Void) -> Void = { $0() }
   ) {
     self.wal = wal
     self.snapshots = snapshots
@@ -59,6 +61,7 @@ package final class LogWriter {
     self.log = log
     self.waitForSpace = waitForSpace
     self.report = report
+    self.runAside = runAside
   }
 
   /// Returns false once the disk has failed.
@@ -143,14 +146,20 @@ package final class LogWriter {
     case .write: break
     case .snapshot(let snapshot): try save(snapshot)
     case .purge(let logs, let kept):
-      // A file that cannot be removed now is tried again later. The log itself is not at risk.
-      do {
-        if logs > 0 { _ = try WAL.purge(disk, directory: wal.directory, keep: logs, log: log) }
-        if kept > 0 { _ = try snapshots.purge(keep: kept) }
-      } catch { log(.warning, "failed to purge old files: \(error)") }
+      // Removing a file of the log takes 30 ms, and a busy member has dozens.
+      runAside { [disk, directory = wal.directory, log] in
+        Self.purge(keeping: logs, log) { try WAL.purge(disk, directory: directory, keep: $0, log: log) }
+      }
+      // Not aside: a snapshot must not replace the one before until the log has its record.
+      Self.purge(keeping: kept, log) { try snapshots.purge(keep: $0) }
     case .giveUpNextFile: _ = wal.giveUpNextFile()
     case .checkSpace: break  // `perform` does it after every task.
     }
+  }
+
+  /// A file that cannot be removed now is tried again later. The log itself is not at risk.
+  private static func purge(keeping count: Int, _ log: Log, _ remove: (Int) throws -> [String]) {
+    do { if count > 0 { _ = try remove(count) } } catch { log(.warning, "failed to purge old files: \(error)") }
   }
 
   private func save(_ snapshot: RaftSnapshot) throws {

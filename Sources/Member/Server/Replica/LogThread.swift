@@ -22,15 +22,19 @@ final class LogThread {
       usleep(UInt32(Limits.Store.fullDiskRetryInterval.milliseconds) * 1_000)
       return !stopFlag.isRaised
     }
+    let purges: TransferBox<PurgeThread> = TransferBox(PurgeThread())
     let writer = TransferBox(
       LogWriter(
-        wal: wal, snapshots: snapshots, disk: disk, log: log, waitForSpace: waitForSpace, report: report))
+        wal: wal, snapshots: snapshots, disk: disk, log: log, waitForSpace: waitForSpace, report: report,
+        runAside: purges.value.run))
     self.writer = writer
     thread = Thread(name: "etcd-disk") { [tasks, unfinished] in
       while let waiting = tasks.waitForAll() {
-        guard writer.value.perform(waiting) else { return }
+        guard writer.value.perform(waiting) else { return purges.value.finish() }
         unfinished.add(-waiting.count)
       }
+      // Only the log's locks keep a purge from the files that are still needed.
+      purges.value.finish()
       writer.value.close()
     }
   }
@@ -52,4 +56,16 @@ final class LogThread {
     thread?.join()
     thread = nil
   }
+}
+
+/// Removes old files of the log, one purge at a time. Owned by the log's thread.
+private final class PurgeThread {
+  private var thread: Thread?
+
+  func run(_ work: @escaping () -> Void) {
+    finish()
+    thread = Thread(name: "etcd-purge") { [work = TransferBox(work)] in work.value() }
+  }
+
+  func finish() { thread.take()?.join() }
 }
