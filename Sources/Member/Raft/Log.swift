@@ -192,7 +192,7 @@ package struct RaftLog {
     max(applying + 1, firstIndex) <= min(committed, limit)
   }
 
-  /// Returns the next committed entries through `limit`. Each is returned once.
+  /// Returns the next committed entries through `limit`. Each is returned once, unless `rewindApplying` follows.
   mutating func nextCommitted(limit: UInt64) -> [Entry] {
     let from = max(applying + 1, firstIndex)
     let to = min(committed, limit)

@@ -15,8 +15,8 @@ import Wire
 /// One member's part in the cluster: Raft, its log and the state machine as one.
 ///
 /// The owner's turn: `beginTurn`, then `advance` until it returns false. After each `advance` it carries out `output`
-/// and calls `applyNext` until that returns nil. At the end of the turn it serves `removeReadyReads`, and calls
-/// `continueDeletions`.
+/// and calls `applyNext` until that returns nil; `pauseApplying` ends that early. At the end of the turn it serves
+/// `removeReadyReads`, and calls `continueDeletions`.
 package final class Replica {
   package let id: MemberID
   package let options: ReplicaOptions

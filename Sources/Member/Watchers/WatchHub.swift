@@ -56,7 +56,7 @@ package final class WatchHub {
     var progressDue: Instant
     /// Counts the times that progress was due.
     var progressRound: Int = 0
-    /// No watcher of the stream waits for a revision above this one, if it is in the future.
+    /// A watcher of the stream may wait for a future revision only if this one is in the future too.
     var latestStart: Int64 = 0
     var parked = List()
   }

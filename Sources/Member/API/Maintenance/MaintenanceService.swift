@@ -72,7 +72,7 @@ final class MaintenanceService: Service {
     defragmentCalls.removeAll { $0 === call }
   }
 
-  func drained(_ call: ServerCall) { (call.state as? SnapshotDownload).map(scheduler.resume) }
+  func drained(_ call: ServerCall) { (call.state as? any ResponseSender).map(scheduler.resume) }
 
   /// Every user may see the status, root may do the rest. As etcd 3.4.45: authMaintenanceServer. Two things differ: all refusals
   /// have the code that etcd's table gives them, and Status needs only a user, as in later versions.
