@@ -23,10 +23,11 @@ extension WatchHub {
     }
     func cost() -> Int { matches.reduce(0) { $0 + changes[Int($1.change - base)].cost } }
     let left: Int = slice.bytesPerTurn - output.cost
-    if matches.count > slice.watchers || cost() > left {
+    if cost() > left {
       let affordable: Int = left / changes.reduce(0) { $0 + $1.cost }
-      keepMatches(ofWatchers: min(slice.watchers, max(affordable, output.isEmpty ? 1 : 0)))
+      keepMatches(ofWatchers: max(affordable, output.isEmpty ? 1 : 0))
     }
+    if matches.count > slice.watchers { keepMatches(ofWatchers: slice.watchers) }
     if matches.isEmpty { return }
     output.cost += cost()
     output.changes.append(contentsOf: changes)

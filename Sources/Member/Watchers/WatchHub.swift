@@ -56,7 +56,7 @@ package final class WatchHub {
     var progressDue: Instant
     /// Counts the times that progress was due.
     var progressRound: Int = 0
-    /// A watcher of the stream may wait for a future revision only if this one is in the future too.
+    /// The highest revision that one of the stream's watchers was to start at.
     var latestStart: Int64 = 0
     var parked = List()
   }

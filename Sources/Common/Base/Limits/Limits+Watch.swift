@@ -7,7 +7,7 @@ extension Limits {
     package static let watchersPerChange = 1_000
     /// Bytes of events that watchers get in one turn as they happen: some ten milliseconds. Further watchers fall behind.
     package static let bytesPerTurn: Int = 16 * 1024 * 1024
-    /// An event takes as long to send as so many more bytes.
+    /// The fixed cost of sending one event, counted in bytes.
     package static let eventOverheadBytes: Int = 512
     /// Watchers of a stream that get their periodic progress in one step.
     package static let progressPerTick: Int = 16_384
