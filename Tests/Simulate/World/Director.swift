@@ -35,7 +35,7 @@ enum Scene: String, CaseIterable {
     switch self {
     case .oldTerm: plan.messageBytes = 1
     case .longTail: (plan.snapshotCount, plan.catchUpEntries) = (20, 0)
-    case .tornWrite: (plan.snapshotCount, plan.catchUpEntries, plan.segmentBytes) = (600, 100, 64 * 1024)
+    case .tornWrite: (plan.snapshotCount, plan.catchUpEntries, plan.segmentBytes) = (600, 100, 256 * 1024)
     case .frozenLeader: plan.pace = 40_000_000
     case .lostReadIndex, .slowLeaderDisk: (plan.snapshotCount, plan.catchUpEntries) = (600, 100)
     case .lastVoter: (plan.members, plan.clients, plan.pace) = (2, 1, 10_000_000_000)
@@ -159,7 +159,8 @@ final class Director {
     case 0:
       guard let leader = readyLeader() else { return }
       isolate(leader, by: 1)
-      for size in [2_500, 5_000] {
+      // Longer than the entries that it catches up with, so that the log ends inside the remains.
+      for size in [30_000, 30_000] {
         let put = PutRequest(key: "k0".bytes, value: Bytes(repeating: UInt8(ascii: "."), count: size))
         _ = world.ask(.put(put), client: 0, host: leader.place)
       }
