@@ -26,8 +26,8 @@ CROWD = 2 * (os.cpu_count() or 1)
 # A process that takes longer is stuck.
 SECONDS_A_PROCESS = 600
 # Each case of these is a process of its own. Longest first, so that none is left alone at the end.
-SPLIT = ["backups", "migration", "leasing", "mirror", "membership", "grpc_proxy", "http_proxy", "srv_records", "auth", "etcdctl", "etcdctl_cluster",
-         "etcdctl_v2", "peer_links", "v2_cluster", "tokens", "guides", "doctor", "kubernetes_calls", "member_replace", "packages", "followers",
+SPLIT = ["backups", "migration", "leasing", "mirror", "member_replace", "peer_links", "srv_records", "membership", "grpc_proxy", "http_proxy", "auth",
+         "etcdctl", "etcdctl_cluster", "etcdctl_v2", "v2_cluster", "tokens", "guides", "doctor", "kubernetes_calls", "packages", "followers",
          "grpc_upstream", "http_transport", "upgrades"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
@@ -44,11 +44,11 @@ MATRIX += ["acceptance --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % k
 MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
     "v2 keys fields random history", "grpc_services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "json_gateway GW-04 GW-08 GW-11")]
 MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in ("upgraded", "founded", "joining", "downgraded")]
-# Long, or much the same as others: of `--proof`, side by side.
-LONG = MIXED + MATRIX + ["upgrades rolling", "http_transport readers large_reads"]
+# Long, or much the same as others: of `--proof`, side by side. The longest comes first.
+LONG = ["crashes 200"] + MIXED + MATRIX + ["upgrades rolling", "http_transport readers large_reads"]
 LONG += ["backups bucket", "doctor changes", "console state keyboard full rights fronts million", "packages", "migration", "leasing together",
          "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands", "etcdctl_long_commands @3.5", "etcdctl @3.5 steps", "acceptance @3.5",
-         "grpc_services @3.5", "http_pages @3.5", "crashes 200", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
+         "grpc_services @3.5", "http_pages @3.5", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "console cost", "grpc_proxy profiles", "request_costs", "large_ranges", "slow_readers", "crowded_ports", "bad_clients",
          "memory_formulas", "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory again_and_again"]
