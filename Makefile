@@ -98,7 +98,7 @@ $(OWN_RUFF):
 debug: libraries
 	$(SWIFT) build $(DEBUG) --build-tests
 
-# Of the thousands of lines, it prints those of skipped and failed tests, last. A crash is at the end of the log.
+# The log has thousands of lines. This prints the skipped tests, or after a failure the end of the log and the failed tests.
 unit: debug
 	$(SWIFT) test --skip-build --parallel $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
 	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '✘' $(UNIT_LOG); exit 1; }
