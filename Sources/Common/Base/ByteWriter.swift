@@ -182,4 +182,16 @@ package struct ByteWriter: ~Copyable {
 
   /// A copy of the content.
   package var bytes: Bytes { withUnsafeBytes { Bytes($0) } }
+
+  /// Appends what `encode` appends, behind its length as a varint. That is not known before, so it is padded to five bytes.
+  package mutating func appendDelimited(_ encode: (inout ByteWriter) -> Void) {
+    let (start, width): (Int, Int) = (count, 5)
+    _ = appendUninitialized(width)
+    encode(&self)
+    let length: Int = count - start - width
+    let varint: UnsafeMutableRawBufferPointer = part(at: start, count: width)
+    for place in 0..<width {
+      varint[place] = UInt8(length >> (7 * place) & 0x7F) | (place < width - 1 ? 0x80 : 0)
+    }
+  }
 }

@@ -44,7 +44,6 @@ extension Wire.Method {
   /// Of ranges a learner serves the serializable ones; `Requests.read` refuses the others.
   /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner, and interceptor.go.
   fileprivate var isServedByLearner: Bool {
-    ["/etcdserverpb.KV/Range", "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Snapshot"]
-      .contains(path)
+    ["Range", "RangeStream", "Status", "Snapshot"].contains(name)
   }
 }

@@ -19,7 +19,8 @@ enum RequestSubject: Equatable {
 
   /// Numbers of the fields that lead to the key, from the outermost message to the innermost. The first path that exists counts.
   private static let keyPaths: [String: [[UInt32]]] = [
-    "/etcdserverpb.KV/Range": [[1]], "/etcdserverpb.KV/Put": [[1]], "/etcdserverpb.KV/DeleteRange": [[1]],
+    "/etcdserverpb.KV/Range": [[1]], "/etcdserverpb.KV/RangeStream": [[1]],
+    "/etcdserverpb.KV/Put": [[1]], "/etcdserverpb.KV/DeleteRange": [[1]],
     // The key of the first comparison, else that of the first operation: a range, a put or a deletion.
     "/etcdserverpb.KV/Txn": [[1, 3], [2, 1, 1], [2, 2, 1], [2, 3, 1], [3, 1, 1], [3, 2, 1], [3, 3, 1]],
     "/etcdserverpb.Watch/Watch": [[1, 1]],

@@ -52,55 +52,56 @@ extension Method {
       paths: ["/v3/cluster/member/promote"], request: MemberPromoteRequest.self, response: MemberPromoteResponse.self)),
     Method(id: 24, service: "etcdserverpb.KV", name: "Range", kind: .unary, gateway: Gateway(
       paths: ["/v3/kv/range"], request: RangeRequest.self, response: RangeResponse.self)),
-    Method(id: 25, service: "etcdserverpb.KV", name: "Put", kind: .unary, gateway: Gateway(
+    Method(id: 25, service: "etcdserverpb.KV", name: "RangeStream", kind: .serverStream),
+    Method(id: 26, service: "etcdserverpb.KV", name: "Put", kind: .unary, gateway: Gateway(
       paths: ["/v3/kv/put"], request: PutRequest.self, response: PutResponse.self)),
-    Method(id: 26, service: "etcdserverpb.KV", name: "DeleteRange", kind: .unary, gateway: Gateway(
+    Method(id: 27, service: "etcdserverpb.KV", name: "DeleteRange", kind: .unary, gateway: Gateway(
       paths: ["/v3/kv/deleterange"], request: DeleteRangeRequest.self, response: DeleteRangeResponse.self)),
-    Method(id: 27, service: "etcdserverpb.KV", name: "Txn", kind: .unary, gateway: Gateway(
+    Method(id: 28, service: "etcdserverpb.KV", name: "Txn", kind: .unary, gateway: Gateway(
       paths: ["/v3/kv/txn"], request: TxnRequest.self, response: TxnResponse.self)),
-    Method(id: 28, service: "etcdserverpb.KV", name: "Compact", kind: .unary, gateway: Gateway(
+    Method(id: 29, service: "etcdserverpb.KV", name: "Compact", kind: .unary, gateway: Gateway(
       paths: ["/v3/kv/compaction"], request: CompactionRequest.self, response: CompactionResponse.self)),
-    Method(id: 29, service: "etcdserverpb.Lease", name: "LeaseGrant", kind: .unary, gateway: Gateway(
+    Method(id: 30, service: "etcdserverpb.Lease", name: "LeaseGrant", kind: .unary, gateway: Gateway(
       paths: ["/v3/lease/grant"], request: LeaseGrantRequest.self, response: LeaseGrantResponse.self)),
-    Method(id: 30, service: "etcdserverpb.Lease", name: "LeaseRevoke", kind: .unary, gateway: Gateway(
+    Method(id: 31, service: "etcdserverpb.Lease", name: "LeaseRevoke", kind: .unary, gateway: Gateway(
       paths: ["/v3/lease/revoke", "/v3/kv/lease/revoke"], request: LeaseRevokeRequest.self, response: LeaseRevokeResponse.self)),
-    Method(id: 31, service: "etcdserverpb.Lease", name: "LeaseKeepAlive", kind: .bidi, gateway: Gateway(
+    Method(id: 32, service: "etcdserverpb.Lease", name: "LeaseKeepAlive", kind: .bidi, gateway: Gateway(
       paths: ["/v3/lease/keepalive"], request: LeaseKeepAliveRequest.self, response: LeaseKeepAliveResponse.self)),
-    Method(id: 32, service: "etcdserverpb.Lease", name: "LeaseTimeToLive", kind: .unary, gateway: Gateway(
+    Method(id: 33, service: "etcdserverpb.Lease", name: "LeaseTimeToLive", kind: .unary, gateway: Gateway(
       paths: ["/v3/lease/timetolive", "/v3/kv/lease/timetolive"], request: LeaseTimeToLiveRequest.self, response: LeaseTimeToLiveResponse.self)),
-    Method(id: 33, service: "etcdserverpb.Lease", name: "LeaseLeases", kind: .unary, gateway: Gateway(
+    Method(id: 34, service: "etcdserverpb.Lease", name: "LeaseLeases", kind: .unary, gateway: Gateway(
       paths: ["/v3/lease/leases", "/v3/kv/lease/leases"], request: LeaseLeasesRequest.self, response: LeaseLeasesResponse.self)),
-    Method(id: 34, service: "etcdserverpb.Maintenance", name: "Alarm", kind: .unary, gateway: Gateway(
+    Method(id: 35, service: "etcdserverpb.Maintenance", name: "Alarm", kind: .unary, gateway: Gateway(
       paths: ["/v3/maintenance/alarm"], request: AlarmRequest.self, response: AlarmResponse.self)),
-    Method(id: 35, service: "etcdserverpb.Maintenance", name: "Status", kind: .unary, gateway: Gateway(
+    Method(id: 36, service: "etcdserverpb.Maintenance", name: "Status", kind: .unary, gateway: Gateway(
       paths: ["/v3/maintenance/status"], request: StatusRequest.self, response: StatusResponse.self)),
-    Method(id: 36, service: "etcdserverpb.Maintenance", name: "Defragment", kind: .unary, gateway: Gateway(
+    Method(id: 37, service: "etcdserverpb.Maintenance", name: "Defragment", kind: .unary, gateway: Gateway(
       paths: ["/v3/maintenance/defragment"], request: DefragmentRequest.self, response: DefragmentResponse.self)),
-    Method(id: 37, service: "etcdserverpb.Maintenance", name: "Hash", kind: .unary, gateway: Gateway(
+    Method(id: 38, service: "etcdserverpb.Maintenance", name: "Hash", kind: .unary, gateway: Gateway(
       paths: ["/v3/maintenance/hash"], request: HashRequest.self, response: HashResponse.self)),
-    Method(id: 38, service: "etcdserverpb.Maintenance", name: "HashKV", kind: .unary, gateway: Gateway(
+    Method(id: 39, service: "etcdserverpb.Maintenance", name: "HashKV", kind: .unary, gateway: Gateway(
       paths: ["/v3/maintenance/hashkv"], request: HashKVRequest.self, response: HashKVResponse.self)),
-    Method(id: 39, service: "etcdserverpb.Maintenance", name: "Snapshot", kind: .serverStream, gateway: Gateway(
+    Method(id: 40, service: "etcdserverpb.Maintenance", name: "Snapshot", kind: .serverStream, gateway: Gateway(
       paths: ["/v3/maintenance/snapshot"], request: SnapshotRequest.self, response: SnapshotResponse.self)),
-    Method(id: 40, service: "etcdserverpb.Maintenance", name: "MoveLeader", kind: .unary, gateway: Gateway(
+    Method(id: 41, service: "etcdserverpb.Maintenance", name: "MoveLeader", kind: .unary, gateway: Gateway(
       paths: ["/v3/maintenance/transfer-leadership"], request: MoveLeaderRequest.self, response: MoveLeaderResponse.self)),
-    Method(id: 41, service: "etcdserverpb.Maintenance", name: "Downgrade", kind: .unary, gateway: Gateway(
+    Method(id: 42, service: "etcdserverpb.Maintenance", name: "Downgrade", kind: .unary, gateway: Gateway(
       paths: ["/v3/maintenance/downgrade"], request: DowngradeRequest.self, response: DowngradeResponse.self)),
-    Method(id: 42, service: "etcdserverpb.Watch", name: "Watch", kind: .bidi, gateway: Gateway(
+    Method(id: 43, service: "etcdserverpb.Watch", name: "Watch", kind: .bidi, gateway: Gateway(
       paths: ["/v3/watch"], request: WatchRequest.self, response: WatchResponse.self)),
-    Method(id: 43, service: "v3electionpb.Election", name: "Campaign", kind: .unary, gateway: Gateway(
+    Method(id: 44, service: "v3electionpb.Election", name: "Campaign", kind: .unary, gateway: Gateway(
       paths: ["/v3/election/campaign"], request: CampaignRequest.self, response: CampaignResponse.self)),
-    Method(id: 44, service: "v3electionpb.Election", name: "Proclaim", kind: .unary, gateway: Gateway(
+    Method(id: 45, service: "v3electionpb.Election", name: "Proclaim", kind: .unary, gateway: Gateway(
       paths: ["/v3/election/proclaim"], request: ProclaimRequest.self, response: ProclaimResponse.self)),
-    Method(id: 45, service: "v3electionpb.Election", name: "Leader", kind: .unary, gateway: Gateway(
+    Method(id: 46, service: "v3electionpb.Election", name: "Leader", kind: .unary, gateway: Gateway(
       paths: ["/v3/election/leader"], request: LeaderRequest.self, response: LeaderResponse.self)),
-    Method(id: 46, service: "v3electionpb.Election", name: "Observe", kind: .serverStream, gateway: Gateway(
+    Method(id: 47, service: "v3electionpb.Election", name: "Observe", kind: .serverStream, gateway: Gateway(
       paths: ["/v3/election/observe"], request: LeaderRequest.self, response: LeaderResponse.self)),
-    Method(id: 47, service: "v3electionpb.Election", name: "Resign", kind: .unary, gateway: Gateway(
+    Method(id: 48, service: "v3electionpb.Election", name: "Resign", kind: .unary, gateway: Gateway(
       paths: ["/v3/election/resign"], request: ResignRequest.self, response: ResignResponse.self)),
-    Method(id: 48, service: "v3lockpb.Lock", name: "Lock", kind: .unary, gateway: Gateway(
+    Method(id: 49, service: "v3lockpb.Lock", name: "Lock", kind: .unary, gateway: Gateway(
       paths: ["/v3/lock/lock"], request: LockRequest.self, response: LockResponse.self)),
-    Method(id: 49, service: "v3lockpb.Lock", name: "Unlock", kind: .unary, gateway: Gateway(
+    Method(id: 50, service: "v3lockpb.Lock", name: "Unlock", kind: .unary, gateway: Gateway(
       paths: ["/v3/lock/unlock"], request: UnlockRequest.self, response: UnlockResponse.self)),
   ]
 }

@@ -257,6 +257,41 @@ package struct RangeResponse: WireMessage {
   }
 }
 
+package struct RangeStreamResponse: WireMessage {
+  package var rangeResponse: RangeResponse? = nil
+
+  package init() {}
+  package init(
+    rangeResponse: RangeResponse? = nil
+  ) {
+    self.rangeResponse = rangeResponse
+  }
+
+  package var encodedSize: Int {
+    var size = 0
+    if let value = rangeResponse { size += 1 + WireSize.delimited(value.encodedSize) }
+    return size
+  }
+
+  package func encode(to writer: inout WireWriter) {
+    if let value = rangeResponse {
+      writer.byte(10)
+      writer.message(value)
+    }
+  }
+
+  package mutating func merge(from reader: inout WireReader) throws(DecodeError) {
+    while true {
+      let tag = try reader.tag()
+      switch tag {
+      case 0: return
+      case 10: try reader.message(&rangeResponse)
+      default: try reader.skip(tag, isKnown: tag >> 3 == 1)
+      }
+    }
+  }
+}
+
 package struct PutRequest: WireMessage {
   package var key: Bytes = []
   package var value: Bytes = []
@@ -989,6 +1024,12 @@ extension RangeResponse: JSONMessage {
     FieldDescriptor(2, "kvs", "kvs", .message(KeyValue.self), .repeated),
     FieldDescriptor(3, "more", "more", .bool),
     FieldDescriptor(4, "count", "count", .int64),
+  ])
+}
+
+extension RangeStreamResponse: JSONMessage {
+  package static let descriptor = MessageDescriptor([
+    FieldDescriptor(1, "range_response", "rangeResponse", .message(RangeResponse.self)),
   ])
 }
 

@@ -66,7 +66,7 @@ package final class ActivityLog {
     }
     for (method, line) in zip(Wire.Method.all, metrics.calls.lines) {
       switch method.path {
-      case "/etcdserverpb.KV/Range": totals.reads &+= line.started
+      case "/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream": totals.reads &+= line.started
       case "/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn":
         totals.writes &+= line.started
       default: totals.others &+= line.started

@@ -38,7 +38,7 @@ package final class KVService: Service {
 
   package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
-    case "Range": try range(decode(RangeRequest.self, message), call)
+    case "Range", "RangeStream": try range(decode(RangeRequest.self, message), call)
     case "Put": try put(decode(PutRequest.self, message), call)
     case "Txn": try txn(decode(TxnRequest.self, message), call)
     case "DeleteRange": try deleteRange(decode(DeleteRangeRequest.self, message), call)

@@ -5,16 +5,18 @@ import StateMachine
 import Wire
 
 /// Sends a large range, or the reply to a large read-only transaction. First it computes the length of the message, then it
-/// encodes as much as the client reads.
+/// encodes as much as the client reads. For `RangeStream` it sends a chunk in each step, and needs no length.
 final class RangeSender: ResponseSender {
   private let call: ServerCall
   private let query: ReadQuery
   private let computation: any SlicedReply
+  /// The same computation, if the call is a stream.
+  private let streamed: RangeComputation?
   private let loop: EventLoop
   private unowned let accounting: any ReadAccounting
   /// Time on the event loop in all steps so far.
   private var took = TimeSpan.zero
-  /// Nil until the length is known.
+  /// Nil until the length is known. Of a stream: the bytes sent so far.
   private var byteCount: Int?
   var isQueued = false
   var reservedRows = 0
@@ -25,6 +27,7 @@ final class RangeSender: ResponseSender {
   ) {
     self.query = query
     self.computation = computation
+    streamed = call.method.kind == .unary ? nil : computation as? RangeComputation
     self.call = call
     self.accounting = accounting
     self.loop = loop
@@ -34,7 +37,8 @@ final class RangeSender: ResponseSender {
     if call.isFinished { return .done }
     let began = loop.clock
     do throws(RPCStatus) {
-      let progress = try byteCount == nil ? measure() : write()
+      let progress: SendProgress =
+        if let streamed { try sendChunk(of: streamed) } else { try byteCount == nil ? measure() : write() }
       took = took + (loop.clock - began)
       if case .done = progress { accounting.record(query, bytes: byteCount ?? 0, took: took) }
       return progress
@@ -54,15 +58,51 @@ final class RangeSender: ResponseSender {
 
   private func write() throws(RPCStatus) -> SendProgress {
     guard call.exchange.canSend else { return .blocked }
-    let bytes = call.exchange.isCrowded ? Limits.Connection.crowdedReplyBytes : Limits.Range.stepBytes
     var isComplete = false
     try call.sendPiece { (output) throws(RPCStatus) in
       isComplete = try computation.write(
-        rows: Limits.Range.stepRows, bytes: bytes, splitsRows: call.json == nil, to: &output)
+        rows: Limits.Range.stepRows, bytes: stepBytes, splitsRows: call.json == nil, to: &output)
     }
     guard isComplete else { return .ready }
     call.finish(sent: byteCount ?? 0)
     return .done
+  }
+
+  private func sendChunk(of range: RangeComputation) throws(RPCStatus) -> SendProgress {
+    guard call.exchange.canSend else { return .blocked }
+    guard try range.prepareChunk(rows: Limits.Range.stepRows) else { return .ready }
+    let bytes: Int = stepBytes
+    var isLast: Bool = false
+    byteCount = (byteCount ?? 0) + call.sendChunk { isLast = range.writeChunk(bytes: bytes, to: &$0) }
+    guard isLast else { return .ready }
+    call.finish()
+    return .done
+  }
+
+  private var stepBytes: Int {
+    call.exchange.isCrowded ? Limits.Connection.crowdedReplyBytes : Limits.Range.stepBytes
+  }
+}
+
+extension ServerCall {
+  /// Answers `RangeStream` with a `RangeResponse` that is encoded already.
+  func reply(onlyChunk response: UnsafeRawBufferPointer) {
+    sendChunk { $0.append(response) }
+    finish()
+  }
+
+  /// Sends a `RangeStreamResponse` around the `RangeResponse` that `encode` appends in place. Returns its length.
+  @discardableResult
+  fileprivate func sendChunk(_ encode: (inout ByteWriter) -> Void) -> Int {
+    var byteCount: Int = 0
+    exchange.sendMessage { output in
+      let start: Int = output.count
+      output.append(1 << 3 | 2 as UInt8)
+      output.appendDelimited(encode)
+      byteCount = output.count - start
+    }
+    owner.sent(self, bytes: byteCount)
+    return byteCount
   }
 }
 

@@ -57,7 +57,7 @@ package final class Responder {
     let isWhole = try store.appendRangeResponse(
       range, header: status.header(), byteLimit: replyBytes(call), to: &scratch)
     guard isWhole else { return try scheduler.begin(range, call) }
-    scratch.withUnsafeBytes { call.reply(encoded: $0) }
+    scratch.withUnsafeBytes { call.method.kind == .unary ? call.reply(encoded: $0) : call.reply(onlyChunk: $0) }
     noteRead(.range(range), bytes: scratch.count, took: loop.clock - began)
   }
 

@@ -5,7 +5,8 @@ import Wire
 /// A large range, read in slices at a fixed revision while the store goes on. It is never held as a whole.
 ///
 /// It is read twice: first for its length, which gRPC sends before the first byte, then for its bytes, as the client
-/// reads them. In key order, keys are visited both times and cost no memory. Any other order holds 32 bytes a key.
+/// reads them. In key order, keys are visited both times and cost no memory. Any other order holds 40 bytes a key.
+/// A stream needs no length, so it reads keys in order only once: see `prepareChunk`.
 /// Writes between slices lie above the revision. The revision is pinned, so that a compaction waits. If the
 /// compaction stops waiting (see `Store.overridePins`), the range ends as *compacted*.
 package final class RangeComputation: SlicedReply {
@@ -100,7 +101,7 @@ package final class RangeComputation: SlicedReply {
     try checkRevision()
     switch stage {
     case .recounting(let next): recount(from: next, rows * 4)
-    case .sizing(let rest): size(rest, rows)
+    case .sizing(let rest): visit(rest, rows) { byteCount += store.pairBytes($0, keysOnly: request.keysOnly) }
     case .collecting(let rest): collect(rest, keyBudget: rows * 8)  // a key costs a small part of a row
     case .readingValues: try readValues(rows)
     case .sorting(var sort):
@@ -176,6 +177,36 @@ package final class RangeComputation: SlicedReply {
     if generation != store.generation || revision < store.removedBelow { throw .compacted }
   }
 
+  // MARK: Chunks of a stream
+
+  /// Does about `rows` rows of work, in place of `measure`. Returns true when `writeChunk` may follow. Errors as `measure`.
+  package func prepareChunk(rows: Int) throws(RPCStatus) -> Bool {
+    try checkRevision()
+    if case .sizing(let rest) = stage {
+      if done == plan.hits.count {
+        plan.hits.removeAll(keepingCapacity: true)
+        done = 0
+        visit(rest, rows) { plan.hits.append($0) }
+      }
+      if done < plan.hits.count { return true }
+      return if case .writing = stage { true } else { false }
+    }
+    return try measure(rows: rows) != nil
+  }
+
+  /// Appends a `RangeResponse` with about this many bytes of rows, at least one row. After all rows it has header, `more` and count
+  /// instead, and the result is true.
+  package func writeChunk(bytes: Int, to output: inout ByteWriter) -> Bool {
+    if done < plan.hits.count {
+      writeHits(Slice(rows: Limits.Range.sliceRows, end: output.count + bytes, splitsRows: false), to: &output)
+      return false
+    }
+    begin(&output)
+    store.appendEnd(plan, to: &output)
+    stage = .finished
+    return true
+  }
+
   // MARK: Keys in order
 
   private var limit: Int { request.countOnly ? 0 : request.pageLimit }
@@ -196,7 +227,8 @@ package final class RangeComputation: SlicedReply {
     }
   }
 
-  private func size(_ rest: KeyRange, _ keyBudget: Int) {
+  /// Counts the next keys, and gives the rows of the reply among them to `row`.
+  private func visit(_ rest: KeyRange, _ keyBudget: Int, _ row: (RangePlan.Hit) -> Void) {
     let limit = limit
     var next: Bytes?
     if !isCounted || limit > 0 {
@@ -206,7 +238,7 @@ package final class RangeComputation: SlicedReply {
         passed += 1
         if rowCount < limit {
           rowCount += 1
-          byteCount += store.pairBytes(RangePlan.Hit(found.state), keysOnly: request.keysOnly)
+          row(RangePlan.Hit(found.state))
         }
         return !isCounted || rowCount < limit
       }
@@ -322,7 +354,7 @@ package final class RangeComputation: SlicedReply {
   }
 
   private func writeHits(_ slice: Slice, to output: inout ByteWriter) {
-    let end = min(rowCount, done + slice.rows)
+    let end = min(plan.hits.count, done + slice.rows)
     while done < end, output.count < slice.end {
       write(plan.hits[done], slice, to: &output)
       done += 1

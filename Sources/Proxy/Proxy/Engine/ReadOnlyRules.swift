@@ -16,12 +16,15 @@ package enum ReadOnlyRules {
   package static let refusalCode = 7
 
   private static let readers: Set<String> = [
-    "/etcdserverpb.KV/Range", "/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseTimeToLive",
+    "/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream", "/etcdserverpb.Watch/Watch",
+    "/etcdserverpb.Lease/LeaseTimeToLive",
     "/etcdserverpb.Lease/LeaseLeases", "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Maintenance/Status",
     "/etcdserverpb.Maintenance/Hash", "/etcdserverpb.Maintenance/HashKV", "/grpc.health.v1.Health/Check",
   ]
-  /// The readers without streams: only these may be sent twice.
-  private static let unaryReaders: Set<String> = readers.filter { Wire.Method.at($0)?.kind == .unary }
+  /// The readers with one request: only these may be sent twice.
+  private static let repeatable: Set<String> = readers.filter {
+    Wire.Method.at($0)?.kind.streamsRequests == false
+  }
   private static let txn = "/etcdserverpb.KV/Txn"
 
   /// A call of gRPC by its path.
@@ -29,8 +32,8 @@ package enum ReadOnlyRules {
     readers.contains(path) ? .pass : path == txn ? .passReadingTxn : .refuse
   }
 
-  /// The call may be sent twice: it has one request, one reply, and changes nothing.
-  package static func isSafe(call path: String) -> Bool { unaryReaders.contains(path) }
+  /// The call may be sent twice: it has one request, and changes nothing.
+  package static func isSafe(call path: String) -> Bool { repeatable.contains(path) }
 
   /// Sending the request twice has the same effect as sending it once.
   static func isSafe(_ exchange: Exchange) -> Bool {

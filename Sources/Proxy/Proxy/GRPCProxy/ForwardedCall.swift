@@ -119,14 +119,18 @@ class ForwardedCall: ForwardedRequest {
   /// The head of a reply with messages has arrived.
   func messagesBegan(_ call: Call) { sendHead(call, isWholeReply: false) }
 
+  /// The proxy looks into the messages of the reply, so each passes `sendReply`.
+  var readsReplies: Bool { rewriting.reply != nil }
+
   /// Passes bytes of the reply's messages on.
   func messagesReceived(_ bytes: UnsafeRawBufferPointer) {
-    guard let rewrite = rewriting.reply else { return exchange.send(bytes) }
-    let refusal: RPCStatus? = replies.read(bytes) { message throws(RPCStatus) in sendReply(try rewrite(message))
+    guard readsReplies else { return exchange.send(bytes) }
+    let refusal: RPCStatus? = replies.read(bytes) { message throws(RPCStatus) in
+      sendReply(try rewriting.reply?(message) ?? Bytes(message))
     }
     if let refusal { fail(refusal) }
   }
 
-  /// Sends a reply message that was rewritten.
+  /// Sends a whole message of the reply.
   func sendReply(_ message: Bytes) { exchange.sendMessage(message) }
 }

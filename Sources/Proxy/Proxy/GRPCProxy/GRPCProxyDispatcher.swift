@@ -46,7 +46,8 @@ final class GRPCProxyDispatcher: ProxyPart {
 
   private func makeDispatcher(_ pages: StatusPages) -> CallDispatcher {
     let forwarding = MirrorForwarding(proxy) { [unowned self] exchange, method, message in
-      let call = kvCall(exchange, method, method.name == "Range" ? .range : .txn)
+      let kind: KVCall.Kind = method.name == "Range" ? .range : method.name == "Txn" ? .txn : .rangeStream
+      let call = kvCall(exchange, method, kind)
       exchange.userData = call
       call.begin(with: message)
     }
@@ -110,6 +111,7 @@ final class GRPCProxyDispatcher: ProxyPart {
   private func pendingRequest(_ exchange: Exchange, _ method: Wire.Method) -> PendingRequest {
     switch method.path {
     case "/etcdserverpb.KV/Range": return kvCall(exchange, method, .range)
+    case "/etcdserverpb.KV/RangeStream": return kvCall(exchange, method, .rangeStream)
     case "/etcdserverpb.KV/Put": return kvCall(exchange, method, .put)
     case "/etcdserverpb.KV/DeleteRange": return kvCall(exchange, method, .deleteRange)
     case "/etcdserverpb.KV/Txn": return kvCall(exchange, method, .txn)

@@ -10,7 +10,7 @@ import Wire
 /// The request is read whole, so a read can go to a second member: when the first goes away, or when it answers with an older
 /// revision than a reply before (`--experimental-serializable-ordering`).
 class KVCall: ForwardedCall {
-  enum Kind { case range, put, deleteRange, txn }
+  enum Kind { case range, rangeStream, put, deleteRange, txn }
 
   let kind: Kind
   private var didReceiveMessage = false
@@ -77,6 +77,13 @@ class KVCall: ForwardedCall {
         }
         try prepareCaching(try request.decoded(RangeRequest.self), key)
       }
+    case .rangeStream where proxy.orderingFloor > 0:
+      // The revision comes with the last chunk, too late to try another member. A linearizable read is never older.
+      var range: RangeRequest = try request.decoded(RangeRequest.self)
+      range.serializable = false
+      return start(
+        with: .bytes(try range.encoded().withUnsafeBytes { bytes throws(RPCStatus) in try framed(bytes) }))
+    case .rangeStream: break
     case .put: writtenRanges = [KeyRange(try request.decoded(PutRequest.self).key, [])]
     case .deleteRange:
       let delete = try request.decoded(DeleteRangeRequest.self)
@@ -100,7 +107,13 @@ class KVCall: ForwardedCall {
 
   // MARK: The member
 
+  final override var readsReplies: Bool { kind == .rangeStream || super.readsReplies }
+
   override func messagesBegan(_ call: Call) {
+    if kind == .rangeStream {
+      held = nil
+      return super.messagesBegan(call)
+    }
     held = []
     if let range = caching?.range { caching?.copy = proxy.cache.wants(range) ? [] : nil }
   }
@@ -161,6 +174,7 @@ class KVCall: ForwardedCall {
   }
 
   override func sendReply(_ message: Bytes) {
+    if kind == .rangeStream { proxy.saw(message.withUnsafeBytes(ReplyHeader.revision(inChunk:))) }
     if caching?.copy != nil { keep(message) }
     super.sendReply(message)
   }
@@ -206,5 +220,12 @@ enum ReplyHeader {
     guard length < 0x80 else { return 0 }
     guard bytes.count >= 2 + length else { return nil }
     return (try? ResponseHeader(decoding: UnsafeRawBufferPointer(rebasing: bytes[2..<2 + length])))?.revision
+  }
+
+  /// The revision in a `RangeStreamResponse`; 0 in all but the last one.
+  static func revision(inChunk chunk: UnsafeRawBufferPointer) -> Int64 {
+    var reader: WireReader = WireReader(chunk)
+    guard (try? reader.tag()) == 0x0A, let reply: UnsafeRawBufferPointer = try? reader.raw() else { return 0 }
+    return revision(in: reply) ?? 0
   }
 }

@@ -71,6 +71,11 @@ struct Namespace: Sendable {
   private func out(_ pairs: inout [KeyValue]) { for index in pairs.indices { out(&pairs[index]) } }
 
   func out(_ reply: inout RangeResponse) { out(&reply.kvs) }
+  private func out(_ chunk: inout RangeStreamResponse) {
+    guard var reply: RangeResponse = chunk.rangeResponse.take() else { return }
+    out(&reply)
+    chunk.rangeResponse = reply
+  }
   func out(_ reply: inout PutResponse) { out(&reply.prevKv) }
   func out(_ reply: inout DeleteRangeResponse) { out(&reply.prevKvs) }
 
@@ -109,6 +114,8 @@ extension Namespace {
     switch method.path {
     case "/etcdserverpb.KV/Range":
       return make(RangeRequest.self, RangeResponse.self, { into(&$0) }, { out(&$0) })
+    case "/etcdserverpb.KV/RangeStream":
+      return make(RangeRequest.self, RangeStreamResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.KV/Put":
       return make(PutRequest.self, PutResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.KV/DeleteRange":

@@ -27,8 +27,8 @@ final class MirrorServices: RequestHandling {
   }
 
   /// The methods whose calls the mirror may answer, the usual one first.
-  private let methods = ["/etcdserverpb.KV/Range", "/etcdserverpb.KV/Txn"].compactMap { path in
-    Wire.Method.at(path).map { (path: path.bytes, id: $0.id) }
+  private let methods = ["Range", "Txn", "RangeStream"].compactMap { name in
+    Wire.Method.at("/etcdserverpb.KV/" + name).map { (path: $0.path.bytes, id: $0.id) }
   }
 
   /// Nil if members answer all calls of the method.

@@ -21,7 +21,7 @@ final class MirroredKV: Service {
 
   func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
-    case "Range": try begin(call, .range(try decode(RangeRequest.self, message)))
+    case "Range", "RangeStream": try begin(call, .range(try decode(RangeRequest.self, message)))
     case "Txn":
       let txn = try decode(TxnRequest.self, message)
       guard txn.isReadOnly else { return elsewhere.forward(call, message) }

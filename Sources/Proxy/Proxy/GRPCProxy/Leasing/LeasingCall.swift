@@ -24,6 +24,7 @@ final class LeasingCall: KVCall {
       hub.read(range) { [self] reply in
         if let reply { self.reply(reply.encoded()) } else { passOn(message) }
       }
+    case .rangeStream: try super.handle(request)
     case .put: try write(.put(try request.decoded(PutRequest.self)), request)
     case .deleteRange: try write(.delete(try request.decoded(DeleteRangeRequest.self)), request)
     case .txn:
