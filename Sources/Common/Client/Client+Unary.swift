@@ -47,7 +47,7 @@ extension Client {
     rpc.finish()
   }
 
-  private static func decode<Reply: WireMessage>(_ bytes: Bytes) -> Result<Reply, RPCFailure> {
+  package static func decode<Reply: WireMessage>(_ bytes: Bytes) -> Result<Reply, RPCFailure> {
     do throws(DecodeError) { return .success(try Reply(decoding: bytes)) } catch {
       return .failure(
         RPCFailure(RPCStatus(.internalError, "grpc: failed to unmarshal the received message \(error)")))

@@ -59,6 +59,7 @@ package enum EtcdRPC {
     AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse
   >("Auth/RoleRevokePermission")
 
+  package static let rangeStream = method("/etcdserverpb.KV/RangeStream")
   package static let snapshot = method("/etcdserverpb.Maintenance/Snapshot")
   package static let watch = method("/etcdserverpb.Watch/Watch")
   package static let leaseKeepAlive = method("/etcdserverpb.Lease/LeaseKeepAlive")

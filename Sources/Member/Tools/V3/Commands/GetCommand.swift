@@ -26,19 +26,24 @@ extension Command {
       .integer("max-create-rev", "Get only keys made at this revision or earlier"),
       .integer("min-mod-rev", "Get only keys changed at this revision or later"),
       .integer("max-mod-rev", "Get only keys changed at this revision or earlier"),
+      .bool("stream", "Use only the RangeStream RPC; without it, large ranges use it where the member has it"),
     ], run: runGet)
 }
 
 private func runGet(_ invocation: Invocation) throws(Failure) {
   let query = try KeyQueries.get(invocation.arguments, invocation.flags)
-  guard let pager = RangePager(query) else {
-    let reply = try invocation.reply(EtcdRPC.range, query)
+  let isStream: Bool = invocation.flags.bool("stream")
+  guard !isStream, let pager = RangePager(query) else {
+    let reply: RangeResponse =
+      try isStream
+      ? RangeChunks(query, invocation.client(), deadline: invocation.deadline).merged()
+      : invocation.reply(EtcdRPC.range, query)
     let printer = try printer(invocation)
     if query.countOnly, printer.format == .simple { return Output.line("\(reply.count)") }
     return try printer.get(reply)
   }
   let progress = Progress(besideOutput: true)
-  var reader = RangeReader(invocation: invocation, pager: pager)
+  var reader = RangeReader(invocation, pager, streams: true)
   var pages: RangePages?
   while let page = try reader.next() {
     // As etcd 3.4: reject an unsupported output format only after the first reply.

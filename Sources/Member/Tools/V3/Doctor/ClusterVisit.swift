@@ -301,14 +301,8 @@ final class ClusterVisit {
     let deadline = invocation.loop.clock + timeout
     return invocation.gather(clients) { client, done in
       client.attempt(unary.method, query.encoded(), RPCOptions(deadline: deadline)) { result in
-        done(result.flatMap(Self.decode))
+        done(result.flatMap(Client.decode))
       }
-    }
-  }
-
-  private static func decode<Reply: WireMessage>(_ bytes: Bytes) -> Result<Reply, RPCFailure> {
-    do throws(DecodeError) { return .success(try Reply(decoding: bytes)) } catch {
-      return .failure(RPCFailure(RPCStatus(.internalError, "the reply cannot be read: \(error)")))
     }
   }
 }

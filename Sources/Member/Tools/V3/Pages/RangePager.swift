@@ -41,13 +41,20 @@ struct RangePager {
   /// True if the limit left keys out, as `more` in a single reply.
   var hasMore: Bool { limit.map { count > $0 } ?? false }
 
-  /// The next request. Nil after the last page.
-  var request: RangeRequest? {
+  /// The request for all keys that are left. Nil after the last page.
+  var rest: RangeRequest? {
     if isDone { return nil }
-    var page = query
-    page.key = nextKey
-    page.revision = revision
-    page.limit = limit.map { min(pageKeys, $0 - received) } ?? pageKeys
+    var rest: RangeRequest = query
+    rest.key = nextKey
+    rest.revision = revision
+    rest.limit = limit.map { $0 - received } ?? 0
+    return rest
+  }
+
+  /// The request for the next page. Nil after the last one.
+  var request: RangeRequest? {
+    guard var page: RangeRequest = rest else { return nil }
+    page.limit = limit == nil ? pageKeys : min(pageKeys, page.limit)
     return page
   }
 

@@ -6,12 +6,23 @@ import Wire
 
 /// Reads a range page by page.
 struct RangeReader {
-  let invocation: Invocation
+  private let invocation: Invocation
   private(set) var pager: RangePager
+  private var mayStream: Bool
+  private var chunks: RangeChunks?
+
+  /// - Parameter streams: after the first page, the rest comes by `RangeStream`. Pages go on where the member lacks it, or the stream
+  ///   breaks.
+  init(_ invocation: Invocation, _ pager: RangePager, streams: Bool = false) {
+    self.invocation = invocation
+    self.pager = pager
+    mayStream = streams
+  }
 
   /// Returns the next page, or nil after the last. Each page has the full `--command-timeout`.
   mutating func next(keysOnly: Bool = false) throws(Failure) -> RangeResponse? {
     let client = try invocation.client()
+    if let chunk: RangeResponse = nextChunk(client) { return chunk }
     let deadline = invocation.deadline
     while var request = pager.request {
       if keysOnly { request.keysOnly = true }
@@ -25,6 +36,19 @@ struct RangeReader {
       case .failure(let failure): try recover(from: failure, until: deadline)
       }
     }
+    return nil
+  }
+
+  private mutating func nextChunk(_ client: Client) -> RangeResponse? {
+    guard mayStream, pager.hasFirst, let rest: RangeRequest = pager.rest else { return nil }
+    chunks = chunks ?? RangeChunks(rest, client)
+    while case .success(var chunk?)? = chunks?.next(until: invocation.deadline) {
+      if chunk.header == nil, chunk.kvs.isEmpty { continue }
+      chunk.more = chunk.header == nil
+      pager.took(chunk)
+      return chunk
+    }
+    (mayStream, chunks) = (false, nil)
     return nil
   }
 

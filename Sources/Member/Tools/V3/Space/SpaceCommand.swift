@@ -76,7 +76,7 @@ private struct SpaceSurvey {
     guard let pager = RangePager(RangeRequest(key: [0], rangeEnd: RangeEnd.open)) else {
       broken("all keys cannot be read in pages")
     }
-    var reader = RangeReader(invocation: invocation, pager: pager)
+    var reader = RangeReader(invocation, pager)
     let progress = Progress()
     var sizes = PrefixSizes(depth: Int(clamping: invocation.flags.integer("depth")))
     var history = History()
