@@ -12,7 +12,7 @@ extension Limits {
     /// Rows, and bytes, computed between two looks at the clock.
     package static let stepRows = 128
     package static let stepBytes = 64 * 1024
-    /// Rows in memory of all ranges that are sorted by something else than the key: 32 bytes each, twice that while
+    /// Rows in memory of all ranges that are sorted by something else than the key: 40 bytes each, twice that while
     /// sorting. Another such range waits.
     package static let sortedRows = 2_000_000
     /// Bytes of values that one range may be sorted by. More are refused.

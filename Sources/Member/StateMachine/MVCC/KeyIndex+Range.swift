@@ -11,9 +11,11 @@ extension KeyIndex {
 
   /// One visited key. The bytes are valid until the index changes.
   package struct Visited {
-    package let key: UnsafeRawBufferPointer
+    let record: KeyRecord
     package let state: KeyState
-    package let isLeased: Bool
+    package var key: UnsafeRawBufferPointer { record.key }
+    /// Of the key's newest change.
+    package var isLeased: Bool { record.isLeased }
   }
 
   /// Number of keys that exist now in the range. Costs one or two descents, however many there are.
@@ -95,7 +97,7 @@ extension KeyIndex {
       while place.position < stop {
         defer { place.position += 1 }
         guard let state = state(place, at: at) else { continue }
-        if !visit(Visited(key: place.record.key, state: state, isLeased: place.record.isLeased)) { return nil }
+        if !visit(Visited(record: place.record, state: state)) { return nil }
       }
       guard !isLast, let next = place.leaf.next else { return nil }
       if left <= 0 { return Bytes(next.record(0).key) }
@@ -123,7 +125,7 @@ extension KeyIndex {
   private func visitSingle(_ key: Bytes, at: Int64?, _ visit: (Visited) -> Bool) {
     key.withUnsafeBytes { key in
       guard let place: Place = place(of: key), let state: KeyState = state(place, at: at) else { return }
-      _ = visit(Visited(key: place.record.key, state: state, isLeased: place.record.isLeased))
+      _ = visit(Visited(record: place.record, state: state))
     }
   }
 

@@ -238,7 +238,7 @@ package final class RangeComputation: SlicedReply {
         passed += 1
         if rowCount < limit {
           rowCount += 1
-          row(RangePlan.Hit(found.state))
+          row(RangePlan.Hit(found))
         }
         return !isCounted || rowCount < limit
       }
@@ -264,7 +264,7 @@ package final class RangeComputation: SlicedReply {
         stopped = Bytes(found.key)
         return false
       }
-      write(RangePlan.Hit(found.state), slice, to: &output)
+      write(RangePlan.Hit(found), slice, to: &output)
       done += 1
       return done < rowCount
     }
@@ -286,7 +286,7 @@ package final class RangeComputation: SlicedReply {
     let limit = request.sortedLimit
     let next = store.index.forEach(rest, at: revision, keyBudget: keyBudget) { found in
       seen += 1
-      if seen <= limit, request.passes(found.state) { plan.hits.append(RangePlan.Hit(found.state)) }
+      if seen <= limit, request.passes(found.state) { plan.hits.append(RangePlan.Hit(found)) }
       return true
     }
     if let next { return stage = .collecting(range.from(next)) }

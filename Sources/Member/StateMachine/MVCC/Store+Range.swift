@@ -2,7 +2,7 @@ import Base
 import Wire
 
 // Reading ranges. The index decides which rows a reply holds, counts them, and sorts them by anything but the value.
-// Rows are read last, one each. Without sorting and filters, the cost of a page at the current revision depends on
+// Rows are read last, one each; for keys alone most are not read. Without sorting and filters, the cost of a page at the current revision depends on
 // its own length, however large the range is. As etcd 3.4: mvcc/kvstore_txn.go, rangeKeys; etcdserver/apply.go,
 // Range.
 
@@ -12,10 +12,20 @@ struct RangePlan {
     var modified: Revision
     var created: Int64
     var version: Int64
-    init(_ state: KeyState) {
-      modified = state.modified
-      created = state.created
-      version = state.version
+    /// Valid while no compaction passes the revision of the range.
+    private var record: KeyRecord
+
+    init(_ found: KeyIndex.Visited) {
+      modified = found.state.modified
+      created = found.state.created
+      version = found.state.version
+      record = found.record
+    }
+
+    /// The pair without its value, if the index has all of it. Only a row names its lease.
+    var indexed: IndexedPair? {
+      guard !record.isLeased, record.modified == modified else { return nil }
+      return IndexedPair(key: record.key, created: created, modified: modified.main, version: version)
     }
   }
   /// The revision for the reply's header.
@@ -85,6 +95,10 @@ extension Store {
   }
 
   func append(_ hit: RangePlan.Hit, keysOnly: Bool, tag: UInt8 = RangeField.pair, to output: inout ByteWriter) {
+    if keysOnly, let pair: IndexedPair = hit.indexed {
+      appendPairHead(pair.byteCount, tag: tag, to: &output)
+      return pair.append(to: &output)
+    }
     withRow(at: hit.modified) { record in
       if keysOnly {
         let (head, tail) = StoredRecord(record).withoutValue
@@ -135,6 +149,7 @@ extension Store {
 
   /// Bytes that `append` will write.
   func pairBytes(_ hit: RangePlan.Hit, keysOnly: Bool) -> Int {
+    if keysOnly, let pair: IndexedPair = hit.indexed { return 1 + WireSize.delimited(pair.byteCount) }
     var count = 0
     withRow(at: hit.modified) { record in
       if keysOnly {
@@ -241,7 +256,7 @@ extension Store {
     }
     index.forEach(range, at: at) { found in
       if !isCounted { count += 1 }
-      if hits.count < limit { hits.append(RangePlan.Hit(found.state)) }
+      if hits.count < limit { hits.append(RangePlan.Hit(found)) }
       return !isCounted || hits.count < limit
     }
     plan.count = count
@@ -258,7 +273,7 @@ extension Store {
     let rest: KeyRange = lastKeys(taken, of: range, count: plan.count)
     var hits: [RangePlan.Hit] = []
     index.forEach(rest, at: nil) { found in
-      hits.append(RangePlan.Hit(found.state))
+      hits.append(RangePlan.Hit(found))
       return hits.count < taken
     }
     plan.hits = hits.reversed()
@@ -279,7 +294,7 @@ extension Store {
     var hits: [RangePlan.Hit] = []
     var count = 0
     index.forEach(range, at: at) { found in
-      if count < limit, request.passes(found.state) { hits.append(RangePlan.Hit(found.state)) }
+      if count < limit, request.passes(found.state) { hits.append(RangePlan.Hit(found)) }
       count += 1
       return true
     }

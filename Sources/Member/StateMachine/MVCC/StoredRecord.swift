@@ -7,10 +7,10 @@ import Wire
 struct StoredRecord {
   let raw: UnsafeRawBufferPointer
 
-  private static let keyTag: UInt32 = 1 << 3 | 2
-  private static let createTag: UInt32 = 2 << 3
-  private static let modifiedTag: UInt32 = 3 << 3
-  private static let versionTag: UInt32 = 4 << 3
+  fileprivate static let keyTag: UInt32 = 1 << 3 | 2
+  fileprivate static let createTag: UInt32 = 2 << 3
+  fileprivate static let modifiedTag: UInt32 = 3 << 3
+  fileprivate static let versionTag: UInt32 = 4 << 3
   private static let valueTag: UInt32 = 5 << 3 | 2
   private static let leaseTag: UInt32 = 6 << 3
 
@@ -90,5 +90,35 @@ struct StoredRecord {
 
   private func unreadable(_ error: DecodeError) -> Never {
     broken("a row of \(raw.count) bytes is no record: \(error)")
+  }
+}
+
+/// A record without value and lease, made from the index. It has the bytes that `StoredRecord.withoutValue` would have.
+struct IndexedPair {
+  let key: UnsafeRawBufferPointer
+  let created: Int64
+  let modified: Int64
+  let version: Int64
+
+  var byteCount: Int {
+    (key.isEmpty ? 0 : 1 + WireSize.delimited(key.count)) + size(created) + size(modified) + size(version)
+  }
+
+  func append(to output: inout ByteWriter) {
+    append(Int64(key.count), tag: StoredRecord.keyTag, to: &output)
+    output.append(key)
+    append(created, tag: StoredRecord.createTag, to: &output)
+    append(modified, tag: StoredRecord.modifiedTag, to: &output)
+    append(version, tag: StoredRecord.versionTag, to: &output)
+  }
+
+  private func size(_ number: Int64) -> Int {
+    number == 0 ? 0 : 1 + WireSize.varint(UInt64(bitPattern: number))
+  }
+
+  private func append(_ number: Int64, tag: UInt32, to output: inout ByteWriter) {
+    if number == 0 { return }
+    output.append(UInt8(tag))
+    output.append(varint: UInt64(bitPattern: number))
   }
 }
