@@ -7,8 +7,8 @@
 package typealias Bytes = [UInt8]
 
 /// The etcd release that members and clients see. `/version` and Status report it.
-package let etcdVersion = "3.5.30"
+package let etcdVersion = "3.7.1"
 /// The version of the gRPC API, which clients name in each call.
-package let etcdAPIVersion = "3.5"
+package let etcdAPIVersion = "3.7"
 /// Our own version, which `--version` prints on a separate line.
 package let projectVersion = "0.1.0"

@@ -102,6 +102,7 @@ package struct Settings: ClientPortOwner {
   package var initialClusterToken = ""
   /// Empty: the cluster's version follows its members.
   package var initialClusterVersion = ""
+  package var preferredClusterVersion: String = "3.5"
   package var discoveryURL = ""
   package var discoveryFallback = ""
   package var discoveryProxy = ""

@@ -206,8 +206,8 @@ package struct Bootstrap {
     guard let version = version?.clusterVersion, version > ClusterVersionPolicy.latest else { return }
     throw .refused(
       "the cluster of \(directory.path) has agreed on version \(version.text), and this member reads logs up to "
-        + "\(ClusterVersionPolicy.latest.text). Take the cluster down to that version first (`etcdctl downgrade enable`), or add a new "
-        + "member to it")
+        + "\(ClusterVersionPolicy.latest.text). Take the cluster down to that version first: `etcdctl downgrade enable`"
+    )
   }
 
   private func warnOfIgnoredToken(_ wal: String) {

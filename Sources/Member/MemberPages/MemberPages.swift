@@ -84,7 +84,7 @@ package struct MemberPages {
   package func peers() -> Pages {
     let pages: PeerPages = PeerPages(membership: member.stateMachine.membership, loop: member.loop)
     var table: PageTable = PageTable()
-    table["/version"] = .get { version($0, PeerVersion.header) }
+    table["/version"] = .get { version($0, server: pages.serverVersion, PeerVersion.header) }
     table["/downgrade/enabled"] = .get {
       pages.downgradeEnabled($0, awaitReadIndex: member.proposer.awaitReadIndex)
     }
@@ -95,10 +95,13 @@ package struct MemberPages {
     return Pages(table, access: nil, log: log)
   }
 
-  /// `/version`: the versions of this server and of the cluster. As etcd 3.4: etcdserver/api/etcdhttp/base.go.
-  private func version(_ request: PageRequest, _ headers: HeaderList = HeaderList()) {
-    let cluster: String = member.stateMachine.membership.version?.text ?? "not_decided"
-    let body: String = "{\"etcdserver\":\"\(etcdVersion)\",\"etcdcluster\":\"\(cluster)\"}"
+  /// `/version`: the versions of this server, of the cluster and of the store. As etcd 3.6: etcdserver/api/etcdhttp/version.go.
+  private func version(
+    _ request: PageRequest, server: String = etcdVersion, _ headers: HeaderList = HeaderList()
+  ) {
+    let cluster: String? = member.stateMachine.membership.version?.text
+    let body: String =
+      #"{"etcdserver":"\#(server)","etcdcluster":"\#(cluster ?? "not_decided")","storage":"\#(cluster ?? "unknown")"}"#
     var headers: HeaderList = headers
     headers.add("content-type", "application/json")
     request.exchange.respond(200, headers, body: body.bytes)

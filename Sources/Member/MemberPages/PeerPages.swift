@@ -17,6 +17,14 @@ struct PeerPages {
       body: MemberRecord.list(membership.members) + "\n".bytes)
   }
 
+  /// The version that this member tells its peers. A Go leader ends a downgrade when all tell the target, and ours need no other program
+  /// for that. It takes the cluster down only while all tell the version above.
+  var serverVersion: String {
+    guard let target: SemanticVersion = membership.downgradeTarget, target >= .v35, target == membership.version
+    else { return etcdVersion }
+    return target.text
+  }
+
   /// A Go member that is to join asks this. If the answer is true, it takes part only in a cluster of the version after its own. So
   /// it is false as soon as the cluster is down. As etcd 3.5: etcdserver/server.go, downgradeEnabledHandler.
   func downgradeEnabled(_ request: PageRequest, awaitReadIndex: (@escaping (RPCStatus?) -> Void) -> Void) {
@@ -26,7 +34,7 @@ struct PeerPages {
       if let failure {
         return PlainText.reply(exchange, 500, "failed linearized read: \(failure.message)\n", cluster)
       }
-      let isGoingDown = membership.downgradeTarget.map { $0 != membership.version } ?? false
+      let isGoingDown = membership.downgradeTarget.map { $0 < membership.version ?? $0 } ?? false
       exchange.respond(
         200, ["content-type": "text/plain", "x-etcd-cluster-id": membership.clusterID.hex],
         body: "\(isGoingDown)".bytes)

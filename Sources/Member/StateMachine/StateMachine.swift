@@ -24,10 +24,10 @@ package final class StateMachine {
   package let v2: V2Store
   package let hub: WatchHub
   package let auth: AuthStore
-  /// The rule for ranges in transactions (issue 18667). A cluster of one checks them. A larger cluster may have
-  /// members of Go's, which do not, and all members must follow the same rule. It depends on the membership at the
-  /// entry.
-  var skipsTopLevelRanges: Bool { membership.count > 1 }
+  /// The rule for ranges in transactions (issue 18667). A cluster of one checks them. So does one of version
+  /// 3.7. Any other may have members of Go's that do not, and all members must follow the same rule. It depends on the membership at
+  /// the entry.
+  var skipsTopLevelRanges: Bool { membership.count > 1 && !membership.isAtLeast(.v37) }
 
   /// Term of the entry at the consistent index, as far as the backend knows it.
   var storedTerm: UInt64 = 0
@@ -167,7 +167,8 @@ package final class StateMachine {
     case .leaseRevoke(let revoke): return try self.revoke(LeaseID(revoke.id))
     case .leaseCheckpoint(let request):
       for point in request.checkpoints {
-        lessor.checkpoint(LeaseID(point.id), remainingTTL: point.remainingTTL, now: now)
+        lessor.checkpoint(
+          LeaseID(point.id), remainingTTL: point.remainingTTL, isStored: membership.isAtLeast(.v36), now: now)
       }
       return .nothing
     case .alarm(let alarm): return .alarm(try self.alarm(alarm))

@@ -152,6 +152,11 @@ extension MemberFlag {
       "'3.4' starts a new cluster at this version and holds it there, so that Go members of 3.4 can join. "
         + "'etcdctl downgrade cancel' lets it go up. Not in 3.4."),
     MemberFlag(
+      "preferred-cluster-version", .choice(\.preferredClusterVersion, ["3.5", "3.6", "3.7"]), "3.5",
+      .clustering,
+      "Version that a cluster without Go members goes up to. Go members of an earlier version cannot join it. Not in 3.4."
+    ),
+    MemberFlag(
       "advertise-client-urls", .urls(\.advertiseClientURLs), "http://localhost:2379", .clustering,
       "URLs that are told to clients; they must reach the member from where the clients are."),
     MemberFlag(

@@ -9,6 +9,8 @@ package struct PeerVersion {
   /// The earliest cluster version that the member can be held at. Only members of ours tell one.
   package var earliestHeld: SemanticVersion?
 
+  package var isOurs: Bool { earliestHeld != nil }
+
   /// Tells other members of ours what `earliestHeld` is. Go members ignore it.
   package static let header: HeaderList = ["x-earliest-cluster-version": ClusterVersionPolicy.earliestHeld.text]
 

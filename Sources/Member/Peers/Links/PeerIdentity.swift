@@ -10,7 +10,7 @@ package struct PeerIdentity {
   /// Own advertised peer URLs. A member that does not know this one yet sends its replies there.
   let urls: [EndpointURL]
 
-  package static let version = SemanticVersion(etcdVersion) ?? SemanticVersion(major: 3, minor: 5)
+  package static let version = SemanticVersion(etcdVersion) ?? .v37
 
   var headers: HeaderList {
     [

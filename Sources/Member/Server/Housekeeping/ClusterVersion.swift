@@ -6,8 +6,8 @@ import Peers
 import StateMachine
 import Wire
 
-/// As leader, sets the cluster version: the lowest version of all members, without the patch number, or the one that an operator
-/// takes the cluster down to. As etcd 3.5: etcdserver/server.go, monitorVersions and monitorDowngrade.
+/// As leader, proposes the cluster version that `ClusterVersionPolicy` chooses, and ends a downgrade that has reached its target.
+/// As etcd 3.5: etcdserver/server.go, monitorVersions and monitorDowngrade.
 final class ClusterVersion {
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
@@ -15,6 +15,7 @@ final class ClusterVersion {
   private let fetchVersions: (_ done: @escaping ([MemberID: PeerVersion]) -> Void) -> Void
   /// `--initial-cluster-version`.
   private let initial: SemanticVersion?
+  private let preferred: SemanticVersion
   /// Between two rounds while the cluster is taken down to another version.
   private let downgradeInterval: TimeSpan
   private let log: Log
@@ -29,6 +30,7 @@ final class ClusterVersion {
     membership = member.stateMachine.membership
     self.fetchVersions = fetchVersions
     initial = SemanticVersion(member.settings.initialClusterVersion + ".0")
+    preferred = SemanticVersion(member.settings.preferredClusterVersion + ".0") ?? .v35
     downgradeInterval = member.settings.downgradeCheckTime
     log = member.log
   }
@@ -37,7 +39,7 @@ final class ClusterVersion {
   /// As etcd 3.4: etcdserver/server.go, updateClusterVersion.
   func setWhenAlone() {
     guard status.isLeader, !isProposing, membership.version == nil, membership.count == 1 else { return }
-    propose(initial ?? PeerIdentity.version.clusterVersion, isHeld: initial != nil)
+    propose(initial ?? preferred, isHeld: initial != nil)
   }
 
   /// Call about once a second.
@@ -48,7 +50,7 @@ final class ClusterVersion {
     isAsking = true
     fetchVersions { [unowned self] found in
       isAsking = false
-      if status.isLeader, !isProposing { decide(found.values.map(\.server) + [PeerIdentity.version]) }
+      if status.isLeader, !isProposing { decide(Array(found.values)) }
     }
   }
 
@@ -56,13 +58,14 @@ final class ClusterVersion {
   /// round.
   func checkSoon() { nextRound = Instant(nanoseconds: 0) }
 
-  private func decide(_ found: [SemanticVersion]) {
+  private func decide(_ others: [PeerVersion]) {
     if let initial, membership.version == nil { return propose(initial, isHeld: true) }
-    let isComplete = found.count == membership.count
-    let policy = ClusterVersionPolicy(
-      own: PeerIdentity.version, lowest: isComplete ? found.min() : nil, target: membership.downgradeTarget)
+    let policy: ClusterVersionPolicy = ClusterVersionPolicy(
+      ours: others.filter(\.isOurs).map(\.server) + [PeerIdentity.version],
+      go: others.filter { !$0.isOurs }.map(\.server), isComplete: others.count + 1 == membership.count,
+      preferred: preferred, target: membership.downgradeTarget)
     if let next = policy.next(after: membership.version) { return propose(next) }
-    if isComplete, policy.hasReachedTarget(found, current: membership.version) { endDowngrade() }
+    if policy.hasReachedTarget(current: membership.version) { endDowngrade() }
   }
 
   private func endDowngrade() {

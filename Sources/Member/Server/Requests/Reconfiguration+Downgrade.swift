@@ -7,7 +7,7 @@ import StateMachine
 import V2Tree
 import Wire
 
-// Takes the cluster down to the version before, or holds it there, so that members of that version can join.
+// Takes the cluster to an earlier version than 3.7, or holds it there, so that members of that version can join.
 // As etcd 3.5: etcdserver/v3_server.go, Downgrade. The version goes down at once, as in 3.6; 3.5 waits for the first such member.
 
 extension Reconfiguration {
@@ -38,19 +38,25 @@ extension Reconfiguration {
     requests.awaitReadIndex { [unowned self] failure in
       if let failure { return done(.failure(failure)) }
       guard let current = membership.version else { return done(.failure(.clusterVersionUnavailable)) }
-      // To hold a cluster that is there already is ours alone: it keeps the way back open while its last old member is replaced.
-      let isAllowed =
-        target.isJustBefore(current) || target == current && target < PeerIdentity.version.clusterVersion
-      guard isAllowed, target >= ClusterVersionPolicy.earliestHeld else {
-        return done(.failure(.invalidDowngradeTarget))
+      // Go's etcd knows only the step to the version before. Among members of ours any version can be the target, also the present one:
+      // that keeps the way back open while the last Go member is replaced. Nothing is needed to stay at 3.5.
+      guard (ClusterVersionPolicy.earliestHeld..<ClusterVersionPolicy.latest).contains(target),
+        target != .v35 || current > target
+      else { return done(.failure(.invalidDowngradeTarget)) }
+      // A downgrade that has only its end left may be followed by the next one.
+      if let running: SemanticVersion = membership.downgradeTarget,
+        running != current || target >= running || target < .v35
+      {
+        return done(.failure(.downgradeInProcess))
       }
-      if membership.downgradeTarget != nil { return done(.failure(.downgradeInProcess)) }
-      if target >= PeerIdentity.version.clusterVersion { return done(.success(target)) }
+      if target >= .v35, target.isJustBefore(current), membership.downgradeTarget == nil {
+        return done(.success(target))
+      }
       checkMembers(target, done)
     }
   }
 
-  /// Below their own version only members of ours can stay. A Go leader of 3.5 would take the cluster up again.
+  /// Below their own version only members of ours can stay: a Go leader would take the cluster up again. Above it none can.
   private func checkMembers(
     _ target: SemanticVersion, _ done: @escaping (Result<SemanticVersion, RPCStatus>) -> Void
   ) {
@@ -60,11 +66,12 @@ extension Reconfiguration {
         guard let version = found[other.id] else {
           return done(.failure(.downgradeImpossible("member \(other.id.hex) does not tell its version")))
         }
-        if version.earliestHeld ?? version.server.clusterVersion > target {
+        let release: SemanticVersion = version.server.clusterVersion
+        if version.earliestHeld ?? release > target || release < target {
           return done(
             .failure(
               .downgradeImpossible(
-                "member \(other.id.hex) is of Go's etcd \(version.server.text), which does not stay in a cluster of "
+                "member \(other.id.hex) runs etcd \(version.server.text), which does not stay in a cluster of "
                   + "\(target.short): replace it first")))
         }
       }
@@ -73,7 +80,7 @@ extension Reconfiguration {
   }
 
   private func enable(_ target: SemanticVersion, _ done: @escaping DowngradeCompletion) {
-    if target < PeerIdentity.version.clusterVersion { return setVersion(target, isHeld: true, done) }
+    if target < .v35 { return setVersion(target, isHeld: true, done) }
     setTarget(DowngradeInfoSetRequest(enabled: true, ver: target.text), done)
   }
 
@@ -84,7 +91,14 @@ extension Reconfiguration {
         return done(.failure(.noInflightDowngrade))
       }
       if membership.isHeld { return setVersion(current, isHeld: false, done) }
-      setTarget(DowngradeInfoSetRequest(), done)
+      setTarget(DowngradeInfoSetRequest()) { [unowned self] result in
+        guard case .success = result, current == .v36, requests.releases.areAll(atLeast: .v37) else {
+          return done(result)
+        }
+        // The way back, which a leader of ours would not take by itself.
+        let request: ClusterVersionSetRequest = ClusterVersionSetRequest(ver: SemanticVersion.v37.text)
+        requests.proposeOwn(.clusterVersionSet(request)) { _ in done(result) }
+      }
     }
   }
 

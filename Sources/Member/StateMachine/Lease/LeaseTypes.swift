@@ -40,7 +40,7 @@ package struct LessorOptions: Sendable {
   package var minimumTTL: Int64
   /// `--experimental-enable-lease-checkpoint`
   package var checkpoints: Bool
-  /// `--experimental-enable-lease-checkpoint-persist`, or a cluster of version 3.6.
+  /// `--experimental-enable-lease-checkpoint-persist`.
   package var persistsCheckpoints: Bool
 
   package init(minimumTTL: Int64 = 2, checkpoints: Bool = false, persistsCheckpoints: Bool = false) {

@@ -111,12 +111,14 @@ package final class Lessor {
   }
 
   /// Applies a checkpoint of the remaining seconds. Unknown leases are ignored.
-  package func checkpoint(_ id: LeaseID, remainingTTL: Int64, now: Instant) {
+  ///
+  /// - Parameter isStored: whatever the options say, as in clusters of version 3.6 or later.
+  package func checkpoint(_ id: LeaseID, remainingTTL: Int64, isStored: Bool = false, now: Instant) {
     guard let row: Bytes = backend.get(.lease, Lessor.rowKey(id)), var record = try? LeaseRecord(decoding: row)
     else { return }
     leases[id]?.remainingTTL = remainingTTL
     // An older checkpoint must not stay in the row: the lease may have been renewed since, and would end too early.
-    let stored: Int64 = options.persistsCheckpoints ? remainingTTL : 0
+    let stored: Int64 = isStored || options.persistsCheckpoints ? remainingTTL : 0
     if record.remainingTTL != stored {
       record.remainingTTL = stored
       persist(record)

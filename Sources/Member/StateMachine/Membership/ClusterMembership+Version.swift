@@ -24,6 +24,8 @@ extension ClusterMembership {
   /// Whether members of 3.4 may be there.
   package var isBefore35: Bool { (version ?? .v34) <= .v34 }
 
+  package func isAtLeast(_ other: SemanticVersion) -> Bool { version.map { $0 >= other } ?? false }
+
   /// Whether the cluster stays at its version by `setVersion`.
   package var isHeld: Bool { heldVersion != nil }
 

@@ -32,6 +32,11 @@ package final class ClusterReleases {
   /// The level that all members have. A member that has told none has none.
   package var level: ProtocolLevel { others.reduce(.current) { min($0, told[$1.id]?.level ?? .none) } }
 
+  /// Whether all other members have told this version or a later one.
+  package func areAll(atLeast version: SemanticVersion) -> Bool {
+    others.allSatisfy { told[$0.id].map { $0.version >= version } ?? false }
+  }
+
   // MARK: Decisions
 
   /// Why such an entry may not be proposed, and the way out. Nil if it may.
@@ -77,7 +82,8 @@ package final class ClusterReleases {
   /// How a member tells its attributes, and a leader the cluster version. Members of 3.6 read both forms, but they read their log again
   /// after an upgrade to 3.7.
   package var membershipKind: EntryKind {
-    let versions: [SemanticVersion?] = [membership.version] + others.map { told[$0.id]?.version }
+    let goMembers: [MemberRelease] = others.compactMap { told[$0.id] }.filter { $0.level == .none }
+    let versions: [SemanticVersion?] = [membership.version] + goMembers.map(\.version)
     let hasLater: Bool = versions.contains { ($0 ?? .v34) >= .v36 }
     return hasLater && refusal(of: .since35) == nil ? .since35 : .v2Membership
   }

@@ -16,7 +16,7 @@ extension Command {
     flags: [
       .text("data-dir", "Path to the etcd data dir"),
       .text("wal-dir", "Path to the WAL directory (use --data-dir if none given)"),
-      .text("target-version", "Target etcd version to migrate contents of data dir: 3.4, 3.5 or 3.6"),
+      .text("target-version", "Target etcd version to migrate contents of data dir: 3.4, 3.5, 3.6 or 3.7"),
       .bool("force", "Migrate although etcd of that version may refuse the log. Not recommended."),
     ], requiredFlags: ["data-dir", "target-version"]
   ) { invocation throws(Failure) in
@@ -37,19 +37,16 @@ struct StoreMigration {
   let target: SemanticVersion
   let isForced: Bool
 
-  private static let oldest = SemanticVersion(major: 3, minor: 4)
-  private static let newest = SemanticVersion(major: 3, minor: 6)
-
   static func version(_ text: String) throws(Failure) -> SemanticVersion {
     guard text.utf8.count(where: { $0 == UInt8(ascii: ".") }) == 1, let version = SemanticVersion(text + ".0")
     else {
       throw .badArguments("wrong target version format, expected \"X.Y\", got \(goQuoted(text))")
     }
-    if version < oldest {
+    if version < ClusterVersionPolicy.earliestHeld {
       throw .badArguments("target version \(goQuoted(text)) not supported. Minimal \"3.4\"")
     }
-    if version > newest {
-      throw .badArguments("target version \(goQuoted(text)) not supported. Maximal \"3.6\"")
+    if version > ClusterVersionPolicy.latest {
+      throw .badArguments("target version \(goQuoted(text)) not supported. Maximal \"3.7\"")
     }
     return version
   }
@@ -94,9 +91,11 @@ struct StoreMigration {
         "the log has entries that the store lacks, and that etcd \(target.text) does not know: start this etcd once from the "
           + "directory, stop it, and repeat this")
     }
-    if target == Self.newest, log.tree.hasClientKeys {
+    if target >= .v36, log.tree.hasClientKeys {
       throw Failure(
-        .error, "detected custom content in v2store: etcd 3.6 does not start with keys of the v2 API")
+        .error,
+        "detected custom content in v2store: etcd 3.6 does not start with keys of the v2 API, and 3.7 drops them"
+      )
     }
   }
 
@@ -141,7 +140,7 @@ struct StoreMigration {
     var rows: [Bucket: [Key: Bytes?]] = [
       .meta: [
         MetaKey.term: MetaKey.encode(log.term(at: index)), MetaKey.confState: MetaKey.encode(log.confState),
-        MetaKey.storageVersion: target < Self.newest ? nil : target.text.bytes,
+        MetaKey.storageVersion: target < .v36 ? nil : target.text.bytes,
       ],
       .members: Dictionary(uniqueKeysWithValues: membership.members.map { (Key($0.id.hex), $0.json) }),
       .membersRemoved: Dictionary(
