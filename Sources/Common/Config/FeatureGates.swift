@@ -2,20 +2,27 @@ import Base
 
 /// The value of `--feature-gates`.
 ///
-/// As etcd 3.6: server/features/etcd_features.go and pkg/featuregate. Gates of features that are not built accept only
+/// As etcd 3.7: server/features/etcd_features.go and pkg/featuregate. Gates of features that are not built accept only
 /// the value that describes this member.
 package struct FeatureGates: Hashable, Sendable {
   /// Values by the gate's name, without `AllAlpha` and `AllBeta`.
   private var values: [String: Bool] = [:]
+  private var stages: [Stage: Bool] = [:]
+
+  /// A gate as the metrics show it.
+  package struct State: Sendable {
+    package let name: String
+    package let stage: String
+    package let isEnabled: Bool
+  }
 
   init() {}
 
   init(parsing text: String) throws(InvalidFlagValue) {
-    var stages: [(Stage, Bool)] = []
     for word in text.split(separator: ",") {
       let (name, value) = try Self.pair(word)
       if let stage = Stage(rawValue: name) {
-        stages.append((stage, value))
+        stages[stage] = value
       } else if Self.all.contains(where: { $0.name == name }) {
         values[name] = value
       } else {
@@ -47,7 +54,10 @@ package struct FeatureGates: Hashable, Sendable {
   /// The form that the command line accepts, sorted by name.
   var text: String { values.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ",") }
 
-  private enum Stage: String { case alpha = "AllAlpha", beta = "AllBeta" }
+  private enum Stage: String, CaseIterable {
+    case alpha = "AllAlpha", beta = "AllBeta"
+    var label: String { self == .alpha ? "ALPHA" : "BETA" }
+  }
 
   private enum Meaning: Sendable {
     /// The gate is another name of this flag.
@@ -60,12 +70,14 @@ package struct FeatureGates: Hashable, Sendable {
 
   private static let all: [(name: String, stage: Stage, meaning: Meaning)] = [
     ("CompactHashCheck", .alpha, .flag("experimental-compact-hash-check-enabled", \.compactHashCheck)),
+    ("FastLeaseKeepAlive", .beta, .setting(\.renewsAtOnce)),
     ("InitialCorruptCheck", .alpha, .flag("experimental-initial-corrupt-check", \.initialCorruptCheck)),
     ("LeaseCheckpoint", .alpha, .flag("experimental-enable-lease-checkpoint", \.leaseCheckpoint)),
     (
       "LeaseCheckpointPersist", .alpha,
       .flag("experimental-enable-lease-checkpoint-persist", \.leaseCheckpointPersist)
     ),
+    ("PriorityRequest", .alpha, .setting(\.prefersRevocations)),
     ("SetMemberLocalAddr", .alpha, .setting(\.choosesPeerSource)),
     (
       "StopGRPCServiceOnDefrag", .alpha,
@@ -89,5 +101,19 @@ package struct FeatureGates: Hashable, Sendable {
       settings[keyPath: path] = value
       settings.origins[flag] = .derived("--feature-gates")
     }
+  }
+
+  /// All gates by name. Those that a flag has set count too.
+  package func states(in settings: Settings) -> [State] {
+    let gates: [State] = Self.all.map { gate in
+      let isEnabled: Bool =
+        switch gate.meaning {
+        case .flag(_, let path), .setting(let path): settings[keyPath: path]
+        case .fixed(let value): value
+        }
+      return State(name: gate.name, stage: gate.stage.label, isEnabled: isEnabled)
+    }
+    return Stage.allCases.map { State(name: $0.rawValue, stage: $0.label, isEnabled: stages[$0] == true) }
+      + gates
   }
 }

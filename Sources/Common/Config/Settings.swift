@@ -183,6 +183,10 @@ package struct Settings: ClientPortOwner {
   /// As given. `FeatureGates.apply` has copied them to the settings that they stand for.
   package var featureGates = FeatureGates()
   var choosesPeerSource = false
+  /// A member that is alone renews leases without waiting for the entries that are committed.
+  package var renewsAtOnce: Bool = true
+  /// Revocations of leases are still proposed when other writes are refused as too many.
+  package var prefersRevocations: Bool = false
   package var initialCorruptCheck = false
   package var corruptCheckTime = TimeSpan.zero
   package var freelistType = ""

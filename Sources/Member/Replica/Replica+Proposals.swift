@@ -11,12 +11,15 @@ extension Replica {
   /// - Parameters:
   ///   - id: the number inside the request, from `requestIDs`; the applied entry is recognised by it.
   ///   - isOwn: the member proposes this for itself, so the limit for clients' requests does not apply.
+  ///   - isRevocation: of a lease; see `ReplicaOptions.prefersRevocations`.
   package func propose(
-    _ data: Bytes, id: UInt64, by caller: (any ReplicaCaller)?, isOwn: Bool = false, now: Instant
+    _ data: Bytes, id: UInt64, by caller: (any ReplicaCaller)?, isOwn: Bool = false, isRevocation: Bool = false,
+    now: Instant
   ) throws(RPCStatus) {
     if isStopped { throw .stopped }
     if isStalled { throw .diskFull }
-    if node.log.committed > node.log.applied + Limits.Replica.unappliedEntries { throw .tooManyRequests }
+    let backlog: UInt64 = Limits.Replica.unappliedEntries * (isRevocation && options.prefersRevocations ? 2 : 1)
+    if node.log.committed > node.log.applied + backlog { throw .tooManyRequests }
     if data.count > options.maxRequestBytes, !isOwn { throw .requestTooLarge }
     if canReachLeader(now: now) {
       try send(data)
@@ -40,7 +43,7 @@ extension Replica {
       header.authRevision = stateMachine.auth.revision
     }
     let request = InternalRaftRequest(body: body, header: header)
-    try propose(request.encoded(), id: id, by: caller, isOwn: true, now: now)
+    try propose(request.encoded(), id: id, by: caller, isOwn: true, isRevocation: body.isRevocation, now: now)
   }
 
   private func send(_ data: Bytes) throws(RPCStatus) {
@@ -107,4 +110,8 @@ extension Replica {
     }
     waiters.held.drop(now: now, electionTimeout: options.electionTimeout) { proposals.contains($0) }
   }
+}
+
+extension InternalRaftRequest.Body {
+  package var isRevocation: Bool { if case .leaseRevoke = self { true } else { false } }
 }

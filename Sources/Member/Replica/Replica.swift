@@ -242,6 +242,8 @@ package struct ReplicaOptions: Sendable {
   package var snapshotCount: UInt64
   /// Entries that stay in memory behind a snapshot, for followers that are a little behind.
   package var catchUpEntries = Limits.Replica.catchUpEntries
+  /// Leases may still be revoked while twice as many entries wait to be applied. As etcd 3.7: etcdserver/util.go, exceedsRequestLimit.
+  package var prefersRevocations: Bool = false
   /// Bytes of entries above which the oldest applied ones leave the memory, also those of `catchUpEntries`.
   package var keptLogBytes: Int = Limits.Replica.keptLogBytes
   /// Keys that are deleted in one step.

@@ -21,6 +21,7 @@ extension Member {
   var metricsSnapshot: MetricsSnapshot {
     var snapshot = MetricsSnapshot(counters: context.metrics)
     snapshot.isExtensive = settings.metrics == "extensive"
+    snapshot.features = settings.featureGates.states(in: settings)
     snapshot.id = driver.id
     snapshot.hasLeader = driver.leaderID != 0
     snapshot.isLeader = driver.isLeader

@@ -323,7 +323,7 @@ extension MemberFlag {
   private static let experimentalFlags: [MemberFlag] = [
     MemberFlag(
       "feature-gates", .featureGates(\.featureGates), "", .experimental,
-      "Features by their names in etcd 3.6, such as InitialCorruptCheck=true,LeaseCheckpoint=true."),
+      "Features by their names in etcd 3.6 and 3.7, such as InitialCorruptCheck=true,LeaseCheckpoint=true."),
     MemberFlag(
       "experimental-initial-corrupt-check", .bool(\.initialCorruptCheck), "false", .experimental,
       nameSince36: "initial-corrupt-check",

@@ -17,6 +17,7 @@ final class LeaseService: Service {
   private let authorizer: Authorizer
   private let loop: EventLoop
   private let longWork: LongWork
+  private let renewsAtOnce: Bool
 
   init(
     _ member: MemberContext, _ requests: any ClientRequests, _ authorizer: Authorizer,
@@ -32,6 +33,7 @@ final class LeaseService: Service {
     self.authorizer = authorizer
     loop = member.loop
     longWork = member.longWork
+    renewsAtOnce = member.settings.renewsAtOnce
   }
 
   private var lessor: Lessor { stateMachine.lessor }
@@ -76,7 +78,7 @@ final class LeaseService: Service {
     // The header comes before the renewal, so that its revision is not newer than what the client may rely on.
     var reply: LeaseKeepAliveResponse = LeaseKeepAliveResponse(header: status.header(), id: request.id)
     let waiting: KeepAliveReplies? = call.state as? KeepAliveReplies
-    if status.isLeader, status.isAlone, waiting?.isEmpty ?? true {
+    if renewsAtOnce, status.isLeader, status.isAlone, waiting?.isEmpty ?? true {
       reply.ttl = try proposer.renew(LeaseID(request.id)) ?? 0
       return call.send(reply)
     }

@@ -1,4 +1,5 @@
 import Base
+import Config
 import Replica
 import StateMachine
 import Telemetry
@@ -76,6 +77,13 @@ extension MetricFamily {
       ) { snapshot, page in
         for (reason, count) in snapshot.counters.learnerPromotionFailures.sorted(by: { $0.key < $1.key }) {
           page.sample("Reason=\(MetricsText.quoted(reason))", count)
+        }
+      },
+      .vector(
+        .gauge, "etcd_server_feature_enabled", "Whether or not a feature is enabled. 1 is enabled, 0 is not."
+      ) { snapshot, page in
+        for gate in snapshot.features {
+          page.sample("name=\"\(gate.name)\",stage=\"\(gate.stage)\"", (gate.isEnabled ? 1 : 0) as UInt64)
         }
       },
       .gauge("etcd_debugging_auth_revision", "The current revision of auth store.", \.authRevision),

@@ -1,5 +1,6 @@
 import Base
 import CShim
+import Config
 import Diagnosis
 import HTTP
 import Replica
@@ -19,6 +20,7 @@ package struct MetricsSnapshot {
   package var isExtensive = false
 
   // This member and its cluster.
+  package var features: [FeatureGates.State] = []
   package var id = MemberID.none
   var clusterVersion: SemanticVersion?
   package var hasLeader = false

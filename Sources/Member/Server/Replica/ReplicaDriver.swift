@@ -61,6 +61,7 @@ final class ReplicaDriver {
     var options: ReplicaOptions = ReplicaOptions(
       electionTimeout: settings.electionTimeout, heartbeatInterval: settings.heartbeatInterval,
       snapshotCount: UInt64(settings.snapshotCount), maxRequestBytes: settings.maxRequestBytes)
+    options.prefersRevocations = settings.prefersRevocations
     options.catchUpEntries = UInt64(settings.snapshotCatchUpEntries)
     let requestIDs = RequestIDs(
       member: MemberID(start.node.id), unixMilliseconds: loop.wallNanoseconds / 1_000_000)
