@@ -29,13 +29,13 @@ package struct Histogram {
     counts = Array(repeating: 0, count: buckets.bounds.count)
   }
 
-  package mutating func observe(_ value: Double) {
-    sum += value
-    count += 1
+  package mutating func observe(_ value: Double, times: UInt64 = 1) {
+    sum += value * Double(times)
+    count += times
     let bounds = buckets.bounds
     var place = 0
     while place < bounds.count, value > bounds[place] { place += 1 }
-    if place < bounds.count { counts[place] += 1 }
+    if place < bounds.count { counts[place] += times }
   }
 
   package mutating func observe(_ span: TimeSpan) { observe(span.seconds) }

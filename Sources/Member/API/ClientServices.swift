@@ -100,6 +100,8 @@ package final class ClientServices {
 
   package func deliverEvents() { watch.deliver() }
 
+  package var watchTimes: WatchTimes { watch.times }
+
   /// Gives locks to the next callers, and updates the health service.
   ///
   /// Health checks fail while a full disk stalls the member, and with `--experimental-stop-grpc-service-on-defrag` during a

@@ -36,6 +36,7 @@ extension Member {
     snapshot.quotaBytes = settings.quotaBytes ?? 0
     if let disk = diskFacts { (snapshot.diskFreeBytes, snapshot.diskBytes) = (disk.freeBytes, disk.totalBytes) }
     snapshot.collect(stateMachine)
+    snapshot.watchTimes = services.watchTimes
     if let status = backups?.status {
       snapshot.backupBytes = status.progress.bytes
       snapshot.backupFailures = status.failures

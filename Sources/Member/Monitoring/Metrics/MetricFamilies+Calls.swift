@@ -35,6 +35,17 @@ extension MetricFamily {
           page.samples(line.handling, labels: labels.text)
         }
       },
+      // As etcd 3.7: etcdserver/metrics.go.
+      .vector(
+        .histogram, "etcd_server_request_duration_seconds",
+        "Response latency distribution in seconds for each type."
+      ) { snapshot, page in
+        let calls: CallMetrics = snapshot.counters.calls
+        for (line, method) in zip(calls.lines, Wire.Method.all) {
+          if let type: String = method.requestType { page.samples(line.durations, type: type) }
+        }
+        page.samples(calls.readOnlyTxns, type: "ReadonlyTxn")
+      },
     ] + proxyFamilies
 
   private static func each(
@@ -86,4 +97,22 @@ private struct CallLabels: Sendable {
     "PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted", "OutOfRange", "Unimplemented",
     "Internal", "Unavailable", "DataLoss", "Unauthenticated",
   ]
+}
+
+extension Wire.Method {
+  /// Go's name for its request in the log; nil where Go measures none. As etcd 3.7: etcdserver/v3_server.go, getRequestType.
+  fileprivate var requestType: String? {
+    if service == "etcdserverpb.Auth" { return name.hasPrefix("Auth") ? name : "Auth" + name }
+    if name == "Compact" { return "Compaction" }
+    return ["Range", "Put", "DeleteRange", "Txn", "LeaseGrant", "LeaseRevoke", "Alarm"].contains(name)
+      ? name : nil
+  }
+}
+
+extension MetricsText {
+  fileprivate mutating func samples(_ durations: CallMetrics.Durations, type: String) {
+    for (isSuccess, times) in [(false, durations.failed), (true, durations.succeeded)] where times.count > 0 {
+      samples(times, labels: "success=\"\(isSuccess)\",type=\"\(type)\"")
+    }
+  }
 }

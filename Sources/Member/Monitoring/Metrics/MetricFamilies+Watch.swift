@@ -1,3 +1,4 @@
+import Services
 import StateMachine
 import Watchers
 
@@ -18,6 +19,22 @@ extension MetricFamily {
     .gauge(
       "etcd_mvcc_watch_lag_revisions",
       "Revisions that the slowest watcher has not received yet; 0 if none is behind.", \.watchLag),
+    .histogram(
+      "etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds",
+      "The total duration in seconds of running through the send loop watch stream response all events.",
+      \.watchTimes.responses),
+    .histogram(
+      "etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds",
+      "The average duration in seconds of running through the send loop watch stream response, per event.",
+      \.watchTimes.events),
+    .histogram(
+      "etcd_debugging_server_watch_send_loop_control_stream_duration_seconds",
+      "The total duration in seconds of running through the send loop control stream response.",
+      \.watchTimes.creations),
+    .histogram(
+      "etcd_debugging_server_watch_send_loop_progress_duration_seconds",
+      "The total duration in seconds of running through the progress loop control stream response.",
+      \.watchTimes.progress),
     .counter("etcd_debugging_lease_granted_total", "The total number of granted leases.", \.leases.granted),
     .counter("etcd_debugging_lease_revoked_total", "The total number of revoked leases.", \.leases.revoked),
     .counter(

@@ -56,6 +56,7 @@ package struct MetricsSnapshot {
   var watches = WatchCounters()
   /// Revisions between the store and its slowest watcher.
   var watchLag: Int64 = 0
+  package var watchTimes: WatchTimes = WatchTimes()
   var leases = LeaseCounters()
 
   // The v2 API.

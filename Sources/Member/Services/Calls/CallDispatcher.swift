@@ -332,8 +332,12 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     let index = Int(code.rawValue)
     metrics.lines[line].handled[(0...16).contains(index) ? index : 2] += 1
     options.slowCalls?.record(call, at: loop.now)
-    if call.method.kind == .unary { metrics.times.add(loop.now - call.began) }
-    if options.measuresCalls { metrics.lines[line].handling.observe(loop.now - call.began) }
+    let took: TimeSpan = loop.now - call.began
+    if options.measuresCalls { metrics.lines[line].handling.observe(took) }
+    guard call.method.kind == .unary else { return }
+    metrics.times.add(took)
+    if call.isReadOnlyTxn { return metrics.readOnlyTxns.observe(took, isSuccess: code == .ok) }
+    metrics.lines[line].durations.observe(took, isSuccess: code == .ok)
   }
 
   // MARK: Calls that the server ends

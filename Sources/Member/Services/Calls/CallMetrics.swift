@@ -11,6 +11,17 @@ package final class CallMetrics {
     /// By status code, 0 through 16.
     package var handled = [UInt64](repeating: 0, count: 17)
     package var handling = Histogram(.standard)
+    /// Only of unary calls.
+    package var durations: Durations = Durations()
+  }
+
+  package struct Durations {
+    package private(set) var succeeded: Histogram = Histogram(.request)
+    package private(set) var failed: Histogram = Histogram(.request)
+
+    mutating func observe(_ span: TimeSpan, isSuccess: Bool) {
+      if isSuccess { succeeded.observe(span) } else { failed.observe(span) }
+    }
   }
 
   package struct Origin: Hashable {
@@ -23,6 +34,8 @@ package final class CallMetrics {
   package internal(set) var lines = [Line](repeating: Line(), count: Wire.Method.all.count)
   /// How long unary calls took, of all methods.
   package internal(set) var times = TimeCounts()
+  /// They are not in the `durations` of their method.
+  package internal(set) var readOnlyTxns: Durations = Durations()
   package internal(set) var receivedBytes: UInt64 = 0
   package internal(set) var sentBytes: UInt64 = 0
   /// Streams that ended because a client's message could not be read, by service.
@@ -59,4 +72,6 @@ package final class CallMetrics {
 extension Buckets {
   /// As Prometheus: DefBuckets, which grpc_prometheus uses.
   static let standard = Buckets([0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10])
+  /// As etcd 3.7: etcdserver/metrics.go and api/v3rpc/metrics.go.
+  static let request: Buckets = Buckets(start: 0.001, factor: 2, count: 14)
 }

@@ -20,6 +20,8 @@ package final class ServerCall {
   let json: JSONTranscoder?
   /// A unary call ignores all messages after its first.
   var didReceiveMessage = false
+  /// Metrics tell such a call from other transactions.
+  var isReadOnlyTxn: Bool = false
   /// What the service keeps for this call; dropped when the call finishes.
   package var state: AnyObject?
   /// Set when `identity` is first needed.

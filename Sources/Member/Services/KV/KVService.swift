@@ -81,6 +81,7 @@ package final class KVService: Service {
       if status.memberCount > 1 { try store.checkRanges(of: request) }
       return try requests.propose(.txn(request), for: call)
     }
+    call.isReadOnlyTxn = true
     if request.isSerializable {
       responder.serve(.txn(request), for: call)
     } else {

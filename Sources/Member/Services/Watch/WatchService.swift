@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import StateMachine
+import Telemetry
 import Watchers
 import Wire
 
@@ -13,6 +14,7 @@ package final class WatchService: Service {
   package static let name = "etcdserverpb.Watch"
   /// Watches of the server itself. They share the hub with those of clients.
   package let internalWatches: InternalWatches
+  package private(set) var times: WatchTimes = WatchTimes()
   private let store: Store
   private let hub: WatchHub
   private let rights: CallerRights?
@@ -71,6 +73,8 @@ package final class WatchService: Service {
   private func create(_ request: WatchCreateRequest, _ stream: StreamID, _ call: ServerCall) {
     // Earlier events go first: the header of the reply has a later revision.
     deliver()
+    let began: Instant = loop.clock
+    defer { times.creations.observe(loop.clock - began) }
     let header: ResponseHeader = status.header()
     func refuse(_ reason: String) {
       call.send(WatchResponse(header: header, watchID: -1, created: true, canceled: true, cancelReason: reason))
@@ -122,8 +126,12 @@ package final class WatchService: Service {
     swap(&output, &hub.output)
     let header = status.header()
     var ended: Set<WatcherName> = []
+    let began: Instant = loop.clock
+    var (emptyCount, eventCount): (Int, Int) = (0, 0)
     for delivery in output.deliveries {
-      hub.eventsSent(output.eventCount(of: delivery))
+      let events: Int = output.eventCount(of: delivery)
+      hub.eventsSent(events)
+      if events == 0 { emptyCount += 1 } else { eventCount += events }
       guard let call = calls[delivery.stream.index] else {
         internalWatches.receive(delivery, of: output)
         continue
@@ -140,6 +148,7 @@ package final class WatchService: Service {
       }
       if !call.canSend { hub.setPaused(delivery.stream, true) }
     }
+    times.observe(loop.clock - began, responses: output.deliveries.count, empty: emptyCount, events: eventCount)
     if hub.output.isEmpty {
       output.removeAll()
       hub.output = output
