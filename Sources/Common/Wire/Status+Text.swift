@@ -14,6 +14,8 @@ extension RPCStatus {
       "grpc_code": .integer(code.rawValue), "http_code": .integer(code.httpStatus),
       "message": message.isEmpty ? nil : .string(message),
       "http_status": .string(reasonPhrase(code.httpStatus)),
+      // Clients of etcd 3.6 and later read this one.
+      "code": .integer(code.rawValue),
     ])
     return JSONValue(["error": error]).serialized()
   }

@@ -65,7 +65,8 @@ final class AuthService: Service {
 
   /// etcd 3.5 sends it through the log. Members of 3.4 stop at such an entry, so it is a linearizable read here.
   private func authStatus(_ call: ServerCall) throws(RPCStatus) {
-    try authorizer.requireAdmin(call)
+    // As etcd 3.7: everybody may ask, but a token must be valid.
+    _ = try authorizer.credential(of: call)
     proposer.awaitReadIndex { [status, authorizer] failure in
       if let failure { return call.fail(failure) }
       let auth = authorizer.stateMachine.auth

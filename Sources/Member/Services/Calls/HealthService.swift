@@ -22,6 +22,9 @@ package final class HealthService: Service {
   private var reply: HealthCheckResponse { HealthCheckResponse(status: isServing ? .serving : .notServing) }
 
   package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+    if call.method.name == "List" {
+      return call.reply(HealthListResponse(statuses: [ServiceHealth(health: reply)]))
+    }
     let request = try decode(HealthCheckRequest.self, message)
     if call.method.name == "Watch" { return watch(request.service, call) }
     guard request.service.isEmpty else { throw RPCStatus(.notFound, "unknown service") }

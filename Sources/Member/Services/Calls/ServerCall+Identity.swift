@@ -25,7 +25,9 @@ extension ServerCall {
   private var presentedIdentity: ClaimedIdentity {
     let headers = exchange.headers
     if let index = headers.index(of: "token") ?? headers.index(of: "authorization") {
-      return .token(headers.value(at: index))
+      // As etcd 3.7: auth/store.go, AuthInfoFromCtx.
+      let (value, scheme): (String, String) = (headers.value(at: index), "Bearer ")
+      return .token(value.utf8.starts(with: scheme.utf8) ? String(value.dropFirst(scheme.count)) : value)
     }
     guard json == nil, owner.acceptsCertificateUsers, !headers.contains("grpcgateway-accept"),
       let name = exchange.certificateName

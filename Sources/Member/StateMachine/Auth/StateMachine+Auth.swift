@@ -33,7 +33,7 @@ extension StateMachine {
     // A user may read its own roles.
     case .authRoleGet(let get):
       if auth.users[Key(caller.user)]?.record.hasRole(get.role) != true { try auth.checkAdmin(caller) }
-    case .authEnable, .authDisable, .authStatus, .authUserAdd, .authUserDelete, .authUserChangePassword,
+    case .authEnable, .authDisable, .authUserAdd, .authUserDelete, .authUserChangePassword,
       .authUserGrantRole, .authUserRevokeRole, .authUserList, .authRoleAdd, .authRoleDelete,
       .authRoleGrantPermission, .authRoleRevokePermission, .authRoleList:
       try auth.checkAdmin(caller)

@@ -20,6 +20,7 @@ package enum ReadOnlyRules {
     "/etcdserverpb.Lease/LeaseTimeToLive",
     "/etcdserverpb.Lease/LeaseLeases", "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Maintenance/Status",
     "/etcdserverpb.Maintenance/Hash", "/etcdserverpb.Maintenance/HashKV", "/grpc.health.v1.Health/Check",
+    "/grpc.health.v1.Health/List",
   ]
   /// The readers with one request: only these may be sent twice.
   private static let repeatable: Set<String> = readers.filter {
