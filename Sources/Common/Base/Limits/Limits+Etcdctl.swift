@@ -17,6 +17,8 @@ extension Limits {
     package static let receivedPageBytes = 32 * 1024 * 1024
     /// Wait before the next page is requested from another member, when this one is behind the first page's revision.
     package static let behindRetryInterval = TimeSpan.milliseconds(50)
+    /// Between two looks at the lock of a store, as in bbolt.
+    package static let lockRetryInterval: TimeSpan = .milliseconds(50)
     /// Puts that `make-mirror` has in progress while it copies: enough to hide the round trip.
     package static let mirrorPuts = 64
     /// Time for a member's reply to `doctor`. One that needs longer counts as unreachable.

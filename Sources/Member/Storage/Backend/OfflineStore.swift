@@ -16,6 +16,14 @@ package enum OfflineStore {
     }
   }
 
+  /// Whether another process has the store at `path` open.
+  package static func isLocked(_ path: String) -> Bool {
+    do throws(BackendError) { close(try lockFile(at: path)) } catch {
+      if case .locked = error { return true }
+    }
+    return false
+  }
+
   /// Writes the store of a backup without keys: empty except for its consistent index. As etcd 3.4:
   /// etcdctl/ctlv2/command/backup_command.go, saveDB.
   package static func writeEmpty(to target: String, consistentIndex index: UInt64) throws(BackendError) {

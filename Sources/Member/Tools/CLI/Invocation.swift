@@ -118,6 +118,12 @@ package final class Invocation {
 
   package func unsignedClient(for endpoints: [String]) throws(Failure) -> Client {
     var settings = try settings(for: endpoints)
+    // As etcd 3.7: a given token counts more than a user, and is never renewed.
+    if case let token = flags.text("auth-jwt-token"), !token.isEmpty {
+      let client: Client = try makeClient(settings)
+      client.token = token
+      return client
+    }
     let user: (name: String, password: String) = knownUser ?? credentials(prompt: "Password: ")
     knownUser = user
     (settings.user, settings.password) = user

@@ -15,6 +15,7 @@ extension Command {
       throw Failure(.error, "accepts 1 arg(s), received \(invocation.arguments.count)")
     }
     let printer = try invocation.printer()
+    invocation.waitUntilUnlocked(invocation.arguments[0].text)
     let (hash, revision, compacted) = try fileHash(
       invocation.arguments[0].text, at: invocation.flags.integer("rev"))
     let json: JSONValue = JSONValue([

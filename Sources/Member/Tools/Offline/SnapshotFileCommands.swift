@@ -32,6 +32,7 @@ extension Command {
       .bool(
         "mark-compacted",
         "Mark everything up to the bumped revision as compacted (goes with --bump-revision)"),
+      .integer("initial-memory-map-size", "Has no effect: the store is not bbolt"),
       .text(
         "from",
         "Restore from what members wrote to --backup-dir, instead of a file: a directory or s3://BUCKET/PREFIX"),
@@ -79,6 +80,9 @@ private func print(_ status: SnapshotStatus, _ printer: Printer) throws(Failure)
 }
 
 private func restore(_ invocation: Invocation) throws(Failure) {
+  if invocation.flags.isChanged("initial-memory-map-size") {
+    Output.errorLine("--initial-memory-map-size is ignored: the store is not bbolt")
+  }
   if invocation.flags.isChanged("from") { return try MomentRestore(invocation).run() }
   for flag in ["at", "revision"] where invocation.flags.isChanged(flag) {
     throw .badArguments(

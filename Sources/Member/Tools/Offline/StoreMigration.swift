@@ -24,6 +24,7 @@ extension Command {
     let migration = StoreMigration(
       directory: DataDirectory(flags.text("data-dir"), wal: flags.text("wal-dir")),
       target: try StoreMigration.version(flags.text("target-version")), isForced: flags.bool("force"))
+    invocation.waitUntilUnlocked(migration.directory.snap + "/db")
     try migration.run()
     LogLines.info(
       "schema/migration", "updated storage version", [("new-storage-version", migration.target.text)])

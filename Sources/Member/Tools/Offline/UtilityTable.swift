@@ -1,12 +1,18 @@
+import Base
 import CLI
 import Config
+import Event
 import Storage
 
 /// Every command of `etcdutl`. **Add a command here.** As etcd 3.5 and 3.6: etcdutl/ctl.go.
 package enum UtilityTable {
   package static let root: Command = Command(
     use: "etcdutl", short: "An administrative command line tool for etcd3.",
-    persistentFlags: [Printer.formatFlag],
+    persistentFlags: [
+      Printer.formatFlag,
+      .duration(
+        "timeout", "time to wait to obtain a file lock on db file, 0 to block indefinitely", default: "1s"),
+    ],
     commands: [
       backup, check, defrag, .hashKV, .migrateStore, snapshot, .version(of: "etcdutl"), .help,
       .completion(for: "etcdutl"),
@@ -34,7 +40,9 @@ package enum UtilityTable {
     flags: [.text("data-dir", "Required. Defragments a data directory not in use by etcd.")],
     requiredFlags: ["data-dir"]
   ) { invocation throws(Failure) in
-    try defragmentDirectory(invocation.flags.text("data-dir"))
+    let directory: String = invocation.flags.text("data-dir")
+    invocation.waitUntilUnlocked(DataDirectory(directory).snap + "/db")
+    try defragmentDirectory(directory)
   }
 
   private static let backup = Command(
@@ -50,6 +58,17 @@ package enum UtilityTable {
 
   private static let check = Command(
     use: "check <subcommand>", short: "commands for checking properties", commands: [.checkV2Store])
+}
+
+extension Invocation {
+  /// Waits for at most `--timeout` while another process uses a store. The command itself reports one that is still in use.
+  func waitUntilUnlocked(_ path: String) {
+    let timeout: TimeSpan = flags.duration("timeout")
+    let deadline: Instant = loop.clock + timeout
+    while OfflineStore.isLocked(path), timeout == .zero || loop.clock < deadline {
+      loop.pause(Limits.Etcdctl.lockRetryInterval)
+    }
+  }
 }
 
 /// Defragments the store of a data directory that no member uses.

@@ -42,6 +42,9 @@ package enum CommandTable {
       "password",
       "password for authentication (if this option is used, --user option shouldn't include password)"),
     .text(
+      "auth-jwt-token",
+      "JWT token used for authentication (if this option is used, --user and --password should not be set)"),
+    .text(
       "discovery-srv", "domain name to query for SRV records describing cluster endpoints", shorthand: "d"),
     .text("discovery-srv-name", "service name to query when using DNS discovery"),
   ]

@@ -85,17 +85,24 @@ extension Printer {
   }
 
   func status(_ list: [(endpoint: String, reply: StatusResponse)]) throws(Failure) {
-    let header: [String] = [
-      "endpoint", "ID", "version", "db size", "is leader", "is learner", "raft term", "raft index",
-      "raft applied index", "errors",
-    ]
+    // What etcd 3.6 added comes last, and not in the simple format, so that scripts find their columns.
+    let showsAll: Bool = format != .simple && list.contains { $0.reply.downgradeInfo != nil }
+    let header: [String] =
+      [
+        "endpoint", "ID", "version", "db size", "is leader", "is learner", "raft term", "raft index",
+        "raft applied index", "errors",
+      ] + (showsAll ? ["storage version", "in use", "quota", "downgrade target version"] : [])
     let rows: [[String]] = list.map { endpoint, reply in
       let id: UInt64 = reply.header?.memberID ?? 0
+      let later: [String] = [
+        reply.storageVersion, sizeText(reply.dbSizeInUse), sizeText(reply.dbSizeQuota),
+        reply.downgradeInfo?.targetVersion ?? "",
+      ]
       return [
         endpoint, hexText(id), reply.version, sizeText(reply.dbSize), "\(reply.leader == id)",
         "\(reply.isLearner)", "\(reply.raftTerm)", "\(reply.raftIndex)", "\(reply.raftAppliedIndex)",
         reply.errors.joined(separator: ", "),
-      ]
+      ] + (showsAll ? later : [])
     }
     let fields: [String] = list.map { endpoint, reply in
       let own: String = fieldLines([
@@ -104,7 +111,13 @@ extension Printer {
         "RaftIndex": reply.raftIndex, "RaftTerm": reply.raftTerm, "RaftAppliedIndex": reply.raftAppliedIndex,
         "Errors": "[\(reply.errors.joined(separator: " "))]", "Endpoint": goQuoted(endpoint),
       ])
-      return reply.header.fields + own + "\n"
+      let later: String = fieldLines([
+        "StorageVersion": goQuoted(reply.storageVersion), "DBSizeInUse": reply.dbSizeInUse,
+        "DBSizeQuota": reply.dbSizeQuota,
+        "DowngradeTargetVersion": goQuoted(reply.downgradeInfo?.targetVersion ?? ""),
+        "DowngradeEnabled": reply.downgradeInfo?.enabled == true,
+      ])
+      return reply.header.fields + own + (showsAll ? later : "") + "\n"
     }
     try show(header, rows, fields: fields.joined(), json: json(list, as: "Status"))
   }
