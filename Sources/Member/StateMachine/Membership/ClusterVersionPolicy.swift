@@ -46,8 +46,9 @@ package struct ClusterVersionPolicy {
   /// True when the cluster is at its target, and no Go member of a later version is left. While only ours are there, a downgrade that
   /// keeps the cluster at 3.6 can still be cancelled, as among members of 3.7.
   package func hasReachedTarget(current: SemanticVersion?) -> Bool {
-    guard let target, target == current, lowest != nil else { return false }
-    return go.isEmpty ? target <= .v35 : go.allSatisfy { $0 <= target }
+    // A cluster is held at 3.4 until an operator cancels that.
+    guard let target, target == current, target >= .v35, lowest != nil else { return false }
+    return go.isEmpty ? target == .v35 && preferred == .v35 : go.allSatisfy { $0 <= target }
   }
 }
 
