@@ -10,7 +10,7 @@ package struct V2Image: Sendable {
 
   /// True if encoding it would block the loop.
   package var isLarge: Bool {
-    root.hasMore(than: Limits.V2.listedNodes - history.valueBytes / 1024, recursive: true)
+    root.hasMore(than: Limits.V2.listedNodes - history.valueBytes / Limits.Range.rowBytes, recursive: true)
   }
 
   package var json: Bytes {

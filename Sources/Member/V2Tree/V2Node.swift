@@ -1,3 +1,5 @@
+import Base
+
 /// A file or directory of the v2 tree. As etcd 3.4: v2store/node.go.
 ///
 /// Other threads may read a node of an earlier epoch, so the store changes only a copy of it: see `V2Store+Branches`. They never read
@@ -118,7 +120,7 @@ final class V2Node: @unchecked Sendable {
     left -= children?.count ?? 0
     if left < 0 { return true }
     return (children ?? [:]).values.contains { child in
-      left -= child.value.utf8.count / 1024
+      left -= child.value.utf8.count / Limits.Range.rowBytes
       return recursive ? child.exhausts(&left, recursive: true) : left < 0
     }
   }

@@ -23,13 +23,14 @@ extension WatchHub {
     }
     func cost() -> Int { matches.reduce(0) { $0 + changes[Int($1.change - base)].cost } }
     let left: Int = slice.bytesPerTurn - output.cost
-    if cost() > left {
+    let (total, counted): (Int, Int) = (cost(), matches.count)
+    if total > left {
       let affordable: Int = left / changes.reduce(0) { $0 + $1.cost }
       keepMatches(ofWatchers: max(affordable, output.isEmpty ? 1 : 0))
     }
     if matches.count > slice.watchers { keepMatches(ofWatchers: slice.watchers) }
     if matches.isEmpty { return }
-    output.cost += cost()
+    output.cost += matches.count == counted ? total : cost()
     output.changes.append(contentsOf: changes)
     deliverMatches(at: main, single: changes.count == 1, into: &output)
   }

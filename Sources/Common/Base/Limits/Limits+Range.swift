@@ -9,6 +9,8 @@ extension Limits {
     package static let immediateTimePerTurn = TimeSpan.milliseconds(5)
     /// Time of one turn that all large ranges share.
     package static let slicedTimePerTurn = TimeSpan.microseconds(300)
+    /// Where work is counted in rows or nodes, so many bytes of a value cost as much as one more.
+    package static let rowBytes: Int = 1024
     /// Rows, and bytes, computed between two looks at the clock.
     package static let stepRows = 128
     package static let stepBytes = 64 * 1024

@@ -120,7 +120,7 @@ package final class HashComputation {
         isDone = false
         return false
       }
-      left -= 1 + record.count / 1024
+      left -= 1 + record.count / Limits.Range.rowBytes
       if isHashed(row, isTombstone: isTombstone, record, keepsAny: keepsAny) {
         RevisionKey.withEncoded(row, isTombstone: isTombstone) { crc.update($0) }
         crc.update(record)

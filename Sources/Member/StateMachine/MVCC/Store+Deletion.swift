@@ -16,7 +16,7 @@ struct WaitingRows {
     var record: Bytes
 
     /// The work of writing this row, counted in tombstones.
-    var cost: Int { 1 + record.count / 1024 }
+    var cost: Int { 1 + record.count / Limits.Range.rowBytes }
   }
 
   private var rows: [Row] = []
