@@ -39,6 +39,12 @@ extension ClusterMembership {
     version = newVersion
     _ = try? tree.set(MembershipPath.version, value: newVersion.text)
     backend?.put(.cluster, Row.version, newVersion.text.bytes)
+    // Go's etcd reads the row in snapshots, and refuses those of a later version than its own.
+    if newVersion >= .v36 {
+      backend?.put(.meta, MetaKey.storageVersion.bytes, newVersion.text.bytes)
+    } else if backend?.get(.meta, MetaKey.storageVersion.bytes) != nil {
+      backend?.delete(.meta, MetaKey.storageVersion.bytes)
+    }
     if isHeld {
       backend?.put(.cluster, Row.held, newVersion.text.bytes)
     } else if heldVersion != nil {

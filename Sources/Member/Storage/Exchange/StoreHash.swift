@@ -29,6 +29,8 @@ package struct SnapshotStatus: Equatable, Sendable {
   package var totalKeys: Int
   /// Size of the image in bytes, without the digest.
   package var totalBytes: Int64
+  /// Only clusters of version 3.6 or later store one.
+  package var storageVersion: String?
 
   /// Reads everything in the image, including its consistent index. As etcd 3.4: clientv3/snapshot/v3_snapshot.go,
   /// Status.
@@ -51,5 +53,6 @@ package struct SnapshotStatus: Equatable, Sendable {
     self.revision = revision
     self.totalKeys = totalKeys
     totalBytes = image.sizeBytes
+    storageVersion = try image.value(.meta, MetaKey.storageVersion).map { String(utf8: $0) }
   }
 }

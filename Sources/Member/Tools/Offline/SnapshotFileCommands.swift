@@ -70,12 +70,14 @@ private func print(_ status: SnapshotStatus, _ printer: Printer) throws(Failure)
   let (hash, revision, keys, bytes) = (status.hash, status.revision, status.totalKeys, status.totalBytes)
   let json: JSONValue = JSONValue([
     "hash": .integer(hash), "revision": .integer(revision), "totalKey": .integer(keys),
-    "totalSize": .integer(bytes),
+    "totalSize": .integer(bytes), "version": status.storageVersion.map { .string($0) },
   ])
+  let version: [String] = status.storageVersion.map { [$0] } ?? []
   try printer.show(
-    ["hash", "revision", "total keys", "total size"],
-    [[String(hash, radix: 16), "\(revision)", "\(keys)", sizeText(bytes)]],
-    fields: fieldLines(["Hash": hash, "Revision": revision, "Keys": keys, "Size": bytes]),
+    ["hash", "revision", "total keys", "total size"] + version.map { _ in "version" },
+    [[String(hash, radix: 16), "\(revision)", "\(keys)", sizeText(bytes)] + version],
+    fields: fieldLines(["Hash": hash, "Revision": revision, "Keys": keys, "Size": bytes])
+      + version.map { fieldLines(["Version": $0]) }.joined(),
     json: json.serialized())
 }
 
