@@ -18,6 +18,7 @@ package final class HashQueue {
 
   package let ofCompactions: CompactionHashes
   private let store: Store
+  private let membership: ClusterMembership
   private let loop: EventLoop
   private let metrics: Metrics
   /// Bounded by the calls that wait.
@@ -26,6 +27,7 @@ package final class HashQueue {
   package init(_ member: MemberContext) {
     store = member.stateMachine.store
     ofCompactions = CompactionHashes(store: store, isEnabled: member.settings.compactHashCheck, log: member.log)
+    membership = member.stateMachine.membership
     loop = member.loop
     metrics = member.metrics
   }
@@ -40,7 +42,8 @@ package final class HashQueue {
   ) {
     if let known = ofCompactions.hash(at: revision) { return done(.success(known)) }
     do throws(RPCStatus) {
-      let computation: HashComputation = try HashComputation(store: store, revision: revision)
+      let computation: HashComputation = try HashComputation(
+        store: store, revision: revision, allowsCompacted: membership.isAtLeast(.v36))
       tasks.append(Task(computation: computation, began: loop.now, isCancelled: isCancelled, done: done))
     } catch { done(.failure(error)) }
   }

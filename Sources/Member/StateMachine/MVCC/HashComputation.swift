@@ -34,10 +34,9 @@ package final class HashComputation {
   /// Errors: the revision is compacted (or the compacted one itself) or in the future. 0 means the current revision.
   /// A negative revision has the hash of an empty store.
   ///
-  /// - Parameter isFile: the store is a file that does not change. Then the compacted revision itself has a hash too. As etcd 3.6:
-  /// `etcdutl hashkv`.
-  package init(store: Store, revision: Int64, isFile: Bool = false) throws(RPCStatus) {
-    if revision > 0, isFile ? revision < store.compactRevision : revision <= store.compactRevision {
+  /// - Parameter allowsCompacted: the compacted revision itself has a hash too. As etcd 3.6: mvcc/kvstore.go, hashByRev.
+  package init(store: Store, revision: Int64, allowsCompacted: Bool = false) throws(RPCStatus) {
+    if revision > 0, allowsCompacted ? revision < store.compactRevision : revision <= store.compactRevision {
       throw .compacted
     }
     if revision > store.currentRevision { throw .futureRevision }

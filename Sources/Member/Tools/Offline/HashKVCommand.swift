@@ -34,7 +34,7 @@ private func fileHash(_ path: String, at revision: Int64) throws(Failure) -> (
   let backend: ImageBackend = try Failure.describing { try ImageBackend(SnapshotFile(path: path)) }
   let store = Store(backend: backend, leases: Lessor(backend: backend, options: LessorOptions()))
   do throws(RPCStatus) {
-    let hash = try HashComputation(store: store, revision: revision, isFile: true).finish()
+    let hash = try HashComputation(store: store, revision: revision, allowsCompacted: true).finish()
     return (hash.hash, hash.hashRevision, hash.compactRevision)
   } catch { throw Failure(.error, error.message.replacing("etcdserver: ", with: "", maxReplacements: 1)) }
 }
