@@ -81,8 +81,8 @@ class KVCall: ForwardedCall {
       // The revision comes with the last chunk, too late to try another member. A linearizable read is never older.
       var range: RangeRequest = try request.decoded(RangeRequest.self)
       range.serializable = false
-      return start(
-        with: .bytes(try range.encoded().withUnsafeBytes { bytes throws(RPCStatus) in try framed(bytes) }))
+      proxy.namespace.into(&range)
+      return start(with: .bytes(range.encoded().withUnsafeBytes { Bytes(framing: $0) }))
     case .rangeStream: break
     case .put: writtenRanges = [KeyRange(try request.decoded(PutRequest.self).key, [])]
     case .deleteRange:
