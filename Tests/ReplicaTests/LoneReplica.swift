@@ -13,7 +13,9 @@ final class LoneReplica {
   private let now = Instant(nanoseconds: 1)
 
   /// - Parameter isLeading: it has won its election.
-  init(isLeading: Bool = true, keptLogBytes: Int = Limits.Replica.keptLogBytes) {
+  init(
+    isLeading: Bool = true, keptLogBytes: Int = Limits.Replica.keptLogBytes, prefersRevocations: Bool = false
+  ) {
     let record = MemberRecord(id: MemberID(1), peerURLs: ["http://a:1"])
     let entries = MemoryLog()
     var node = Node(Node.Config(id: 1, random: SeededRandom(seed: 1)), store: entries)
@@ -29,6 +31,7 @@ final class LoneReplica {
       electionTimeout: .seconds(1), heartbeatInterval: .milliseconds(100), snapshotCount: 1000,
       maxRequestBytes: 2 << 20)
     options.keptLogBytes = keptLogBytes
+    options.prefersRevocations = prefersRevocations
     replica = Replica(
       ReplicaStart(
         node: node, entries: entries, stateMachine: stateMachine, confState: node.confState, snapshotIndex: 0,

@@ -51,4 +51,22 @@ import Wire
     #expect(turn() == 2)
     #expect(!replica.stateMachine.store.isDeleting && turn() == 2)
   }
+
+  @Test(arguments: [false, true])
+  func `behind too many entries only revocations are proposed, and only if they are preferred`(
+    isPreferred: Bool
+  ) throws {
+    let lone = LoneReplica(prefersRevocations: isPreferred)
+    func refusal(_ body: InternalRaftRequest.Body) -> RPCStatus? {
+      do throws(RPCStatus) {
+        try lone.replica.proposeOwn(body, id: lone.replica.requestIDs.next(), by: nil, now: now)
+      } catch { return error }
+      return nil
+    }
+    for _ in 0...Limits.Replica.unappliedEntries { #expect(refusal(.put(PutRequest(key: [1]))) == nil) }
+    _ = lone.replica.advance(now: now)
+    lone.write()
+    #expect(refusal(.put(PutRequest(key: [1]))) == .tooManyRequests)
+    #expect(refusal(.leaseRevoke(LeaseRevokeRequest(id: 1))) == (isPreferred ? nil : .tooManyRequests))
+  }
 }

@@ -159,6 +159,33 @@ private func sliced(
   return output.bytes
 }
 
+/// The chunks of a stream, one behind the other: decoded, they merge.
+private func chunked(_ test: TestStore, _ request: RangeRequest, between: () -> Void) throws -> RangeResponse {
+  let work = try RangeComputation(store: test.store, request: request, header: ResponseHeader(memberID: 7))
+  var output = ByteWriter()
+  while true {
+    let before = output.count
+    if try work.prepareChunk(rows: 7) {
+      if work.writeChunk(bytes: 100, to: &output) { return try RangeResponse(decoding: output.bytes) }
+      #expect((1..<140).contains(output.count - before))
+    }
+    between()
+  }
+}
+
+@Test func `keys alone come from the index, but for those with a lease or a later change`() throws {
+  let test = TestStore()
+  test.leases.known = [7]
+  test.put("k1", "v")
+  test.put("k2", "v", lease: 7)
+  let past = test.put("k3", "v", lease: 7)
+  test.put("k3", "without its lease")
+  let (now, before) = (request { $0.keysOnly = true }, request { ($0.keysOnly, $0.revision) = (true, past) })
+  #expect(try test.range(now).kvs.map(\.lease) == [0, 7, 0])
+  #expect(try test.range(before).kvs.map(\.lease) == [0, 7, 7])
+  #expect(try test.store.plan(now).hits.map { $0.indexed != nil } == [true, false, true])
+}
+
 @Test func `a range in slices gives what it would have given at once, whatever happens meanwhile`() throws {
   var random = SeededRandom(seed: 9)
   let test = TestStore()
@@ -176,11 +203,14 @@ private func sliced(
     asked.maxModRevision = random.below(3) == 0 ? test.store.currentRevision - 30 : 0
     var expected = ByteWriter()
     try test.store.appendRangeResponse(asked, header: ResponseHeader(memberID: 7), to: &expected)
-    let answer = try sliced(test, asked) {
+    func change() {
       let key = "k\(random.below(200))"
       if random.below(2) == 0 { test.delete(key) } else { test.put(key, "later") }
     }
-    #expect(answer == expected.bytes)
+    #expect(try sliced(test, asked, between: change) == expected.bytes)
+    var whole = try test.range(asked)
+    whole.header?.memberID = 7
+    #expect(try chunked(test, asked, between: change) == whole)
     // The parts for a slow client may end inside a row.
     let now = asked.revision == 0 ? test.store.currentRevision : asked.revision
     asked.revision = now
