@@ -14,10 +14,18 @@ let settings: [SwiftSetting] = [
   .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
 ]
 
+/// No request passes these modules. Optimised for size, they are built sooner and take less memory.
+let cold: Set<String> = [
+  "Config", "Diagnosis", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages", "CLI", "OfflineCommands",
+  "V2Commands", "V3Commands",
+]
+
 func module(_ name: String, _ path: String, uses: [String] = [], exclude: [String] = []) -> Target {
   .target(
     name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Sources/\(path)",
-    exclude: exclude, swiftSettings: settings)
+    exclude: exclude,
+    swiftSettings: settings
+      + (cold.contains(name) ? [.unsafeFlags(["-Osize"], .when(configuration: .release))] : []))
 }
 
 func program(_ name: String, _ path: String, uses: [String]) -> Target {
