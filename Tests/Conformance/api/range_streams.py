@@ -1,0 +1,203 @@
+"""KV.RangeStream: merged, its chunks are the reply of Range, at every kind of endpoint. With GO_ETCD_37 they are compared with Go's too.
+
+usage: range_streams.py [part ...]
+"""
+import os
+from collections.abc import Iterator
+
+from support import bulk
+from support.clusters import Cluster
+from support.fronts import proxy
+from support.lib import GO, OURCTL, OURS, Client, Score, Server, message, run, scratch, thread_times, until, value
+from support.proxies import Proxy
+from support.wire import H2, setting
+
+LATEST: str = os.environ.get("GO_ETCD_37", "")
+KEYS: int = 3000
+ALL: dict = dict(key=b"k", range_end=b"l")
+Outcome = tuple
+
+
+def fill(member: Server) -> None:
+    """Small keys, some of them deleted or leased, and a few that are larger than a chunk."""
+    bulk.put_keys(member, range(KEYS), b"small")
+    client: Client = Client(member.endpoint)
+    client.call("Lease/LeaseGrant", ID=7, TTL=600)
+    client.call("KV/Put", key=bulk.key(5), value=b"leased", lease=7)
+    client.call("KV/DeleteRange", key=bulk.key(1000), range_end=bulk.key(1400))
+    for number in range(8):
+        client.call("KV/Put", key=b"large%d" % number, value=bytes([number]) * 300_000)
+
+
+def requests() -> Iterator[dict]:
+    yield from (dict(key=bulk.key(5)), dict(key=b"none"), dict(key=b"x", range_end=b"y"), dict(key=b"\0", range_end=b"\0"))
+    yield from (dict(ALL, limit=limit) for limit in (0, 1, 128, 1500, KEYS - 400, KEYS))
+    yield from (dict(ALL, revision=3), dict(ALL, revision=4, limit=1200), dict(ALL, serializable=True), dict(ALL, keys_only=True))
+    yield from (dict(ALL, count_only=True), dict(ALL, count_only=True, revision=3), dict(ALL, revision=1000), dict(key=b""))
+    yield from (dict(ALL, sort_order=2), dict(key=b"large", range_end=b"m", sort_order=2, sort_target=4), dict(ALL, min_mod_revision=5))
+
+
+def streamed(client: Client, fields: dict, metadata: tuple | None = None) -> tuple[Outcome, list]:
+    """What `Client.attempt` would give for the merged chunks, and the chunks."""
+    merged, chunks = message("RangeResponse")(), []
+    try:
+        for chunk in client.download("KV/RangeStream", message("RangeRequest")(**fields), metadata=metadata):
+            chunks.append(chunk.range_response)
+            merged.MergeFrom(chunk.range_response)
+    except client.grpc.RpcError as error:
+        return ("error", error.code().value[0], error.details()), chunks
+    return ("ok", merged), chunks
+
+
+def anonymous(outcome: Outcome) -> Outcome:
+    if outcome[0] == "ok":
+        outcome[1].header.cluster_id = outcome[1].header.member_id = outcome[1].header.raft_term = 0
+    return outcome
+
+
+def compare(score: Score, where: str, address: str) -> None:
+    client: Client = Client(address)
+    for fields in requests():
+        found, chunks = streamed(client, fields)
+        expected: Outcome = client.attempt("KV/Range", **fields)
+        score.check(f"{where}: {fields}", anonymous(found) == anonymous(expected), f"{str(found)[-300:]} against {str(expected)[-300:]}")
+        early: list = [chunk for chunk in chunks[:-1] if chunk.HasField("header") or chunk.more or chunk.count or not chunk.kvs]
+        score.check(f"{where}: only the last chunk has more than keys, {fields}", not early, str(early)[:300])
+        score.check(f"{where}: chunks are small, {fields}", all(chunk.ByteSize() < 1_100_000 for chunk in chunks))
+
+
+def members(score: Score) -> None:
+    cluster: Cluster = Cluster([OURS] * 2, flags=bulk.FLAGS)
+    cluster.lead(cluster.members[0])
+    fill(cluster.members[0])
+    compare(score, "leader", cluster.members[0].endpoint)
+    compare(score, "follower", cluster.members[1].endpoint)
+    client: Client = Client(cluster.members[0].endpoint)
+    client.call("KV/Compact", revision=5)
+    score.equal("a compacted revision", streamed(client, dict(ALL, revision=3))[0], client.attempt("KV/Range", revision=3, **ALL))
+
+
+def proxies(score: Score) -> None:
+    member: Server = Server(OURS, flags=bulk.FLAGS)
+    fill(member)
+    for name, flags in (("gRPC proxy", []), ("ordered reads", ["--experimental-serializable-ordering"]),
+                        ("leasing", ["--experimental-leasing-prefix", "/owners/"])):
+        compare(score, name, proxy(OURS, member.endpoint, *flags).endpoint)
+    readonly: Proxy = Proxy(OURS, "readonly", [f"http://127.0.0.1:{member.peer}"])
+    readonly.wait_endpoints()
+    compare(score, "readonly proxy", readonly.endpoint)
+    inside: Client = Client(proxy(OURS, member.endpoint, "--namespace", "large").endpoint)
+    keys: list[bytes] = [pair.key for pair in streamed(inside, dict(key=b"\0", range_end=b"\0"))[0][1].kvs]
+    score.equal("a name space", keys, [b"%d" % number for number in range(8)])
+
+
+def mirror(score: Score) -> None:
+    member: Server = Server(OURS, flags=bulk.FLAGS)
+    fill(member)
+    front = proxy(OURS, member.endpoint, "--mirror", "all", "--data-dir", scratch("proxy"))
+    client: Client = Client(front.endpoint)
+
+    def is_answered_there() -> bool:
+        counter: str = 'grpc_server_started_total{grpc_method="RangeStream",grpc_service="etcdserverpb.KV",grpc_type="server_stream"}'
+        before: float = value(member.get("/metrics"), counter)
+        return len(streamed(client, ALL)[0][1].kvs) == KEYS - 400 and value(member.get("/metrics"), counter) == before
+
+    score.check("the mirror answers by itself", until(is_answered_there))
+    # Revisions before its copy go to the member.
+    compare(score, "mirror", front.endpoint)
+
+
+def rights(score: Score) -> None:
+    member: Server = Server(OURS, flags=bulk.FLAGS + ["--bcrypt-cost", "4"])
+    fill(member)
+    for words in ("user add root:root", "user grant-role root root", "user add reader:secret", "role add reader",
+                  "role grant-permission reader read k l", "user grant-role reader reader", "auth enable"):
+        assert run([OURCTL, "--endpoints", member.endpoint, *words.split()])[0] == 0, words
+    client: Client = Client(member.endpoint)
+    token: str = client.call("Auth/Authenticate", name="reader", password="secret").token
+    for metadata in (None, (("token", token),), (("token", "Bearer " + token),), (("token", "wrong"),)):
+        for fields, code in ((ALL, None), (dict(key=b"k", range_end=b"m"), 7)):
+            found: Outcome = streamed(client, fields, metadata)[0]
+            score.check(f"as Range: {metadata}, {fields}", found == client.attempt("KV/Range", metadata=metadata, **fields), str(found)[:200])
+            if metadata and token in metadata[0][1]:
+                score.equal(f"the reader's rights: {metadata}, {fields}", found[1] if found[0] == "error" else None, code)
+
+
+def tool(score: Score) -> None:
+    """`etcdctl get` streams what its first page leaves, and reads pages where the member has no streams."""
+    printed: list[tuple] = []
+    for member in (Server(GO, flags=["--max-txn-ops", "1000"]), Server(OURS, flags=bulk.FLAGS)):
+        fill(member)
+        get: list[str] = [OURCTL, "--endpoints", member.endpoint, "get", "--prefix", "k"]
+        printed.append((run(get), run(get + ["--limit", "2000"]), run(get + ["--rev", "4", "--keys-only"])))
+    score.check("the same lines from both members", printed[0] == printed[1] and printed[1][0][1].count("\n") == 2 * (KEYS - 400), printed[1][0][2])
+    counter: str = 'grpc_server_started_total{grpc_method="%s",grpc_service="etcdserverpb.KV",grpc_type="%s"}'
+    calls: list[float] = [member.metric(counter % method) for method in (("Range", "unary"), ("RangeStream", "server_stream"))]
+    score.equal("a page and a stream for each", calls, [3, 3])
+    for flags in (["-w", "json"], ["-w", "json", "--limit", "2000"], ["--count-only"]):
+        score.check(f"--stream {flags}", run(get + flags + ["--stream"]) == run(get + flags))
+
+
+def original(score: Score) -> None:
+    pair: list[Server] = [Server(binary, flags=["--max-txn-ops", "1000"]) for binary in (OURS, LATEST)]
+    for member in pair:
+        fill(member)
+    for fields in requests():
+        ours, theirs = (anonymous(streamed(Client(member.endpoint), fields)[0]) for member in pair)
+        if theirs[:2] == ("error", 12):
+            score.check(f"what Go does not stream is served: {fields}", ours[0] == "ok" and "does not support" in theirs[2], theirs)
+            continue
+        for found in ours[1].kvs if fields.get("keys_only") else []:
+            found.lease = 0
+        score.check(f"as Go: {fields}", ours == theirs, f"{str(ours)[-300:]} against {str(theirs)[-300:]}")
+
+
+def memory(member: Server, field: str) -> float:
+    """In MB."""
+    with open(f"/proc/{member.process.pid}/status") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith(field)) * 1024 / 1e6
+
+
+def list_cost(member: Server, method: str) -> tuple[float, float]:
+    """The least processor time of five lists, and the most that anonymous memory grew while one was read."""
+    client: Client = Client(member.endpoint)
+    call = client.channel.unary_stream(f"/etcdserverpb.KV/{method}")
+    times, before, most = [], memory(member, "RssAnon"), 0.0
+    for _ in range(5):
+        began: float = sum(seconds for _, seconds in thread_times(member.process.pid))
+        size: int = 0
+        for number, chunk in enumerate(call(message("RangeRequest")(**ALL).SerializeToString(), timeout=120)):
+            size += len(chunk)
+            if number % 20 == 0:
+                most = max(most, memory(member, "RssAnon") - before)
+        assert size > 100_000_000, size
+        times.append(sum(seconds for _, seconds in thread_times(member.process.pid)) - began)
+    return min(times), most
+
+
+def cost(score: Score) -> None:
+    """A list of 100,000 values of 1 kB."""
+    costs: dict[str, tuple[float, float]] = {}
+    for name, binary in [("Go", LATEST)] * bool(LATEST) + [("ours", OURS)]:
+        member: Server = Server(binary, flags=bulk.FLAGS)
+        bulk.put_keys(member, range(100_000), b"v" * 1000)
+        # After a restart no memory of the writes is left for the list to use.
+        member.stop()
+        member.start()
+        costs |= {f"{name} {method}": list_cost(member, method) for method in ("RangeStream", "Range")}
+    for name, (seconds, grown) in costs.items():
+        print(f"{name}: {seconds * 1000:.0f} ms of processor time, {grown:.1f} MB more memory")
+    seconds, grown = costs["ours RangeStream"]
+    score.check("memory grows by less than 5 MB", grown < 5, grown)
+    score.check("no more processor time than Range", seconds <= costs["ours Range"][0], costs)
+    if LATEST:
+        score.check("a quarter of Go's processor time", seconds <= costs["Go RangeStream"][0] / 4, costs)
+    before: float = memory(member, "RssAnon")
+    deaf: H2 = H2(member.client, settings=setting(4, 0))
+    deaf.send(b"".join(deaf.call_frames("KV/RangeStream", message("RangeRequest")(**ALL))[1] for _ in range(20)))
+    Client(member.endpoint).call("KV/Range", timeout=60, **ALL)
+    score.check("20 readers that read nothing hold less than 5 MB", memory(member, "RssAnon") - before < 5, memory(member, "RssAnon") - before)
+
+
+if __name__ == "__main__":
+    Score("range_streams").run([members, proxies, mirror, rights, tool], also={"original": original, "cost": cost})
