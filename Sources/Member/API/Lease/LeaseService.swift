@@ -1,4 +1,5 @@
 import Base
+import Config
 import Event
 import Interfaces
 import Services
