@@ -25,6 +25,7 @@ RELEASE := -c release $(CHECKED) --static-swift-stdlib -debug-info-format none
 # Debug information costs a third of the build, and a failure shows logs and values instead. The index stays: tests are found by it.
 DEBUG := $(CHECKED) -debug-info-format none
 DEBUG_PROGRAMS := .build/debug
+SIMULATE := Tests/Simulate/run.sh --built
 UNIT_LOG := .build/unit.log
 PROTOS := Sources/Common/Wire/Protos
 
@@ -39,7 +40,13 @@ RUFF_RELEASE := 0.17.8
 OWN_RUFF := .build-ruff/$(RUFF_RELEASE)/bin/ruff
 RUFF := $(or $(shell command -v ruff),$(OWN_RUFF))
 
-.PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts install package clean libraries peers
+# $(call beside,FIRST,SECOND) runs two commands at the same time, and fails if either fails. The output of SECOND waits until FIRST has
+# passed, so a failure is always at the end.
+beside = bash -o pipefail -c '{ $(2); } 2>&1 | { $(1) < /dev/null && cat; }'
+MAKEFLAGS += --no-print-directory
+
+.PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts
+.PHONY: install package clean libraries peers peer-packages proof-inputs
 
 run: build
 	@echo
@@ -61,14 +68,19 @@ build: libraries
 
 # The verdict on a change: style, unit tests, and the programs beside the originals. One debug build serves both kinds of tests: its
 # checks of bounds and overflows are worth having there.
-test: peers lint unit conformance
+test: libraries peer-packages
+	+$(call beside,$(MAKE) debug,nice $(MAKE) peers lint)
+	$(MAKE) --assume-old=debug unit conformance
 
 # What takes long: the release build, costs and times against their bounds, series of crashes and losses, the simulator.
 proof: peers build
+	+$(call beside,$(MAKE) simulate,$(MAKE) proof-inputs)
+	$(PYTHON) Tests/Conformance/run.py --proof
+
+# What the comparisons of `make proof` install or start, beside the programs in bin/.
+proof-inputs:
 	$(PYTHON) Tests/Conformance/operations/packages.py --prepare
 	$(PYTHON) Tests/Conformance/versions/upgrades.py build
-	$(PYTHON) Tests/Conformance/run.py --proof
-	$(MAKE) simulate
 
 # Three members on this machine, from configs/cluster, and a readonly proxy in front; Ctrl-C stops them.
 cluster: build
@@ -108,11 +120,11 @@ conformance: debug
 	SWIFT_ETCD=$(CURDIR)/$(DEBUG_PROGRAMS)/etcd SWIFT_ETCDCTL=$(CURDIR)/$(DEBUG_PROGRAMS)/etcdctl \
 	  $(PYTHON) Tests/Conformance/run.py $(if $(ONLY),-k '$(ONLY)')
 
-# Whole clusters in simulated time, under faults; a failing seed prints how to see it again.
+# Whole clusters in simulated time, under faults; a failing seed prints how to see it again. A simulator has one thread.
 simulate: libraries
-	Tests/Simulate/run.sh $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(MINUTES)
-	Tests/Simulate/run.sh --scenes --seeds 1-40 --minutes 2
-	Tests/Simulate/run.sh --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5
+	Tests/Simulate/run.sh --build
+	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(MINUTES),\
+	  $(SIMULATE) --scenes --seeds 1-40 --minutes 2 && $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5)
 
 # Every mistake of Tests/Simulate/Mutations must be found by the simulator, and nothing without them.
 mutants: libraries
@@ -164,6 +176,8 @@ endef
 libraries:
 	$(call installed,$(LIBRARIES))
 
-peers:
+peer-packages:
 	$(call installed,$(PEERS))
+
+peers: peer-packages
 	@$(PYTHON) Tests/Conformance/support/originals.py
