@@ -18,17 +18,20 @@ from support import originals
 HERE = os.path.dirname(os.path.abspath(__file__))
 # The tables below name a script without its folder, so no two scripts may have the same name.
 FOLDERS = {os.path.basename(path)[:-3]: os.path.dirname(path) for path in glob.glob("*/*.py", root_dir=HERE) if not path.startswith("support/")}
+CORES = os.cpu_count() or 1
 # A case waits for servers, time-outs and elections most of its time.
-SIDE_BY_SIDE = 5 * (os.cpu_count() or 1)
+SIDE_BY_SIDE = 10 * CORES
 # Beyond so many jobs, the next one waits while more threads than this want a processor or the disk. On a slow machine leases would end, and
 # calls time out, between two steps of a case.
-CROWD = 2 * (os.cpu_count() or 1)
+CROWD = 2 * CORES
+# Beyond so many jobs, the next one starts only while a processor is idle. Jobs that wait now may all need one later.
+USUAL_JOBS = 5 * CORES
 # A process that takes longer is stuck.
 SECONDS_A_PROCESS = 600
 # Each case of these is a process of its own. Longest first, so that none is left alone at the end.
-SPLIT = ["backups", "migration", "leasing", "mirror", "member_replace", "peer_links", "srv_records", "membership", "grpc_proxy", "http_proxy", "auth",
-         "etcdctl", "etcdctl_cluster", "etcdctl_v2", "v2_cluster", "tokens", "guides", "doctor", "kubernetes_calls", "packages", "followers",
-         "grpc_upstream", "http_transport", "upgrades"]
+SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records", "peer_links", "member_replace", "followers", "doctor", "etcdctl_v2",
+         "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
+         "grpc_upstream", "http_transport", "upgrades", "recovery"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.
@@ -39,19 +42,22 @@ WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-p
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
 MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
-MATRIX += ["acceptance --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % kind for kind in (
+SHORT_MATRIX = ["acceptance --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % kind for kind in (
     "member", "follower", "follower-of-go", "go-follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
-MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
+SHORT_MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
     "v2 keys fields random history", "grpc_services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "json_gateway GW-04 GW-08 GW-11")]
 MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in ("upgraded", "founded", "joining", "downgraded")]
-# Long, or much the same as others: of `--proof`, side by side. The longest comes first.
-LONG = ["crashes 200"] + MIXED + MATRIX + ["upgrades rolling", "http_transport readers large_reads"]
-LONG += ["backups bucket", "doctor changes", "console state keyboard full rights fronts million", "packages", "migration", "leasing together",
-         "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands", "etcdctl_long_commands @3.5", "etcdctl @3.5 steps", "acceptance @3.5",
-         "grpc_services @3.5", "http_pages @3.5", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
+# Long, or much the same as others: of `--proof`, side by side. The longest come first.
+LONG = ["crashes 200", "failing_disks again_and_again", "backups bucket", "console state keyboard full rights fronts million", "packages", "migration"]
+LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
+                          "etcdctl_long_commands @3.5"]
+# These have bounds, but they mostly wait, and keep them with a wide margin on a busy machine.
+LONG += ["recovery paused", "recovery five filled majority wiped", "console cost"]
+LONG += ["etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages @3.5", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
+LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling"] + SHORT_MATRIX
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
-PROOF = ["auth guessing load", "console cost", "grpc_proxy profiles", "request_costs", "large_ranges", "slow_readers", "crowded_ports", "bad_clients",
-         "memory_formulas", "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory again_and_again"]
+PROOF = ["auth guessing load", "grpc_proxy profiles", "request_costs", "large_ranges", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas",
+         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory"]
 
 
 class Job:
@@ -119,13 +125,18 @@ class Admission:
 
     def run(self, job):
         with self.turn:
-            while len(self.running) >= CROWD and waiting_threads() > CROWD and not self.is_closed:
+            while self.is_full() and not self.is_closed:
                 pass
             self.running.add(job)
         try:
             return job if self.is_closed else job.run()
         finally:
             self.running.discard(job)
+
+    def is_full(self):
+        if len(self.running) < CROWD:
+            return False
+        return waiting_threads() > (CROWD if len(self.running) < USUAL_JOBS else 0.75 * CORES)
 
 
 def waiting_threads():
@@ -227,7 +238,7 @@ def main():
 
 def run(lines, words, side_by_side, options):
     """Runs the jobs of these lines, and returns them."""
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+    with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
         jobs = [job for found in pool.map(lambda line: jobs_of(line, words), lines) for job in found]
     pool, admission = concurrent.futures.ThreadPoolExecutor(side_by_side), Admission()
     try:
