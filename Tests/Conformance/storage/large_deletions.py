@@ -4,6 +4,7 @@ usage: large_deletions.py [part ...]
 """
 import base64
 import json
+import os
 import urllib.request
 
 from support import bulk
@@ -13,6 +14,8 @@ from support.lib import GO, OURS, Client, Score, Server, message, need
 need(GO, "Debian's etcd-server")
 # A member deletes 2,000 keys in one step.
 KEYS = 15_000
+# Go etcd 3.4 copies its whole read buffer for the previous pair of each event. Fewer garbage collections halve that time.
+os.environ["GOGC"] = "1000"
 
 
 def fill(member):
