@@ -1,6 +1,5 @@
 import Base
 import CShim
-import Event
 import Glibc
 import Platform
 

@@ -1,7 +1,6 @@
 import Base
 import Event
 import Mirror
-import StateMachine
 import Wire
 
 /// Notices when the cluster enables authentication.

@@ -4,7 +4,6 @@ import Config
 import Event
 import HTTP
 import Mirror
-import StateMachine
 import Upstream
 import Wire
 

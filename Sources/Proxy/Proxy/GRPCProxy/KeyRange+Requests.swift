@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import Wire
 
 extension KeyRange: Hashable {

@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import Wire
 
 /// Keeps the cache in step with the cluster: it watches the ranges of kept replies and removes the replies that an event outdates.

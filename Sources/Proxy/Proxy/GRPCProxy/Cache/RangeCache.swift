@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 
 /// Replies to serializable ranges. Each is valid until something in its range changes.
 ///

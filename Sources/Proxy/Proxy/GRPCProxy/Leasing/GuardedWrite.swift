@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import Wire
 
 /// A client's write, and the transaction that carries it to a member.

@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import Wire
 
 // Replies and comparisons that the owner of a key computes without a member.

@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import Wire
 
 /// The keys of the leasing protocol. A *leasing key* is `prefix` and the owned key. Its value is empty, and its lease is the owner's.

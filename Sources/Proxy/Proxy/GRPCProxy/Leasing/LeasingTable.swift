@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 import Wire
 
 /// Decides which keys the proxy owns and what they hold. It does no I/O.

@@ -1,6 +1,5 @@
 import Base
 import Event
-import StateMachine
 import Wire
 
 /// The watches of the leasing protocol.

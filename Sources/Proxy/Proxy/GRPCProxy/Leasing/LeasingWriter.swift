@@ -1,7 +1,6 @@
 import Base
 import Event
 import HTTP
-import StateMachine
 import Wire
 
 /// Carries out one write. It is tried again each time that other owners have given back keys that it changes.

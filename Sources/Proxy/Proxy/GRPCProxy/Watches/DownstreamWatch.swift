@@ -2,7 +2,6 @@ import Base
 import Event
 import HTTP
 import Mirror
-import StateMachine
 import Wire
 
 /// One client's stream of watches. Its watchers share watches at members with those of other clients. Watch IDs, filters, previous

@@ -1,5 +1,4 @@
 import Base
-import StateMachine
 
 /// Decides which watchers share a watch at a member, and which events each receives. It does no I/O.
 ///
