@@ -3,10 +3,6 @@
   @usableFromInline var elements: [Element] = []
 
   @inlinable package init() {}
-  @inlinable package init(_ elements: [Element]) {
-    self.elements = elements
-    for index in stride(from: elements.count / 2 - 1, through: 0, by: -1) { sink(index) }
-  }
 
   @inlinable package var count: Int { elements.count }
   @inlinable package var first: Element? { elements.first }
