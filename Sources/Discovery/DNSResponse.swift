@@ -103,19 +103,10 @@ private struct RecordReader {
     guard length == Int32(record.rdlength) - Int32(offset) else { throw .malformed("a name cannot be parsed") }
     let name = String(utf8: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
     // Other characters would need escapes in a URL. glibc escapes them with a backslash.
-    guard name.utf8.allSatisfy(Self.isHostCharacter) else {
+    guard name.utf8.allSatisfy({ $0.isAlphanumeric || "-_.".utf8.contains($0) }) else {
       throw .malformed("the name \(goQuoted(name)) has a character that a host name cannot have")
     }
     return name == "." ? "" : name
-  }
-
-  private static func isHostCharacter(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "a")...UInt8(ascii: "z"),
-      UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "."):
-      true
-    default: false
-    }
   }
 
   private func followAliases(from question: String) throws(DNSFailure) -> DNSResponse.Content {

@@ -37,6 +37,13 @@ extension String {
   }
 }
 
+extension UInt8 {
+  /// True for an ASCII letter or digit.
+  package var isAlphanumeric: Bool {
+    (0x30...0x39).contains(self) || (0x41...0x5A).contains(self) || (0x61...0x7A).contains(self)
+  }
+}
+
 extension StaticString {
   /// The UTF-8 bytes, without a copy.
   @inline(__always)

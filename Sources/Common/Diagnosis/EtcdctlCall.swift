@@ -1,3 +1,5 @@
+import Base
+
 /// Writes commands of `etcdctl` that run as they are.
 package struct EtcdctlCall: Hashable, Sendable {
   /// The program, with a path if it is not found without one.
@@ -23,12 +25,7 @@ package struct EtcdctlCall: Hashable, Sendable {
 
   /// The word as a shell reads it back.
   package static func quoted(_ word: String) -> String {
-    let isPlain = word.utf8.allSatisfy { byte in
-      switch byte {
-      case 0x30...0x39, 0x41...0x5a, 0x61...0x7a: true
-      default: "-_=/.,:@%+".utf8.contains(byte)
-      }
-    }
+    let isPlain = word.utf8.allSatisfy { $0.isAlphanumeric || "-_=/.,:@%+".utf8.contains($0) }
     if isPlain, !word.isEmpty { return word }
     return "'" + word.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
   }

@@ -47,14 +47,7 @@ extension PeerCertificate {
   private static func isHostname(_ text: Substring) -> Bool {
     text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false).allSatisfy { label in
       label.first.map { $0 != UInt8(ascii: "-") } ?? false
-        && label.allSatisfy { character in
-          switch character {
-          case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "_"):
-            true
-          default: false
-          }
-        }
+        && label.allSatisfy { $0.isAlphanumeric || "-_".utf8.contains($0) }
     }
   }
 
