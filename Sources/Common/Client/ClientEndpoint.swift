@@ -3,7 +3,7 @@ import Base
 /// An endpoint as an operator writes it: `host:port`, `http://host:port`, `https://host:port`, `unix://path`, `unix:path`.
 /// As etcd 3.5: client/v3/internal/endpoint/endpoint.go, translateEndpoint.
 package struct ClientEndpoint: Equatable, Sendable {
-  package enum Scheme: String, Sendable { case http, https, unix, unixs }
+  package typealias Scheme = EndpointURL.Scheme
 
   /// As it was written.
   package let text: String
@@ -25,14 +25,14 @@ package struct ClientEndpoint: Equatable, Sendable {
     scheme = Scheme(rawValue: text[..<mark.lowerBound].lowercased())
     if scheme == nil {
       authority = ""
-    } else if isUnix(scheme) {
+    } else if scheme?.isUnix == true {
       authority = String(rest)
     } else {
       authority = String(rest.prefix { $0 != "/" && $0 != "?" && $0 != "#" })
     }
   }
 
-  package var isUnixSocket: Bool { isUnix(scheme) }
+  package var isUnixSocket: Bool { scheme?.isUnix == true }
 
   /// The `:authority` of requests.
   package var requestAuthority: String { isUnixSocket ? "localhost" : authority }
@@ -42,5 +42,3 @@ package struct ClientEndpoint: Equatable, Sendable {
   }
   package var port: UInt16? { splitHostPort(authority).flatMap { UInt16($0.port) } }
 }
-
-private func isUnix(_ scheme: ClientEndpoint.Scheme?) -> Bool { scheme == .unix || scheme == .unixs }
