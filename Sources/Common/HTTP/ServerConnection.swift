@@ -45,8 +45,8 @@ package final class ServerConnection {
   package let context: ServerContext
   /// Not a weak reference (see `Socket.delegate`). An owner that ends first clears it.
   package unowned(unsafe) var owner: (any ServerConnectionOwner)?
-  /// Free for the owner's use: peer address, certificate, listener.
-  package var userData: AnyObject?
+  /// The common name of the certificate that the client presented; nil without a certificate. Set by the owner.
+  package var certificateName: String?
   /// True if the connection uses TLS. Set by the owner.
   package var isSecure = false
   /// Calls the owner's `admits` and `exchangeEnded` for each exchange. Set before the first byte.

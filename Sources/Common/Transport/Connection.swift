@@ -31,7 +31,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   let port: Port
   private let client: ConnectionClient
   /// The common name of the client's certificate; empty without one.
-  var certificateName: String { (server.userData as? ClientIdentity)?.certificate.commonName ?? "" }
+  var certificateName: String { server.certificateName ?? "" }
   /// Of sent bytes, while output waits.
   private var sending: ProgressWatch = ProgressWatch()
   /// Requests and messages since the last `takeActivity`, and the socket's bytes until then.
@@ -51,7 +51,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     server.turn.isLimited = true
     server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits
     server.isSecure = tls != nil
-    if let peer = tls?.peer { server.userData = ClientIdentity(peer) }
+    server.certificateName = tls?.peer?.commonName
     socket.delegate = self
     socket.resumeReading()
   }

@@ -1,6 +1,4 @@
 import HTTP
-import TLS
-import Transport
 
 /// The identity that a call presents. Whoever knows the users has to check it.
 package enum ClaimedIdentity {
@@ -38,5 +36,5 @@ extension ServerCall {
 
 extension Exchange {
   /// The common name of the client's certificate.
-  var certificateName: String? { (connection?.userData as? ClientIdentity)?.certificate.commonName }
+  var certificateName: String? { connection?.certificateName }
 }

@@ -5,8 +5,6 @@ import HTTP
 import Interfaces
 import Services
 import StateMachine
-import TLS
-import Transport
 import V2Tree
 
 /// Identifies the caller of a v2 page, and checks its rights. The name comes from basic authentication, else from the client's
@@ -133,8 +131,8 @@ final class V2Authorizer {
 
   private func certifiedUser(_ call: V2Call) -> V2User? {
     guard store.isEnabled, api.member.settings.clientTLS.requiresClientCertificate,
-      let identity = call.exchange.connection?.userData as? ClientIdentity
+      let name = call.exchange.connection?.certificateName
     else { return nil }
-    return try? store.user(identity.certificate.commonName)
+    return try? store.user(name)
   }
 }
