@@ -108,8 +108,8 @@ package struct Director {
   private var lastFailure: String?
   private var lastID = 0
   private var preference: EndpointPreference
+  /// Nil before the first list of members.
   private var cluster: UInt64?
-  private var didAnnounce = false
   /// When no endpoint could serve. They do not all learn of a new leader in the same moment.
   private var lastOutage: Instant = Instant(nanoseconds: 0)
 
@@ -147,12 +147,9 @@ package struct Director {
         .logMembers(
           .warning, "proxy: the peers now belong to cluster \(hex(id)), and to \(hex(cluster)) before"))
     }
-    cluster = id
     effects += replace(by: clients, at: now)
-    if !didAnnounce {
-      didAnnounce = true
-      effects.append(.log(.info, "endpoints found \(goQuoted(clients.map(\.text)))"))
-    }
+    if cluster == nil { effects.append(.log(.info, "endpoints found \(goQuoted(clients.map(\.text)))")) }
+    cluster = id
     if found != saved {
       effects.append(.save(found))
       if peers != found {
