@@ -37,8 +37,7 @@ final class MirrorForwarding: Service {
     if proxy.leasing != nil, try writesKeys(call.method, message) { throw Self.writeRefusal }
     let rewriting = proxy.namespace.rewriting(of: call.method)
     let rpc = call.state as? RPC ?? open(call, rewriting)
-    rpc.send(
-      try rewriting.request.map { (rewrite) throws(RPCStatus) in try rewrite(message) } ?? Bytes(message))
+    rpc.send(try rewriting.request?(message) ?? Bytes(message))
     if !call.method.kind.streamsRequests { rpc.finish() }
   }
 
@@ -67,8 +66,7 @@ final class MirrorForwarding: Service {
       call.method, options,
       onMessage: { message in
         do throws(RPCStatus) {
-          let message =
-            try rewriting.reply.map { (rewrite) throws(RPCStatus) in try rewrite(message) } ?? Bytes(message)
+          let message = try rewriting.reply?(message) ?? Bytes(message)
           if isUnary {
             reply = message
           } else {
