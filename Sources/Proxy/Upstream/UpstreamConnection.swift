@@ -41,7 +41,8 @@ package final class UpstreamConnection: Listed, CallConnection {
   private let dialer: UpstreamDialer
   private var connection: OutgoingConnection?
   private var isClosed = false
-  private var stall = WriteStall()
+  /// Notices an endpoint that takes no more bytes, by looks at the connection from time to time.
+  private var sending = ProgressWatch()
 
   init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool) {
     self.lane = lane
@@ -117,7 +118,9 @@ package final class UpstreamConnection: Listed, CallConnection {
       return close("i/o timeout")
     }
     // Probes and pings watch the connections that stay.
-    if dialer.writeTimeout > .zero, !dialer.keeps(lane), stall.lasts(dialer.writeTimeout, connection, at: now) {
+    if dialer.writeTimeout > .zero, !dialer.keeps(lane),
+      sending.isStalled(sentBytes, isExpected: connection.hasOutput, for: dialer.writeTimeout, at: now)
+    {
       close("write: i/o timeout")
     }
   }
@@ -143,21 +146,5 @@ extension UpstreamConnection: OutgoingConnectionOwner {
       ? failure.grpcText(authority: pool.url.authority, wasReady: isReady) : failure.description
     let isLost: Bool = if case .lost = failure { true } else { dialer.keeps(lane) }
     pool.connectionClosed(self, reason, isLost: isLost)
-  }
-}
-
-/// Notices an endpoint that takes no more bytes, by looks at the connection from time to time.
-private struct WriteStall {
-  /// Bytes sent when a look last saw more of them, and its time; nil while nothing waits.
-  private var sentBytes: UInt64 = 0
-  private var since: Instant?
-
-  mutating func lasts(_ timeout: TimeSpan, _ connection: OutgoingConnection, at now: Instant) -> Bool {
-    guard connection.hasOutput, connection.sentBytes == sentBytes, let since else {
-      sentBytes = connection.sentBytes
-      since = connection.hasOutput ? now : nil
-      return false
-    }
-    return now - since >= timeout
   }
 }
