@@ -166,8 +166,8 @@ import Wire
     }
   }
 
-  private func refusal(_ body: () throws(ReconfigurationRefusal) -> Void) -> ReconfigurationRefusal? {
-    do throws(ReconfigurationRefusal) {
+  private func refusal(_ body: () throws(RPCStatus) -> Void) -> RPCStatus? {
+    do throws(RPCStatus) {
       try body()
       return nil
     } catch {
@@ -180,28 +180,28 @@ import Wire
   }
 
   @Test func `adding needs a quorum of started and of connected`() {
-    func add(_ check: StrictReconfiguration, learner: Bool = false) -> ReconfigurationRefusal? {
-      refusal { () throws(ReconfigurationRefusal) in try check.checkAdd(isLearner: learner) }
+    func add(_ check: StrictReconfiguration, learner: Bool = false) -> RPCStatus? {
+      refusal { () throws(RPCStatus) in try check.checkAdd(isLearner: learner) }
     }
     #expect(add(strict(members(started: 1))) == nil)
     #expect(add(strict(members(started: 1, fresh: 1))) == .notEnoughStartedMembers)
     #expect(add(strict(members(started: 2))) == nil)
     #expect(add(strict(members(started: 2, fresh: 1))) == .notEnoughStartedMembers)
     #expect(add(strict(members(started: 3))) == nil)
-    #expect(add(strict(members(started: 3), down: [2])) == .unhealthyCluster)
+    #expect(add(strict(members(started: 3), down: [2])) == .unhealthy)
     #expect(add(strict(members(started: 3), down: [2]), learner: true) == nil)
-    #expect(add(strict(members(started: 3), down: [2, 3]), learner: true) == .unhealthyCluster)
+    #expect(add(strict(members(started: 3), down: [2, 3]), learner: true) == .unhealthy)
     #expect(add(strict(members(started: 5), down: [2])) == nil)
     #expect(add(strict(members(started: 1, fresh: 1)), learner: true) == nil)
     #expect(add(strict(members(started: 3, learners: 1), down: [4])) == nil)
   }
 
   @Test func `removing keeps a quorum of active members`() {
-    func remove(_ check: StrictReconfiguration, _ id: UInt64, active: Bool = true) -> ReconfigurationRefusal? {
-      refusal { () throws(ReconfigurationRefusal) in try check.checkRemove(MemberID(id), isActive: active) }
+    func remove(_ check: StrictReconfiguration, _ id: UInt64, active: Bool = true) -> RPCStatus? {
+      refusal { () throws(RPCStatus) in try check.checkRemove(MemberID(id), isActive: active) }
     }
     #expect(remove(strict(members(started: 3)), 1) == nil)
-    #expect(remove(strict(members(started: 3), down: [2]), 1) == .unhealthyCluster)
+    #expect(remove(strict(members(started: 3), down: [2]), 1) == .unhealthy)
     #expect(remove(strict(members(started: 3), down: [2]), 2, active: false) == nil)
     #expect(remove(strict(members(started: 1, fresh: 1)), 1) == .notEnoughStartedMembers)
     #expect(remove(strict(members(started: 1, fresh: 1)), 2) == nil)
@@ -210,8 +210,8 @@ import Wire
   }
 
   @Test func `only a started learner is promoted`() {
-    func promote(_ check: StrictReconfiguration, _ id: UInt64) -> ReconfigurationRefusal? {
-      refusal { () throws(ReconfigurationRefusal) in try check.checkPromote(MemberID(id)) }
+    func promote(_ check: StrictReconfiguration, _ id: UInt64) -> RPCStatus? {
+      refusal { () throws(RPCStatus) in try check.checkPromote(MemberID(id)) }
     }
     var some = members(started: 2, learners: 1)
     #expect(promote(strict(some), 3) == .learnerNotReady)

@@ -92,7 +92,7 @@ final class Admin {
       isConnected(id, member)
     }
     let id = MemberID(change.nodeID)
-    do throws(ReconfigurationRefusal) {
+    do throws(RPCStatus) {
       switch change.type {
       case .addNode:
         if let known = member.stateMachine.membership[id], known.isLearner {
@@ -105,7 +105,7 @@ final class Admin {
       case .removeNode: try strict.checkRemove(id, isActive: isConnected(id, member))
       default: break
       }
-    } catch { throw RPCStatus(.unavailable, error.text) }
+    } catch { throw RPCStatus(.unavailable, error.message) }
   }
 
   private func isConnected(_ id: MemberID, _ member: SimulatedMember) -> Bool {

@@ -32,7 +32,7 @@ final class Reconfiguration: ClusterChanges {
   var membership: ClusterMembership { replica.stateMachine.membership }
 
   func addMember(_ record: MemberRecord, _ done: @escaping MembershipCompletion) {
-    let refusal: RPCStatus? = refusal("add request") { () throws(ReconfigurationRefusal) in
+    let refusal: RPCStatus? = refusal("add request") { () throws(RPCStatus) in
       try rules.checkAdd(isLearner: record.isLearner)
     }
     if let refusal { return done(.failure(refusal)) }
@@ -40,7 +40,7 @@ final class Reconfiguration: ClusterChanges {
   }
 
   func removeMember(_ target: MemberID, _ done: @escaping MembershipCompletion) {
-    let refusal: RPCStatus? = refusal("remove request of \(target.hex)") { () throws(ReconfigurationRefusal) in
+    let refusal: RPCStatus? = refusal("remove request of \(target.hex)") { () throws(RPCStatus) in
       try rules.checkRemove(target, isActive: target == replica.id || transport.activeSince(target) != nil)
     }
     if let refusal { return done(.failure(refusal)) }
@@ -64,7 +64,7 @@ final class Reconfiguration: ClusterChanges {
     guard let record = membership[target] else { return done(.failure(.memberNotFound)) }
     guard record.isLearner else { return done(.failure(.memberNotLearner)) }
     guard isReady(learner: target) else { return done(.failure(.learnerNotReady)) }
-    let refusal: RPCStatus? = refusal("promote request of \(target.hex)") { () throws(ReconfigurationRefusal) in
+    let refusal: RPCStatus? = refusal("promote request of \(target.hex)") { () throws(RPCStatus) in
       try rules.checkPromote(target)
     }
     if let refusal { return done(.failure(refusal)) }
@@ -72,10 +72,10 @@ final class Reconfiguration: ClusterChanges {
   }
 
   /// Runs a check of `--strict-reconfig-check`, and logs its refusal.
-  private func refusal(_ request: String, _ check: () throws(ReconfigurationRefusal) -> Void) -> RPCStatus? {
+  private func refusal(_ request: String, _ check: () throws(RPCStatus) -> Void) -> RPCStatus? {
     do { if isStrict { try check() } } catch {
-      log(.warning, "rejecting member \(request): \(error.text)")
-      return RPCStatus(error)
+      log(.warning, "rejecting member \(request): \(error.message)")
+      return error
     }
     return nil
   }
@@ -138,15 +138,5 @@ final class Reconfiguration: ClusterChanges {
     guard let target = successors.dropFirst(successor).first else { return false }
     transferLeadership(to: target) { _ in done() }
     return true
-  }
-}
-
-extension RPCStatus {
-  init(_ refusal: ReconfigurationRefusal) {
-    switch refusal {
-    case .notEnoughStartedMembers: self = .notEnoughStartedMembers
-    case .unhealthyCluster: self = .unhealthy
-    case .learnerNotReady: self = .learnerNotReady
-    }
   }
 }

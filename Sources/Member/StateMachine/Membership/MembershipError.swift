@@ -28,21 +28,6 @@ package enum MembershipError: Error, Sendable, Equatable {
   }
 }
 
-/// Why `--strict-reconfig-check` refuses a change before it is proposed.
-package enum ReconfigurationRefusal: Error, Sendable, Equatable {
-  case notEnoughStartedMembers
-  case unhealthyCluster
-  case learnerNotReady
-
-  package var text: String {
-    switch self {
-    case .notEnoughStartedMembers: "etcdserver: re-configuration failed due to not enough started members"
-    case .unhealthyCluster: "etcdserver: unhealthy cluster"
-    case .learnerNotReady: "etcdserver: can only promote a learner member which is in sync with leader"
-    }
-  }
-}
-
 extension RPCStatus {
   /// As etcd 3.4: etcdserver/api/v3rpc/util.go, toGRPCErrorMap.
   package init(_ error: MembershipError) {
