@@ -213,7 +213,7 @@ private let second: Int64 = 1_000_000_000
     let table = V2Error.Code.allCases.map { code in
       "\(code.rawValue) \(V2Error(code).status) \(code.message)"
     }
-    #expect(table.count == 32)
+    #expect(table.count == 17)
     #expect(table.contains("100 404 Key not found") && table.contains("101 412 Compare failed"))
     #expect(
       table.contains("108 403 Directory not empty")
