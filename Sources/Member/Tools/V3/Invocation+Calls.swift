@@ -2,6 +2,7 @@ import Base
 import CLI
 import Client
 import Event
+import StateMachine
 import Wire
 
 // Calls of the v3 API. Each waits for its reply.
@@ -56,6 +57,14 @@ extension Invocation {
     _ unary: Unary<Query, Reply>, _ query: Query, code: ExitCode = .error, isTimed: Bool = true
   ) throws(Failure) -> Reply {
     try call(unary, query, deadline: isTimed ? deadline : nil).reply(code)
+  }
+
+  /// Changes a user or a role, without a deadline, and prints the reply. The simple format prints `line`.
+  func changeAuth<Query, Reply: AuthReply & JSONMessage>(
+    _ unary: Unary<Query, Reply>, _ query: Query, _ line: String
+  ) throws(Failure) {
+    let changed: Reply = try reply(unary, query, isTimed: false)
+    try printer().show(changed, line, fields: changed.header.fields)
   }
 
   /// Sends a request without a deadline. A signal ends it.

@@ -87,8 +87,7 @@ private func addUser(_ invocation: Invocation) throws(Failure) {
     query.password = try newPassword(invocation, user)
   }
   query.name = user
-  let reply = try invocation.reply(EtcdRPC.userAdd, query, isTimed: false)
-  try invocation.printer().show(reply, "User \(user) created", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.userAdd, query, "User \(user) created")
 }
 
 /// Reads the password twice from the terminal, or with `--interactive=false` once from standard input.
@@ -116,14 +115,12 @@ private func pipedPassword(_ user: String) throws(Failure) -> String {
 private func changePassword(_ invocation: Invocation) throws(Failure) {
   let user = try invocation.expectArguments(1, "user passwd command requires user name as its argument")[0]
   let query = AuthUserChangePasswordRequest(name: user, password: try newPassword(invocation, user))
-  let reply = try invocation.reply(EtcdRPC.userChangePassword, query, isTimed: false)
-  try invocation.printer().show(reply, "Password updated", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.userChangePassword, query, "Password updated")
 }
 
 private func deleteUser(_ invocation: Invocation) throws(Failure) {
   let user = try invocation.expectArguments(1, "user delete command requires user name as its argument")[0]
-  let reply = try invocation.reply(EtcdRPC.userDelete, AuthUserDeleteRequest(name: user), isTimed: false)
-  try invocation.printer().show(reply, "User \(user) deleted", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.userDelete, AuthUserDeleteRequest(name: user), "User \(user) deleted")
 }
 
 private func getUser(_ invocation: Invocation) throws(Failure) {
@@ -151,16 +148,12 @@ private func grantRole(_ invocation: Invocation) throws(Failure) {
   let names = try invocation.expectArguments(
     2, "user grant command requires user name and role name as its argument")
   let query = AuthUserGrantRoleRequest(user: names[0], role: names[1])
-  let reply = try invocation.reply(EtcdRPC.userGrantRole, query, isTimed: false)
-  try invocation.printer().show(
-    reply, "Role \(names[1]) is granted to user \(names[0])", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.userGrantRole, query, "Role \(names[1]) is granted to user \(names[0])")
 }
 
 private func revokeRole(_ invocation: Invocation) throws(Failure) {
   let names = try invocation.expectArguments(
     2, "user revoke-role requires user name and role name as its argument")
   let query = AuthUserRevokeRoleRequest(name: names[0], role: names[1])
-  let reply = try invocation.reply(EtcdRPC.userRevokeRole, query, isTimed: false)
-  try invocation.printer().show(
-    reply, "Role \(names[1]) is revoked from user \(names[0])", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.userRevokeRole, query, "Role \(names[1]) is revoked from user \(names[0])")
 }

@@ -36,14 +36,12 @@ extension Command {
 
 private func add(_ invocation: Invocation) throws(Failure) {
   let role = try invocation.expectArguments(1, "role add command requires role name as its argument")[0]
-  let reply = try invocation.reply(EtcdRPC.roleAdd, AuthRoleAddRequest(name: role), isTimed: false)
-  try invocation.printer().show(reply, "Role \(role) created", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.roleAdd, AuthRoleAddRequest(name: role), "Role \(role) created")
 }
 
 private func delete(_ invocation: Invocation) throws(Failure) {
   let role = try invocation.expectArguments(1, "role delete command requires role name as its argument")[0]
-  let reply = try invocation.reply(EtcdRPC.roleDelete, AuthRoleDeleteRequest(role: role), isTimed: false)
-  try invocation.printer().show(reply, "Role \(role) deleted", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.roleDelete, AuthRoleDeleteRequest(role: role), "Role \(role) deleted")
 }
 
 private func show(_ invocation: Invocation) throws(Failure) {
@@ -75,8 +73,7 @@ private func grant(_ invocation: Invocation) throws(Failure) {
   let (key, end) = try range(invocation, from: 2)
   let permission = Permission(permType: Permission.Kind(rawValue: known.number), key: key, rangeEnd: end)
   let query = AuthRoleGrantPermissionRequest(name: role, perm: permission)
-  let reply = try invocation.reply(EtcdRPC.roleGrantPermission, query, isTimed: false)
-  try invocation.printer().show(reply, "Role \(role) updated", fields: reply.header.fields)
+  try invocation.changeAuth(EtcdRPC.roleGrantPermission, query, "Role \(role) updated")
 }
 
 private func revoke(_ invocation: Invocation) throws(Failure) {
