@@ -18,28 +18,24 @@ struct V2StatsPages {
     let now = api.loop.clock
     let received = stats.receivedRate.rates(now: now)
     let sent = stats.sentRate.rates(now: now)
-    var writer = JSONWriter()
-    writer.raw("{\"name\":")
-    writer.string(api.member.settings.name)
-    writer.raw(",\"id\":\"\(api.member.status.id.hex)\"")
-    writer.raw(",\"state\":\"\(stats.isLeader ? "StateLeader" : "StateFollower")\"")
-    writer.raw(",\"startTime\":\"\(V2Time.text(stats.startedWall))\",\"leaderInfo\":{\"leader\":")
-    writer.string(stats.leader?.hex ?? "")
-    writer.raw(",\"uptime\":\"\(GoDuration.text(now - stats.leaderSince.clock))\"")
-    writer.raw(",\"startTime\":\"\(V2Time.text(stats.leaderSince.wall))\"}")
-    writer.raw(",\"recvAppendRequestCnt\":\(stats.receivedAppends)")
-    rate("recvPkgRate", received.appends, &writer)
-    rate("recvBandwidthRate", received.bytes, &writer)
-    writer.raw(",\"sendAppendRequestCnt\":\(stats.sentAppends)")
-    rate("sendPkgRate", sent.appends, &writer)
-    rate("sendBandwidthRate", sent.bytes, &writer)
-    writer.raw("}")
-    call.replyJSON(200, writer.bytes)
+    let leaderInfo: JSONValue = JSONValue([
+      "leader": .string(stats.leader?.hex ?? ""),
+      "uptime": .string(GoDuration.text(now - stats.leaderSince.clock)),
+      "startTime": .string(V2Time.text(stats.leaderSince.wall)),
+    ])
+    let page: JSONValue = JSONValue([
+      "name": .string(api.member.settings.name), "id": .string(api.member.status.id.hex),
+      "state": .string(stats.isLeader ? "StateLeader" : "StateFollower"),
+      "startTime": .string(V2Time.text(stats.startedWall)), "leaderInfo": leaderInfo,
+      "recvAppendRequestCnt": .integer(stats.receivedAppends),
+      "recvPkgRate": rate(received.appends), "recvBandwidthRate": rate(received.bytes),
+      "sendAppendRequestCnt": .integer(stats.sentAppends),
+      "sendPkgRate": rate(sent.appends), "sendBandwidthRate": rate(sent.bytes),
+    ])
+    call.replyJSON(200, page.serialized())
   }
 
-  private func rate(_ name: String, _ value: Double, _ writer: inout JSONWriter) {
-    if value != 0 { writer.raw(",\"\(name)\":\(GoNumber.json(value))") }
-  }
+  private func rate(_ value: Double) -> JSONValue? { value == 0 ? nil : .number(GoNumber.json(value)) }
 
   func leader(_ call: V2Call) {
     guard api.member.status.isLeader else { return call.refuse(403, "not current leader") }
