@@ -121,8 +121,6 @@ final class V2Listings {
       }
     }
     if transfer.sentBytes < transfer.listing.text.count { return transfers.append(transfer) }
-    call.whenGone = nil
-    call.whenDrained = nil
     call.finish()
     if transfers.isEmpty { latest = nil }
   }
@@ -131,8 +129,6 @@ final class V2Listings {
   private func dropSlowest() {
     while transfers.count > 1, textBytes > Limits.V2.listedBytes {
       let slowest = transfers.removeFirst()
-      slowest.call.whenGone = nil
-      slowest.call.whenDrained = nil
       slowest.call.abort()
     }
   }

@@ -116,12 +116,14 @@ package final class V2Call {
 
   /// Ends a reply in the middle.
   package func abort() {
+    (whenGone, whenDrained) = (nil, nil)
     guard !isOver else { return }
     isOver = true
     exchange.reset(.enhanceYourCalm)
   }
 
   package func finish() {
+    (whenGone, whenDrained) = (nil, nil)
     guard !isOver else { return }
     isOver = true
     exchange.finish()

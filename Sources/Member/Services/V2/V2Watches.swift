@@ -77,8 +77,6 @@ package final class V2Watches {
     watch.backlog.removeFirst(sent)
     guard watch.isEnding, watch.backlog.isEmpty else { return }
     open[watcher] = nil
-    watch.call.whenGone = nil
-    watch.call.whenDrained = nil
     watch.call.finish()
   }
 
