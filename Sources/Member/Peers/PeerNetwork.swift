@@ -3,6 +3,7 @@ import Config
 import Event
 import Interfaces
 import Monitoring
+import Raft
 import Replica
 import StateMachine
 import TLS
@@ -16,6 +17,7 @@ package final class PeerNetwork {
   package let leader: LeaderCalls
   let member: MemberContext
   private var heartbeats: HeartbeatMonitor
+  private var outage: QuorumOutage
   /// Only one snapshot at a time is received.
   var snapshotReceiver: SnapshotReceiver?
 
@@ -33,6 +35,7 @@ package final class PeerNetwork {
       readTimeout: settings.peerReadTimeout, log: member.log.named("rafthttp"))
     leader = LeaderCalls(member, transport)
     heartbeats = HeartbeatMonitor(interval: settings.heartbeatInterval)
+    outage = QuorumOutage(electionTimeout: replica.options.electionTimeout)
     replica.isLinked = { [unowned transport] in transport.hasStream($0) }
   }
 
@@ -82,6 +85,19 @@ package final class PeerNetwork {
   /// Follows an applied change of another member.
   package func changed(_ id: MemberID, _ record: MemberRecord?) {
     if let record { transport.add(id, urls: record.peerEndpoints) } else { transport.remove(id) }
+  }
+
+  /// Logs that the cluster has no quorum, and who is missing. Call about once a second.
+  package func checkQuorum(now: Instant) {
+    let notice = outage.step(hasLeader: replica.node.lead != 0, now: now) {
+      replica.confState.voters.map { voter(MemberID($0)) }.sorted { $0.name < $1.name }
+    }
+    if let notice { log(notice.level, notice.text) }
+  }
+
+  private func voter(_ id: MemberID) -> QuorumOutage.Voter {
+    let name = replica.stateMachine.membership[id]?.shownName ?? id.hex
+    return .init(name: name, link: id == replica.id ? .connected : transport.link(to: id))
   }
 }
 

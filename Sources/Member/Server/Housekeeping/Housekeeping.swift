@@ -20,12 +20,11 @@ final class Housekeeping {
   private let publisher: Publisher
   private let clusterVersion: ClusterVersion
   private let treeExpiry: TreeExpiry
-  private let quorum: QuorumWatch
   private let driver: ReplicaDriver
   private let services: ClientServices
   private let v2API: V2API?
   private let ports: MemberPorts
-  private let leader: LeaderCalls
+  private let peers: PeerNetwork
   private let costs: CostLog
   private let settings: Settings
   /// From `settings`, which each turn would have to copy.
@@ -44,7 +43,7 @@ final class Housekeeping {
     self.v2API = v2API
     self.ports = ports
     self.costs = costs
-    leader = peers.leader
+    self.peers = peers
     settings = member.settings
     batchLimit = member.settings.backendBatch.limit
     loop = member.loop
@@ -60,7 +59,6 @@ final class Housekeeping {
     clusterVersion = ClusterVersion(member, fetchVersions: peers.transport.fetchVersions)
     corruption = CorruptionCheck(member, hashes, peers.transport)
     treeExpiry = TreeExpiry(member)
-    quorum = QuorumWatch(peers)
   }
 
   func start() {
@@ -103,7 +101,7 @@ final class Housekeeping {
     driver.replica.tick(now: now)
     let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
     services.tick(now: now, lacksLeader: isLeaderLost || driver.isStalledFollower)
-    leader.tick()
+    peers.leader.tick()
     compactions.tick(now: now)
     publish()
   }
@@ -114,7 +112,7 @@ final class Housekeeping {
     clusterVersion.step(now: now)
     driver.replica.stateMachine.auth.tokens.expire(now: now)
     services.releaseDeferredMessages()
-    quorum.step(now: now)
+    peers.checkQuorum(now: now)
     corruption.step(now: now)
     space.check(isBusy: driver.replica.isBusy)
     costs.tick(now: now, v2: v2API?.metrics)
