@@ -73,13 +73,8 @@ package struct Majority: Equatable, Sendable {
 ///
 /// As etcd 3.4: raft/quorum/joint.go.
 package struct JointQuorum: Equatable, Sendable {
-  package var incoming: Majority
-  package var outgoing: Majority
-
-  package init(incoming: Majority = Majority(), outgoing: Majority = Majority()) {
-    self.incoming = incoming
-    self.outgoing = outgoing
-  }
+  package var incoming: Majority = Majority()
+  package var outgoing: Majority = Majority()
 
   package var isJoint: Bool { !outgoing.isEmpty }
 

@@ -11,10 +11,6 @@ package struct SoftState: Equatable, Sendable {
   /// The leader's id, 0 while none is known.
   package var lead: UInt64
   package var role: Role
-  package init(lead: UInt64, role: Role) {
-    self.lead = lead
-    self.role = role
-  }
 }
 
 /// The response to a read request. The read is linearizable when everything through `index` is applied.
