@@ -39,8 +39,7 @@ package final class LongWork {
   }
 
   private func ended(_ result: Bytes) {
-    let job = current
-    current = nil
+    let job: Job? = current.take()
     job?.done(result)
     next()
   }

@@ -97,8 +97,7 @@ final class Backups {
 
   private func pass() {
     guard !batch.isEmpty else { return }
-    var full = BackupBatch()
-    swap(&full, &batch)
+    var full: BackupBatch = exchange(&batch, with: BackupBatch())
     if threads.queuedBytes > Limits.Backup.queuedBytes {
       isBehindGap = true
       return

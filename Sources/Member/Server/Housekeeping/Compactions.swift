@@ -134,9 +134,7 @@ final class Compactions {
   }
 
   private func becameIdle() {
-    let callbacks = idleCallbacks
-    idleCallbacks = []
-    for callback in callbacks { callback() }
+    for callback in exchange(&idleCallbacks, with: []) { callback() }
   }
 
   func stop() {
