@@ -208,12 +208,12 @@ def part_moving():
     for place in places:
         shutil.copy(NEWER, place)
     cluster = Cluster(places, flags=["--experimental-watch-progress-notify-interval=5s"])
-    plane = ControlPlane(cluster, resources=10, objects=300, rate=20, page=50, compaction=1e9)
+    plane = ControlPlane(cluster, objects=300, rate=20, compaction=1e9)
 
     def follow(section, member):
         member.systemd = getattr(member, "systemd", None) or Systemd(member)
-        words = {"/usr/local/bin/etcd": member.binary, "/var/lib/etcd": member.data, "m1": member.name, "https://10.77.0.1:2380": member.peer_url}
-        programs = {"systemctl": member.systemd.script}
+        words = {"/usr/local/bin/etcd": member.binary, "/var/lib/etcd": member.data, "go/etcd": NEWER, "--target-version 3.6": "--target-version 3.5"}
+        programs = {"systemctl": member.systemd.script, "etcdutl": OURUTL}
         reader = Reader("kubernetes.md", section, programs, words, {"ETCDCTL_ENDPOINTS": cluster.endpoints, "ETCDCTL_API": "3"})
         os.symlink(OURS, reader.work + "/etcd")
         with reader:
@@ -221,19 +221,12 @@ def part_moving():
         return reader.said
 
     def hashes(said):
-        return {line.split(", ")[1] for line in said.splitlines() if re.match(r"http://\S+, \d+$", line)}
+        return re.findall(r"^http://\S+, (\d+)(?:, \d+)?$", said, re.M)
     follow("before", cluster.members[0])
-    for member in cluster.members:
-        follow("replace", member)
+    for section, member in [("replace", member) for member in cluster.members] + [("back", cluster.members[0])]:
+        follow(section, member)
         said = follow("after", member)
-        score.check("all hold the same after %s was replaced" % member.name, len(hashes(said)) == 1, said)
-    member = cluster.members[0]
-    variables = dict(re.findall(r'^(ETCD_\w+)="(.*)"$', follow("back", member), re.M))
-    member.initial, member.state = variables["ETCD_INITIAL_CLUSTER"], variables["ETCD_INITIAL_CLUSTER_STATE"]
-    shutil.copy(NEWER, member.binary)
-    member.start(wait=False)
-    follow("promote", cluster.members[1])
-    member.wait_ready()
+        score.check("all hold the same after `%s` of %s" % (section, member.name), len(hashes(said)) == 3 and len(set(hashes(said))) == 1, said)
     plane.stop()
     judge(score, "moving", plane.caches, plane.reports, plane.lists)
     score.check("moving: HashKV is equal", cluster.is_equal(), cluster.hashes())
