@@ -1,107 +1,82 @@
-"""API servers of Kubernetes on three members: ours beside Go etcd 3.5, in turn, under the same load.
+"""Kubernetes on three members: ours beside Go etcd 3.7, in turn, with the same work.
 
-usage: kubernetes.py [rounds=1] [seconds=30] [kills=3]
-The load is that of Tests/Conformance/support/controlplane.py: 10,000 objects, 200 watches, 400 calls a second. This rate is fixed, so the processor time of
-the members compares; the client's time is part of each p50 and p99. Everything that the watches and lists told is checked afterwards, as in
-Tests/Conformance/api/kubernetes_calls.py.
+usage: kubernetes.py [rounds=3] [config maps=2000] [kills=3]
+
+GO_ETCD_37 names Go's program. The work is that of Tests/Conformance/api/kubernetes.py, with its checks. Then the leader is killed, while
+one client changes objects through the API server.
 """
-import collections, os, statistics, sys
-from support.controlplane import *
-from support.clusters import Cluster
-from support.history import judge
+import os
+import statistics
+import sys
+import time
 
-TICK = os.sysconf("SC_CLK_TCK")
-# As kubeadm starts etcd.
-NOTIFY = "--experimental-watch-progress-notify-interval=5s"
+from support.kubernetes import PATIENCE_SECONDS, Etcd, Kubernetes, need_kubernetes
+from support.kubernetes_work import Writer, everyday_work
+from support.lib import OURS, Score, need, resident
+
+Figures = dict[str, list[float]]
+WAIT = "longest time without a write after a kill, s"
 
 
-def processor(cluster):
-    """Seconds that all members have worked."""
-    total = 0
-    for member in cluster.members:
+def processor_seconds(etcd: Etcd) -> float:
+    """Of all members, since their start."""
+    ticks = 0
+    for member in etcd.members:
         with open("/proc/%d/stat" % member.process.pid) as f:
-            total += sum(map(int, f.read().rsplit(")", 1)[1].split()[11:13])) / TICK
-    return total
+            ticks += sum(map(int, f.read().rsplit(")", 1)[1].split()[11:13]))
+    return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def kill_leader(cluster):
-    """When the leader was killed. It comes back after the others have gone on without it."""
-    leader = cluster.leader()
-    moment = time.monotonic()
+def kill_leader(etcd: Etcd, writer: Writer) -> float:
+    """The writer's longest wait. The leader comes back when the others have gone on without it."""
+    assert writer.goes_on(200), writer.failure
+    leader, moment = etcd.leader(), time.monotonic()
     leader.kill()
-    cluster.leader()
-    time.sleep(10)
-    leader.start()
-    time.sleep(3)
-    return moment
+    assert writer.goes_on(50), writer.failure
+    wait = writer.longest_wait(moment)
+    leader.start(wait=False).wait_ready(PATIENCE_SECONDS)
+    return wait
 
 
-def waits(reports, moment):
-    """For each caller, the longest time without a successful change around a kill."""
-    longest = []
-    for report in reports:
-        ends = [ended for name, _, ended in report["took"] if name in ("update", "create", "delete", "event") and moment - 1 < ended < moment + 13]
-        longest.append(max((after - before for before, after in zip(ends, ends[1:]) if after > moment), default=13))
-    return longest
+def measure(score: Score, binary: str, count: int, kills: int) -> Figures:
+    etcd = Etcd(binary)
+    kubernetes = Kubernetes(etcd.urls)
+    kubernetes.start_controllers()
+    began = time.monotonic()
+    everyday_work(score, kubernetes.api, etcd, count)
+    figures = {"processor time of all members, s": [processor_seconds(etcd)],
+               "resident memory of all members, MiB": [sum(resident(member.process.pid) for member in etcd.members)],
+               "duration of the work, s": [time.monotonic() - began]}
+    writer = Writer(kubernetes.api, pause_seconds=0.01)
+    figures[WAIT] = [kill_leader(etcd, writer) for _ in range(kills)]
+    writer.finish(score)
+    score.check("HashKV is equal", etcd.is_equal(), etcd.hashes())
+    kubernetes.kill()
+    etcd.kill()
+    return figures
 
 
-def measure(score, binary, seconds, kills):
-    """Figures of one program: {name: (p50, p99)} in ms, processor time and memory, waits at each kill."""
-    cluster = Cluster([binary] * 3, flags=[NOTIFY, "--quota-backend-bytes", "8589934592"])
-    plane = ControlPlane(cluster)
-    time.sleep(2)
-    began, before = time.monotonic(), processor(cluster)
-    time.sleep(seconds)
-    ended, worked = time.monotonic(), processor(cluster) - before
-    memory = sum(resident(member.process.pid) for member in cluster.members)
-    killed = [kill_leader(cluster) for _ in range(kills)]
-    plane.stop()
-    title = "ours" if binary == OURS else "Go's"
-    print("%s: %d events, %d lists checked" % (title, *judge(score, title, plane.caches, plane.reports, plane.lists)), flush=True)
-    score.check(title + ": HashKV is equal", cluster.is_equal(), cluster.hashes())
-    cluster.kill()
-    took = [call for report in plane.reports for call in report["took"]] + plane.fresh + [each for cache in plane.caches for each in cache["delays"]]
-    calls = collections.defaultdict(list)
-    for name, start, end in took:
-        if began < start < ended:
-            calls[name].append((end - start) * 1000)
-    replies = sum(began < start < ended for report in plane.reports for _, start, _ in report["took"])
-    refused = sum(began < moment < ended for report in plane.reports for _, moment in report["refused"])
-    score.check(title + ": no call is refused before the leader is killed", not refused, refused)
-    return {"calls": {name: percentiles(times) for name, times in calls.items()}, "replies": replies / seconds, "memory": memory,
-            "cores": worked / seconds, "waits": [wait for moment in killed for wait in waits(plane.reports, moment)]}
+def show(go: Figures, ours: Figures) -> None:
+    print("%-46s %24s %24s %6s" % ("median (least to most)", "Go etcd", "ours", "ratio"))
+    for name in filter(go.get, go):
+        both = go[name], ours[name]
+        cells = ["%.2f (%.2f to %.2f)" % (statistics.median(each), min(each), max(each)) for each in both]
+        print("%-46s %24s %24s %6.2f" % (name, *cells, statistics.median(ours[name]) / statistics.median(go[name])))
 
 
-def percentiles(times):
-    times.sort()
-    return times[len(times) // 2], times[int(len(times) * 0.99)], len(times)
-
-
-def row(name, go, ours, unit):
-    print("%-44s %10.2f %10.2f %8.2f  %s" % (name, go, ours, ours / go if go else 0, unit), flush=True)
-
-
-def show(go, ours):
-    print("%-44s %10s %10s %8s" % ("", "Go etcd", "ours", "ratio"))
-    row("calls a second", go["replies"], ours["replies"], "")
-    row("processor time of all members, per second", go["cores"] * 1000, ours["cores"] * 1000, "ms")
-    row("resident memory of all members", go["memory"], ours["memory"], "MiB")
-    for name in sorted(go["calls"], key=lambda name: -go["calls"][name][2]):
-        for place, word in enumerate(("p50", "p99")):
-            row("%s, %s" % (name, word), go["calls"][name][place], ours["calls"].get(name, (0, 0))[place], "ms")
-    if go["waits"]:
-        row("killed leader: callers waited, median", statistics.median(go["waits"]), statistics.median(ours["waits"]), "s")
-        row("killed leader: callers waited, worst", max(go["waits"]), max(ours["waits"]), "s")
-
-
-def main():
-    need_newer()
+def main() -> None:
+    go = os.environ.get("GO_ETCD_37", "")
+    need(go, "the program that GO_ETCD_37 names")
     need(OURS, "our etcd")
-    rounds, seconds, kills = (list(map(int, sys.argv[1:])) + [1, 30, 3][len(sys.argv) - 1:])[:3]
-    score = Score("kubernetes")
+    need_kubernetes()
+    rounds, count, kills = [*map(int, sys.argv[1:]), *[3, 2000, 3][len(sys.argv) - 1:]]
+    score, figures = Score("kubernetes"), {go: {}, OURS: {}}
     for _ in range(rounds):
-        print("load average: %.1f" % os.getloadavg()[0])
-        show(*[measure(score, binary, seconds, kills) for binary in (NEWER, OURS)])
+        print("load average: %.1f" % os.getloadavg()[0], flush=True)
+        for binary, known in figures.items():
+            for name, values in measure(score, binary, count, kills).items():
+                known.setdefault(name, []).extend(values)
+    show(figures[go], figures[OURS])
     score.close()
 
 

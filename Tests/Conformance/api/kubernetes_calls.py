@@ -1,4 +1,4 @@
-"""An etcd under API servers of Kubernetes: the same replies as Go's etcd gives them, and nothing lost when the leader is killed."""
+"""An etcd under imitated API servers of Kubernetes: the same replies as Go's etcd gives them, and nothing lost when the leader is killed."""
 from support.controlplane import *
 from support.clusters import Cluster
 from support.history import History, first_difference, judge
@@ -62,7 +62,7 @@ def calls(score):
 def killed(score):
     """Three members under 40 watches and four callers; the leader is killed and comes back, twice."""
     cluster = Cluster([OURS] * 3)
-    plane = ControlPlane(cluster, resources=10, objects=400, rate=50, page=50, ttl=5, compaction=2)
+    plane = ControlPlane(cluster, ttl=5, compaction=2)
     for _ in range(2):
         time.sleep(1)
         leader = cluster.leader()

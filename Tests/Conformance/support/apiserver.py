@@ -1,6 +1,6 @@
 """API servers of Kubernetes, as etcd sees them: the shapes of their calls, and processes that make them.
 
-The shapes are those of k8s.io/apiserver/pkg/storage/etcd3. The value of an object is a counter, its author, the time and padding: each
+The shapes are those of k8s.io/apiserver/pkg/storage/etcd3. The value of an object is a counter, its author and padding: each
 update adds one to the counter that it read, so a lost update shows in the history (history.py).
 """
 import functools, struct, zlib
@@ -86,7 +86,7 @@ def progress():
 
 
 def content(counter, author, size):
-    return b"%d %s %d " % (counter, author, time.monotonic_ns()) + FILLER[:size]
+    return b"%d %s " % (counter, author) + FILLER[:size]
 
 
 def counter(value):
@@ -131,8 +131,6 @@ class Session:
 
     def __init__(self, ports, place):
         self.ports, self.place, self.connection = ports, place, None
-        self.took = []  # (call, began, ended) of those with a reply
-        self.refused = []  # (call, time)
 
     def connect(self):
         for _ in range(400):
@@ -147,20 +145,16 @@ class Session:
     def call(self, name, path, request):
         if not self.connection:
             self.connect()
-        began = time.monotonic()
         try:
             stream, frames = self.connection.call_frames(path, request)
             self.connection.send(frames)
             body = self.connection.reply(stream)
         except (OSError, EOFError):
             body = b""
-        ended = time.monotonic()
         if not body:
-            self.refused.append((name, ended))
             self.connection.close()
             self.connection, self.place = None, self.place + 1
             raise Unanswered(name)
-        self.took.append((name, began, ended))
         return kind(self.REPLIES[path]).FromString(body[5:])
 
     def listed(self, resource, limit):
@@ -297,4 +291,4 @@ class Caller:
             time.sleep(0.02)
 
     def report(self):
-        return {"took": self.session.took, "refused": self.session.refused, "done": self.done, "maybe": self.maybe, "lists": self.lists}
+        return {"done": self.done, "maybe": self.maybe, "lists": self.lists}

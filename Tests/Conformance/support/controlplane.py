@@ -1,4 +1,7 @@
-"""Several API servers of Kubernetes before one cluster: processes that call, and one with all their watch caches."""
+"""Imitated API servers of Kubernetes before one cluster: processes that call, and one with all their watch caches.
+
+They need no further program, so `make test` uses them. kubernetes.py starts a real one.
+"""
 import multiprocessing, select
 from support.apiserver import *
 from support.wire import END_HEADERS, call_head, literal, message_bytes
@@ -29,7 +32,7 @@ class Cache:
         self.revision, pairs = session.listed(resource, plan["page"])
         session.connection.close()
         self.base = {pair.key: (pair.mod_revision, pair.version, counter(pair.value)) for pair in pairs}
-        self.events, self.delays, self.faults, self.connection = [], [], [], None
+        self.events, self.faults, self.connection = [], [], None
 
     def connect(self, poller):
         while True:
@@ -68,17 +71,15 @@ class Cache:
         return bool(more)
 
     def take(self, reply):
-        now, told = time.monotonic_ns(), self.revision
+        told = self.revision
         for event in reply.events:
             pair, before = event.kv, event.prev_kv
             if pair.mod_revision <= told:
                 self.faults.append("%s at %d came after revision %d was told" % (pair.key, pair.mod_revision, told))
-            words = (b"", b"", b"") if event.type else pair.value.split(b" ", 3)
+            words = (b"", b"") if event.type else pair.value.split(b" ", 2)
             self.events.append((pair.mod_revision, pair.key, pair.version, int(words[0] or 0), words[1],
                                 before.mod_revision, counter(before.value) if before.value else 0))
             self.revision = pair.mod_revision
-            if not event.type:
-                self.delays.append(("event seen", int(words[2]) / 1e9, now / 1e9))
         if not reply.created and not reply.events:
             self.revision = max(self.revision, reply.header.revision)
 
@@ -93,7 +94,7 @@ class Watchers:
         self.by_socket = {}
         for cache in self.caches:
             self.connect(cache)
-        self.client, self.lists = None, []  # (cache, revision, time) of the client that waits; those that were served
+        self.client = None  # (cache, revision) of the client that waits
 
     def connect(self, cache):
         cache.connect(self.poller)
@@ -115,13 +116,12 @@ class Watchers:
 
     def serve_client(self):
         if self.client and self.client[0].revision >= self.client[1]:
-            self.lists.append(("consistent list", self.client[2], time.monotonic()))
             self.client = None
 
     def next_client(self):
-        cache, began = self.dice.choice(self.caches), time.monotonic()
+        cache = self.dice.choice(self.caches)
         try:
-            self.client = cache, self.session.call("get", "KV/Range", page(cache.resource, 1)).header.revision, began
+            self.client = cache, self.session.call("get", "KV/Range", page(cache.resource, 1)).header.revision
         except Unanswered:
             pass
 
@@ -134,7 +134,7 @@ class Watchers:
 
     def report(self, until):
         # Leases go on expiring, and not every watch has got as far.
-        return [{"server": cache.server, "resource": cache.resource, "base": cache.base, "faults": cache.faults, "delays": cache.delays,
+        return [{"server": cache.server, "resource": cache.resource, "base": cache.base, "faults": cache.faults,
                  "events": [event for event in cache.events if event[0] <= until], "revision": cache.revision} for cache in self.caches]
 
 
@@ -154,7 +154,7 @@ def watch_all(plan, pipe):
         next_time = now + 0.1
         late = [cache for cache in watchers.caches if until and cache.revision < until]
         if until and (not late or now > deadline):
-            return pipe.send(watchers.report(until) + [watchers.lists])
+            return pipe.send(watchers.report(until))
         if not until and not watchers.client:
             watchers.next_client()
         watchers.request_progress(late or [watchers.client[0]] if late or watchers.client else [])
@@ -190,7 +190,7 @@ def fill(port, wanted, size, at_once=100):
 
 
 # Changes a second are `callers` times `rate`, less what only reads. An hour of an event and five minutes between compactions are seconds here.
-PLAN = {"servers": 4, "resources": 50, "objects": 10000, "callers": 4, "rate": 100, "size": 1000, "page": 500, "ttl": 20, "compaction": 10, "seed": 1}
+PLAN = {"servers": 4, "resources": 10, "objects": 400, "callers": 4, "rate": 50, "size": 1000, "page": 50, "ttl": 20, "compaction": 10, "seed": 1}
 
 
 class ControlPlane:
@@ -219,7 +219,7 @@ class ControlPlane:
                 self.lists.append((name, revision, len(pairs), digest((pair.key, pair.mod_revision) for pair in pairs)))
             session.connection.close()
         self.watcher.pipe.send(max(each[1] for each in self.lists))
-        *self.caches, self.fresh = self.watcher.receive()
+        self.caches = self.watcher.receive()
         for child in self.callers + [self.watcher]:
             child.process.join(10)
         return self
