@@ -105,8 +105,10 @@ private func expectJSON(
           ResponseOp(response: .responseRange(RangeResponse(header: ResponseHeader(revision: 5), count: 1))),
         ]), .go,
       "{" + goHeader
-        + #","succeeded":true,"responses":[{"Response":{"ResponsePut":{"header":{"revision":5}}}},"#
-        + #"{"Response":{"ResponseRange":{"header":{"revision":5},"count":1}}}]}"#)
+        + #","succeeded":true,"responses":[{"Response":{"response_put":{"header":{"revision":5}},"#
+        + #""ResponsePut":{"header":{"revision":5}}}},"#
+        + #"{"Response":{"response_range":{"header":{"revision":5},"count":1},"#
+        + #""ResponseRange":{"header":{"revision":5},"count":1}}}]}"#)
     expectJSON(ResponseOp(), .go, #"{"Response":null}"#)
   }
 }

@@ -61,6 +61,13 @@ package struct JSONPrinter {
     }
     output.key(oneof)
     output.append(0x7b)
+    // `etcdctl txn` of 3.4 names a response as `ResponsePut`, later ones as `response_put`. Nested transactions would double again and again.
+    if oneof.description == "Response", field.name.description != "response_txn" {
+      var again: WireReader = reader
+      output.key(field.name)
+      try value(field.kind, &again, to: &output)
+      output.append(0x2c)
+    }
     output.key(goName: field.camelName)
     try value(field.kind, &reader, to: &output)
     output.append(0x7d)
