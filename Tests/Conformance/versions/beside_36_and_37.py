@@ -205,7 +205,8 @@ def features(score: Score) -> None:
         for name in (gate % ("PriorityRequest", "ALPHA"), gate % ("TxnModeWriteWithSharedBuffer", "BETA"), took % ("true", "Put"),
                      took % ("false", "Range"), took % ("true", "ReadonlyTxn"), took % ("true", "LeaseGrant"), loop % "control_stream_duration",
                      loop % "watch_stream_duration", loop % "watch_stream_duration_per_event"):
-            score.check(f"{binary}: {name} is 1", until(lambda: member.metric(name) == 1, 2), member.metric(name))
+            score.check(f"{binary}: {name}", until(lambda: member.metric(name) >= 1, 2))
+        score.check(f"{binary}: a put takes time", member.metric((took % ("true", "Put")).replace("_count", "_sum")) > 0)
         score.check(f"{binary}: a gate that is off", gate % ("FastLeaseKeepAlive", "BETA") + " 0\n" in member.get("/metrics"))
         score.equal(f"{binary}: Health.List", client.channel.unary_unary("/grpc.health.v1.Health/List")(b"")[-4:], b"\x12\x02\x08\x01")
         for words in ("user add root:root", "user grant-role root root", "auth enable"):

@@ -331,8 +331,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     let line = call.method.id
     let index = Int(code.rawValue)
     metrics.lines[line].handled[(0...16).contains(index) ? index : 2] += 1
-    options.slowCalls?.record(call, at: loop.now)
-    let took: TimeSpan = loop.now - call.began
+    // Not `loop.now`: a call may begin and end in one turn, with a sync between.
+    let now: Instant = loop.clock
+    options.slowCalls?.record(call, at: now)
+    let took: TimeSpan = now - call.began
     if options.measuresCalls { metrics.lines[line].handling.observe(took) }
     guard call.method.kind == .unary else { return }
     metrics.times.add(took)
