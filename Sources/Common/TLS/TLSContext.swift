@@ -188,7 +188,8 @@ extension TLSContext {
       if !settings.isEmpty {
         try KeyPair(certFile: settings.certFile, keyFile: settings.keyFile).install(in: context)
       }
-      trusted.install(in: context)
+      // Loading the system's certificates takes longer than a whole call of `etcdctl`.
+      if verifies(role, settings) { trusted.install(in: context) }
       let mode = verifies(role, settings) ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE
       SSL_CTX_set_verify(context, mode, nil)
       SSL_CTX_set_cert_verify_callback(context, TLSSession.verifyCallback, nil)
