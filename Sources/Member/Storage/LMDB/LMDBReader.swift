@@ -94,7 +94,19 @@ final class LMDBReader {
       found.revision == revision
     else { return nil }
     standsOn = revision
+    prefetchPage(behind: value)
     return (value.bytes, found.isTombstone)
+  }
+
+  /// Leaves that were written together are neighbours in the file, but a processor does not read ahead across pages. So each row
+  /// loads its part of the next page. Larger values have pages of their own, and may not be read at all.
+  private func prefetchPage(behind value: MDB_val) {
+    let page: Int = 4096
+    guard value.mv_size < page / 2, let next: UnsafeMutableRawPointer = value.mv_data?.advanced(by: page) else {
+      return
+    }
+    clmdb_prefetch(next - Int(bitPattern: next) % page, 1)
+    clmdb_prefetch(next, value.mv_size)
   }
 
   /// Visits rows with `from <= revision`, ascending, until `visit` returns false.
