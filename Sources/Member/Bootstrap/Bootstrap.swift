@@ -152,7 +152,8 @@ package struct Bootstrap {
     let stored = store.consistentIndex
     if stored < position.index {
       throw BootstrapError.lostData(
-        "the store in \(directory.snap)/db ends at log index \(stored), before the snapshot at "
+        "failed to find database snapshot file (snap: snapshot file doesn't exist): "
+          + "the store in \(directory.snap)/db ends at log index \(stored), before the snapshot at "
           + "\(position.index) that the log begins with: it is not the store of this log")
     }
     var entries = contents.entries

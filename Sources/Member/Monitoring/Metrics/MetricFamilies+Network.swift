@@ -120,8 +120,12 @@ extension MetricFamily {
     .vector(
       .counter, "etcd_network_disconnected_peers_total", "The total number of disconnected peers.",
       betweenPeers { $0.disconnects }),
-    // As etcd 3.5.
-    .vector(.gauge, "etcd_network_known_peers", "The current number of known peers.", betweenPeers { _ in 1 }),
+    // As etcd 3.5, where a member knows itself too.
+    .vector(.gauge, "etcd_network_known_peers", "The current number of known peers.") { snapshot, page in
+      for id in [snapshot.id] + snapshot.peers.map(\.key) {
+        page.sample("Local=\"\(snapshot.id.hex)\",Remote=\"\(id.hex)\"", 1 as UInt64)
+      }
+    },
   ]
 
   private static let snapshotFamilies: [MetricFamily] = [
