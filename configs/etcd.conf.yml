@@ -145,6 +145,10 @@ initial-cluster-token: 'etcd-cluster'
 # join. 'etcdctl downgrade cancel' lets it go up. Not in 3.4.
 initial-cluster-version:
 
+# Version that a cluster without Go members goes up to. Go members of an earlier version cannot
+# join it. Not in 3.4.
+preferred-cluster-version: '3.5'
+
 # URLs that are told to clients; they must reach the member from where the clients are.
 advertise-client-urls: 'http://localhost:2379'
 
@@ -382,7 +386,8 @@ proxy-max-staleness: 10000000000
 
 # ---- Experimental feature ----
 
-# Features by their names in etcd 3.6, such as InitialCorruptCheck=true,LeaseCheckpoint=true.
+# Features by their names in etcd 3.6 and 3.7, such as
+# InitialCorruptCheck=true,LeaseCheckpoint=true.
 feature-gates:
 
 # Hash all stored data, and compare it with the other members, before serving.

@@ -3,7 +3,7 @@
 usage: image.py ARCHIVE.tar.gz DIRECTORY ETCD-VERSION
 
 Programs lie where the images of etcd have them, so manifests that name /usr/local/bin/etcd or `etcd` start as they are.
-`skopeo copy oci:DIRECTORY docker-daemon:etcd:3.5` or `podman pull oci:DIRECTORY` loads the image.
+`skopeo copy oci:DIRECTORY docker-daemon:etcd:3.7` or `podman pull oci:DIRECTORY` loads the image.
 """
 import glob, gzip, hashlib, io, json, os, platform, shutil, sys, tarfile
 

@@ -191,17 +191,18 @@ import Wire
     ] { bench.replica.proposeOwn(body) { if case .failed(let status) = $0 { Issue.record("\(status)") } } }
   }
 
-  @Test func `AuthStatus tells root whether authentication is on, and nobody else`() throws {
+  @Test func `AuthStatus tells everybody without a wrong token whether authentication is on`() throws {
     #expect(!bench.post("/v3/auth/status", "{}").body.contains(#""enabled""#))
     try enableAuthentication()
-    #expect(bench.post("/v3/auth/status", "{}").body.contains("user name is empty"))
+    #expect(bench.post("/v3/auth/status", "{}").body.contains(#""enabled":true"#))
+    #expect(bench.post("/v3/auth/status", "{}", ["Authorization: wrong"]).body.contains("invalid auth token"))
     let client = bench.client()
     _ = client.request("POST", "/v3/auth/authenticate", body: #"{"name":"root","password":"secret"}"#.bytes)
     bench.finishPasswords()
     let token =
       MemoryClient.Reply(client.output()).body.split(separator: "\"token\":\"").last?.split(separator: "\"")
       .first ?? ""
-    let reply = bench.post("/v3/auth/status", "{}", ["Authorization: \(token)"])
+    let reply = bench.post("/v3/auth/status", "{}", ["Authorization: Bearer \(token)"])
     #expect(reply.status == 200 && reply.body.contains(#""enabled":true,"authRevision":"5""#), "\(reply.body)")
   }
 

@@ -9,9 +9,10 @@ import Wire
     #expect(
       Set(passing) == [
         "Range", "LeaseTimeToLive", "LeaseLeases", "MemberList", "Status", "Hash", "HashKV", "Watch", "Check",
+        "RangeStream", "List",
       ])
     // The other method called Watch belongs to the health service.
-    #expect(passing.count == 9)
+    #expect(passing.count == 11)
     #expect(ReadOnlyRules.verdict(call: "/etcdserverpb.KV/Txn") == .passReadingTxn)
     #expect(ReadOnlyRules.verdict(call: "/etcdserverpb.KV/range") == .refuse)
     #expect(ReadOnlyRules.verdict(call: "/v3/kv/range") == .refuse)
@@ -91,10 +92,11 @@ import Wire
     #expect(!ReadOnlyRules.isSafe(gateway: "/v3/kv/put"))
   }
 
-  @Test func `a call may be sent twice only if it reads and has no stream`() {
+  @Test func `a call may be sent twice only if it reads and has one request`() {
     for method in Wire.Method.all {
       let reads: Bool = ReadOnlyRules.verdict(call: method.path) == .pass
-      #expect(ReadOnlyRules.isSafe(call: method.path) == (reads && method.kind == .unary), "\(method.path)")
+      #expect(
+        ReadOnlyRules.isSafe(call: method.path) == (reads && !method.kind.streamsRequests), "\(method.path)")
     }
   }
 }

@@ -25,9 +25,18 @@ import Wire
     let header = ResponseHeader(clusterID: 1 << 63, memberID: 2, revision: 77, raftTerm: 9)
     let reply = RangeResponse(header: header, count: 3).encoded()
     let whole = 2 + Int(reply[1])
-    for count in 0..<whole { #expect(reply[..<count].withUnsafeBytes(ReplyHeader.revision) == nil, "\(count)") }
-    #expect(reply[..<whole].withUnsafeBytes(ReplyHeader.revision) == 77)
-    #expect(Bytes([0x10, 1]).withUnsafeBytes(ReplyHeader.revision) == 0)
+    for count in 0..<whole {
+      #expect(reply[..<count].withUnsafeBytes(ReplyHeader.revision(in:)) == nil, "\(count)")
+    }
+    #expect(reply[..<whole].withUnsafeBytes(ReplyHeader.revision(in:)) == 77)
+    #expect(Bytes([0x10, 1]).withUnsafeBytes(ReplyHeader.revision(in:)) == 0)
+  }
+
+  @Test func `of a stream's chunks only the last one has a revision`() {
+    let last = RangeStreamResponse(rangeResponse: RangeResponse(header: ResponseHeader(revision: 77), count: 3))
+    let earlier = RangeStreamResponse(rangeResponse: RangeResponse(kvs: [KeyValue(key: [1], modRevision: 5)]))
+    let chunks = [last.encoded(), earlier.encoded(), [0x0A, 9, 0x0A], []]
+    #expect(chunks.map { $0.withUnsafeBytes(ReplyHeader.revision(inChunk:)) } == [77, 0, 0, 0])
   }
 
   @Test func `each selection of events is encoded, and split into fragments between events`() throws {

@@ -207,7 +207,7 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
     let bench = Bench()
     bench.dispatcher.service.failure = RPCStatus(.unavailable, "no")
     let error =
-      #"{"error":{"grpc_code":14,"http_code":503,"message":"no","http_status":"Service Unavailable"}}"#
+      #"{"error":{"grpc_code":14,"http_code":503,"message":"no","http_status":"Service Unavailable","code":14}}"#
     let first = bench.post("/v3/lease/keepalive", "{}")
     #expect(
       first.hasPrefix("HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nTransfer-Encoding")

@@ -109,7 +109,7 @@ import Wire
         \tetcdctl lease <subcommand> [flags]
 
         API VERSION:
-        \t3.5
+        \t3.7
 
 
         COMMANDS:

@@ -22,9 +22,9 @@ struct UtilityTests {
     #expect(path.name == "etcdutl snapshot restore")
   }
 
-  @Test func `stores are migrated to 3.4, 3.5 and 3.6`() throws {
-    for text in ["3.4", "3.5", "3.6"] { _ = try StoreMigration.version(text) }
-    for text in ["", "3", "3.5.0", "3.3", "3.7", "a.b", "4.0"] {
+  @Test func `stores are migrated to 3.4 to 3.7`() throws {
+    for text in ["3.4", "3.5", "3.6", "3.7"] { _ = try StoreMigration.version(text) }
+    for text in ["", "3", "3.5.0", "3.3", "3.8", "a.b", "4.0"] {
       #expect(throws: Failure.self) { try StoreMigration.version(text) }
     }
   }

@@ -48,7 +48,8 @@ import Testing
     )
     #expect(
       String(utf8: RPCStatus(.unknown, "T").gatewayStreamBody)
-        == #"{"error":{"grpc_code":2,"http_code":500,"message":"T","http_status":"Internal Server Error"}}"#)
+        == #"{"error":{"grpc_code":2,"http_code":500,"message":"T","http_status":"Internal Server Error","code":2}}"#
+    )
   }
 }
 
@@ -73,6 +74,6 @@ import Testing
         "etcdserverpb.Maintenance",
         "etcdserverpb.Auth", "v3lockpb.Lock", "v3electionpb.Election", "grpc.health.v1.Health",
       ])
-    #expect(Method.all.count == 5 + 1 + 5 + 5 + 8 + 17 + 2 + 5 + 2)
+    #expect(Method.all.count == 6 + 1 + 5 + 5 + 8 + 17 + 2 + 5 + 3)
   }
 }

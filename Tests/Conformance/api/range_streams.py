@@ -60,6 +60,9 @@ def compare(score: Score, where: str, address: str) -> None:
     for fields in requests():
         found, chunks = streamed(client, fields)
         expected: Outcome = client.attempt("KV/Range", **fields)
+        if where == "leasing" and "range_end" not in fields and found[0] == "ok":
+            # Range makes the proxy the key's owner, which is a write.
+            found[1].header.revision = expected[1].header.revision
         score.check(f"{where}: {fields}", anonymous(found) == anonymous(expected), f"{str(found)[-300:]} against {str(expected)[-300:]}")
         early: list = [chunk for chunk in chunks[:-1] if chunk.HasField("header") or chunk.more or chunk.count or not chunk.kvs]
         score.check(f"{where}: only the last chunk has more than keys, {fields}", not early, str(early)[:300])

@@ -39,7 +39,7 @@ def status_line(score, name, port):
         if os.path.exists(ctl):
             code, out, err = run([ctl, "--endpoints", "http://127.0.0.1:%d" % port, "endpoint", "status"], env=V3)
             score.check(name + ": endpoint status by " + ctl.split("/")[1],
-                        re.match(r"http://127.0.0.1:%d, [0-9a-f]{15,16}, 3\.5\.30, \d+ kB, true, false, 2, \d, \d, $" % port, out.strip("\n")) is not None, out + err)
+                        re.match(r"http://127.0.0.1:%d, [0-9a-f]{15,16}, 3\.7\.1, \d+ kB, true, false, 2, \d, \d, $" % port, out.strip("\n")) is not None, out + err)
 
 
 def flags(score):
@@ -54,7 +54,7 @@ def flags(score):
     score.check("the guide's member id", "8e9e05c52164694d" in text and "cdf818194e3a8c32" in text, text)
     if os.path.exists(GOCTL):
         out = run([GOCTL, "--endpoints", "http://127.0.0.1:%d" % client, "endpoint", "status"], env=V3)[1]
-        score.check("the guide's line", re.match(r"http://127\.0\.0\.1:\d+, 8e9e05c52164694d, 3\.5\.30, \d+ kB, true, false, 2, 4, 4, $", out.strip("\n")) is not None, out)
+        score.check("the guide's line", re.match(r"http://127\.0\.0\.1:\d+, 8e9e05c52164694d, 3\.7\.1, \d+ kB, true, false, 2, 4, 4, $", out.strip("\n")) is not None, out)
     reply = urllib.request.urlopen("http://127.0.0.1:%d/members" % peer)
     members = json.loads(reply.read())
     score.equal("members on the peer port", (members[0]["id"], members[0]["name"], reply.headers["X-Etcd-Cluster-ID"]), (10276657743932975437, "default", "cdf818194e3a8c32"))

@@ -32,8 +32,12 @@ def normalise(text):
     text = re.sub(r"\"(ClusterID|MemberID|RaftTerm|Leader|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|ID|Lease|Hash|TotalSize|Size)\" : -?\w+", r'"\1" : N', text)
     text = re.sub(r"\b[0-9a-f]{14,16}\b", "ID", text)
     text = re.sub(r',"(storageVersion|dbSizeQuota|downgradeInfo|hash_revision)":(\{\}|[^,}]+)', "", text)  # fields of 3.6
-    text = re.sub(r"3\.[45]\.\d+", "3.V.V", text)
-    text = re.sub(r"(^\t|API version: )3\.[45]$", r"\g<1>3.V", text, flags=re.M)
+    text = re.sub(r'^"(StorageVersion|DBSizeInUse|DBSizeQuota|Downgrade\w+)" : .*\n', "", text, flags=re.M)
+    if "STORAGE VERSION" in text:  # the last four columns
+        text = re.sub(r"^(\|.*\|)([^|\n]*\|){4}$", r"\1", text, flags=re.M)
+    text = re.sub(r'"response_\w+":(\{.*?\}),("Response[A-Z]\w+":\1)', r"\2", text)  # the name of later releases, beside that of 3.4
+    text = re.sub(r"3\.[457]\.\d+", "3.V.V", text)
+    text = re.sub(r"(^\t|API version: )3\.[457]$", r"\g<1>3.V", text, flags=re.M)
     text = re.sub(r"-[A-Za-z0-9+/=-]*[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}", "UUID", text)
     text = re.sub(r"attached keys\(\[([^\]]*)\]", lambda keys: " ".join(sorted(keys[1].split())), text)
     text = re.sub(r"\{\"level\":\"(warn|info|error)\".*\n?", "", text)
@@ -51,7 +55,7 @@ def normalise(text):
     text = re.sub(r"panic: ([^\n]*)\n(.|\n)*", r"panic: \1", text)
     text = re.sub(r"\b[0-9.]+(ms|µs|s)\b", "TIME", text)
     text = re.sub(r"\nWith these variables alone the member (.|\n)*", "", text)  # the start command behind `member add`
-    text = re.sub(r"^ETCDCTL_MAX_\w+=.*\n", "", text, flags=re.M)
+    text = re.sub(r"^ETCDCTL_(MAX_\w+|AUTH_JWT_TOKEN)=.*\n", "", text, flags=re.M)
     if release(GO) != "3.4":
         text = as_34(text)
     text = re.sub(r" +", " ", text)
@@ -505,7 +509,7 @@ PIPED = {"no line end": "secret", "CRLF": "secret\r\n", "a line": "secret\n", "b
 
 def passwords(score):
     """What both tools take from a pipe as a password: the user signs in with it, and with nothing else."""
-    server = Server(GO)
+    server = Server(GO, flags=["--bcrypt-cost", "4"])
     client = Client(server.endpoint)
 
     def fill(ctl, tool, command, typed):
