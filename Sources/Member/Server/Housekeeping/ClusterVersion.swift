@@ -54,9 +54,12 @@ final class ClusterVersion {
     }
   }
 
-  /// Call when this leader's first entry is applied, or the target of a downgrade has changed: the next `step` then begins a
-  /// round.
-  func checkSoon() { nextRound = Instant(nanoseconds: 0) }
+  /// Call when this leader's first entry is applied.
+  func checkAtOnce(now: Instant) {
+    nextRound = now
+    // A member that is alone sets the first version behind its attributes.
+    if membership.count > 1 { step(now: now) }
+  }
 
   private func decide(_ others: [PeerVersion]) {
     if let initial, membership.version == nil { return propose(initial, isHeld: true) }

@@ -124,7 +124,7 @@ final class Housekeeping {
   // MARK: Events of the replica
 
   /// This leader has applied its first entry.
-  func becameLeader() { clusterVersion.checkSoon() }
+  func becameLeader() { clusterVersion.checkAtOnce(now: loop.now) }
 
   func finishedApplying() {
     services.releaseDeferredMessages()

@@ -48,7 +48,9 @@ package struct ClusterVersionPolicy {
   package func hasReachedTarget(current: SemanticVersion?) -> Bool {
     // A cluster is held at 3.4 until an operator cancels that.
     guard let target, target == current, target >= .v35, lowest != nil else { return false }
-    return go.isEmpty ? target == .v35 && preferred == .v35 : go.allSatisfy { $0 <= target }
+    // Without Go members the version would go up again at once.
+    guard preferred <= target else { return false }
+    return go.isEmpty ? target == .v35 : go.allSatisfy { $0 <= target }
   }
 }
 
