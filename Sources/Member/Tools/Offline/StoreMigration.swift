@@ -66,8 +66,10 @@ struct StoreMigration {
       }
       lowerVersion(log)
       if !isForced { try check(log, at: index) }
-      try saveRaftSnapshot(log, at: index)
-      try OfflineStore.export(store, setting: rows(log, at: index), emptying: [.members, .membersRemoved])
+      try directory.keepingOwner {
+        try saveRaftSnapshot(log, at: index)
+        try OfflineStore.export(store, setting: rows(log, at: index), emptying: [.members, .membersRemoved])
+      }
     }
   }
 

@@ -2,6 +2,7 @@ import Base
 import CLI
 import Config
 import Event
+import Glibc
 import Storage
 
 /// Every command of `etcdutl`. **Add a command here.** As etcd 3.5 and 3.6: etcdutl/ctl.go.
@@ -71,10 +72,26 @@ extension Invocation {
   }
 }
 
+extension DataDirectory {
+  /// Gives the files that `write` makes to the owner of the store. Operators run the tools as root, and the member as another user.
+  func keepingOwner(_ write: () throws -> Void) rethrows {
+    func files() -> Set<String> {
+      Set(
+        [snap, wal].flatMap { folder in ((try? SystemDisk().names(in: folder)) ?? []).map { "\(folder)/\($0)" }
+        })
+    }
+    var store: stat = stat()
+    guard geteuid() == 0, stat(snap + "/db", &store) == 0 else { return try write() }
+    let kept: Set<String> = files().subtracting([snap + "/db"])
+    defer { for path in files().subtracting(kept) { lchown(path, store.st_uid, store.st_gid) } }
+    try write()
+  }
+}
+
 /// Defragments the store of a data directory that no member uses.
 package func defragmentDirectory(_ directory: String) throws(Failure) {
   let path = DataDirectory(directory).snap + "/db"
-  do { try OfflineStore.defragment(path) } catch {
+  do { try DataDirectory(directory).keepingOwner { try OfflineStore.defragment(path) } } catch {
     throw Failure(.error, "Failed to defragment etcd data[\(directory)] (\(error))")
   }
   LogLines.info("backend", "finished defragmenting directory", [("path", path)])
