@@ -21,7 +21,10 @@ final class MirrorHost {
   var onEndWatchers: () -> Void = {}
   /// Called when members serve watches that require a leader, because the mirror does not know of one.
   var onLeaderLost: () -> Void = {}
+  /// Called when the mirror has begun to follow the cluster, at first or again.
+  var onFollowing: () -> Void = {}
   private var wasClusterAway = false
+  private var wasFollowing: Bool = false
   /// The watch stream broke, and no other one is open.
   private var isInterrupted = false
   private(set) var isClosed = false
@@ -128,6 +131,8 @@ final class MirrorHost {
     performEffects()
     if mirror.isClusterAway, !wasClusterAway, mirror.options.outageStaleness == .zero { onLeaderLost() }
     wasClusterAway = mirror.isClusterAway
+    let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway
+    if !exchange(&wasFollowing, with: isFollowing), isFollowing { onFollowing() }
   }
 
   /// Call it at the end of each turn of the loop.
@@ -168,7 +173,9 @@ final class MirrorHost {
     case .requestProgress(let number):
       guard stream?.number == number else { return }
       stream?.rpc.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
-    case .endWatchers: onEndWatchers()
+    case .endWatchers:
+      wasFollowing = false
+      onEndWatchers()
     case .stopped(let bytes):
       log(
         .warning,

@@ -19,6 +19,7 @@ final class MirroredWatches {
     stream = host.mirror.hub.openStream(now: host.now)
     host.onEndWatchers = { [unowned self] in move { _ in true } }
     host.onLeaderLost = { [unowned self] in move(\.requiresLeader) }
+    host.onFollowing = { [unowned hub] in hub.returnToMirror() }
   }
 
   private var mirror: Mirror { host.mirror }

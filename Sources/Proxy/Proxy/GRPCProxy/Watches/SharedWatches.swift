@@ -153,6 +153,13 @@ final class SharedWatches {
   /// The mirror serves these watches no longer. They go on at a member, where they stand.
   func move(_ groups: [WatchTable.GroupID]) { for group in groups { perform(table.move(group)) } }
 
+  /// The mirror follows the cluster again. The watches that members served meanwhile return to it.
+  func returnToMirror() {
+    guard let mirrored else { return }
+    perform(
+      table.reopen { group, range, start in !mirrored.serves(group) && mirrored.canServe(range, start: start) })
+  }
+
   /// The member ended the stream. Its clients receive the status.
   func failed(requiresLeader: Bool, _ status: RPCStatus) {
     for owner in uniqueOwners(requiresLeader) { owner.watchStreamFailed(status) }

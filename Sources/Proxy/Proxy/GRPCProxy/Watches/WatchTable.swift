@@ -253,6 +253,14 @@ struct WatchTable {
     return [.open(id, start: group.next)]
   }
 
+  /// Opens anew, where they stand, the groups that are chosen by number, range and start. Late replies about the old ones do no harm.
+  mutating func reopen(where isChosen: (GroupID, Range, Int64) -> Bool) -> [Effect] {
+    groups.filter { isChosen($0.key, $0.value.range, $0.value.next) }.sorted { $0.key < $1.key }.flatMap {
+      id, group in
+      drop(id) + open(group.range, from: group.next, for: group.watchers)
+    }
+  }
+
   /// The stream of these watches broke. The next one creates them again where they stood.
   mutating func lost(requiresLeader: Bool) {
     for id in Array(groups.keys) where groups[id]?.range.requiresLeader == requiresLeader {
