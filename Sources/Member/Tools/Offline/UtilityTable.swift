@@ -75,15 +75,19 @@ extension Invocation {
 extension DataDirectory {
   /// Gives the files that `write` makes to the owner of the store. Operators run the tools as root, and the member as another user.
   func keepingOwner(_ write: () throws -> Void) rethrows {
-    func files() -> Set<String> {
-      Set(
-        [snap, wal].flatMap { folder in ((try? SystemDisk().names(in: folder)) ?? []).map { "\(folder)/\($0)" }
-        })
+    func owner(_ path: String) -> stat? {
+      var status: stat = stat()
+      return lstat(path, &status) == 0 ? status : nil
     }
-    var store: stat = stat()
-    guard geteuid() == 0, stat(snap + "/db", &store) == 0 else { return try write() }
-    let kept: Set<String> = files().subtracting([snap + "/db"])
-    defer { for path in files().subtracting(kept) { lchown(path, store.st_uid, store.st_gid) } }
+    func filesOfRoot() -> Set<String> {
+      let paths: [String] = [snap, wal].flatMap { folder in
+        ((try? SystemDisk().names(in: folder)) ?? []).map { "\(folder)/\($0)" }
+      }
+      return Set(paths.filter { owner($0)?.st_uid == 0 })
+    }
+    guard geteuid() == 0, let store: stat = owner(snap + "/db") else { return try write() }
+    let before: Set<String> = filesOfRoot()
+    defer { for path in filesOfRoot().subtracting(before) { lchown(path, store.st_uid, store.st_gid) } }
     try write()
   }
 }
