@@ -48,9 +48,10 @@ SHORT_MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-pro
     "v2 keys fields random history", "grpc_services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "json_gateway GW-04 GW-08 GW-11")]
 MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in (
     "there_and_back_37", "in_place", "snapshots", "failing_ranges", "down_and_up", "upgraded", "founded", "joining", "downgraded")]
-MIXED += ["range_streams @3.7 original"]
+MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
 LONG = ["crashes 200", "failing_disks again_and_again", "backups bucket", "console state keyboard full rights fronts million", "packages", "migration"]
+LONG += ["kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]
 # These have bounds, but they mostly wait, and keep them with a wide margin on a busy machine.

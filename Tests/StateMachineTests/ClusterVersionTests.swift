@@ -44,6 +44,7 @@ import Wire
   @Test func `a cluster goes up to the version that it prefers, but not past a member`() {
     #expect(policy(go: "", target: "", preferred: .v37).next(after: .v35) == .v37)
     #expect(policy(go: "3.6", target: "", preferred: .v37).next(after: .v35) == .v36)
+    #expect(!policy(go: "3.6", target: "3.6", preferred: .v37).hasReachedTarget(current: .v36))
     let withEarlierRelease = ClusterVersionPolicy(
       ours: [.v37, SemanticVersion(major: 3, minor: 5, patch: 30)], go: [], isComplete: true, preferred: .v37,
       target: nil)

@@ -437,12 +437,14 @@ def gateway(pair, tokens):
               ("/v3/auth/role/get", dict(role="one")), ("/v3/auth/role/revoke", dict(role="none", key=key)), ("/v3/auth/enable", {})]
     for path, body in bodies:
         for name, fields in (("none", lambda side: {}), ("authorization", lambda side: {"Authorization": tokens["one"][side]}),
-                             ("metadata", lambda side: {"Grpc-Metadata-Token": tokens["one"][side]}), ("bearer", lambda side: {"Authorization": "Bearer " + tokens["one"][side]}),
+                             ("metadata", lambda side: {"Grpc-Metadata-Token": tokens["one"][side]}), ("bearer", None),
                              ("bare token", lambda side: {"token": tokens["one"][side]}), ("root", lambda side: {"Authorization": tokens["root"][side]})):
             if name == "root" and path in ("/v3/kv/put", "/v3/kv/range"):
                 continue
             if name == "bearer" and path == "/v3/auth/authenticate":
                 continue  # 3.4.45 does not look at a token here, 3.4.23 does
+            if name == "bearer":  # since 3.6 it is the same as the bare token, which Go's 3.4 gets
+                fields = lambda side: {"Authorization": "Bearer " * (pair.servers[side].binary == OURS) + tokens["one"][side]}
             pair.both("GW %s %s by %s" % (path, body, name), lambda c, side: post(pair.servers[side], path, body, fields(side)))
 
 

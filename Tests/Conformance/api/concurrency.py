@@ -472,7 +472,7 @@ def _(s, c):
         except grpc.RpcError as error:
             statuses.append(("end", error.code().value[0] in (1, 4)))  # whose clock is first says how
         out.append(statuses)
-    for path in ("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", "/grpc.health.v1.Health/List", "/v3lockpb.Lock/TryLock",
+    for path in ("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", "/grpc.health.v1.Health/Poll", "/v3lockpb.Lock/TryLock",
                  "/v3electionpb.Election/Stand"):
         try:
             c.channel.unary_unary(path)(b"", timeout=3)

@@ -44,6 +44,9 @@ def plain(answer, keep_length=True):
     status, fields, body = answer
     fields = {name: value for name, value in fields.items() if name not in UNTOLD or (keep_length and name == "Content-Length")}
     body = re.sub(rb"\"3\.\d\.\d+\",\"etcdcluster\":\"3\.\d\.0", b"VERSIONS", body)
+    if b"VERSIONS" in body:  # `storage` came with 3.6
+        body = re.sub(rb",\"storage\":\"3\.\d\.0\"", b"", body)
+        fields.pop("Content-Length", None)
     fields["Content-Type"] = fields.get("Content-Type", "").replace("; escaping=underscores", "")
     if body.startswith(b"{\"health\"") and release(GO) == "3.4":
         body = re.sub(rb",\"reason\":\"[^\"]*\"", b"", body)
@@ -291,8 +294,8 @@ def _(score):
             code, out, err = run(arguments + ["https://127.0.0.1:%d%s" % (member.tls, path)])
             head, _, body = out.replace("\r", "").partition("\n\n")
             lines = head.split("\n")
-            framing = ("date", "Date", "content-length") if path == "/health" else ("date", "Date")
-            body = re.sub(r"3\.\d\.\d+\"", "V", body).replace(',"reason":""', "" if release(GO) == "3.4" else ',"reason":""')
+            framing = ("date", "Date", "content-length") if path in ("/health", "/version") else ("date", "Date")
+            body = re.sub(r"3\.\d\.\d+\"", "V", body).replace(',"storage":"V', "").replace(',"reason":""', "" if release(GO) == "3.4" else ',"reason":""')
             return lines[0].strip(), sorted(l for l in lines[1:] if not l.startswith(framing)), body
         score.equal("TLS, HTTP/2: %s %s" % (method, path), *[curl(m, "--http2") for m in members])
     # A name in the Host field does not matter where a certificate proves it.

@@ -12,7 +12,7 @@ need_newer()
 
 # What every start says: as plain text, and as JSON.
 EACH_START = {
-    "capnslog": [r"etcdserver: starting server\.\.\. \[version: 3\.[45]\.\d+, cluster version: ", r"embed: listening for peers on 127\.0\.0\.1:\d+",
+    "capnslog": [r"etcdserver: starting server\.\.\. \[version: 3\.[457]\.\d+, cluster version: ", r"embed: listening for peers on 127\.0\.0\.1:\d+",
                  r"etcdserver/api: enabled capabilities for version 3\.[45]", r"etcdserver/membership: set the .*cluster version to 3\.[45]",
                  r"etcdserver/membership: added member [0-9a-f]+ \[http://127\.0\.0\.1:\d+\] to cluster [0-9a-f]+",
                  r"etcdserver: published \{Name:m\d ClientURLs:\[http://127\.0\.0\.1:\d+\]\} to cluster [0-9a-f]+",

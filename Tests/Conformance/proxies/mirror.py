@@ -289,5 +289,28 @@ def v2_rights():
         member.kill()
 
 
-PARTS = [reads, outage, prefixes, rights, http_proxy, v2, v2_rights]
+def returning():
+    """Watches that went to a member during an outage return to the mirror, and miss no event."""
+    member = Server(OURS)
+    front = mirror(member.endpoint)
+    until(lambda: is_following(front))
+    watch = Watch(front.endpoint, metadata=(("hasleader", "true"),))
+    watch.requests.put(message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k")))
+    watch.replies.get(timeout=10)
+    member.kill()
+    score.check("returning: the mirror notices the outage", until(lambda: not is_following(front)))
+    time.sleep(3)  # until it has given the watch away
+    member.start()
+    client, revisions = Client(member.endpoint), []
+    for _ in range(20):
+        revisions.append(client.call("KV/Put", key=b"k").header.revision)
+        time.sleep(0.1)
+    seen = []
+    while len(seen) < len(revisions):
+        seen += [event.kv.mod_revision for event in watch.replies.get(timeout=10).events]
+    score.equal("returning: every event comes once", seen, revisions)
+    score.check("returning: the member has one watcher again", member.watched(1), member.metric("etcd_debugging_mvcc_watcher_total"))
+
+
+PARTS = [reads, outage, returning, prefixes, rights, http_proxy, v2, v2_rights]
 score.run(PARTS)

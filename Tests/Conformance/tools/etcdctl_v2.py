@@ -57,7 +57,7 @@ HELP = ["", "-h", "--help", "help", "h", "help get", "get -h", "get --help", "se
 def normalise(text):
     text = re.sub(r"127\.0\.0\.1:\d+", "ADDRESS", text)
     text = re.sub(r"\b[0-9a-f]{14,16}\b", "ID", text)
-    text = re.sub(r"\b3\.[45]\.\d+", "3.V.V", text)
+    text = re.sub(r"\b3\.[457]\.\d+", "3.V.V", text)
     text = re.sub(r"\d{4}-\d\d-\d\dT[0-9:.]+Z", "TIME", text)
     text = re.sub(r"Roles: +", "Roles: ", text)  # the original has one blank more for each role
     text = re.sub(r"^(stty: |For more details, read).*\n+", "", text, flags=re.M)

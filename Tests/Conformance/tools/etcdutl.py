@@ -20,6 +20,8 @@ def errors(text):
 def both(score, name, *words):
     """One command by both programs: equal output, code and errors."""
     ours, theirs = run([OURUTL, *words]), run([NEWERUTL, *words])
+    if words == ("version",):
+        theirs = theirs[0], re.sub(r"3\.5\.\d+", "3.7.1", theirs[1]).replace("3.5", "3.7"), theirs[2]
     score.equal("%s: %s" % (name, " ".join(words)[:90]), (ours[0], ours[1], errors(ours[2])), (theirs[0], theirs[1], errors(theirs[2])))
     return ours
 
@@ -279,13 +281,18 @@ def files_in_use(score):
     """No command changes the files of a running member, and each says why."""
     server = Server(OURS)
     for words in (["defrag"], ["migrate", "--target-version", "3.5"]):
-        code, out, err = run([OURUTL, *words, "--data-dir", server.data])
+        code, out, err = run([OURUTL, *words, "--data-dir", server.data, "--timeout", "1ms"])
         score.check("%s of a running member" % words[0], code == 1 and "in use" in err or "another etcd process" in err, err)
     server.stop()
     code, out, err = run([OURUTL, "migrate", "--data-dir", server.data, "--target-version", "3"])
     score.equal("a version with one number", (code, err), (128, 'Error: wrong target version format, expected "X.Y", got "3"\n'))
     code, out, err = run([OURUTL, "defrag", "--data-dir", server.data])
     score.check("defrag of a stopped member", (code, out) == (0, "") and "finished defragmenting directory" in err, (code, out, err))
+    if os.geteuid() == 0:
+        run(["chown", "-R", "65534:65534", server.data])
+        for words in (["defrag"], ["migrate", "--target-version", "3.5"]):
+            code = run([OURUTL, *words, "--data-dir", server.data])[0]
+            score.equal("%s by root leaves the files with their owner" % words[0], (code, run(["find", server.data, "-uid", "0"])[1]), (0, ""))
     handed(server, OURS).stop()
 
 

@@ -41,6 +41,8 @@ class Replacement:
         self.says("waiting for", 30)
         command = re.search(r"^etcd \\\n(?:  .*\\\n)*  .*$", self.said, re.M)
         assert command, self.said
+        # A member that was removed while it ran ends by itself, and has its ports until then.
+        until(lambda: not member.is_up(), 10)
         place, programs = scratch("place"), scratch("programs")
         for folder in (place, programs):
             os.mkdir(folder)

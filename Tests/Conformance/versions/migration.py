@@ -112,7 +112,7 @@ def downgrades(score):
         pages = [urllib.request.urlopen("http://127.0.0.1:%d/downgrade/enabled" % m.peer, timeout=5).read() for m in (ours, go)]
         score.equal("/downgrade/enabled of the peer port", *pages)
         for request in [dict(action=validate, version="3"), dict(action=validate, version="x.y"), dict(action=validate, version="3.5"),
-                        dict(action=validate, version="3.3"), dict(action=validate, version="3.6.0"), dict(action=cancel), dict(action=7),
+                        dict(action=validate, version="3.3"), dict(action=validate, version="3.7.0"), dict(action=cancel), dict(action=7),
                         dict(action=validate, version="3.4"), dict(action=validate, version="3.4.9"), dict(action=enable, version="3.3.0"),
                         dict(action=enable, version="3.4"), dict(action=validate, version="3.4"), dict(action=enable, version="3.4")]:
             answers = [Client(m.endpoint).attempt("Maintenance/Downgrade", message("DowngradeRequest")(**request)) for m in (ours, go)]
