@@ -254,10 +254,11 @@ struct WatchTable {
   }
 
   /// Opens anew, where they stand, the groups that are chosen by number, range and start. Late replies about the old ones do no harm.
+  /// A group that was never confirmed stays: a member may still have to judge its client's rights.
   mutating func reopen(where isChosen: (GroupID, Range, Int64) -> Bool) -> [Effect] {
-    groups.filter { isChosen($0.key, $0.value.range, $0.value.next) }.sorted { $0.key < $1.key }.flatMap {
-      id, group in
-      drop(id) + open(group.range, from: group.next, for: group.watchers)
+    groups.sorted { $0.key < $1.key }.flatMap { id, group -> [Effect] in
+      guard group.watchers.contains(where: wasCreated), isChosen(id, group.range, group.next) else { return [] }
+      return drop(id) + open(group.range, from: group.next, for: group.watchers)
     }
   }
 
