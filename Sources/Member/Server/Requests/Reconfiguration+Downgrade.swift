@@ -43,7 +43,7 @@ extension Reconfiguration {
       guard (ClusterVersionPolicy.earliestHeld..<ClusterVersionPolicy.latest).contains(target),
         target != .v35 || current > target
       else { return done(.failure(.invalidDowngradeTarget)) }
-      // A downgrade that has only its end left may be followed by the next one.
+      // Once the cluster is at the target, a lower target may follow.
       if let running: SemanticVersion = membership.downgradeTarget,
         running != current || target >= running || target < .v35
       {
@@ -56,7 +56,8 @@ extension Reconfiguration {
     }
   }
 
-  /// Below their own version only members of ours can stay: a Go leader would take the cluster up again. Above it none can.
+  /// Below their own version only members of ours can stay: a Go leader would take the cluster up again. No member can stay
+  /// in a cluster above its own version.
   private func checkMembers(
     _ target: SemanticVersion, _ done: @escaping (Result<SemanticVersion, RPCStatus>) -> Void
   ) {
@@ -92,13 +93,20 @@ extension Reconfiguration {
       }
       if membership.isHeld { return setVersion(current, isHeld: false, done) }
       setTarget(DowngradeInfoSetRequest()) { [unowned self] result in
-        guard case .success = result, current == .v36, requests.releases.areAll(atLeast: .v37) else {
-          return done(result)
-        }
-        // The way back, which a leader of ours would not take by itself.
-        let request: ClusterVersionSetRequest = ClusterVersionSetRequest(ver: SemanticVersion.v37.text)
-        requests.proposeOwn(.clusterVersionSet(request)) { _ in done(result) }
+        guard case .success = result, current == .v36 else { return done(result) }
+        returnTo37 { done(result) }
       }
+    }
+  }
+
+  /// Among members of ours the leader would leave the version as it is. All must answer now: a silent one may be becoming a 3.6.
+  private func returnTo37(_ done: @escaping () -> Void) {
+    transport.fetchVersions { [unowned self] found in
+      // Ours tell the target until they have applied its end.
+      let fitting: Int = found.values.count { $0.server >= ($0.isOurs ? .v36 : .v37) }
+      guard fitting + 1 == membership.count else { return done() }
+      let request: ClusterVersionSetRequest = ClusterVersionSetRequest(ver: SemanticVersion.v37.text)
+      requests.proposeOwn(.clusterVersionSet(request)) { _ in done() }
     }
   }
 

@@ -32,11 +32,6 @@ package final class ClusterReleases {
   /// The level that all members have. A member that has told none has none.
   package var level: ProtocolLevel { others.reduce(.current) { min($0, told[$1.id]?.level ?? .none) } }
 
-  /// Whether all other members have told this version or a later one.
-  package func areAll(atLeast version: SemanticVersion) -> Bool {
-    others.allSatisfy { told[$0.id].map { $0.version >= version } ?? false }
-  }
-
   // MARK: Decisions
 
   /// Why such an entry may not be proposed, and the way out. Nil if it may.

@@ -48,7 +48,7 @@ package struct ClusterVersionPolicy {
   package func hasReachedTarget(current: SemanticVersion?) -> Bool {
     // A cluster is held at 3.4 until an operator cancels that.
     guard let target, target == current, target >= .v35, lowest != nil else { return false }
-    // Without Go members the version would go up again at once.
+    // A member that prefers a later version counts as one of that release: it would raise the version when the Go members have left.
     guard preferred <= target else { return false }
     return go.isEmpty ? target == .v35 : go.allSatisfy { $0 <= target }
   }
