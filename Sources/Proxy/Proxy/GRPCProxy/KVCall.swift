@@ -77,9 +77,10 @@ class KVCall: ForwardedCall {
         try prepareCaching(try request.decoded(RangeRequest.self), key)
       }
     case .rangeStream where proxy.orderingFloor > 0:
-      // The revision comes with the last chunk, too late to try another member. A linearizable read is never older.
+      // The revision comes with the last chunk, too late to try another member. A linearizable read is never older. One
+      // that names its revision needs no order.
       var range: RangeRequest = try request.decoded(RangeRequest.self)
-      range.serializable = false
+      if range.revision <= 0 { range.serializable = false }
       proxy.namespace.into(&range)
       return start(with: .bytes(range.encoded().withUnsafeBytes { Bytes(framing: $0) }))
     case .rangeStream: break
