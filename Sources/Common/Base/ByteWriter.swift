@@ -184,14 +184,18 @@ package struct ByteWriter: ~Copyable {
   package var bytes: Bytes { withUnsafeBytes { Bytes($0) } }
 
   /// Appends what `encode` appends, behind its length as a varint. That is not known before, so it is padded to five bytes.
-  package mutating func appendDelimited(_ encode: (inout ByteWriter) -> Void) {
+  ///
+  /// - Parameter encode: returns the number of further bytes that belong to the length, and that the caller appends later.
+  /// - Returns: the number of all bytes, with the varint.
+  package mutating func appendDelimited(_ encode: (inout ByteWriter) -> Int) -> Int {
     let (start, width): (Int, Int) = (count, 5)
     _ = appendUninitialized(width)
-    encode(&self)
-    let length: Int = count - start - width
+    let later: Int = encode(&self)
+    let length: Int = count - start - width + later
     let varint: UnsafeMutableRawBufferPointer = part(at: start, count: width)
     for place in 0..<width {
       varint[place] = UInt8(length >> (7 * place) & 0x7F) | (place < width - 1 ? 0x80 : 0)
     }
+    return width + length
   }
 }

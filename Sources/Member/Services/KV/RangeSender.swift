@@ -72,8 +72,16 @@ final class RangeSender: ResponseSender {
     guard call.exchange.canSend else { return .blocked }
     guard try range.prepareChunk(rows: Limits.Range.stepRows) else { return .ready }
     let bytes: Int = stepBytes
+    if range.isInRow {
+      call.sendPiece { _ = range.writeChunk(bytes: bytes, to: &$0) }
+      return .ready
+    }
     var isLast: Bool = false
-    byteCount = (byteCount ?? 0) + call.sendChunk { isLast = range.writeChunk(bytes: bytes, to: &$0) }
+    let length: Int = call.sendChunk { output in
+      isLast = range.writeChunk(bytes: bytes, to: &output)
+      return range.restOfRow
+    }
+    byteCount = (byteCount ?? 0) + length
     guard isLast else { return .ready }
     call.finish()
     return .done
@@ -87,22 +95,28 @@ final class RangeSender: ResponseSender {
 extension ServerCall {
   /// Answers `RangeStream` with a `RangeResponse` that is encoded already.
   func reply(onlyChunk response: UnsafeRawBufferPointer) {
-    sendChunk { $0.append(response) }
+    _ = sendChunk { output in
+      output.append(response)
+      return 0
+    }
     finish()
   }
 
-  /// Sends a `RangeStreamResponse` around the `RangeResponse` that `encode` appends in place. Returns its length.
-  @discardableResult
-  fileprivate func sendChunk(_ encode: (inout ByteWriter) -> Void) -> Int {
-    var byteCount: Int = 0
-    exchange.sendMessage { output in
+  /// Sends a `RangeStreamResponse` around the `RangeResponse` that `encode` appends in place, and returns its length.
+  ///
+  /// - Parameter encode: returns the number of further bytes that `sendPiece` will bring.
+  fileprivate func sendChunk(_ encode: (inout ByteWriter) -> Int) -> Int {
+    var length: Int = 0
+    exchange.startGRPC()
+    sendPiece { output in
       let start: Int = output.count
-      output.append(1 << 3 | 2 as UInt8)
-      output.appendDelimited(encode)
-      byteCount = output.count - start
+      // gRPC's flag and length, then the tag of the only field.
+      output.append([0, 0, 0, 0, 0, 1 << 3 | 2] as Bytes)
+      length = 1 + output.appendDelimited(encode)
+      output.patch(bigEndian: UInt32(clamping: length), at: start + 1)
     }
-    owner.sent(self, bytes: byteCount)
-    return byteCount
+    owner.sent(self, bytes: length)
+    return length
   }
 }
 

@@ -182,6 +182,7 @@ package final class RangeComputation: SlicedReply {
   /// Does about `rows` rows of work, in place of `measure`. Returns true when `writeChunk` may follow. Errors as `measure`.
   package func prepareChunk(rows: Int) throws(RPCStatus) -> Bool {
     try checkRevision()
+    if isInRow { return true }
     if case .sizing(let rest) = stage {
       if done == plan.hits.count {
         plan.hits.removeAll(keepingCapacity: true)
@@ -194,11 +195,16 @@ package final class RangeComputation: SlicedReply {
     return try measure(rows: rows) != nil
   }
 
-  /// Appends a `RangeResponse` with about this many bytes of rows, at least one row. After all rows it has header, `more` and count
-  /// instead, and the result is true.
+  /// Appends a `RangeResponse` with about this many bytes of rows, or more of the row that it ended in. After all rows it has header,
+  /// `more` and count instead, and the result is true.
   package func writeChunk(bytes: Int, to output: inout ByteWriter) -> Bool {
+    let slice: Slice = Slice(rows: Limits.Range.sliceRows, end: output.count + bytes, splitsRows: true)
+    if let (hit, written) = split {
+      write(hit, from: written, slice, to: &output)
+      return false
+    }
     if done < plan.hits.count {
-      writeHits(Slice(rows: Limits.Range.sliceRows, end: output.count + bytes, splitsRows: false), to: &output)
+      writeHits(slice, to: &output)
       return false
     }
     begin(&output)
@@ -206,6 +212,12 @@ package final class RangeComputation: SlicedReply {
     stage = .finished
     return true
   }
+
+  /// The chunk so far ends inside a row, so that a slow reader holds no large value.
+  package var isInRow: Bool { split != nil }
+
+  /// Bytes of that row that are not written yet.
+  package var restOfRow: Int { split.map { store.pairBytes($0.hit, keysOnly: false) - $0.written } ?? 0 }
 
   // MARK: Keys in order
 
