@@ -17,12 +17,8 @@ final class MirrorHost {
   let rights = ReadRights()
   /// Reads that the mirror has answered.
   var answered: UInt64 = 0
-  /// Called when the mirror can serve no watch any longer.
-  var onEndWatchers: () -> Void = {}
-  /// Called when members serve watches that require a leader, because the mirror does not know of one.
-  var onLeaderLost: () -> Void = {}
-  /// Called when the mirror has begun to follow the cluster, at first or again.
-  var onFollowing: () -> Void = {}
+  /// Told when the mirror can serve watches no longer, and when it can again.
+  weak var watches: MirroredWatches?
   private var wasClusterAway = false
   private var wasFollowing: Bool = false
   /// The watch stream broke, and no other one is open.
@@ -129,10 +125,13 @@ final class MirrorHost {
     sendProbes()
     storeAge()
     performEffects()
-    if mirror.isClusterAway, !wasClusterAway, mirror.options.outageStaleness == .zero { onLeaderLost() }
+    // Members serve the watches that require a leader while the mirror does not know of one.
+    if mirror.isClusterAway, !wasClusterAway, mirror.options.outageStaleness == .zero {
+      watches?.move(\.requiresLeader)
+    }
     wasClusterAway = mirror.isClusterAway
     let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway
-    if !exchange(&wasFollowing, with: isFollowing), isFollowing { onFollowing() }
+    if !exchange(&wasFollowing, with: isFollowing), isFollowing { watches?.takeBack() }
   }
 
   /// Call it at the end of each turn of the loop.
@@ -175,7 +174,7 @@ final class MirrorHost {
       stream?.rpc.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
     case .endWatchers:
       wasFollowing = false
-      onEndWatchers()
+      watches?.move { _ in true }
     case .stopped(let bytes):
       log(
         .warning,

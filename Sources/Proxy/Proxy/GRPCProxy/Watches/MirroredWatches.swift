@@ -17,9 +17,7 @@ final class MirroredWatches {
     self.hub = hub
     self.host = host
     stream = host.mirror.hub.openStream(now: host.now)
-    host.onEndWatchers = { [unowned self] in move { _ in true } }
-    host.onLeaderLost = { [unowned self] in move(\.requiresLeader) }
-    host.onFollowing = { [unowned hub] in hub.returnToMirror() }
+    host.watches = self
   }
 
   private var mirror: Mirror { host.mirror }
@@ -51,7 +49,11 @@ final class MirroredWatches {
     _ = mirror.hub.cancel(group, on: stream)
   }
 
-  private func move(_ isMoving: (WatchTable.Range) -> Bool) {
+  /// The mirror follows the cluster again.
+  func takeBack() { hub.returnToMirror() }
+
+  /// Members go on with these watches.
+  func move(_ isMoving: (WatchTable.Range) -> Bool) {
     deliver()
     let moved = groups.filter { isMoving($0.value) }.keys.sorted()
     for group in moved { cancel(group) }

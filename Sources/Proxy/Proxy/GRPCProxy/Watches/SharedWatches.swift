@@ -153,7 +153,7 @@ final class SharedWatches {
   /// The mirror serves these watches no longer. They go on at a member, where they stand.
   func move(_ groups: [WatchTable.GroupID]) { for group in groups { perform(table.move(group)) } }
 
-  /// The mirror follows the cluster again. The watches that members served meanwhile return to it.
+  /// The watches that members served during an outage return to the mirror.
   func returnToMirror() {
     guard let mirrored else { return }
     perform(
