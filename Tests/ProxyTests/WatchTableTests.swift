@@ -134,4 +134,15 @@ import Testing
     let (_, effects) = table.add(key, start: 31, wantsProgress: false)
     #expect(effects == [.open(3, start: 31)])
   }
+
+  @Test func `only a group that a member has confirmed is opened anew`() {
+    var table = WatchTable()
+    for key in ["a", "b"] {
+      _ = table.add(
+        WatchTable.Range(keys: KeyRange(key.bytes, []), requiresLeader: false), start: 0, wantsProgress: false)
+    }
+    _ = table.created(1, at: 7)
+    table.lost(requiresLeader: false)
+    #expect(table.reopen { _, _, _ in true } == [.close(1), .open(3, start: 8)])
+  }
 }

@@ -123,6 +123,7 @@ import Wire
           -h, --help[=false]\thelp for lease
 
         GLOBAL OPTIONS:
+              --auth-jwt-token=""\t\t\tJWT token used for authentication (if this option is used, --user and --password should not be set)
               --cacert=""\t\t\t\tverify certificates of TLS-enabled secure servers using this CA bundle
 
         """))

@@ -10,7 +10,7 @@ from support.clusters import Cluster
 from support.fronts import proxy
 from support.lib import GO, OURCTL, OURS, Client, Score, Server, message, run, scratch, thread_times, until, value
 from support.proxies import Proxy
-from support.wire import H2, setting
+from support.wire import DATA, H2, RST_STREAM, setting
 
 LATEST: str = os.environ.get("GO_ETCD_37", "")
 KEYS: int = 3000
@@ -78,6 +78,22 @@ def members(score: Score) -> None:
     client: Client = Client(cluster.members[0].endpoint)
     client.call("KV/Compact", revision=5)
     score.equal("a compacted revision", streamed(client, dict(ALL, revision=3))[0], client.attempt("KV/Range", revision=3, **ALL))
+
+
+def slow_readers(score: Score) -> None:
+    """Streams of large values that are not read hold little, and none is ended."""
+    member: Server = Server(OURS)
+    for number in range(3):
+        Client(member.endpoint).call("KV/Put", key=b"k%d" % number, value=b"v" * 1_400_000)
+    slow: H2 = H2(member.client, settings=setting(4, 100))
+    slow.give(0, 1 << 20)
+    slow.send(b"".join(slow.call_frames("KV/RangeStream", message("RangeRequest")(**ALL))[1] for _ in range(100)))
+    begun: set[int] = set()
+    while len(begun) < 100:
+        kind, _, stream, _ = slow.read()
+        begun |= {stream} if kind in (DATA, RST_STREAM) else set()
+    figures: list[float] = [member.metric("etcd_network_client_" + name) for name in ("buffered_bytes", "ended_calls_total")]
+    score.check("100 slow readers hold less than 10 MB, and go on", figures[0] < 10e6 and figures[1] == 0, figures)
 
 
 def proxies(score: Score) -> None:
@@ -203,4 +219,4 @@ def cost(score: Score) -> None:
 
 
 if __name__ == "__main__":
-    Score("range_streams").run([members, proxies, mirror, rights, tool], also={"original": original, "cost": cost})
+    Score("range_streams").run([members, slow_readers, proxies, mirror, rights, tool], also={"original": original, "cost": cost})
