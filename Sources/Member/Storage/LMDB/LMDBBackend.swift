@@ -114,8 +114,9 @@ final class LMDBBackend: DurableStore {
   func row(
     at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void
   ) -> Bool {
-    if running.hides(revision) { return false }
-    if let row = running.row(at: revision) {
+    // Not counted as references: that would cost a list a tenth of its time.
+    if Unmanaged.passUnretained(running)._withUnsafeGuaranteedRef({ $0.hides(revision) }) { return false }
+    if let row = Unmanaged.passUnretained(running)._withUnsafeGuaranteedRef({ $0.row(at: revision) }) {
       body(row.record, row.isTombstone)
       return true
     }
@@ -126,7 +127,9 @@ final class LMDBBackend: DurableStore {
         return true
       }
     }
-    guard let row = reader.row(at: revision) else { return false }
+    guard let row = Unmanaged.passUnretained(reader)._withUnsafeGuaranteedRef({ $0.row(at: revision) }) else {
+      return false
+    }
     body(row.record, row.isTombstone)
     return true
   }
