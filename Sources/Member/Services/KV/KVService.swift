@@ -38,11 +38,12 @@ package final class KVService: Service {
 
   package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
-    case "Range", "RangeStream": try range(decode(RangeRequest.self, message), call)
+    case "Range": try range(decode(RangeRequest.self, message), call)
     case "Put": try put(decode(PutRequest.self, message), call)
     case "Txn": try txn(decode(TxnRequest.self, message), call)
     case "DeleteRange": try deleteRange(decode(DeleteRangeRequest.self, message), call)
     case "Compact": try compact(decode(CompactionRequest.self, message), call)
+    case "RangeStream": try range(decode(RangeRequest.self, message), call)
     default: throw .unknownMethod(call.method.name, of: Self.name)
     }
   }
