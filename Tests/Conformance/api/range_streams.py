@@ -178,39 +178,37 @@ def memory(member: Server, field: str) -> float:
 
 
 def list_cost(member: Server, method: str) -> tuple[float, float]:
-    """The least processor time of five lists, and the most that anonymous memory grew while one was read."""
-    client: Client = Client(member.endpoint)
-    call = client.channel.unary_stream(f"/etcdserverpb.KV/{method}")
-    times, before, most = [], memory(member, "RssAnon"), 0.0
-    for _ in range(5):
-        began: float = sum(seconds for _, seconds in thread_times(member.process.pid))
-        size: int = 0
-        for number, chunk in enumerate(call(message("RangeRequest")(**ALL).SerializeToString(), timeout=120)):
-            size += len(chunk)
-            if number % 20 == 0:
-                most = max(most, memory(member, "RssAnon") - before)
-        assert size > 100_000_000, size
-        times.append(sum(seconds for _, seconds in thread_times(member.process.pid)) - began)
-    return min(times), most
+    """The processor time of one list, and the most anonymous memory while it is read."""
+    call = Client(member.endpoint).channel.unary_stream(f"/etcdserverpb.KV/{method}")
+    began: float = sum(seconds for _, seconds in thread_times(member.process.pid))
+    size, most = 0, 0.0
+    for number, chunk in enumerate(call(message("RangeRequest")(**ALL).SerializeToString(), timeout=120)):
+        size += len(chunk)
+        if number % 20 == 0:
+            most = max(most, memory(member, "RssAnon"))
+    assert size > 100_000_000, size
+    return sum(seconds for _, seconds in thread_times(member.process.pid)) - began, most
 
 
 def cost(score: Score) -> None:
-    """A list of 100,000 values of 1 kB."""
-    costs: dict[str, tuple[float, float]] = {}
-    for name, binary in [("Go", LATEST)] * bool(LATEST) + [("ours", OURS)]:
-        member: Server = Server(binary, flags=bulk.FLAGS)
+    """A list of 100,000 values of 1 kB: the growth of memory in the first one, and the least processor time of nine, in turns."""
+    servers: dict[str, Server] = {name: Server(binary, flags=bulk.FLAGS) for name, binary in (("Go", LATEST), ("ours", OURS)) if binary}
+    grown: dict[str, float] = {}
+    for name, member in servers.items():
         bulk.put_keys(member, range(100_000), b"v" * 1000)
         # After a restart no memory of the writes is left for the list to use.
         member.stop()
         member.start()
-        costs |= {f"{name} {method}": list_cost(member, method) for method in ("RangeStream", "Range")}
-    for name, (seconds, grown) in costs.items():
-        print(f"{name}: {seconds * 1000:.0f} ms of processor time, {grown:.1f} MB more memory")
-    seconds, grown = costs["ours RangeStream"]
-    score.check("memory grows by less than 5 MB", grown < 5, grown)
-    score.check("no more processor time than Range", seconds <= costs["ours Range"][0], costs)
+        idle: float = memory(member, "RssAnon")
+        grown[name] = list_cost(member, "RangeStream")[1] - idle
+    rounds: list[dict[str, float]] = [
+        {f"{name} {method}": list_cost(server, method)[0] for name, server in servers.items() for method in ("RangeStream", "Range")} for _ in range(9)]
+    costs: dict[str, float] = {name: min(times[name] for times in rounds) for name in rounds[0]}
+    print(", ".join([f"{name}: {seconds * 1000:.0f} ms" for name, seconds in costs.items()] + [f"{name}: {size:.1f} MB more" for name, size in grown.items()]))
+    score.check("memory grows by less than 5 MB", grown["ours"] < 5, grown)
+    score.check("no more processor time than Range", costs["ours RangeStream"] <= costs["ours Range"], costs)
     if LATEST:
-        score.check("a quarter of Go's processor time", seconds <= costs["Go RangeStream"][0] / 4, costs)
+        score.check("a quarter of Go's processor time", costs["ours RangeStream"] <= costs["Go RangeStream"] / 4, costs)
     before: float = memory(member, "RssAnon")
     deaf: H2 = H2(member.client, settings=setting(4, 0))
     deaf.send(b"".join(deaf.call_frames("KV/RangeStream", message("RangeRequest")(**ALL))[1] for _ in range(20)))
