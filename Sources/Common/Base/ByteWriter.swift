@@ -3,29 +3,30 @@ import Glibc
 /// A byte queue: appends at the end, removes from the start. For a connection's output, or a reply that is being built.
 ///
 /// The memory is one block. `removeFirst` only moves the start, so it costs nothing. The gap is closed when space is needed.
-package struct ByteWriter: ~Copyable {
-  private var memory: UnsafeMutableRawPointer?
-  private var capacity = 0
+/// The smallest methods are inlinable: other modules would call them, since the compiler inlines no `package` function by itself.
+@usableFromInline package struct ByteWriter: ~Copyable {
+  @usableFromInline var memory: UnsafeMutableRawPointer?
+  @usableFromInline var capacity = 0
   /// Invariant: 0 <= start <= end <= capacity. The content is between `start` and `end`.
-  private var start = 0
-  private var end = 0
+  @usableFromInline var start = 0
+  @usableFromInline var end = 0
 
   package init() {}
   package init(capacity: Int) { grow(by: capacity) }
 
   deinit { free(memory) }
 
-  package var count: Int { end - start }
-  package var isEmpty: Bool { start == end }
+  @inlinable package var count: Int { end - start }
+  @inlinable package var isEmpty: Bool { start == end }
 
   /// Reserves space for `more` bytes, so that appending them does not move the content.
-  @inline(__always)
+  @inlinable @inline(__always)
   package mutating func reserve(_ more: Int) {
     if capacity - end < more { grow(by: more) }
   }
 
-  @inline(never)
-  private mutating func grow(by more: Int) {
+  @usableFromInline @inline(never)
+  mutating func grow(by more: Int) {
     if let memory, start > 0, start >= count, capacity - count >= more {
       memmove(memory, memory + start, count)
     } else {
@@ -40,12 +41,12 @@ package struct ByteWriter: ~Copyable {
     start = 0
   }
 
-  private var address: UnsafeMutableRawPointer {
+  @inlinable var address: UnsafeMutableRawPointer {
     guard let memory else { broken("a byte writer has no memory") }
     return memory
   }
 
-  @inline(__always)
+  @inlinable @inline(__always)
   package mutating func append(_ byte: UInt8) {
     reserve(1)
     address.storeBytes(of: byte, toByteOffset: end, as: UInt8.self)

@@ -26,14 +26,15 @@ package struct LeaseID: Hashable, Comparable, Sendable {
 }
 
 /// A revision of the key space: `main` counts write transactions, `sub` the changes inside one.
-package struct Revision: Hashable, Comparable, Sendable {
-  package var main: Int64
-  package var sub: Int64
-  package init(main: Int64, sub: Int64 = 0) {
+@usableFromInline package struct Revision: Hashable, Comparable, Sendable {
+  @usableFromInline package var main: Int64
+  @usableFromInline package var sub: Int64
+  @inlinable package init(main: Int64, sub: Int64 = 0) {
     self.main = main
     self.sub = sub
   }
-  package static func < (a: Revision, b: Revision) -> Bool {
+  @inlinable package static func == (a: Revision, b: Revision) -> Bool { a.main == b.main && a.sub == b.sub }
+  @inlinable package static func < (a: Revision, b: Revision) -> Bool {
     a.main != b.main ? a.main < b.main : a.sub < b.sub
   }
 }

@@ -3,7 +3,7 @@ import Glibc
 /// Checks an invariant, also in release builds.
 ///
 /// A broken invariant stops the process: a crash costs an election, but a wrong result can cost data.
-@inline(__always)
+@inlinable @inline(__always)
 package func invariant(
   _ holds: Bool, _ rule: @autoclosure () -> String, file: StaticString = #fileID, line: UInt = #line
 ) {
@@ -11,7 +11,7 @@ package func invariant(
 }
 
 /// Reports a broken invariant and stops the process.
-@inline(never)
+@usableFromInline @inline(never)
 package func broken(_ rule: String, file: StaticString = #fileID, line: UInt = #line) -> Never {
   let text = "invariant broken: \(rule) (\(file):\(line))\n"
   var copy = text

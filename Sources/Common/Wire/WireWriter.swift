@@ -97,17 +97,17 @@ package struct WireWriter {
 }
 
 /// The encoded sizes of values in bytes, without their tags.
-package enum WireSize {
-  @inline(__always)
+@usableFromInline package enum WireSize {
+  @inlinable @inline(__always)
   package static func varint(_ value: UInt64) -> Int {
     // Each byte holds seven bits. The multiplication and shift divide by 7, exactly for up to 64 bits.
     let bits = 64 - (value | 1).leadingZeroBitCount
     return (bits &* 9 &+ 64) &>> 6
   }
-  @inline(__always)
+  @inlinable @inline(__always)
   package static func varint(_ value: Int64) -> Int { varint(UInt64(bitPattern: value)) }
   /// A 32-bit enum or integer. protobuf extends its sign to 64 bits.
-  @inline(__always)
+  @inlinable @inline(__always)
   package static func varint(_ value: Int32) -> Int { varint(UInt64(bitPattern: Int64(value))) }
   /// Messages with their lengths, and with tags of `tagSize` bytes.
   @inline(__always)
@@ -118,7 +118,7 @@ package enum WireSize {
     return size
   }
   /// A length and `count` bytes of content.
-  @inline(__always)
+  @inlinable @inline(__always)
   package static func delimited(_ count: Int) -> Int { varint(UInt64(count)) + count }
 }
 
