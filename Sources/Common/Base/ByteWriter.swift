@@ -31,9 +31,9 @@ import Glibc
       memmove(memory, memory + start, count)
     } else {
       let larger = max(count + more, capacity * 2, 256)
-      guard let fresh = malloc(larger) else { broken("no memory for \(larger) bytes of output") }
-      if let memory { memcpy(fresh, memory + start, count) }
-      free(memory)
+      if let memory, start > 0 { memmove(memory, memory + start, count) }
+      // Often in place. The buffers of a long reply grow again each time that they were empty.
+      guard let fresh = realloc(memory, larger) else { broken("no memory for \(larger) bytes of output") }
       memory = fresh
       capacity = larger
     }
