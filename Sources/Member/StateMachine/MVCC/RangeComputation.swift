@@ -162,10 +162,12 @@ package final class RangeComputation: SlicedReply {
     let splitsRows: Bool
   }
 
+  private var pairTag: UInt8 { isDeletion ? DeletionField.pair : RangeField.pair }
+
   /// Writes a row, or as much more of it as fits into the slice.
   private func write(_ hit: RangePlan.Hit, from offset: Int = 0, _ slice: Slice, to output: inout ByteWriter) {
     split = nil
-    let tag: UInt8 = isDeletion ? DeletionField.pair : RangeField.pair
+    let tag: UInt8 = pairTag
     if !slice.splitsRows || request.keysOnly {
       return store.append(hit, keysOnly: request.keysOnly, tag: tag, to: &output)
     }
@@ -367,6 +369,9 @@ package final class RangeComputation: SlicedReply {
 
   private func writeHits(_ slice: Slice, to output: inout ByteWriter) {
     let end = min(plan.hits.count, done + slice.rows)
+    if !request.keysOnly {
+      done += store.append(plan.hits[done..<end], within: slice.end, tag: pairTag, to: &output)
+    }
     while done < end, output.count < slice.end {
       write(plan.hits[done], slice, to: &output)
       done += 1

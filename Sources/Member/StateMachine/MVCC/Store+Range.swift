@@ -1,4 +1,5 @@
 import Base
+import Storage
 import Wire
 
 // Reading ranges. The index decides which rows a reply holds, counts them, and sorts them by anything but the value.
@@ -110,6 +111,26 @@ extension Store {
         output.append(record)
       }
     }
+  }
+
+  /// Appends whole rows while the output stays within `end` bytes, and returns their number. It retains the backend only once:
+  /// each change of a reference count would wait for the copy before it.
+  func append(_ hits: ArraySlice<RangePlan.Hit>, within end: Int, tag: UInt8, to output: inout ByteWriter)
+    -> Int
+  {
+    if isDeleting { return 0 }
+    let backend: any Backend = backend
+    for (count, hit) in hits.enumerated() {
+      var fits: Bool = false
+      _ = backend.row(at: place(of: hit.modified)) { record, _ in
+        fits = 1 + WireSize.delimited(record.count) <= end - output.count
+        guard fits else { return }
+        appendPairHead(record.count, tag: tag, to: &output)
+        output.append(record)
+      }
+      if !fits { return count }
+    }
+    return hits.count
   }
 
   /// Appends at most `limit` bytes of a row, from byte `offset` on. Returns the offset to continue at, or nil when
