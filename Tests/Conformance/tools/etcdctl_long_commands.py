@@ -93,9 +93,9 @@ class Running:
 
 def plain(text):
     """Without what differs from run to run: leases, ids, revisions."""
-    text = re.sub(r"^ +--max-(recv|request)-bytes=.*\n", "", text, flags=re.M)  # since 3.5
-    text = re.sub(r"/[0-9a-f]{14,16}\b", "/LEASE", text)
-    text = re.sub(r"/-[0-9a-f]{14,16}\b", "/LEASE", text)
+    text = re.sub(r"^ +--(max-(recv|request)-bytes|auth-jwt-token)=.*\n", "", text, flags=re.M)  # since 3.5
+    text = re.sub(r"/[0-9a-f]{12,16}\b", "/LEASE", text)
+    text = re.sub(r"/-[0-9a-f]{12,16}\b", "/LEASE", text)
     text = re.sub(r"127\.0\.0\.1:\d+", "ADDRESS", text)
     text = re.sub(r"\"(cluster_id|member_id|raft_term|revision|create_revision|mod_revision|lease)\":\"?-?\d+\"?", r'"\1":N', text)
     text = re.sub(r"\"key\":\"[^\"]+\"", '"key":K', text)
