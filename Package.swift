@@ -14,7 +14,7 @@ let settings: [SwiftSetting] = [
   .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
 ]
 
-/// No request passes these modules. Optimised for size, they are built sooner and take less memory.
+/// Reads and writes of keys do not pass these modules, so they are optimised for size.
 let cold: Set<String> = [
   "Config", "Diagnosis", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages", "CLI", "OfflineCommands",
   "V2Commands", "V3Commands",

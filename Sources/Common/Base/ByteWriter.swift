@@ -3,7 +3,7 @@ import Glibc
 /// A byte queue: appends at the end, removes from the start. For a connection's output, or a reply that is being built.
 ///
 /// The memory is one block. `removeFirst` only moves the start, so it costs nothing. The gap is closed when space is needed.
-/// The smallest methods are inlinable: other modules would call them, since the compiler inlines no `package` function by itself.
+/// The smallest methods are `@inlinable`. Without that, the compiler does not inline them in other modules.
 @usableFromInline package struct ByteWriter: ~Copyable {
   @usableFromInline var memory: UnsafeMutableRawPointer?
   @usableFromInline var capacity = 0
@@ -32,7 +32,7 @@ import Glibc
     } else {
       let larger = max(count + more, capacity * 2, 256)
       if let memory, start > 0 { memmove(memory, memory + start, count) }
-      // Often in place. The buffers of a long reply grow again each time that they were empty.
+      // `realloc` often needs no copy. A long reply frees its buffers whenever they are empty, so they grow many times.
       guard let fresh = realloc(memory, larger) else { broken("no memory for \(larger) bytes of output") }
       memory = fresh
       capacity = larger
@@ -184,7 +184,7 @@ import Glibc
   /// A copy of the content.
   package var bytes: Bytes { withUnsafeBytes { Bytes($0) } }
 
-  /// Appends what `encode` appends, behind its length as a varint. That is not known before, so it is padded to five bytes.
+  /// Appends a length as a varint, then lets `encode` append the content. The length is known only afterwards, so it takes five bytes.
   ///
   /// - Parameter encode: returns the number of further bytes that belong to the length, and that the caller appends later.
   /// - Returns: the number of all bytes, with the varint.

@@ -17,8 +17,8 @@ struct PeerPages {
       body: MemberRecord.list(membership.members) + "\n".bytes)
   }
 
-  /// The version that this member tells its peers. Once the cluster has the target of a downgrade, that is the target, so that a Go leader
-  /// ends the downgrade. Not before: a Go leader takes the cluster down only while all members tell the version above.
+  /// The version that this member tells its peers. A Go leader ends a downgrade when all members tell its target. So this member tells the
+  /// target once the cluster has reached it. It must not do so earlier: the Go leader would then refuse to lower the cluster version.
   var serverVersion: String {
     guard let target: SemanticVersion = membership.downgradeTarget, target >= .v35, target == membership.version
     else { return etcdVersion }

@@ -9,7 +9,7 @@ extension Limits {
     package static let immediateTimePerTurn = TimeSpan.milliseconds(5)
     /// Time of one turn that all large ranges share.
     package static let slicedTimePerTurn = TimeSpan.microseconds(300)
-    /// Where work is counted in rows or nodes, so many bytes of a value cost as much as one more.
+    /// Some work is counted in rows or nodes. There, so many bytes of a value count as one more row.
     package static let rowBytes: Int = 1024
     /// Rows, and bytes, computed between two looks at the clock.
     package static let stepRows = 128

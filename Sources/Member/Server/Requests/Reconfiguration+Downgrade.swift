@@ -99,10 +99,11 @@ extension Reconfiguration {
     }
   }
 
-  /// Among members of ours the leader would leave the version as it is. All must answer now: a silent one may be becoming a 3.6.
+  /// Raises the version after a cancelled downgrade, because a leader of ours would not. Every member must answer now: a silent one
+  /// may restart as etcd 3.6.
   private func returnTo37(_ done: @escaping () -> Void) {
     transport.fetchVersions { [unowned self] found in
-      // Ours tell the target until they have applied its end.
+      // Members of ours tell 3.6 until they have applied the cancellation.
       let fitting: Int = found.values.count { $0.server >= ($0.isOurs ? .v36 : .v37) }
       guard fitting + 1 == membership.count else { return done() }
       let request: ClusterVersionSetRequest = ClusterVersionSetRequest(ver: SemanticVersion.v37.text)

@@ -34,7 +34,7 @@ package final class CallMetrics {
   package internal(set) var lines = [Line](repeating: Line(), count: Wire.Method.all.count)
   /// How long unary calls took, of all methods.
   package internal(set) var times = TimeCounts()
-  /// They are not in the `durations` of their method.
+  /// Transactions that only read. The `durations` of Txn leave them out.
   package internal(set) var readOnlyTxns: Durations = Durations()
   package internal(set) var receivedBytes: UInt64 = 0
   package internal(set) var sentBytes: UInt64 = 0

@@ -14,7 +14,7 @@ package struct WatchTimes {
 
   package init() {}
 
-  /// All responses of a turn are timed together, and each counts with their mean: a look at the clock costs as much as a small one.
+  /// Times all responses of a turn together, and counts each with their mean. Reading the clock costs as much as a small response.
   mutating func observe(_ took: TimeSpan, responses count: Int, empty: Int, events eventCount: Int) {
     guard count > 0 else { return }
     let mean: Double = took.seconds / Double(count)

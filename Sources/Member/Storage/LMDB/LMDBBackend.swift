@@ -114,7 +114,7 @@ final class LMDBBackend: DurableStore {
   func row(
     at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void
   ) -> Bool {
-    // Not counted as references: that would cost a list a tenth of its time.
+    // Unretained references: retaining them for each row costs a list a tenth of its time.
     if Unmanaged.passUnretained(running)._withUnsafeGuaranteedRef({ $0.hides(revision) }) { return false }
     if let row = Unmanaged.passUnretained(running)._withUnsafeGuaranteedRef({ $0.row(at: revision) }) {
       body(row.record, row.isTombstone)

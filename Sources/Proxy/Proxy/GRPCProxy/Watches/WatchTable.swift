@@ -253,7 +253,7 @@ struct WatchTable {
     return [.open(id, start: group.next)]
   }
 
-  /// Opens anew, where they stand, the groups that are chosen by number, range and start. Late replies about the old ones do no harm.
+  /// Opens the chosen groups again at their present revision. Each gets a new number, so late replies about the old one do no harm.
   /// A group that was never confirmed stays: a member may still have to judge its client's rights.
   mutating func reopen(where isChosen: (GroupID, Range, Int64) -> Bool) -> [Effect] {
     groups.sorted { $0.key < $1.key }.flatMap { id, group -> [Effect] in
