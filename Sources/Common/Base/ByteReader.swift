@@ -1,5 +1,3 @@
-import Glibc
-
 /// A cursor over bytes, for formats with fixed fields: frames, records, pages. Reads return nil at the end.
 ///
 /// The bytes must stay in place while the reader is used.

@@ -13,8 +13,7 @@ package func invariant(
 /// Reports a broken invariant and stops the process.
 @usableFromInline @inline(never)
 package func broken(_ rule: String, file: StaticString = #fileID, line: UInt = #line) -> Never {
-  let text = "invariant broken: \(rule) (\(file):\(line))\n"
-  var copy = text
-  copy.withUTF8 { _ = write(2, $0.baseAddress, $0.count) }
+  var text = "invariant broken: \(rule) (\(file):\(line))\n"
+  text.withUTF8 { _ = write(2, $0.baseAddress, $0.count) }
   abort()
 }

@@ -73,33 +73,17 @@ extension JSONValue {
   }
 
   package var isNull: Bool { self == .null }
-  package var bool: Bool? {
-    if case .bool(let value) = self { return value }
-    return nil
-  }
-  package var string: String? {
-    if case .string(let value) = self { return value }
-    return nil
-  }
-  package var array: [JSONValue]? {
-    if case .array(let values) = self { return values }
-    return nil
-  }
-  package var members: [Member]? {
-    if case .object(let members) = self { return members }
-    return nil
-  }
+  package var bool: Bool? { if case .bool(let value) = self { value } else { nil } }
+  package var string: String? { if case .string(let value) = self { value } else { nil } }
+  package var array: [JSONValue]? { if case .array(let values) = self { values } else { nil } }
+  package var members: [Member]? { if case .object(let members) = self { members } else { nil } }
   /// The number as an integer; nil if it has a fraction or an exponent, or does not fit the type.
   package func integer<T: FixedWidthInteger>(_ type: T.Type = T.self) -> T? {
-    if case .number(let text) = self { return T(text) }
-    return nil
+    if case .number(let text) = self { T(text) } else { nil }
   }
   package var int64: Int64? { integer() }
   package var uint64: UInt64? { integer() }
-  package var double: Double? {
-    if case .number(let text) = self { return Double(text) }
-    return nil
-  }
+  package var double: Double? { if case .number(let text) = self { Double(text) } else { nil } }
   /// The elements of an array of strings; nil if any element is not a string.
   package var strings: [String]? {
     guard let values = array else { return nil }

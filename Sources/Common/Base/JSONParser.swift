@@ -117,12 +117,8 @@ package struct JSONParser {
   }
 
   private mutating func word(_ text: StaticString, _ value: JSONValue) throws(JSONError) -> JSONValue {
-    let start = offset
-    while offset - start < text.utf8CodeUnitCount {
-      let wanted = text.utf8Start[offset - start]
-      guard skip(wanted) else {
-        throw unexpected("in literal \(text) (expecting \(quoted(wanted)))")
-      }
+    for wanted in text.raw {
+      guard skip(wanted) else { throw unexpected("in literal \(text) (expecting \(quoted(wanted)))") }
     }
     return value
   }

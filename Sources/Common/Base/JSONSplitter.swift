@@ -243,13 +243,8 @@ struct JSONScanner {
       guard byte | 0x20 == 0x65 else { return .over }
       state = .exponent
     case .exponent:
-      if isDigit {
-        state = .exponentDigits
-      } else if byte == 0x2b || byte == 0x2d {
-        state = .exponentSign
-      } else {
-        return .bad
-      }
+      guard isDigit || byte == 0x2b || byte == 0x2d else { return .bad }
+      state = isDigit ? .exponentDigits : .exponentSign
     default: if !isDigit { return .over }
     }
     return .more

@@ -7,9 +7,7 @@ package struct JSONWriter {
   /// `escapesHTML`: write `<`, `>` and `&` as `\u003c`, `\u003e` and `\u0026`, as Go does by default.
   package init(escapesHTML: Bool = true) { self.escapesHTML = escapesHTML }
 
-  package mutating func raw(_ text: StaticString) {
-    bytes.append(contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
-  }
+  package mutating func raw(_ text: StaticString) { bytes.append(contentsOf: text.raw) }
   package mutating func raw(_ text: String) { bytes.append(contentsOf: text.utf8) }
   package mutating func raw(_ more: Bytes) { bytes.append(contentsOf: more) }
   package mutating func raw(_ byte: UInt8) { bytes.append(byte) }

@@ -12,9 +12,7 @@ package struct Key: Hashable, Comparable, Sendable {
     bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
   }
   package static func == (a: Key, b: Key) -> Bool { a.bytes == b.bytes }
-  package static func < (a: Key, b: Key) -> Bool {
-    a.bytes.withUnsafeBytes { x in b.bytes.withUnsafeBytes { y in compareBytes(x, y) < 0 } }
-  }
+  package static func < (a: Key, b: Key) -> Bool { compareBytes(a.bytes, b.bytes) < 0 }
 }
 
 extension Key {

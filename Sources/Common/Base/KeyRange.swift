@@ -10,13 +10,7 @@ package struct KeyRange: Equatable, Sendable {
 
   package init(_ key: Bytes, _ rangeEnd: Bytes) {
     self.key = key
-    if rangeEnd.isEmpty {
-      end = .single
-    } else if rangeEnd == [0] {
-      end = .open
-    } else {
-      end = .before(rangeEnd)
-    }
+    end = rangeEnd.isEmpty ? .single : rangeEnd == [0] ? .open : .before(rangeEnd)
   }
   package static let everything = KeyRange([], [0])
   package var isSingle: Bool { end == .single }

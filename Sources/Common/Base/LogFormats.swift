@@ -128,10 +128,7 @@ package enum LogFormat: String, Sendable, CaseIterable {
   }
 
   private static func appendZone(_ offset: Int, to out: inout Bytes) {
-    if offset == 0 {
-      out.append(UInt8(ascii: "Z"))
-      return
-    }
+    if offset == 0 { return out.append(UInt8(ascii: "Z")) }
     out.append(UInt8(ascii: offset < 0 ? "-" : "+"))
     let minutes = abs(offset) / 60
     out.append(digits: minutes / 60, width: 2)

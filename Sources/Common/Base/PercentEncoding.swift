@@ -44,28 +44,20 @@ package enum PercentEncoding {
     while place < text.count {
       let byte = text[place]
       place += 1
-      if byte == 0x25 {
-        if place + 1 < text.count, let high = hexValue(text[place]), let low = hexValue(text[place + 1]) {
-          out.append(high << 4 | low)
-          place += 2
-        } else if strict {
-          return nil
-        } else {
-          out.append(byte)
-        }
+      if byte == 0x25, place + 1 < text.count, let high = hexValue(text[place]),
+        let low = hexValue(text[place + 1])
+      {
+        out.append(high << 4 | low)
+        place += 2
       } else {
+        if byte == 0x25, strict { return nil }
         out.append(byte == 0x2B && plusIsSpace ? 0x20 : byte)
       }
     }
     return out
   }
 
-  private static func isUnreserved(_ byte: UInt8) -> Bool {
-    switch byte {
-    case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x5F, 0x2E, 0x7E: true
-    default: false
-    }
-  }
+  private static func isUnreserved(_ byte: UInt8) -> Bool { byte.isAlphanumeric || "-_.~".utf8.contains(byte) }
 
   private static func encoded(_ bytes: some Sequence<UInt8>, keeping isKept: (UInt8) -> Bool) -> Bytes {
     var out: Bytes = []
