@@ -13,12 +13,9 @@ extension ConfigInput {
   }
 
   private static func readWholeFile(_ path: String) -> Result<Bytes, FileFailure> {
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { return .failure(FileFailure("open \(path): \(systemText(errno))")) }
-    defer { close(descriptor) }
     // Stop beyond the bound: the YAML reader refuses a file that is larger than the bound.
-    let (bytes, code) = BlockingIO.read(from: descriptor, limit: Limits.Input.configFileBytes + 1)
-    return code.map { .failure(FileFailure("read \(path): \(systemText($0))")) } ?? .success(bytes)
+    let (bytes, failure) = BlockingIO.read(file: path, limit: Limits.Input.configFileBytes + 1)
+    return failure.map { .failure(FileFailure($0)) } ?? .success(bytes)
   }
 
   /// The local address of the default route. Connects a UDP socket and reads its own address; connecting sends nothing.

@@ -16,6 +16,15 @@ package enum BlockingIO {
     return (all, nil)
   }
 
+  /// Opens a file and reads it as `read(from:limit:)` does. `failure` is Go's text for the call that failed.
+  package static func read(file path: String, limit: Int) -> (bytes: Bytes, failure: String?) {
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else { return ([], "open \(path): \(systemText(errno))") }
+    defer { close(descriptor) }
+    let (bytes, code) = read(from: descriptor, limit: limit)
+    return (bytes, code.map { "read \(path): \(systemText($0))" })
+  }
+
   /// Writes all bytes. Returns the number of the error if that fails.
   package static func write(_ bytes: Bytes, to descriptor: Int32) -> Int32? {
     var sent: Int = 0

@@ -36,11 +36,8 @@ final class RevocationList {
 
 /// Reads a file of at most `Limits.Input.certificateFileBytes`.
 func readFile(_ path: String) throws(TLSError) -> Bytes {
-  let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-  guard descriptor >= 0 else { throw TLSError("open \(path): \(systemText(errno))") }
-  defer { close(descriptor) }
-  let (bytes, code) = BlockingIO.read(from: descriptor, limit: Limits.Input.certificateFileBytes + 1)
-  if let code { throw TLSError("read \(path): \(systemText(code))") }
+  let (bytes, failure) = BlockingIO.read(file: path, limit: Limits.Input.certificateFileBytes + 1)
+  if let failure { throw TLSError(failure) }
   if bytes.count > Limits.Input.certificateFileBytes { throw TLSError("file too large", file: path) }
   return bytes
 }

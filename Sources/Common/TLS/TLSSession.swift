@@ -85,13 +85,9 @@ package final class TLSSession {
     if !isEstablished, try !handshake() { return }
     // The memory is no context's: sessions of one context may be read by several threads at a time.
     let size = min(max(bytes.count, Self.leastReadBytes), Self.mostReadBytes)
-    let error = withUnsafeTemporaryAllocation(byteCount: size, alignment: 16) { memory -> TLSError? in
-      do throws(TLSError) {
-        try read(into: memory, plain)
-        return nil
-      } catch { return error }
-    }
-    if let error { throw error }
+    try withUnsafeTemporaryAllocation(byteCount: size, alignment: 16) { memory in
+      Result { () throws(TLSError) in try read(into: memory, plain) }
+    }.get()
   }
 
   /// So much fits on the stack.
@@ -100,17 +96,14 @@ package final class TLSSession {
   private static let mostReadBytes = 16 * 1024
 
   /// Continues the handshake without reading plaintext. This is the expensive part: another thread may do it, as long as only one
-  /// thread uses the session at a time. Does not throw; call `checkHandshake` afterwards.
-  package func shakeHands(_ bytes: UnsafeRawBufferPointer) {
-    guard failure == nil, !isEstablished else { return }
+  /// thread uses the session at a time.
+  package func shakeHands(_ bytes: UnsafeRawBufferPointer) throws(TLSError) {
+    if let failure { throw failure }
+    guard !isEstablished else { return }
     if bytes.count > 0 { BIO_write(incoming, bytes.baseAddress, Int32(bytes.count)) }
-    // `failure` keeps the error.
-    _ = try? handshake()
-    moveOutput()
+    defer { moveOutput() }
+    _ = try handshake()
   }
-
-  /// Throws the error that ended the handshake, if any.
-  package func checkHandshake() throws(TLSError) { if let failure { throw failure } }
 
   /// Encrypts the content of `plain` and removes it. Does nothing before the handshake is complete.
   package func send(_ plain: OutputBuffer) throws(TLSError) {

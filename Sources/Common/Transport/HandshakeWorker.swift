@@ -101,8 +101,7 @@ final class HandshakeSocket: SocketDelegate {
     let session = session ?? client.tls.session()
     self.session = session
     // Does not read plaintext: that is for the connection.
-    session.shakeHands(bytes)
-    do throws(TLSError) { try session.checkHandshake() } catch {
+    do throws(TLSError) { try session.shakeHands(bytes) } catch {
       // The last output may be an alert.
       _ = socket.send(session.output)
       return reject(error)
