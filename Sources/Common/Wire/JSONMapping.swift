@@ -125,10 +125,13 @@ private func integer<T: FixedWidthInteger>(_ value: JSONValue, _ type: T.Type) t
   if case .string(let text) = value {
     do throws(JSONError) { value = try JSONValue(parsing: text) } catch { throw JSONMappingError(error.text) }
   }
+  return try number(value, type)
+}
+
+/// Converts a number, but no string.
+private func number<T: FixedWidthInteger>(_ value: JSONValue, _ type: T.Type) throws(JSONMappingError) -> T {
   if value.isNull { return 0 }
-  guard let number = value.integer(T.self) else {
-    throw mismatch(value, "\(T.self)".lowercased(), literal: true)
-  }
+  guard let number = value.integer(type) else { throw mismatch(value, "\(type)".lowercased(), literal: true) }
   return number
 }
 
@@ -151,16 +154,10 @@ private func bytes(_ value: JSONValue) throws(JSONMappingError) -> Bytes {
     do throws(Base64.Malformed) { return try Base64.decode(text) } catch {
       throw JSONMappingError(error.description)
     }
-  case .array(let numbers): return try numbers.map(octet)
+  case .array(let numbers):
+    return try numbers.map { value throws(JSONMappingError) in try number(value, UInt8.self) }
   default: throw mismatch(value, "[]uint8")
   }
-}
-
-/// Converts one element of a list of bytes.
-private func octet(_ value: JSONValue) throws(JSONMappingError) -> UInt8 {
-  if value.isNull { return 0 }
-  guard let number = value.integer(UInt8.self) else { throw mismatch(value, "uint8", literal: true) }
-  return number
 }
 
 private func enumeration(_ value: JSONValue, _ type: any JSONEnum.Type) throws(JSONMappingError) -> Int32 {

@@ -31,13 +31,7 @@ package struct JSONPrinter {
   ) throws(DecodeError) {
     output.append(0x7b)
     var hasOneof = false
-    while true {
-      let tag = try reader.tag()
-      if tag == 0 { break }
-      guard let field = type.field(tag) else {
-        try reader.skip(tag)
-        continue
-      }
+    while let field = try type.nextField(&reader) {
       if field.rule == .oneof { hasOneof = true }
       try member(field, of: type, &reader, to: &output)
     }

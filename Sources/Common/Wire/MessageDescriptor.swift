@@ -10,10 +10,14 @@ package struct MessageDescriptor: Sendable {
     self.fields = fields
   }
 
-  /// The field that is encoded with this tag; nil for an unknown one.
-  func field(_ tag: UInt32) -> FieldDescriptor? {
-    for index in fields.indices where fields[index].tag == tag { return fields[index] }
-    return nil
+  /// Reads the tag of the next known field, and skips unknown fields. Nil at the end of the message.
+  func nextField(_ reader: inout WireReader) throws(DecodeError) -> FieldDescriptor? {
+    while true {
+      let tag = try reader.tag()
+      if tag == 0 { return nil }
+      for index in fields.indices where fields[index].tag == tag { return fields[index] }
+      try reader.skip(tag)
+    }
   }
 }
 

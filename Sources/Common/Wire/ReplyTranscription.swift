@@ -24,13 +24,7 @@ package struct ReplyTranscription {
     _ piece: UnsafeRawBufferPointer, to output: inout ByteWriter
   ) throws(DecodeError) {
     var reader = WireReader(piece)
-    while true {
-      let tag = try reader.tag()
-      if tag == 0 { return }
-      guard let field = message.field(tag) else {
-        try reader.skip(tag)
-        continue
-      }
+    while let field = try message.nextField(&reader) {
       if !didBegin { output.append(0x7b) }
       didBegin = true
       if field.rule == .repeated {

@@ -17,14 +17,12 @@ struct Generator {
       text.line()
       MessageEmitter(schema: schema, message: message).emit(into: &text)
     }
-    if file.hasJSON { emitJSON(of: file, into: &text) }
+    if file.hasJSON {
+      let emitter = JSONEmitter(schema: schema)
+      for item in file.enums + file.messages.flatMap(\.enums) { emitter.emit(item, into: &text) }
+      for message in file.messages { emitter.emit(message, into: &text) }
+    }
     return text.text
-  }
-
-  private func emitJSON(of file: ProtoFile, into text: inout SourceText) {
-    let emitter = JSONEmitter(schema: schema)
-    for item in file.enums + file.messages.flatMap(\.enums) { emitter.emit(item, into: &text) }
-    for message in file.messages { emitter.emit(message, into: &text) }
   }
 
   private func methods() -> String {

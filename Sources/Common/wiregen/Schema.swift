@@ -57,10 +57,7 @@ enum FieldType: Equatable {
     default: false
     }
   }
-  var isMessage: Bool {
-    if case .message = self { return true }
-    return false
-  }
+  var isMessage: Bool { if case .message = self { true } else { false } }
 }
 
 struct ProtoField {

@@ -4,10 +4,7 @@ struct SourceText {
   private var depth = 0
 
   mutating func line(_ content: String = "") {
-    if !content.isEmpty {
-      text += String(repeating: "  ", count: depth)
-      text += content
-    }
+    if !content.isEmpty { text += String(repeating: "  ", count: depth) + content }
     text += "\n"
   }
 
