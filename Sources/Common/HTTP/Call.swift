@@ -91,10 +91,7 @@ package final class Call: MessageStream {
   }
 
   /// True if body bytes may be written now. If false, `callDrained` follows.
-  package var canSend: Bool {
-    guard let client else { return false }
-    return client.hasSpace(for: self)
-  }
+  package var canSend: Bool { client?.hasSpace(for: self) ?? false }
 
   /// Copies `body`.
   package func send(_ body: UnsafeRawBufferPointer) {

@@ -29,9 +29,7 @@ package final class ClientConnection {
   private var isDraining = false
 
   package init(
-    _ version: Version, owner: (any ClientConnectionOwner)? = nil,
-    keepalive: Keepalive = Keepalive(interval: .zero, timeout: .seconds(20), onlyWithStreams: true),
-    now: Instant
+    _ version: Version, owner: (any ClientConnectionOwner)? = nil, keepalive: Keepalive = .off, now: Instant
   ) {
     self.owner = owner
     self.keepalive = keepalive
@@ -204,9 +202,7 @@ package final class ClientConnection {
     call.isClosed = true
     call.didFinish = true
     call.client = nil
-    let handler = call.handler
-    call.handler = nil
-    if let handler { tell(handler) }
+    if let handler = call.handler.take() { tell(handler) }
     if call.headers.listBytes <= Limits.Server.pooledHeaderBytes { spares.keep(call) }
   }
 }

@@ -106,18 +106,12 @@ package final class Exchange: MessageStream {
     server = nil
     memory = RequestMemory()
   }
-
-  /// Frees the request's header fields. For exchanges that live long.
-  package func dropHeaders() { headers = HeaderList() }
 }
 
 // Called by handlers.
 extension Exchange {
   /// True if body bytes may be written now. If false, `exchangeDrained` follows.
-  package var canSend: Bool {
-    guard let server else { return false }
-    return server.hasSpace(for: self)
-  }
+  package var canSend: Bool { server?.hasSpace(for: self) ?? false }
 
   /// True if this connection, or all together, hold so many unsent bytes that a reply should be produced in small pieces.
   package var isCrowded: Bool { server?.isCrowded ?? false }

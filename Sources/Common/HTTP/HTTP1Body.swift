@@ -18,24 +18,14 @@ struct HTTP1Body {
   private(set) var trailers = HeaderList()
   private(set) var isComplete = true
 
-  static let empty = HTTP1Body()
-
-  init() {}
   init(_ body: HTTP1Syntax.Framing.Body) {
     switch body {
     case .none: return
     case .length(let count): state = .length(count)
     case .chunked: state = .chunkSize
+    case .untilClose: state = .untilClose
     }
     isComplete = false
-  }
-
-  /// A body that the end of the connection delimits.
-  static func untilClose() -> HTTP1Body {
-    var body = HTTP1Body()
-    body.state = .untilClose
-    body.isComplete = false
-    return body
   }
 
   mutating func connectionEnded() { if case .untilClose = state { isComplete = true } }

@@ -8,7 +8,7 @@ final class HTTP1Client {
   private var held = Bytes()
   private var scan = HTTP1Syntax.Scan()
   private var current: Call?
-  private var body = HTTP1Body.empty
+  private var body = HTTP1Body(.none)
   private var closesAfterReply = false
   private(set) var isOver = false
 
@@ -103,9 +103,9 @@ final class HTTP1Client {
     let framing = try HTTP1Syntax.framing(of: call.headers, isHTTP10: isHTTP10)
     if framing.closes { closesAfterReply = true }
     if call.isHead || call.status == 204 || call.status == 304 {
-      body = .empty
+      body = HTTP1Body(.none)
     } else if framing.body == .none, !framing.hasLength {
-      body = .untilClose()
+      body = HTTP1Body(.untilClose)
       closesAfterReply = true
     } else {
       body = HTTP1Body(framing.body)

@@ -10,7 +10,7 @@ final class HTTP1Server {
   private var held = Bytes()
   private var scan = HTTP1Syntax.Scan()
   private(set) var current: Exchange?
-  private var body = HTTP1Body.empty
+  private var body = HTTP1Body(.none)
   private var isHTTP10 = false
   private var replyBody: ReplyBody = .none
   /// The connection closes after the current reply.
@@ -272,7 +272,7 @@ final class HTTP1Server {
     exchange.didReceiveAll = false
     replyBody = .untilClose
     exchange.status = 101
-    body = .untilClose()
+    body = HTTP1Body(.untilClose)
     isUpgraded = true
     closesAfterReply = true
     HTTP1Writer.replyHead(output, 101, headers, date: [], own: [])
@@ -326,11 +326,8 @@ final class HTTP1Server {
   func finish(_ trailers: MessageStream.TrailersOut) {
     guard let exchange = current, exchange.didSendHead, !exchange.didFinish else { return }
     if replyBody == .chunked {
-      if case .fields(let fields) = trailers {
-        HTTP1Writer.lastChunk(output, fields)
-      } else {
-        HTTP1Writer.lastChunk(output, HeaderList())
-      }
+      let fields = if case .fields(let fields) = trailers { fields } else { HeaderList() }
+      HTTP1Writer.lastChunk(output, fields)
     }
     // The body is shorter than its declared length: only closing the connection tells the client.
     if case .length(1...) = replyBody { closesAfterReply = true }

@@ -95,7 +95,8 @@ enum HTTP1Syntax {
 
   /// The framing of a message's body, and whether the connection can be reused.
   struct Framing: Equatable {
-    enum Body: Equatable { case none, length(Int), chunked }
+    /// `untilClose`: the end of the connection delimits the body.
+    enum Body: Equatable { case none, length(Int), chunked, untilClose }
     var body = Body.none
     var hasLength = false
     var closes = false

@@ -54,6 +54,9 @@ package struct Keepalive: Sendable {
     self.onlyWithStreams = onlyWithStreams
   }
 
+  /// Never pings.
+  package static let off = Keepalive(interval: .zero, timeout: .zero)
+
   package enum Step: Equatable { case nothing, ping, giveUp }
 
   package mutating func heard(at now: Instant) {

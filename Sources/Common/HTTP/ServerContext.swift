@@ -63,7 +63,7 @@ package final class ServerContext {
     exchange.server?.reportEnd(of: exchange)
     exchange.server = nil
     exchange.userData = nil
-    if exchange.headers.listBytes > Limits.Server.pooledHeaderBytes { exchange.dropHeaders() }
+    if exchange.headers.listBytes > Limits.Server.pooledHeaderBytes { exchange.headers = HeaderList() }
     spares.keep(exchange)
   }
 }

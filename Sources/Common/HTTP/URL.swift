@@ -4,16 +4,13 @@ import Base
 package struct RequestTarget: Sendable {
   /// The path with its escapes decoded.
   package var path: Bytes
-  /// The path as it was sent.
-  package var rawPath: Bytes
   /// The part after `?`, as it was sent; empty without one.
   package var rawQuery: Bytes
 
   /// Nil if the path has a malformed escape. Go's server replies 400 to that.
   package init?(_ target: Bytes) {
     let mark = target.firstIndex(of: 0x3F)
-    rawPath = mark.map { Bytes(target[..<$0]) } ?? target
-    guard let decoded = PercentEncoding.decoded(rawPath) else { return nil }
+    guard let decoded = PercentEncoding.decoded(target[..<(mark ?? target.count)]) else { return nil }
     path = decoded
     rawQuery = mark.map { Bytes(target[($0 + 1)...]) } ?? []
   }
@@ -23,10 +20,8 @@ package struct RequestTarget: Sendable {
 
 /// The fields of a query or a form body. As Go: net/url, ParseQuery.
 package struct Query: Sendable {
-  /// Fields in order; names may repeat.
+  /// Fields in order; names may repeat. A field with a malformed escape or a semicolon is left out.
   package private(set) var fields: [(name: String, value: String)] = []
-  /// False when a field had a malformed escape or a semicolon; such fields are left out.
-  package private(set) var isWellFormed = true
 
   package init(_ text: Bytes) {
     for field in text.split(separator: 0x26) {
@@ -34,10 +29,7 @@ package struct Query: Sendable {
       guard !field.contains(0x3B), let name = parts.first,
         let decodedName = PercentEncoding.decoded(name, plusIsSpace: true),
         let value = PercentEncoding.decoded(parts.count > 1 ? parts[1] : [], plusIsSpace: true)
-      else {
-        isWellFormed = false
-        continue
-      }
+      else { continue }
       fields.append((String(utf8: decodedName), String(utf8: value)))
     }
   }

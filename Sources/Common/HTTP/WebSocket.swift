@@ -174,23 +174,14 @@ package struct WebSocketReader {
     guard piece.count > 0 else { return }
     let place = maskIndex
     maskIndex = (place + piece.count) & 3
-    Self.unmask(piece, mask, place) { plain in
-      switch opcode {
-      case .close, .ping, .pong: held.append(contentsOf: plain)
-      case .text, .binary, .continuation: each(.data(plain))
-      }
-    }
-  }
-
-  private static func unmask(
-    _ piece: UnsafeRawBufferPointer, _ mask: (UInt8, UInt8, UInt8, UInt8), _ place: Int,
-    _ body: (UnsafeRawBufferPointer) -> Void
-  ) {
     withUnsafeTemporaryAllocation(byteCount: piece.count, alignment: 1) { plain in
       withUnsafeBytes(of: mask) { mask in
         for index in 0..<piece.count { plain[index] = piece[index] ^ mask[(place + index) & 3] }
       }
-      body(UnsafeRawBufferPointer(plain))
+      switch opcode {
+      case .close, .ping, .pong: held.append(contentsOf: plain)
+      case .text, .binary, .continuation: each(.data(UnsafeRawBufferPointer(plain)))
+      }
     }
   }
 

@@ -38,8 +38,7 @@ package enum ConnectionFailure: Error {
 
   /// True if the connection was refused: the host is up, but no process listens at the address.
   package var isRefused: Bool {
-    if case .notConnected(let error) = self { return error.errno == ECONNREFUSED }
-    return false
+    if case .notConnected(let error) = self { error.errno == ECONNREFUSED } else { false }
   }
 }
 

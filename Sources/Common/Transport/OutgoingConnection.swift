@@ -34,7 +34,7 @@ package final class OutgoingConnection {
     package var dialTimeout: TimeSpan
     /// The local address; nil for the system's choice.
     package var source: SocketAddress?
-    package var keepalive = Keepalive(interval: .zero, timeout: .seconds(20), onlyWithStreams: true)
+    package var keepalive = Keepalive.off
     /// HTTP/2: ready once the server has sent its settings, as grpc-go waits for them. A port that speaks another protocol never
     /// becomes ready. Without this, the server must choose HTTP/2 in the TLS handshake.
     package var awaitsSettings = false

@@ -17,7 +17,7 @@ func fuzzV2Form(_ bytes: UnsafeRawBufferPointer) {
   var form = V2Form()
   form.read(body)
   form.read(query)
-  checkFields(form, Query(body), Query(query))
+  checkFields(form, body, query)
   let method = ["GET", "PUT", "POST", "DELETE", "HEAD"][Int(first) % 5]
   let now: Int64 = 1_700_000_000_000_000_000
   let asked: V2KeyRequest
@@ -27,12 +27,15 @@ func fuzzV2Form(_ bytes: UnsafeRawBufferPointer) {
   carryOut(asked, now)
 }
 
-private func checkFields(_ form: V2Form, _ body: Query, _ query: Query) {
+private func checkFields(_ form: V2Form, _ bodyText: Bytes, _ queryText: Bytes) {
+  let (body, query) = (Query(bodyText), Query(queryText))
   for field in V2Form.Field.allCases {
     let expected = body[field.rawValue] ?? query[field.rawValue]
     invariant(form[field] == expected, "\(field) is read as another value")
   }
-  invariant((form.fault == nil) == (body.isWellFormed && query.isWellFormed), "a fault is not seen")
+  // `Query` leaves out a malformed field.
+  let sentCount = [bodyText, queryText].flatMap { $0.split(separator: UInt8(ascii: "&")) }.count
+  invariant((form.fault == nil) == (body.fields.count + query.fields.count == sentCount), "a fault is not seen")
 }
 
 private func carryOut(_ asked: V2KeyRequest, _ now: Int64) {

@@ -1,3 +1,5 @@
+import Base
+
 /// Checks that the fields of one block are well formed (RFC 9113, section 8).
 ///
 /// Where the RFC leaves a choice, this follows Go's server: net/http2, readMetaFrame and newWriterAndRequest. Go clients send a whole URL
@@ -107,19 +109,10 @@ private func isName(_ text: UnsafeRawBufferPointer) -> Bool {
 }
 
 /// True if all characters are visible ASCII. Does not check for a valid host: clients may send any name here.
-private func isVisible(_ text: UnsafeRawBufferPointer) -> Bool {
-  for byte in text where byte &- 0x21 > 0x5D { return false }
-  return true
-}
+private func isVisible(_ text: UnsafeRawBufferPointer) -> Bool { text.allSatisfy { $0 &- 0x21 <= 0x5D } }
 
 /// A letter followed by letters, digits, `+`, `-` and `.` (RFC 3986, 3.1).
 private func isScheme(_ text: UnsafeRawBufferPointer) -> Bool {
   guard let first = text.first, (first | 0x20) &- 0x61 < 26 else { return false }
-  for byte in text {
-    switch byte {
-    case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2B, 0x2D, 0x2E: continue
-    default: return false
-    }
-  }
-  return true
+  return text.allSatisfy { $0.isAlphanumeric || $0 == 0x2B || $0 == 0x2D || $0 == 0x2E }
 }

@@ -105,8 +105,6 @@ struct HPACKDecoder: ~Copyable {
     let memory: UnsafeMutableRawBufferPointer
     private(set) var count = 1
 
-    init(memory: UnsafeMutableRawBufferPointer) { self.memory = memory }
-
     mutating func note(_ number: UInt32) {
       memory.storeBytes(of: number, toByteOffset: count, as: UInt32.self)
       count += 4
