@@ -25,7 +25,7 @@ package final class Channel: CallConnection {
   private weak var owner: (any ChannelOwner)?
   private lazy var unownedSelf = UnownedReference(self)
   private let tls: TLSContext?
-  let keepalive: Keepalive
+  private let keepalive: Keepalive
   private let version: ClientConnection.Version
 
   package private(set) var isReady = false
@@ -39,7 +39,7 @@ package final class Channel: CallConnection {
 
   package init(
     _ index: Int, _ endpoint: ClientEndpoint, _ loop: EventLoop, _ resolver: Resolver, tls: TLSContext?,
-    keepalive: Keepalive, version: ClientConnection.Version = .http2, owner: any ChannelOwner
+    keepalive: Keepalive = .off, version: ClientConnection.Version = .http2, owner: any ChannelOwner
   ) {
     self.index = index
     self.endpoint = endpoint

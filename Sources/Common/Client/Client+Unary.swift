@@ -27,7 +27,9 @@ extension Client {
       return loop.post { done(.failure(RPCFailure(RPCStatus(.resourceExhausted, text)))) }
     }
     let options = RPCOptions(deadline: deadline, receiveBytes: receiveBytes)
-    RetryingCall(self, unary.method, bytes, unary.policy, options) { done($0.flatMap(Client.decode)) }.start()
+    RetryingCall(client: self, method: unary.method, query: bytes, policy: unary.policy, options: options) {
+      done($0.flatMap(Client.decode))
+    }.start(attempt: 0)
   }
 
   /// Makes one attempt of a unary call. Calls `done` once, after this method has returned.
@@ -87,68 +89,55 @@ extension Client {
 }
 
 /// One unary call with its attempts. As etcd 3.4: clientv3/retry_interceptor.go, unaryClientInterceptor.
-private final class RetryingCall {
-  private let client: Client
-  private let method: Wire.Method
-  private let query: Bytes
-  private let policy: RetryPolicy
-  private let options: RPCOptions
-  private let done: (Result<Bytes, RPCFailure>) -> Void
-  private var attempt = 0
-  private var timer: Timer?
+private struct RetryingCall {
+  let client: Client
+  let method: Wire.Method
+  let query: Bytes
+  let policy: RetryPolicy
+  let options: RPCOptions
+  let done: (Result<Bytes, RPCFailure>) -> Void
 
-  init(
-    _ client: Client, _ method: Wire.Method, _ query: Bytes, _ policy: RetryPolicy, _ options: RPCOptions,
-    _ done: @escaping (Result<Bytes, RPCFailure>) -> Void
-  ) {
-    self.client = client
-    self.method = method
-    self.query = query
-    self.policy = policy
-    self.options = options
-    self.done = done
-  }
-
-  func start() {
+  func start(attempt: Int) {
     client.attempt(method, query, options) { result in
-      if case .failure(let failure) = result { self.failed(failure) } else { self.done(result) }
+      if case .failure(let failure) = result { failed(failure, attempt: attempt) } else { done(result) }
     }
   }
 
-  private func failed(_ failure: RPCFailure) {
+  private func failed(_ failure: RPCFailure, attempt: Int) {
     // A reply above the caller's own limit is no failure of the cluster.
     let isBound = failure.status.code == .resourceExhausted && options.receiveBytes < Limits.Client.receiveBytes
     if !isBound { client.settings.onFailedAttempt(client.target, attempt, failure) }
-    attempt += 1
-    if failure.isPastDeadline || attempt >= Limits.Client.attempts { return done(.failure(failure)) }
-    if needsToken(failure) { return signIn() }
+    let next = attempt + 1
+    if failure.isPastDeadline || next >= Limits.Client.attempts { return done(.failure(failure)) }
+    if needsToken(failure) { return signIn(before: next) }
     // A learner or a member with a full disk did nothing, and another endpoint may serve. A single endpoint would refuse again.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
     if failure.means(.notSupportedForLearner) || failure.means(.diskFull) {
-      return client.router.endpointCount > 1 ? startLater() : done(.failure(failure))
+      return client.router.endpointCount > 1 ? startLater(attempt: next) : done(.failure(failure))
     }
     let isCutShort = failure.status.code == .deadlineExceeded || failure.status.code == .cancelled
-    if isCutShort || policy.allows(failure) { startLater() } else { done(.failure(failure)) }
+    if isCutShort || policy.allows(failure) { startLater(attempt: next) } else { done(.failure(failure)) }
   }
 
   private func needsToken(_ failure: RPCFailure) -> Bool {
     method != EtcdRPC.authenticate.method && client.wantsToken(failure)
   }
 
-  private func signIn() {
+  private func signIn(before attempt: Int) {
     client.signIn(deadline: options.deadline) { failure in
-      if let failure { self.done(.failure(failure)) } else { self.startLater() }
+      if let failure { done(.failure(failure)) } else { startLater(attempt: attempt) }
     }
   }
 
   /// Retries at once on the next endpoint, but waits after each quorum of attempts.
-  private func startLater() {
+  private func startLater(attempt: Int) {
     let quorum = client.router.endpointCount / 2 + 1
-    guard attempt % quorum == 0 else { return start() }
-    timer = Timer(client.loop, after: client.retryWait()) { [self] in
-      // The timer holds this call, so the call must let go of the timer.
-      timer = nil
-      start()
+    guard attempt % quorum == 0 else { return start(attempt: attempt) }
+    var timer: Timer?
+    timer = Timer(client.loop, after: client.retryWait()) {
+      // The timer and this closure hold each other until it fires.
+      _ = timer.take()
+      start(attempt: attempt)
     }
   }
 }

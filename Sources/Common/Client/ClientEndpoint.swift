@@ -23,13 +23,8 @@ package struct ClientEndpoint: Equatable, Sendable {
     }
     let rest = text[mark.upperBound...]
     scheme = Scheme(rawValue: text[..<mark.lowerBound].lowercased())
-    if scheme == nil {
-      authority = ""
-    } else if scheme?.isUnix == true {
-      authority = String(rest)
-    } else {
-      authority = String(rest.prefix { $0 != "/" && $0 != "?" && $0 != "#" })
-    }
+    let part = scheme?.isUnix == true ? rest : rest.prefix { $0 != "/" && $0 != "?" && $0 != "#" }
+    authority = scheme == nil ? "" : String(part)
   }
 
   package var isUnixSocket: Bool { scheme?.isUnix == true }

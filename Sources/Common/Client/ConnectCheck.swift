@@ -26,11 +26,8 @@ package final class ConnectCheck: ChannelOwner {
     pending = settings.endpoints.count
     for (index, text) in settings.endpoints.enumerated() {
       let endpoint = ClientEndpoint(text)
-      channels.append(
-        Channel(
-          index, endpoint, loop, resolver, tls: try Client.context(settings, endpoint),
-          keepalive: Keepalive(interval: .zero, timeout: settings.keepaliveTimeout, onlyWithStreams: true),
-          owner: self))
+      let tls = try Client.context(settings, endpoint)
+      channels.append(Channel(index, endpoint, loop, resolver, tls: tls, owner: self))
     }
     for channel in channels { channel.connect() }
     timer = Timer(loop, after: Limits.Client.endpointCheckTime) { [unowned self] in end() }

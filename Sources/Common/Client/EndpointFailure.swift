@@ -75,7 +75,7 @@ final class SchemeProbe: ChannelOwner {
     settings.insecureSkipVerify = true
     settings.protocols = ["h2"]
     let tls = other.isSecure ? nil : try? TLSContext(.client, settings)
-    channel = Channel(0, other.endpoint, loop, resolver, tls: tls, keepalive: other.keepalive, owner: self)
+    channel = Channel(0, other.endpoint, loop, resolver, tls: tls, owner: self)
     channel?.connect()
   }
 

@@ -31,10 +31,7 @@ package final class PageFetch: ChannelOwner {
     request = Request(
       "GET", path, authority: endpoint.requestAuthority, scheme: tls == nil ? "http" : "https", headers: headers
     )
-    channel = Channel(
-      0, endpoint, loop, resolver, tls: tls,
-      keepalive: Keepalive(interval: .zero, timeout: timeout, onlyWithStreams: true), version: .http1,
-      owner: self)
+    channel = Channel(0, endpoint, loop, resolver, tls: tls, version: .http1, owner: self)
     timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }
     channel?.connect()
   }
