@@ -34,16 +34,10 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     kind = .ip(bytes, port: port, scope: zone.isEmpty ? 0 : UInt32(zone) ?? if_nametoindex(zone))
   }
 
-  package var port: UInt16 {
-    if case .ip(_, let port, _) = kind { return port }
-    return 0
-  }
+  package var port: UInt16 { if case .ip(_, let port, _) = kind { port } else { 0 } }
 
   /// `tcp` or `unix`, as Go names networks.
-  package var network: String {
-    if case .unix = kind { return "unix" }
-    return "tcp"
-  }
+  package var network: String { if case .unix = kind { "unix" } else { "tcp" } }
 
   /// The host alone: the address's text, or the path.
   package var host: String {

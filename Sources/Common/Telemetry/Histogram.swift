@@ -32,10 +32,7 @@ package struct Histogram {
   package mutating func observe(_ value: Double, times: UInt64 = 1) {
     sum += value * Double(times)
     count += times
-    let bounds = buckets.bounds
-    var place = 0
-    while place < bounds.count, value > bounds[place] { place += 1 }
-    if place < bounds.count { counts[place] += times }
+    if let place = buckets.bounds.firstIndex(where: { value <= $0 }) { counts[place] += times }
   }
 
   package mutating func observe(_ span: TimeSpan) { observe(span.seconds) }

@@ -67,11 +67,7 @@ package struct MetricsText: ~Copyable {
   package mutating func samples(_ histogram: Histogram, labels: String = "") {
     var running: UInt64 = 0
     for (place, bound) in histogram.buckets.labels.enumerated() {
-      if place < histogram.counts.count {
-        running += histogram.counts[place]
-      } else {
-        running = histogram.count
-      }
+      running = place < histogram.counts.count ? running + histogram.counts[place] : histogram.count
       out.append(name)
       out.append("_bucket{")
       if !labels.isEmpty {
@@ -116,9 +112,7 @@ package struct MetricsText: ~Copyable {
     var out = "\""
     for character in text.unicodeScalars {
       switch character {
-      case "\"", "\\":
-        out.unicodeScalars.append("\\")
-        out.unicodeScalars.append(character)
+      case "\"", "\\": out += "\\" + String(character)
       case "\n": out += "\\n"
       default: out.unicodeScalars.append(character)
       }

@@ -1,7 +1,6 @@
 import Base
 import CShim
 import Event
-import Glibc
 import HTTP
 import Platform
 
