@@ -30,7 +30,6 @@ package struct DiscoveryProtocol {
     /// Waits until the member's own registration is stored.
     case own(createdIndex: UInt64)
     case others(size: Int, nodes: [RegistryNode], next: UInt64)
-    case ended
   }
 
   private let url: DiscoveryURL
@@ -65,7 +64,7 @@ package struct DiscoveryProtocol {
     case (.registering, .node(let node, _, _)):
       state = .own(createdIndex: node.createdIndex)
       return wait(ownKey, node.createdIndex, recursive: false)
-    case (.registering, .error(105, _)): return fail(.duplicateID)
+    case (.registering, .error(105, _)): return .failed(.duplicateID)
     case (.others(let size, let nodes, let next), .node(let node, let action, _)):
       return handleEvent(node, action, size: size, nodes, next: next)
     // Error 401: the service no longer holds events that old. Read the current registrations instead.
@@ -74,17 +73,16 @@ package struct DiscoveryProtocol {
       return requestSize()
     case (.own, .empty), (.others, .empty):
       return retry("waiting for other nodes", "the service ended the wait")
-    case (_, .error(_, let text)): return fail(.refused(text))
-    case (_, .empty): return fail(.badEndpoint("an empty answer"))
-    case (_, .foreign(let text)): return fail(.badEndpoint(text))
-    case (.ended, _): broken("an answer to no question of discovery")
+    case (_, .error(_, let text)): return .failed(.refused(text))
+    case (_, .empty): return .failed(.badEndpoint("an empty answer"))
+    case (_, .foreign(let text)): return .failed(.badEndpoint(text))
     }
   }
 
   private mutating func handleSize(_ value: String) -> Step {
     guard !value.isEmpty, value.utf8.allSatisfy({ (0x30...0x39).contains($0) }), let size = Int(value),
       (1...Limits.Discovery.members).contains(size)
-    else { return fail(.badSize(value)) }
+    else { return .failed(.badSize(value)) }
     state = .directory(size: size)
     return get(url.path)
   }
@@ -92,10 +90,11 @@ package struct DiscoveryProtocol {
   private mutating func handleRegistrations(_ children: [RegistryNode], size: Int, index: UInt64) -> Step {
     let nodes = children.filter { $0.name != "_config" }.sorted { $0.createdIndex < $1.createdIndex }
     let isFull = nodes.count >= size && !nodes.prefix(size).contains { $0.name == ownName }
-    if isFull { return role == .observer ? finish(Array(nodes.prefix(size)), size: size) : fail(.full) }
+    if isFull { return role == .observer ? finish(Array(nodes.prefix(size)), size: size) : .failed(.full) }
     if case .member(_, let registration) = role, !isRegistered {
       state = .registering
-      return put(registration)
+      return ask(
+        "PUT", ownKey + "?prevExist=false", body: "value=" + PercentEncoding.component(registration.utf8))
     }
     for node in nodes.prefix(size) { announce(node) }
     return waitOrFinish(Array(nodes.prefix(size)), size: size, next: index &+ 1)
@@ -106,7 +105,7 @@ package struct DiscoveryProtocol {
     _ node: RegistryNode, _ action: String, size: Int, _ nodes: [RegistryNode], next: UInt64
   ) -> Step {
     guard node.modifiedIndex >= next else {
-      return fail(.badEndpoint("an event with index \(node.modifiedIndex), but \(next) was expected"))
+      return .failed(.badEndpoint("an event with index \(node.modifiedIndex), but \(next) was expected"))
     }
     var nodes = nodes
     let isNew = ["create", "set"].contains(action) && node.directory == url.token && node.name != "_config"
@@ -129,7 +128,7 @@ package struct DiscoveryProtocol {
   }
 
   /// As etcd 3.4: v2discovery/discovery.go, nodesToCluster.
-  private mutating func finish(_ nodes: [RegistryNode], size: Int) -> Step {
+  private func finish(_ nodes: [RegistryNode], size: Int) -> Step {
     log(
       .notice, "found \(nodes.count) needed peer(s)",
       zap: ZapLine(
@@ -137,10 +136,9 @@ package struct DiscoveryProtocol {
     let text = nodes.map(\.value).joined(separator: ",")
     let cluster: InitialCluster
     do throws(ConfigFailure) { cluster = try InitialCluster(parsing: text) } catch {
-      return fail(.invalidURL("among the registrations: \(error.text)"))
+      return .failed(.invalidURL("among the registrations: \(error.text)"))
     }
-    guard cluster.members.count == size else { return fail(.duplicateName) }
-    state = .ended
+    guard cluster.members.count == size else { return .failed(.duplicateName) }
     return .found(text)
   }
 
@@ -161,10 +159,9 @@ package struct DiscoveryProtocol {
   /// been stored, so it is not sent again. As etcd 3.4.
   private mutating func handleNoReply(_ reason: String) -> Step {
     switch state {
-    case .registering: return fail(.refused(reason))
+    case .registering: return .failed(.refused(reason))
     case .size, .directory: return retry("cluster status check", reason)
     case .own, .others: return retry("waiting for other nodes", reason)
-    case .ended: broken("an answer to no question of discovery")
     }
   }
 
@@ -173,7 +170,7 @@ package struct DiscoveryProtocol {
     switch state {
     case .size: url.path + "/_config/size"
     case .own, .registering: ownKey
-    case .directory, .others, .ended: url.path
+    case .directory, .others: url.path
     }
   }
 
@@ -195,11 +192,6 @@ package struct DiscoveryProtocol {
     return .rest(pause)
   }
 
-  private mutating func fail(_ failure: DiscoveryFailure) -> Step {
-    state = .ended
-    return .failed(failure)
-  }
-
   // MARK: Requests
 
   private var ownName: String {
@@ -213,25 +205,16 @@ package struct DiscoveryProtocol {
     return get(url.path + "/_config/size")
   }
 
-  private func get(_ path: String) -> Step {
-    .ask(
-      FetchRequest(
-        method: "GET", url: url.service + path + "?quorum=false&recursive=false&sorted=false",
-        timeout: Limits.Discovery.requestTimeout))
-  }
-
-  private func put(_ registration: String) -> Step {
-    .ask(
-      FetchRequest(
-        method: "PUT", url: url.service + ownKey + "?prevExist=false",
-        body: "value=" + PercentEncoding.component(registration.utf8), timeout: Limits.Discovery.requestTimeout)
-    )
-  }
+  private func get(_ path: String) -> Step { ask("GET", path + "?quorum=false&recursive=false&sorted=false") }
 
   private func wait(_ path: String, _ index: UInt64, recursive: Bool) -> Step {
-    .ask(
-      FetchRequest(
-        method: "GET", url: "\(url.service)\(path)?recursive=\(recursive)&wait=true&waitIndex=\(index)",
-        timeout: nil))
+    ask("GET", "\(path)?recursive=\(recursive)&wait=true&waitIndex=\(index)", timeout: nil)
+  }
+
+  private func ask(
+    _ method: String, _ target: String, body: String? = nil,
+    timeout: TimeSpan? = Limits.Discovery.requestTimeout
+  ) -> Step {
+    .ask(FetchRequest(method: method, url: url.service + target, body: body, timeout: timeout))
   }
 }

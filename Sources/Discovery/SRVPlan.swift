@@ -93,12 +93,10 @@ struct SRVPlan {
     _ record: SRVRecord, of name: SRVName,
     _ addresses: (String, String) -> Result<Set<String>, DNSFailure>
   ) throws(SRVFailure) -> Set<String> {
-    switch addresses(record.target, String(record.port)) {
-    case .success(let found): return found
-    case .failure(let failure):
+    do throws(DNSFailure) { return try addresses(record.target, String(record.port)).get() } catch {
       throw .temporary(
         "the target \(record.target):\(record.port) of the SRV records \(name.text) cannot be resolved "
-          + "(lookup \(record.target): \(failure)); correct the record or its address: a cluster is not founded without "
+          + "(lookup \(record.target): \(error)); correct the record or its address: a cluster is not founded without "
           + "a member that DNS promises")
     }
   }
