@@ -11,17 +11,13 @@ struct DownstreamProxies {
 
   /// The headers are those of another proxy's check. Returns true if they name a proxy that was not known.
   mutating func note(_ headers: HeaderList, now: Instant) -> Bool {
-    forgetOld(now: now)
+    marks = marks.filter { now - $0.value < Limits.GRPCProxy.downstreamProxyTime }
     var isNew = false
     for mark in headers.values("via").prefix(Limits.GRPCProxy.downstreamProxies) {
       guard marks[mark] != nil || marks.count < Limits.GRPCProxy.downstreamProxies else { continue }
       isNew = marks.updateValue(now, forKey: mark) == nil || isNew
     }
     return isNew
-  }
-
-  private mutating func forgetOld(now: Instant) {
-    marks = marks.filter { now - $0.value < Limits.GRPCProxy.downstreamProxyTime }
   }
 
   /// A reply with these headers comes from one of them: it has refused a check with its own mark.

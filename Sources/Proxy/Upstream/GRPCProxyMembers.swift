@@ -12,7 +12,7 @@ package final class GRPCProxyMembers {
   private let settings: GRPCProxySettings
   /// nil where the members are named by `--endpoints`.
   private let discovery: EndpointDiscovery?
-  private var sync: EndpointSync?
+  private var syncTimer: Timer?
   /// The endpoints at the start.
   private let first: [String]
   private let tls: TLSSettings?
@@ -55,14 +55,32 @@ package final class GRPCProxyMembers {
       connectionLimit: connectionLimit, log: log, logsAsHTTPProxy: settings.forwardsPages)
     members.install(endpoints)
     discovery?.onChange = { [unowned self] in members.install($0.compactMap { endpoint($0.url) }) }
-    sync = EndpointSync(members, every: settings.endpointSyncInterval, log: log) { [unowned self] listed in
-      let found: [MemberEndpoint] = listed.flatMap { member in
-        member.clientURLs.compactMap { endpoint($0, name: member.name) }
-      }
-      // A cluster whose members advertise nothing is still reached by the present endpoints.
-      if !found.isEmpty { members.install(found) }
+    if settings.endpointSyncInterval > .zero {
+      let client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
+      syncTimer = Timer(loop, after: settings.endpointSyncInterval) { [unowned self] in sync(members, client) }
     }
     return members
+  }
+
+  /// Replaces the endpoints by the members' client URLs, again and again. As etcd 3.5: client/v3/client.go, autoSync and Sync.
+  private func sync(_ members: UpstreamMembers, _ client: Client) {
+    let deadline = client.loop.now + Limits.GRPCProxy.connectWaitTime
+    client.call(EtcdRPC.memberList, MemberListRequest(linearizable: true), deadline: deadline) {
+      [weak self] result in
+      guard let self else { return }
+      syncTimer?.once(after: settings.endpointSyncInterval)
+      switch result {
+      case .success(let reply):
+        // Learners serve hardly any call. A member that has not started yet has no name.
+        let found: [MemberEndpoint] = reply.members.filter { !$0.isLearner && !$0.name.isEmpty }.flatMap {
+          member in
+          member.clientURLs.compactMap { self.endpoint($0, name: member.name) }
+        }
+        // A cluster whose members advertise nothing is still reached by the present endpoints.
+        if !found.isEmpty { members.install(found) }
+      case .failure(let failure): log(.warning, "Auto sync endpoints failed.", LogField("error", "\(failure)"))
+      }
+    }
   }
 
   /// Nil if the text is no endpoint. As in `Client`, the first endpoint decides whether all are encrypted. DNS may name both kinds.
