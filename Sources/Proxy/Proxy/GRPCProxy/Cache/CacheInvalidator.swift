@@ -22,16 +22,10 @@ final class CacheInvalidator: WatchOwner {
       proxy.cache.countMiss()
       return
     }
-    perform(proxy.cache.missed(range))
-  }
-
-  private func perform(_ effects: [RangeCache.Effect]) {
-    for effect in effects {
+    for effect in proxy.cache.missed(range) {
       switch effect {
       case .watch(let range):
-        proxy.watches.watch(
-          self, WatchTable.Range(keys: range, requiresLeader: true), start: 0, wantsProgress: false
-        ) { id in
+        proxy.watches.watch(self, .init(keys: range, requiresLeader: true), start: 0) { id in
           watchers[range] = id
           ranges[id] = range
         }

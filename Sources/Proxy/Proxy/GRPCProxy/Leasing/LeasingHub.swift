@@ -11,7 +11,10 @@ final class LeasingHub {
   private unowned let proxy: GRPCProxy
   let keys: LeasingKeys
   private(set) var table: LeasingTable
-  private var session: LeasingSession?
+  private(set) lazy var session = LeasingSession(proxy) { [weak self] lease in
+    guard let self else { return }
+    if let lease { table.begin(session: lease) } else { sessionEnded() }
+  }
   private lazy var watches = LeasingWatches(proxy, self)
   /// Keys whose leasing keys are still to be deleted.
   private var returning: [(key: Key, born: Int64)] = []
@@ -36,25 +39,8 @@ final class LeasingHub {
   /// Gives every key back. Calls `done` once.
   func leave(_ done: @escaping () -> Void) {
     watches.stop()
-    guard let session else { return proxy.loop.post(done) }
     session.leave(done)
   }
-
-  // MARK: The session
-
-  /// The watch of the leasing keys is open, so the proxy learns when others want its keys.
-  func watchOpened() {
-    let session =
-      session
-      ?? LeasingSession(proxy) { [weak self] lease in
-        guard let self else { return }
-        if let lease { table.begin(session: lease) } else { sessionEnded() }
-      }
-    self.session = session
-    session.start()
-  }
-
-  func watchLost(_ reason: String) { session?.stop(reason) }
 
   private func sessionEnded() {
     returning = []
@@ -64,7 +50,7 @@ final class LeasingHub {
 
   // MARK: Reads
 
-  private var mayAnswer: Bool { session?.isValid == true && !proxy.authentication.refusesAnonymous }
+  private var mayAnswer: Bool { session.isValid && !proxy.authentication.refusesAnonymous }
 
   /// Calls `done` with the reply, or with nil if a member must answer.
   func read(_ request: RangeRequest, _ done: @escaping (RangeResponse?) -> Void) {
@@ -107,7 +93,7 @@ final class LeasingHub {
         case .responseRange(let range)? = reply.responses[0].response, let revision = reply.header?.revision
       else {
         if case .failure(let status) = result, status.message == RPCStatus.leaseNotFound.message {
-          session?.leaseIsGone(lease)
+          session.leaseIsGone(lease)
         }
         perform(table.acquired(key, in: lease, born: nil, nil, revision: 0, at: proxy.loop.now))
         return done(nil)

@@ -41,6 +41,7 @@ final class LeasingSession {
     return false
   }
 
+  /// The watch of the leasing keys is open, so the proxy learns when others want its keys.
   func start() {
     isWatching = true
     begin()

@@ -145,7 +145,8 @@ struct LeasingTable {
           seenOnce.insert(key)
           return (.pass, [])
         }
-        effects = returnLeastUsed()
+        // A batch, so that the search for the least used keys is rare.
+        effects = leastUsed.prefix(Limits.Leasing.keysPerTxn).flatMap { giveBack($0) }
       }
       states[key] = .acquiring(spoiled: 0)
       return (.acquire, effects)
@@ -174,11 +175,6 @@ struct LeasingTable {
     if resting.count >= Limits.Leasing.revokedKeys { resting = resting.filter { $0.value > now } }
     // Beyond the bound a key may be acquired too soon. That costs time, and no more.
     if resting.count < Limits.Leasing.revokedKeys { resting[key] = now + Limits.Leasing.revokedKeyTime }
-  }
-
-  /// Gives a batch of the least used keys back. A batch, so that the search for them is rare.
-  private mutating func returnLeastUsed() -> [Effect] {
-    leastUsed.prefix(Limits.Leasing.keysPerTxn).flatMap { giveBack($0) }
   }
 
   /// Gives keys back until an eighth of the bytes is free.
@@ -255,9 +251,7 @@ struct LeasingTable {
     var ticket: Ticket = [:]
     for key in write.single { begin(key, &ticket) }
     for leasingKeys in write.toBeListed {
-      for key in Array(states.keys) where leasingKeys.overlaps(KeyRange(keys.of(key), [])) {
-        begin(key, &ticket)
-      }
+      for key in knownKeys(withLeasingKeyIn: leasingKeys) { begin(key, &ticket) }
     }
     return ticket
   }
@@ -295,17 +289,15 @@ struct LeasingTable {
     }
     if case .committed(let changes, let revision) = outcome {
       for change in changes where change.range.overlaps(keys.all) {
-        effects += deletedLeasingKeys(change.range, at: revision)
+        // A client's write deleted leasing keys directly. The proxy has lost those keys.
+        for key in knownKeys(withLeasingKeyIn: change.range) { effects += deleted(key, at: revision) }
       }
     }
     return effects + shrink()
   }
 
-  /// A client's write deleted leasing keys directly. The proxy has lost those keys.
-  private mutating func deletedLeasingKeys(_ range: KeyRange, at revision: Int64) -> [Effect] {
-    Array(states.keys).filter { range.overlaps(KeyRange(keys.of($0), [])) }.flatMap {
-      deleted($0, at: revision)
-    }
+  private func knownKeys(withLeasingKeyIn range: KeyRange) -> [Key] {
+    states.keys.filter { range.overlaps(KeyRange(keys.of($0), [])) }
   }
 
   // MARK: Giving back

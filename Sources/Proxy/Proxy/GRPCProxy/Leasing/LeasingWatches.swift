@@ -25,9 +25,7 @@ final class LeasingWatches: WatchOwner {
 
   func follow() {
     guard all == nil, !isOver else { return }
-    proxy.watches.watch(
-      self, WatchTable.Range(keys: hub.keys.all, requiresLeader: true), start: 0, wantsProgress: false
-    ) { all = $0 }
+    proxy.watches.watch(self, .init(keys: hub.keys.all, requiresLeader: true), start: 0) { all = $0 }
   }
 
   func stop() {
@@ -37,10 +35,8 @@ final class LeasingWatches: WatchOwner {
 
   func watch(_ key: Key, from revision: Int64) {
     guard watchers[key] == nil else { return }
-    proxy.watches.watch(
-      self, WatchTable.Range(keys: KeyRange(key.bytes, []), requiresLeader: true), start: revision,
-      wantsProgress: false
-    ) { id in
+    proxy.watches.watch(self, .init(keys: KeyRange(key.bytes, []), requiresLeader: true), start: revision) {
+      id in
       watchers[key] = id
       keys[id] = key
     }
@@ -53,13 +49,13 @@ final class LeasingWatches: WatchOwner {
   }
 
   func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
-    if id == all, !isOver { hub.watchOpened() }
+    if id == all, !isOver { hub.session.start() }
   }
 
   func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
     if id == all {
       all = nil
-      hub.watchLost(reply.cancelReason.isEmpty ? "the watch of the leasing keys ended" : reply.cancelReason)
+      hub.session.stop(reply.cancelReason.isEmpty ? "the watch of the leasing keys ended" : reply.cancelReason)
       timer = Timer(proxy.loop, after: Limits.Leasing.retryInterval) { [weak self] in self?.follow() }
     } else if let key = keys.removeValue(forKey: id) {
       watchers[key] = nil

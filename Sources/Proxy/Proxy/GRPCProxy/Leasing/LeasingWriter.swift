@@ -80,19 +80,13 @@ final class LeasingWriter {
       RequestOp(
         request: .requestRange(RangeRequest(key: $0.key, rangeEnd: $0.rangeEnd, keysOnly: true)))
     }
-    hub.txn(TxnRequest(success: looks), caller: caller) { [self] result in
-      guard done != nil else { return }
-      switch result {
-      case .failure(let status): hub.reduceBatch(status) ? next() : end(.failure(status))
-      case .success(let reply):
-        let kvs = reply.responses.flatMap { response -> [KeyValue] in
-          if case .responseRange(let range)? = response.response { range.kvs } else { [] }
-        }
-        let foreign = kvs.filter { !hub.isOurs($0) }.compactMap { hub.keys.owned(by: $0.key) }
-        // The transaction itself notices keys that get an owner after the first list.
-        list(
-          rest.dropFirst(looks.count), found: found + foreign, listed: listed ?? reply.header?.revision)
+    sendBatch(looks) { [self] reply in
+      let kvs = reply.responses.flatMap { response -> [KeyValue] in
+        if case .responseRange(let range)? = response.response { range.kvs } else { [] }
       }
+      let foreign = kvs.filter { !hub.isOurs($0) }.compactMap { hub.keys.owned(by: $0.key) }
+      // The transaction itself notices keys that get an owner after the first list.
+      list(rest.dropFirst(looks.count), found: found + foreign, listed: listed ?? reply.header?.revision)
     }
   }
 
@@ -100,16 +94,21 @@ final class LeasingWriter {
   private func revoke(_ owned: [Key]) {
     let batch = Array(owned.prefix(hub.batch))
     let wait = listen(for: batch)
-    let request = TxnRequest(success: batch.map { hub.keys.revocation(of: $0) })
-    hub.txn(request, caller: caller) { [self] result in
+    sendBatch(batch.map { hub.keys.revocation(of: $0) }) { [self] reply in
+      let held = zip(batch, reply.responses).filter { _, response in
+        if case .responseTxn(let each)? = response.response { each.succeeded } else { false }
+      }
+      hold(wait, held.map { $0.0 }, since: reply.header?.revision ?? 0)
+    }
+  }
+
+  /// Starts again with smaller batches if a member refuses that many operations.
+  private func sendBatch(_ operations: [RequestOp], _ onReply: @escaping (TxnResponse) -> Void) {
+    hub.txn(TxnRequest(success: operations), caller: caller) { [self] result in
       guard done != nil else { return }
       switch result {
       case .failure(let status): hub.reduceBatch(status) ? next() : end(.failure(status))
-      case .success(let reply):
-        let held = zip(batch, reply.responses).filter { _, response in
-          if case .responseTxn(let each)? = response.response { each.succeeded } else { false }
-        }
-        hold(wait, held.map { $0.0 }, since: reply.header?.revision ?? 0)
+      case .success(let reply): onReply(reply)
       }
     }
   }

@@ -55,9 +55,8 @@ final class SharedWatches {
   }
 
   func watch(
-    _ owner: any WatchOwner, _ range: WatchTable.Range, start: Int64, wantsProgress: Bool,
-    needsPreviousPairs: Bool = true,
-    _ adopt: (WatchTable.WatcherID) -> Void
+    _ owner: any WatchOwner, _ range: WatchTable.Range, start: Int64, wantsProgress: Bool = false,
+    needsPreviousPairs: Bool = true, _ adopt: (WatchTable.WatcherID) -> Void
   ) {
     // Shared watches of the mirror are then as far as the mirror.
     mirrored?.deliver()
