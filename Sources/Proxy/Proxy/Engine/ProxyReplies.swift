@@ -17,9 +17,8 @@ enum ProxyReplies {
   }
 
   /// A gRPC error. A call in JSON gets it in the gateway's form. As grpc-gateway 1.x: runtime/errors.go.
-  static func fault(_ exchange: Exchange, _ fault: GRPC.Fault) {
-    if exchange.isGRPC { return exchange.replyError(fault) }
-    let status: RPCStatus = RPCStatus(fault)
+  static func fault(_ exchange: Exchange, _ status: RPCStatus) {
+    if exchange.isGRPC { return exchange.fail(status) }
     exchange.respond(status.code.httpStatus, ["content-type": "application/json"], body: status.gatewayBody)
   }
 }

@@ -3,6 +3,7 @@ import Downstream
 import HTTP
 import Telemetry
 import Upstream
+import Wire
 
 /// Lets only requests pass that read. `ReadOnlyRules` knows them; transactions are read whole and checked.
 final class ReadOnlyGate: ProxyPart {
@@ -75,7 +76,6 @@ final class ReadOnlyGate: ProxyPart {
 
   private func refuse(_ exchange: Exchange) {
     refusedCount += 1
-    ProxyReplies.fault(
-      exchange, GRPC.Fault(code: ReadOnlyRules.refusalCode, message: ReadOnlyRules.refusal))
+    ProxyReplies.fault(exchange, RPCStatus(.permissionDenied, ReadOnlyRules.refusal))
   }
 }

@@ -11,9 +11,8 @@ package enum ReadOnlyRules {
     case refuse
   }
 
-  /// The gRPC message and code (PERMISSION_DENIED) of a refusal.
+  /// The gRPC message of a refusal.
   package static let refusal = "etcdproxy: readonly"
-  package static let refusalCode = 7
 
   private static let readers: Set<String> = [
     "/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream", "/etcdserverpb.Watch/Watch",
@@ -88,17 +87,7 @@ package enum ReadOnlyRules {
     method(gateway: path).map { isSafe(call: $0.path) } ?? false
   }
 
-  /// The request is a stream of messages without an end of its own.
-  package static func streamsRequests(gateway path: String) -> Bool {
-    method(gateway: path)?.kind.streamsRequests ?? false
-  }
-
-  /// The reply is a stream of lines.
-  package static func streamsReplies(gateway path: String) -> Bool {
-    method(gateway: path)?.kind.streamsResponses ?? false
-  }
-
-  private static func method(gateway path: String) -> Wire.Method? {
+  static func method(gateway path: String) -> Wire.Method? {
     Wire.Method.atGateway(path.hasPrefix("/v3beta/") ? "/v3/" + path.dropFirst("/v3beta/".count) : path)
   }
 

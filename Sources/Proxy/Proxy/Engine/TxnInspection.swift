@@ -11,7 +11,7 @@ final class TxnInspection: PendingRequest {
     /// It only reads. The body to forward.
     case passes(Bytes)
     case refused
-    case fault(GRPC.Fault)
+    case fault(RPCStatus)
   }
 
   private let limit: Int
@@ -43,7 +43,7 @@ final class TxnInspection: PendingRequest {
     let done: ((Outcome) -> Void)? = done.take()
     if isTooLong {
       done?(
-        .fault(GRPC.Fault(code: 8, message: "etcdproxy: received message larger than max (\(limit) bytes)")))
+        .fault(RPCStatus(.resourceExhausted, "etcdproxy: received message larger than max (\(limit) bytes)")))
     } else {
       done?(exchange.isGRPC ? checkMessage() : checkJSON())
     }
@@ -54,15 +54,10 @@ final class TxnInspection: PendingRequest {
   private func checkMessage() -> Outcome {
     var deframer = GRPCDeframer(limit: limit, request: exchange)
     var messages: [TxnRequest?] = []
-    var fault: GRPC.Fault?
-    body.withUnsafeBytes { bytes in
-      do throws(GRPC.Fault) {
-        try deframer.receive(bytes) { messages.append(try? TxnRequest(decoding: $0)) }
-      } catch { fault = error }
-    }
+    let fault = body.withUnsafeBytes { deframer.read($0) { messages.append(try? TxnRequest(decoding: $0)) } }
     if let fault { return .fault(fault) }
     guard messages.count == 1, !deframer.isMidMessage, let found = messages.first, let txn = found else {
-      return .fault(GRPC.Fault(code: 13, message: "etcdproxy: the body is not one transaction"))
+      return .fault(RPCStatus(.internalError, "etcdproxy: the body is not one transaction"))
     }
     guard ReadOnlyRules.onlyReads(txn) else { return .refused }
     return .passes(txn.encoded().withUnsafeBytes { Bytes(framing: $0) })
@@ -74,7 +69,7 @@ final class TxnInspection: PendingRequest {
       guard ReadOnlyRules.onlyReads(txn) else { return .refused }
       return .passes(txn.json())
     } catch {
-      return .fault(GRPC.Fault(code: 3, message: error.description))
+      return .fault(RPCStatus(.invalidArgument, error.description))
     }
   }
 }

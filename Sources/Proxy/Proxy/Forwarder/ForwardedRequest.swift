@@ -101,7 +101,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     if replyProgress.lastByte == lineEnd {
       // As etcd 3.4: a long poll ends without an event, and the client starts the next one at the same index.
       if route?.connection?.didTimeOut == true, exchange.isLongPoll { return exchange.finish() }
-      if ReadOnlyRules.streamsReplies(gateway: exchange.path) {
+      if ReadOnlyRules.method(gateway: exchange.path)?.kind.streamsResponses == true {
         exchange.send(status.gatewayStreamBody)
         return exchange.finish()
       }

@@ -62,7 +62,7 @@ final class Forwarder: ProxyPart {
   /// A call of the JSON gateway with a stream of messages.
   private func isStream(_ exchange: Exchange) -> Bool {
     !exchange.didReceiveAll && exchange.target.starts(with: Self.gatewayPath)
-      && ReadOnlyRules.streamsRequests(gateway: exchange.path)
+      && ReadOnlyRules.method(gateway: exchange.path)?.kind.streamsRequests == true
   }
 
   private static let gatewayPath = "/v3".bytes
@@ -121,22 +121,16 @@ final class Forwarder: ProxyPart {
 
   /// No member's reply will come.
   func refuse(_ exchange: Exchange, _ reason: MemberRoute.Refusal) {
-    let text: String
-    let status: Int
-    switch reason {
-    case .noEndpoints, .unreachable:
-      metrics.dropped(exchange.method, .zeroEndpoints)
-      (status, text) = (503, "zero endpoints currently available")
-    case .allFailed(let count):
-      metrics.dropped(exchange.method, .failedGettingResponse)
-      (status, text) = (502, "unable to get response from \(count) endpoint(s)")
-    case .loop:
-      metrics.dropped(exchange.method, .failedGettingResponse)
-      (status, text) = (508, ViaMark.refusal)
-    case .noConnection(let limit):
-      metrics.dropped(exchange.method, .failedSendingRequest)
-      (status, text) = (503, "all \(limit) connections to the cluster are in use")
-    }
+    let (dropped, status, text): (ForwarderMetrics.DropReason, Int, String) =
+      switch reason {
+      case .noEndpoints, .unreachable: (.zeroEndpoints, 503, "zero endpoints currently available")
+      case .allFailed(let count):
+        (.failedGettingResponse, 502, "unable to get response from \(count) endpoint(s)")
+      case .loop: (.failedGettingResponse, 508, ViaMark.refusal)
+      case .noConnection(let limit):
+        (.failedSendingRequest, 503, "all \(limit) connections to the cluster are in use")
+      }
+    metrics.dropped(exchange.method, dropped)
     proxyLog(.info, "httpproxy: \(text)")
     if exchange.isGRPC {
       exchange.replyError(14, "etcdproxy: \(text)")

@@ -43,16 +43,18 @@ struct ForwarderMetrics {
   }
 
   func append(to page: inout MetricsText, _ members: UpstreamMembers, clientCount: Int) {
-    each(&page, "etcd_proxy_requests_total", "Counter requests incoming by method.") { page, label, of in
-      if of.requests > 0 { page.sample(label, of.requests) }
-    }
-    each(&page, "etcd_proxy_handled_total", "Counter of requests fully handled (by authoritative servers)") {
-      page, label, of in
+    let labeled = zip(Self.methods, byMethod).map { ("method=\"\($0)\"", $1) }
+    page.begin("etcd_proxy_requests_total", .counter, "Counter requests incoming by method.")
+    for (label, of) in labeled where of.requests > 0 { page.sample(label, of.requests) }
+    page.begin(
+      "etcd_proxy_handled_total", .counter, "Counter of requests fully handled (by authoritative servers)")
+    for (label, of) in labeled {
       for (status, count) in of.handled.sorted(by: { $0.key < $1.key }) {
         page.sample("code=\"\(status)\",\(label)", count)
       }
     }
-    each(&page, "etcd_proxy_dropped_total", "Counter of requests dropped on the proxy.") { page, label, of in
+    page.begin("etcd_proxy_dropped_total", .counter, "Counter of requests dropped on the proxy.")
+    for (label, of) in labeled {
       for why in DropReason.allCases {
         if let count = of.dropped[why] { page.sample("\(label),proxying_error=\"\(why.rawValue)\"", count) }
       }
@@ -60,23 +62,8 @@ struct ForwarderMetrics {
     page.begin(
       "etcd_proxy_handling_duration_seconds", .histogram,
       "Bucketed histogram of handling time of successful events (non-watches), by method (GET/PUT etc.).")
-    for (index, of) in byMethod.enumerated() where of.durations.count > 0 {
-      page.samples(of.durations, labels: "method=\"\(Self.methods[index])\"")
-    }
-    gauges(&page, members, clientCount)
-  }
+    for (label, of) in labeled where of.durations.count > 0 { page.samples(of.durations, labels: label) }
 
-  private func each(
-    _ page: inout MetricsText, _ name: StaticString, _ help: StaticString,
-    _ body: (inout MetricsText, String, MethodCounts) -> Void
-  ) {
-    page.begin(name, .counter, help)
-    for (index, of) in byMethod.enumerated() { body(&page, "method=\"\(Self.methods[index])\"", of) }
-  }
-
-  private func gauges(
-    _ page: inout MetricsText, _ members: UpstreamMembers, _ clientCount: Int
-  ) {
     page.begin("etcd_proxy_endpoints", .gauge, "Endpoints of the cluster, by what they can be used for.")
     page.sample("state=\"known\"", UInt64(members.pools.count))
     page.sample("state=\"available\"", UInt64(members.available.count))
