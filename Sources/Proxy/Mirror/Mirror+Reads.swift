@@ -56,7 +56,7 @@ extension Mirror {
     }
     let age = age(now: now)
     if isSerializable, age <= options.maxStaleness { return .now(isOld: isClusterAway) }
-    if isClusterAway { return age <= options.outageStaleness && allowsOld ? .now(isOld: true) : .passOn }
+    if isClusterAway { return options.allowsDuringOutage(age: age) ? .now(isOld: true) : .passOn }
     if isSerializable || state != .following { return .passOn }
     // A mirror that has much to catch up with would let every read wait in vain.
     guard knowsProgress, !isBehind || !reads.isLate(now: now) else { return .passOn }
@@ -73,13 +73,12 @@ extension Mirror {
   private var knowsProgress: Bool { trustsProgress || options.hasAllRevisions }
   /// The cluster has confirmed a revision that has not arrived.
   var isBehind: Bool { reads.target.map { $0 > store.currentRevision } ?? false }
-  private var allowsOld: Bool { options.outageStaleness > .zero }
 
   /// True if the hub can serve this watcher without a gap. The request must be valid.
   package func canServe(_ watch: WatchCreateRequest, now: Instant) -> Bool {
     let key = watch.key.isEmpty ? [0] : watch.key
     guard isReadable, options.coverage.contains(key, watch.rangeEnd) else { return false }
-    guard state == .following && !isClusterAway || age(now: now) <= options.outageStaleness && allowsOld else {
+    guard state == .following && !isClusterAway || options.allowsDuringOutage(age: age(now: now)) else {
       return false
     }
     return watch.startRevision == 0
@@ -95,10 +94,7 @@ extension Mirror {
   }
 
   /// Call `tick` at this time. Nil if no read waits for it.
-  package var confirmationDue: Instant? {
-    guard reads.hasGathered, !reads.isBusy else { return nil }
-    return reads.due
-  }
+  package var confirmationDue: Instant? { reads.confirmationDue }
 
   func confirmIfDue(now: Instant) {
     guard !reads.isBusy, state != .stopped else { return }
@@ -142,7 +138,7 @@ extension Mirror {
   }
 
   private func failConfirmation(now: Instant) {
-    let mayAnswer = isClusterAway && isReadable && allowsOld && age(now: now) <= options.outageStaleness
+    let mayAnswer = isClusterAway && isReadable && options.allowsDuringOutage(age: age(now: now))
     reads.failed(mayAnswer ? .old : .passOn)
   }
 

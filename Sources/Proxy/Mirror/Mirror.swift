@@ -26,7 +26,7 @@ package final class Mirror {
     /// The cluster has further keys, although the mirrored ones look like all: the proxy shows a part of them under shorter names.
     package var isNameSpace = false
     /// Each revision of the cluster changes a mirrored key.
-    var hasAllRevisions: Bool { coverage.isEverything && !isNameSpace }
+    package var hasAllRevisions: Bool { coverage.isEverything && !isNameSpace }
     /// Bytes that the mirror may take in its store. If the keys need more, it stops (`--proxy-mirror-max-bytes`).
     package var maxBytes: Int64 = .max
     /// A serializable read gets a state that is at most this old (`--proxy-max-staleness`).
@@ -39,6 +39,9 @@ package final class Mirror {
     package var seed: UInt64
     package var watchProgressInterval = TimeSpan.seconds(600)
     package init(seed: UInt64) { self.seed = seed }
+
+    /// A state of this age may be shown while the cluster cannot be reached.
+    package func allowsDuringOutage(age: TimeSpan) -> Bool { outageStaleness > .zero && age <= outageStaleness }
   }
 
   package enum State: Equatable, Sendable {

@@ -10,19 +10,6 @@ struct MirrorRecord {
 
   private static let key = "mirror".bytes
 
-  init(coverage: Coverage, header: ResponseHeader) {
-    self.coverage = coverage
-    self.header = header
-  }
-
-  /// Nil if the backend holds no finished copy.
-  init?(in backend: any Backend) {
-    guard let stored = backend.get(.meta, Self.key), let record = try? RangeResponse(decoding: stored),
-      let header = record.header
-    else { return nil }
-    self.init(coverage: Coverage(record.kvs.map { KeyRange($0.key, $0.value) }), header: header)
-  }
-
   /// The store is of no use to a later process.
   static func remove(from backend: any Backend) { backend.delete(.meta, key) }
 
@@ -30,5 +17,15 @@ struct MirrorRecord {
   func store(in backend: any Backend) {
     let ranges = coverage.ranges.map { KeyValue(key: $0.key, value: $0.rangeEnd) }
     backend.put(.meta, Self.key, RangeResponse(header: header, kvs: ranges).encoded())
+  }
+}
+
+extension MirrorRecord {
+  /// Nil if the backend holds no finished copy.
+  init?(in backend: any Backend) {
+    guard let stored = backend.get(.meta, Self.key), let record = try? RangeResponse(decoding: stored),
+      let header = record.header
+    else { return nil }
+    self.init(coverage: Coverage(record.kvs.map { KeyRange($0.key, $0.value) }), header: header)
   }
 }

@@ -118,10 +118,7 @@ package final class V2Mirror {
   }
 
   /// Call `tick` at this time. Nil if no read waits for it.
-  package var confirmationDue: Instant? {
-    guard reads.hasGathered, !reads.isBusy else { return nil }
-    return reads.due
-  }
+  package var confirmationDue: Instant? { reads.confirmationDue }
 
   private func confirmIfDue(now: Instant) {
     if let due = reads.hasGathered ? reads.due : idleDue, now < due { return }
@@ -254,8 +251,7 @@ package final class V2Mirror {
       nextLoad = now + Limits.Mirror.treePause
     } else if reads.number == number {
       isClusterAway = failure == .unreachable
-      let allowed = options.outageStaleness
-      let mayAnswer = isClusterAway && allowed > .zero && age(now: now) <= allowed
+      let mayAnswer = isClusterAway && options.allowsDuringOutage(age: age(now: now))
       reads.failed(mayAnswer ? .old : .passOn)
     } else {
       return

@@ -44,6 +44,7 @@ struct WaitingReads {
   var hasGathered: Bool { !gathered.isEmpty }
   /// A confirmation is under way or not reached yet.
   var isBusy: Bool { number != nil || target != nil }
+  var confirmationDue: Instant? { hasGathered && !isBusy ? due : nil }
 
   mutating func add(_ reader: any MirrorReader, revision: Int64, now: Instant) {
     gathered.append(Waiting(reader: reader, revision: revision, since: now))
@@ -60,11 +61,7 @@ struct WaitingReads {
     let earliest = now - Limits.Mirror.confirmationReserve
     due = max(due ?? earliest, earliest) + pause
     swap(&gathered, &requested)
-    var oldest: Int64 = 0
-    for read in requested where read.revision > 0 {
-      oldest = oldest == 0 ? read.revision : min(oldest, read.revision)
-    }
-    return oldest
+    return requested.lazy.map { $0.revision }.filter { $0 > 0 }.min() ?? 0
   }
 
   mutating func confirmed(_ revision: Int64) {

@@ -71,7 +71,11 @@ final class ProxyEngine: ProxyProgram {
     let health = hasHealthPage ? parts.calls.map { calls in { calls.checkHealth($0) } } : nil
     let mirrorAge = mirror.map { mirror in { mirror.ageSeconds } }
     statusPages = StatusPages(metrics, health: health, mirrorAge: mirrorAge)
-    let mirroredV2 = Self.mirroredV2(parts, log)
+    let mirroredV2 = mirror.flatMap { host in
+      // Only with a mirror of all keys: prefixes are those of v3.
+      host.mirror.options.coverage.isEverything && parts.forwardsPages
+        ? MirroredV2Keys(host, parts.forwarder, log: log) : nil
+    }
     self.mirroredV2 = mirroredV2
     let lastPart: ProxyPart = parts.forwardsPages ? parts.forwarder : ConsoleForwarding(parts.forwarder)
     dispatcher = parts.calls.map { calls in
@@ -82,14 +86,6 @@ final class ProxyEngine: ProxyProgram {
     let handler: ProxyPart = dispatcher ?? parts.forwarder
     firstPart = parts.isReadOnly ? ReadOnlyGate(handler, parts, log: log) : handler
     loop.onTurnEnd = { [unowned self] in flush() }
-  }
-
-  /// nil without a mirror of all keys: prefixes are those of v3.
-  private static func mirroredV2(_ parts: Parts, _ log: Log) -> MirroredV2Keys? {
-    guard let mirror = parts.calls?.mirror, mirror.mirror.options.coverage.isEverything,
-      parts.forwardsPages
-    else { return nil }
-    return MirroredV2Keys(mirror, parts.forwarder, log: log)
   }
 
   // MARK: Start
@@ -123,7 +119,7 @@ final class ProxyEngine: ProxyProgram {
       dispatcher?.tick(now: loop.now)
     }
     parts.calls?.start()
-    mirroredV2?.start()
+    mirroredV2?.host.start()
     // The main thread speaks for the program.
     if server.http.isFed { return }
     Notify.ready()
@@ -178,7 +174,7 @@ final class ProxyEngine: ProxyProgram {
   func close() {
     threads?.stop()
     server.http.close()
-    mirroredV2?.close()
+    mirroredV2?.host.close()
     parts.calls?.mirror?.close()
     parts.forwarder.members.close()
   }

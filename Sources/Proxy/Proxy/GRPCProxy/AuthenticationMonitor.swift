@@ -26,7 +26,7 @@ final class AuthenticationMonitor {
     guard !isChecking, proxy.sharesAnything else { return }
     isChecking = true
     // Linearizable: a member cut off from the others would go on as if nothing had changed.
-    proxy.checkRight(to: KeyRange("a".bytes, []), serializable: false) { [weak self] verdict in
+    proxy.askRight(to: KeyRange("a".bytes, []), serializable: false) { [weak self] verdict in
       guard let self else { return }
       isChecking = false
       if verdict == .allowed { return refusesAnonymous = false }

@@ -90,18 +90,15 @@ final class GRPCProxy {
 
   /// Checks a client's right to watch these keys, by a read that returns none of them. As etcd 3.4: proxy/grpcproxy/watch.go,
   /// checkPermissionForWatch.
-  ///
-  /// - Parameter serializable: the member's present state is enough. A linearizable read makes sure of the newest.
-  func checkRight(
-    to keys: KeyRange, serializable: Bool = true, _ done: @escaping (ReadRights.Verdict) -> Void
-  ) {
-    guard serializable, let mirror else { return askRight(to: keys, serializable: serializable, done) }
+  func checkRight(to keys: KeyRange, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    guard let mirror else { return askRight(to: keys, serializable: true, done) }
     mirror.checkRight(keys.key, keys.rangeEnd) { [unowned self] verdict in
       if verdict == .passOn { askRight(to: keys, serializable: true, done) } else { done(verdict) }
     }
   }
 
-  private func askRight(to keys: KeyRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void) {
+  /// - Parameter serializable: the member's present state is enough. A linearizable read makes sure of the newest.
+  func askRight(to keys: KeyRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void) {
     var request = RangeRequest(
       key: keys.key, rangeEnd: keys.rangeEnd, serializable: serializable, countOnly: true)
     namespace.into(&request)

@@ -37,7 +37,7 @@ final class GRPCProxyDispatcher: ProxyPart {
     mirrored = proxy.mirror.map { [status] in MirrorServices($0, status, loop: proxy.loop) }
     super.init()
     parts.forwarder.metricsPage.add { [unowned self] text in
-      proxy.appendMetrics(to: &text, calls: methods.map { ($0, counts[$0.id]) })
+      proxy.appendMetrics(to: &text, calls: routes.values.sorted { $0.id < $1.id }.map { ($0, counts[$0.id]) })
     }
     let servesPages: Bool = forwarder != nil || parts.forwarder.hasConsole
     if mirrored != nil || servesPages && proxy.changesCalls { json = makeDispatcher(pages) }
@@ -46,8 +46,7 @@ final class GRPCProxyDispatcher: ProxyPart {
 
   private func makeDispatcher(_ pages: StatusPages) -> CallDispatcher {
     let forwarding = MirrorForwarding(proxy) { [unowned self] exchange, method, message in
-      let kind: KVCall.Kind = method.name == "Range" ? .range : method.name == "Txn" ? .txn : .rangeStream
-      let call = kvCall(exchange, method, kind)
+      guard let call = kvCall(exchange, method) else { broken("the mirror passed on \(method.path)") }
       exchange.userData = call
       call.begin(with: message)
     }
@@ -67,8 +66,6 @@ final class GRPCProxyDispatcher: ProxyPart {
   }
 
   func tick(now: Instant) { json?.endExpiredCalls(now: now) }
-
-  private var methods: [Wire.Method] { routes.values.sorted { $0.id < $1.id } }
 
   override func requestBegan(_ exchange: Exchange) {
     guard exchange.isGRPC else { return beginOther(exchange) }
@@ -109,12 +106,8 @@ final class GRPCProxyDispatcher: ProxyPart {
   }
 
   private func pendingRequest(_ exchange: Exchange, _ method: Wire.Method) -> PendingRequest {
+    if let call = kvCall(exchange, method) { return call }
     switch method.path {
-    case "/etcdserverpb.KV/Range": return kvCall(exchange, method, .range)
-    case "/etcdserverpb.KV/RangeStream": return kvCall(exchange, method, .rangeStream)
-    case "/etcdserverpb.KV/Put": return kvCall(exchange, method, .put)
-    case "/etcdserverpb.KV/DeleteRange": return kvCall(exchange, method, .deleteRange)
-    case "/etcdserverpb.KV/Txn": return kvCall(exchange, method, .txn)
     case "/etcdserverpb.Cluster/MemberList" where !proxy.advertisedURL.isEmpty:
       return MemberListCall(exchange, proxy)
     // Streams with a token are not shared: the member judges each by its user's rights.
@@ -127,7 +120,17 @@ final class GRPCProxyDispatcher: ProxyPart {
     }
   }
 
-  private func kvCall(_ exchange: Exchange, _ method: Wire.Method, _ kind: KVCall.Kind) -> KVCall {
+  /// Nil if the method neither reads nor writes keys.
+  private func kvCall(_ exchange: Exchange, _ method: Wire.Method) -> KVCall? {
+    let kind: KVCall.Kind
+    switch method.path {
+    case "/etcdserverpb.KV/Range": kind = .range
+    case "/etcdserverpb.KV/RangeStream": kind = .rangeStream
+    case "/etcdserverpb.KV/Put": kind = .put
+    case "/etcdserverpb.KV/DeleteRange": kind = .deleteRange
+    case "/etcdserverpb.KV/Txn": kind = .txn
+    default: return nil
+    }
     if let leasing = proxy.leasing { return LeasingCall(exchange, proxy, leasing, method, kind) }
     return KVCall(exchange, proxy, method, kind)
   }

@@ -9,10 +9,8 @@ import Wire
 /// Before 3.4.25 and 3.5.8, Go members send the reply before events that they still owe. A mirror of some prefixes would then take
 /// its state for newer than it is.
 final class MemberStates {
-  /// Every member replies in order, as far as they have been reached. False until one has.
-  private(set) var allOrderProgress = false
-  /// Called when `allOrderProgress` may have changed.
-  var onChange: () -> Void = {}
+  /// Called after each status of a member. True: every member that has been reached replies in order.
+  var onStatus: (_ allOrderProgress: Bool) -> Void = { _ in }
   private let members: UpstreamMembers
   private let settings: ClientSettings
   /// Each calls one member. `ordersProgress` is nil until it has replied.
@@ -81,9 +79,7 @@ final class MemberStates {
       term = reply.raftTerm
     }
     states[id]?.ordersProgress = Self.ordersProgress(reply.version)
-    let known: [Bool] = states.values.compactMap(\.ordersProgress)
-    allOrderProgress = !known.isEmpty && known.allSatisfy { $0 }
-    onChange()
+    onStatus(states.values.allSatisfy { $0.ordersProgress != false })
   }
 
   static func ordersProgress(_ version: String) -> Bool {

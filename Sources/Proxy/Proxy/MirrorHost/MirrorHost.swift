@@ -64,7 +64,8 @@ final class MirrorHost {
     let options: Mirror.Options = Self.options(settings, namespace, seed: own.seed)
     let kept = files.openKept()
     mirror = Mirror(options, backend: kept, age: Self.age(of: kept, loop), now: loop.now)
-    mirror.trustsProgress = hasAllKeys
+    // Progress replies do not matter if each revision has an event.
+    mirror.trustsProgress = options.hasAllRevisions
     rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
     if let backend = kept { rights.wasOpen = backend.get(.meta, Self.openMark) != nil }
     if kept != nil { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
@@ -88,7 +89,7 @@ final class MirrorHost {
     files.watch(on: loop) { [unowned self] in endTurn() }
     ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
     confirmationTimer = Timer(loop) { [unowned self] in tick() }
-    if !hasAllKeys { members.onChange = { [unowned self] in mirror.trustsProgress = members.allOrderProgress } }
+    if !mirror.options.hasAllRevisions { members.onStatus = { [unowned self] in mirror.trustsProgress = $0 } }
     members.start()
     performEffects()
   }
@@ -112,8 +113,6 @@ final class MirrorHost {
     files.close()
   }
 
-  /// Progress replies do not matter then: each revision has an event.
-  private var hasAllKeys: Bool { mirror.options.coverage.isEverything && namespace.isEmpty }
   var now: Instant { loop.now }
 
   // MARK: Time
@@ -131,7 +130,7 @@ final class MirrorHost {
     }
     wasClusterAway = mirror.isClusterAway
     let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway
-    if !exchange(&wasFollowing, with: isFollowing), isFollowing { watches?.takeBack() }
+    if !exchange(&wasFollowing, with: isFollowing), isFollowing { watches?.hub.returnToMirror() }
   }
 
   /// Call it at the end of each turn of the loop.
@@ -284,9 +283,7 @@ final class MirrorHost {
     return UInt64(max(0, age == .always ? loop.wallNanoseconds : age.nanoseconds)) / 1_000_000_000
   }
 
-  var answersDuringOutage: Bool {
-    mirror.options.outageStaleness > .zero && mirror.age(now: loop.now) <= mirror.options.outageStaleness
-  }
+  var answersDuringOutage: Bool { mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now)) }
 
   /// For replies while the cluster cannot be reached; otherwise 0.
   var staleSeconds: UInt64 { mirror.isClusterAway ? max(1, ageSeconds) : 0 }

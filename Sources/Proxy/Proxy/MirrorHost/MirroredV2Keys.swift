@@ -11,7 +11,7 @@ import Wire
 /// Answers reads and watches of `/v2/keys` from the mirror, with the code of a member. The next part gets everything else.
 final class MirroredV2Keys: ProxyPart, V2KeyServer {
   var metrics = V2Metrics()
-  private let host: V2MirrorHost
+  let host: V2MirrorHost
   private let members: UpstreamMembers
   private let access: AccessControl
   private let log: Log
@@ -28,9 +28,6 @@ final class MirroredV2Keys: ProxyPart, V2KeyServer {
     super.init()
     next = forwarder
   }
-
-  func start() { host.start() }
-  func close() { host.close() }
 
   /// Call it at the end of each turn of the loop.
   func endTurn() { watches.deliver() }

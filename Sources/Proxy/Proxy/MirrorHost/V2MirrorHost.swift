@@ -107,25 +107,30 @@ final class V2MirrorHost {
     }
   }
 
-  private func load(_ number: UInt64) {
+  /// Calls `done` with the reply, or tells the mirror of the failure. Without `needsBody` the head alone is a reply.
+  private func fetch(
+    _ path: String, _ number: UInt64, timeout: TimeSpan, needsBody: Bool,
+    _ done: @escaping (V2ReplyHead, Bytes) -> Void
+  ) {
     var head = Result<V2ReplyHead, V2MirrorFailure>.failure(.unreachable)
     var body = Bytes()
-    get("/v2/keys/?recursive=true&quorum=true", number, timeout: Limits.Mirror.pageTimeout) {
-      [unowned self] event in
+    get(path, number, timeout: timeout) { [unowned self] event in
       switch event {
       case .began(let status, let headers): head = Self.head(status, headers)
-      case .body(let bytes):
-        if body.count <= Limits.Mirror.treeBytes { body.append(contentsOf: bytes) }
+      case .body(let bytes): if needsBody, body.count <= Limits.Mirror.treeBytes { body += bytes }
       case .ended(let isComplete):
-        loaded(isComplete ? head : .failure(.unreachable), body, number)
+        if needsBody, !isComplete { head = .failure(.unreachable) }
+        switch head {
+        case .success(let head): done(head, body)
+        case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
+        }
       }
     }
   }
 
-  private func loaded(_ head: Result<V2ReplyHead, V2MirrorFailure>, _ body: Bytes, _ number: UInt64) {
-    switch head {
-    case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
-    case .success(let head):
+  private func load(_ number: UInt64) {
+    fetch("/v2/keys/?recursive=true&quorum=true", number, timeout: Limits.Mirror.pageTimeout, needsBody: true) {
+      [unowned self] head, body in
       guard body.count <= Limits.Mirror.treeBytes, let reply = V2Event(clientLine: body, index: head.index)
       else {
         log(.info, "the mirror leaves the v2 API to the members: its keys need \(body.count) bytes or more")
@@ -136,19 +141,11 @@ final class V2MirrorHost {
   }
 
   private func confirm(_ number: UInt64) {
-    var head = Result<V2ReplyHead, V2MirrorFailure>.failure(.unreachable)
     // Any key has the index in its reply. This one does not exist, so the reply is short.
-    get("/v2/keys/_etcd/mirror?quorum=true", number, timeout: Limits.Mirror.confirmationTimeout) {
-      [unowned self] event in
-      switch event {
-      case .began(let status, let headers): head = Self.head(status, headers)
-      case .body: break
-      case .ended:
-        switch head {
-        case .success(let head): mirror.confirmed(head, number: number, now: now)
-        case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
-        }
-      }
+    let path = "/v2/keys/_etcd/mirror?quorum=true"
+    fetch(path, number, timeout: Limits.Mirror.confirmationTimeout, needsBody: false) {
+      [unowned self] head, _ in
+      mirror.confirmed(head, number: number, now: now)
     }
   }
 

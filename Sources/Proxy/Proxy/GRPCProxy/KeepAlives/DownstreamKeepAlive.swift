@@ -26,16 +26,14 @@ final class DownstreamKeepAlive: PendingRequest {
     guard !isOver else { return exchange.consumed(bytes.count) }
     owedToClient.add(bytes.count)
     let refusal: RPCStatus? = requests.read(bytes) { message throws(RPCStatus) in
-      if !isOver { renew(try message.decoded(LeaseKeepAliveRequest.self).id) }
+      guard !isOver else { return }
+      let lease = try message.decoded(LeaseKeepAliveRequest.self).id
+      openCount += 1
+      hub.renew(lease, by: stream)
     }
     if let refusal { fail(refusal) }
     exchange.noteGathered(requests.partialCount)
     openClientWindow()
-  }
-
-  private func renew(_ lease: Int64) {
-    openCount += 1
-    hub.renew(lease, by: stream)
   }
 
   /// Stops reading a client that does not read its replies, or that sends renewals faster than they are answered.

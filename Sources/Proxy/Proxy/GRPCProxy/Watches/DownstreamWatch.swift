@@ -145,11 +145,11 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
 
   /// The mirror may have history that the cluster has compacted. Then a member ends the watch.
   private func watchAllowed(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
-    guard let mirrored = proxy.watches.mirrored, create.startRevision <= mirrored.header.revision,
-      mirrored.canServe(range, start: create.startRevision)
+    guard let host = proxy.mirror, create.startRevision <= host.mirror.header.revision,
+      proxy.watches.isMirrored(range, start: create.startRevision)
     else { return watch(create, range) }
     isChecking = true
-    mirrored.confirmStart(create.startRevision) { [weak self] isThere in
+    host.confirm(create.startRevision) { [weak self] isThere in
       guard let self, !isOver else { return }
       isChecking = false
       var range = range

@@ -6,7 +6,7 @@ import Wire
 
 /// Serves shared watches from the mirror instead of from a member's stream.
 final class MirroredWatches {
-  private unowned let hub: SharedWatches
+  unowned let hub: SharedWatches
   private let host: MirrorHost
   private let stream: StreamID
   /// Their numbers are their watch IDs in the mirror.
@@ -29,9 +29,6 @@ final class MirroredWatches {
 
   var header: ResponseHeader { mirror.header }
 
-  /// The cluster may have compacted this revision, although the mirror still has it. Calls `done` with true if it has not.
-  func confirmStart(_ revision: Int64, _ done: @escaping (Bool) -> Void) { host.confirm(revision, done) }
-
   func create(_ group: WatchTable.GroupID, _ range: WatchTable.Range, start: Int64) {
     // Earlier events go first: the group is told of the newest revision.
     deliver()
@@ -48,9 +45,6 @@ final class MirroredWatches {
     guard groups.removeValue(forKey: group) != nil else { return }
     _ = mirror.hub.cancel(group, on: stream)
   }
-
-  /// The mirror follows the cluster again.
-  func takeBack() { hub.returnToMirror() }
 
   /// Members go on with these watches.
   func move(_ isMoving: (WatchTable.Range) -> Bool) {
@@ -84,13 +78,9 @@ final class MirroredWatches {
       case .progress: hub.delivered(delivery.watchID, reply)
       case .compacted, .tooLarge: passOn(delivery.watchID)
       case .events, .history:
-        let events = output.changes(of: delivery).map(event)
-        if events.contains(where: { $0 == nil }) {
-          passOn(delivery.watchID)
-        } else {
-          reply.events = events.compactMap { $0 }
-          hub.delivered(delivery.watchID, reply)
-        }
+        let changes = output.changes(of: delivery)
+        reply.events = changes.compactMap(event)
+        reply.events.count == changes.count ? hub.delivered(delivery.watchID, reply) : passOn(delivery.watchID)
       }
     }
     if mirror.hub.output.isEmpty {
