@@ -58,3 +58,15 @@ func row(_ backend: any Backend, _ revision: Revision) -> Bytes? {
 func openStore(_ path: String, onCommitted: @escaping @Sendable () -> Void = {}) throws -> LMDBBackend {
   try LMDBBackend(path: path, onCommitted: onCommitted)
 }
+
+extension LMDBBackend {
+  convenience init(path: String, onCommitted: @escaping @Sendable () -> Void) throws(BackendError) {
+    let environment = try LMDBFile.open(path, unsafeNoSync: false, log: .silent)
+    try self.init(environment, unsafeNoSync: false, onCommitted: onCommitted)
+  }
+
+  convenience init(of imported: ImportedStore, onCommitted: @escaping @Sendable () -> Void) throws(BackendError)
+  {
+    try self.init(imported.environment, unsafeNoSync: imported.unsafeNoSync, onCommitted: onCommitted)
+  }
+}

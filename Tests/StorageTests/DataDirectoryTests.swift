@@ -23,7 +23,7 @@ private final class Lines: LogSink {
   @Test func `the places of things`() {
     let usual = DataDirectory("/var/lib/etcd//")
     #expect(usual.path == "/var/lib/etcd" && usual.wal == "/var/lib/etcd/member/wal")
-    #expect(usual.snap == "/var/lib/etcd/member/snap" && usual.proxy == "/var/lib/etcd/proxy")
+    #expect(usual.snap == "/var/lib/etcd/member/snap")
     #expect(DataDirectory("d", wal: "/fast/wal").wal == "/fast/wal")
     #expect(DataDirectory("d", wal: "").wal == "d/member/wal")
   }
@@ -57,7 +57,7 @@ private final class Lines: LogSink {
 
   @Test func `member and proxy directories are told apart; both at once are refused`() throws {
     #expect(try data.use(disk) == .nothing)
-    try disk.makeDirectories(data.proxy)
+    try disk.makeDirectories(data.path + "/proxy")
     #expect(try data.use(disk) == .proxy)
     let sink = Lines()
     try disk.makeDirectory(data.path + "/lost+found")

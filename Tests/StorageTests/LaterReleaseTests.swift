@@ -29,7 +29,7 @@ struct LaterReleaseTests {
     let folder = TemporaryFolder()
     var encoder = WALEncoder(checksum: 0)
     encoder.addChecksum()
-    encoder.add(metadata: AppliedLogHead(version: 2).encoded())
+    encoder.add(.metadata, bytes: AppliedLogHead(version: 2).encoded())
     _ = folder.write(Bytes(encoder.framed), "log")
     let file = try SystemDisk().open(folder.file("log"), .read)
     defer { file.close() }

@@ -20,7 +20,7 @@ struct WALExchangeTests {
       var isFirst = true
       while case .record(let record) = try reader.next() {
         switch WALRecordKind(rawValue: record.kind) {
-        case .metadata: encoder.add(metadata: Bytes(record.data))
+        case .metadata: encoder.add(.metadata, bytes: Bytes(record.data))
         case .entry: encoder.add(.entry, try Entry(decoding: record.data))
         case .state: encoder.add(.state, try HardState(decoding: record.data))
         case .snapshot: encoder.add(.snapshot, try WALSnapshot(decoding: record.data))
@@ -61,7 +61,8 @@ struct WALExchangeTests {
 
     let start = WALSnapshot(index: snapshot.metadata.index, term: snapshot.metadata.term)
     let (wal, contents) = try WAL.open(disk, in: data.wal, at: start)
-    #expect(contents.hasSnapshot && contents.brokenCopy == nil)
+    #expect(try WAL.validSnapshots(disk, in: data.wal).contains(start))
+    #expect(contents.brokenCopy == nil)
     let last = try #require(contents.entries.last)
     let added = put("ours", "appended", after: last)
     var state = contents.state

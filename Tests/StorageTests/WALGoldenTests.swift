@@ -58,7 +58,7 @@ let goldenLog = """
     #expect(contents.entries[0].type == .confChange)
     #expect(contents.entries[3].data == nil)
     #expect(contents.state == HardState(term: 2, vote: memberA, commit: 11))
-    #expect(contents.hasSnapshot)
+    #expect(try WAL.validSnapshots(disk(with: bytes), in: "/data/wal").contains(WALSnapshot()))
     #expect(contents.brokenCopy == nil)
   }
 
@@ -94,7 +94,7 @@ let goldenLog = """
   @Test func `only what follows the snapshot is answered`() throws {
     let contents = try WAL.read(disk(with: bytes), in: "/data/wal", at: WALSnapshot(index: 9, term: 2))
     #expect(contents.entries.map(\.index) == [10, 11])
-    #expect(!contents.hasSnapshot)
+    #expect(try WAL.validSnapshots(disk(with: bytes), in: "/data/wal").allSatisfy { $0.index != 9 })
   }
 
   @Test func `a snapshot noted with another term is an error`() {

@@ -18,7 +18,6 @@ package struct DataDirectory: Sendable {
 
   package var member: String { path + "/member" }
   package var snap: String { path + "/member/snap" }
-  package var proxy: String { path + "/proxy" }
 
   /// What the directory was used for.
   package enum Use: String, Sendable {

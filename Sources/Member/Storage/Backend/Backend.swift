@@ -1,5 +1,11 @@
 import Base
 
+/// Receives one pair of a scan. Returns false to end the scan.
+package typealias PairVisitor = (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
+/// Receives one row of a scan. Returns false to end the scan.
+package typealias RowVisitor = (_ revision: Revision, _ isTombstone: Bool, _ record: UnsafeRawBufferPointer)
+  -> Bool
+
 /// The tables of the store, with etcd's names. All ten exist from the first start. As etcd 3.4: the buckets of
 /// `snap/db`.
 package enum Bucket: UInt8, CaseIterable, Sendable {
@@ -42,9 +48,7 @@ package protocol Backend: AnyObject {
   func row(at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void)
     -> Bool
   /// Visits rows with `from <= revision <= through` in ascending order until `visit` returns false.
-  func scanRows(
-    from: Revision, through: Revision,
-    _ visit: (_ revision: Revision, _ isTombstone: Bool, _ record: UnsafeRawBufferPointer) -> Bool)
+  func scanRows(from: Revision, through: Revision, _ visit: RowVisitor)
   /// Deletes a row (compaction). Unknown rows are ignored.
   func deleteRow(_ revision: Revision, isTombstone: Bool)
 
@@ -94,23 +98,16 @@ package protocol Backend: AnyObject {
 package protocol FrozenView: AnyObject, Sendable {
   /// Visits the pairs of the bucket in key order, beginning behind `after` (nil: with the first), until `visit`
   /// returns false. Keys of `.key` are in etcd's format of 17 or 18 bytes.
-  func scan(
-    _ bucket: Bucket, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool)
+  func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor)
 }
 
 extension FrozenView {
   /// Visits every pair of the bucket in key order until `visit` returns false.
-  package func scan(
-    _ bucket: Bucket, _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) { scan(bucket, after: nil, visit) }
+  package func scan(_ bucket: Bucket, _ visit: PairVisitor) { scan(bucket, after: nil, visit) }
 }
 
 /// Visits pairs in order and behind `after`, until `visit` returns false.
-func visitInOrder(
-  _ pairs: [(key: Bytes, value: Bytes)], after: Bytes?,
-  _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-) {
+func visitInOrder(_ pairs: [(key: Bytes, value: Bytes)], after: Bytes?, _ visit: PairVisitor) {
   for (key, value) in pairs.sorted(by: { compareBytes($0.key, $1.key) < 0 }) {
     if let after, compareBytes(key, after) <= 0 { continue }
     if !key.withUnsafeBytes({ k in value.withUnsafeBytes { v in visit(k, v) } }) { return }

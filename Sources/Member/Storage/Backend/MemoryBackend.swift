@@ -26,8 +26,7 @@ package final class MemoryBackend: DisklessBackend {
       tables[bucket, default: [:]].sorted { $0.key < $1.key }.map { ($0.key.bytes, $0.value) }
     }
 
-    func scanRows(from: Revision, through: Revision, _ visit: (Revision, Bool, UnsafeRawBufferPointer) -> Bool)
-    {
+    func scanRows(from: Revision, through: Revision, _ visit: RowVisitor) {
       for row in rows[rows.lowerBound { $0.revision < from }...] {
         if row.revision > through { return }
         if row.record?.withUnsafeBytes({ visit(row.revision, row.isTombstone, $0) }) == false { return }
@@ -45,10 +44,9 @@ package final class MemoryBackend: DisklessBackend {
     sizeInUseBytes += row.sizeBytes
   }
 
-  package func scanRows(
-    from: Revision, through: Revision,
-    _ visit: (_ revision: Revision, _ isTombstone: Bool, _ record: UnsafeRawBufferPointer) -> Bool
-  ) { content.scanRows(from: from, through: through, visit) }
+  package func scanRows(from: Revision, through: Revision, _ visit: RowVisitor) {
+    content.scanRows(from: from, through: through, visit)
+  }
 
   package func deleteRow(_ revision: Revision, isTombstone: Bool) {
     let place: Int = content.rows.lowerBound { $0.revision < revision }
@@ -85,10 +83,7 @@ package final class MemoryBackend: DisklessBackend {
     private let content: Content
     init(_ content: Content) { self.content = content }
 
-    func scan(
-      _ bucket: Bucket, after: Bytes?,
-      _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-    ) {
+    func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
       guard bucket == .key else { return visitInOrder(content.pairs(bucket), after: after, visit) }
       let last: Revision = after?.withUnsafeBytes(RevisionKey.decode)?.revision ?? Revision(main: -1)
       content.scanRows(from: last, through: Revision(main: .max, sub: .max)) { revision, isTombstone, record in

@@ -110,10 +110,7 @@ package enum OfflineStore {
   /// A source without buckets.
   private final class NoSource: BoltSource {
     let bucketNames: [Bytes] = []
-    func scan(
-      _ bucket: Int, after: Bytes?,
-      _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-    ) {}
+    func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) {}
   }
 
   private static func defragmentBolt(_ path: String) throws(BackendError) {

@@ -45,10 +45,7 @@ package final class BoltReader: Sendable {
 
   /// Visits the pairs of the bucket at this index of `bucketNames` in order, beginning behind `after`, until `visit`
   /// returns false.
-  package func scan(
-    _ bucket: Int, after: Bytes? = nil,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) throws(BoltError) {
+  package func scan(_ bucket: Int, after: Bytes? = nil, _ visit: PairVisitor) throws(BoltError) {
     var walk = BoltWalk(pages, after: after)
     switch buckets[bucket].root {
     case .inLine(let offset, let count):

@@ -8,10 +8,7 @@ package protocol BoltSource: AnyObject {
   var bucketNames: [Bytes] { get }
   /// Visits the pairs of the bucket at this index of `bucketNames` in order, beginning behind `after`, until `visit`
   /// returns false.
-  func scan(
-    _ bucket: Int, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) throws(BoltError)
+  func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError)
 }
 
 extension BoltReader: BoltSource {}
@@ -38,10 +35,7 @@ package final class ChangedSource: BoltSource {
       .sorted { compareBytes($0, $1) < 0 }
   }
 
-  package func scan(
-    _ bucket: Int, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) throws(BoltError) {
+  package func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
     let name = bucketNames[bucket]
     var waiting = (changes[name] ?? [])[...]
     if let after { waiting = waiting.drop { compareBytes($0.key, after) <= 0 } }

@@ -7,8 +7,6 @@ struct BoltOutput {
   /// Number of the next page. The first two are the meta pages.
   private(set) var next: UInt64 = 2
 
-  init(writes: Bool) { self.writes = writes }
-
   /// Numbers a page of `bytes` bytes, and writes it if this pass writes. `body` appends the part behind the header.
   mutating func emit(_ flags: UInt16, count: Int, bytes: Int, _ body: (inout Bytes) -> Void) -> UInt64 {
     let number = next

@@ -13,10 +13,7 @@ package final class ImageBackend: DisklessBackend {
     } catch { throw .damaged(path: file.path, error) }
   }
 
-  package func scanRows(
-    from: Revision, through: Revision,
-    _ visit: (_ revision: Revision, _ isTombstone: Bool, _ record: UnsafeRawBufferPointer) -> Bool
-  ) {
+  package func scanRows(from: Revision, through: Revision, _ visit: RowVisitor) {
     // A key without its last byte sorts before the whole one.
     scan(.key, after: RevisionKey.encode(from, isTombstone: false).dropLast()) { key, record in
       guard let (revision, isTombstone) = RevisionKey.decode(key), revision <= through else { return false }
@@ -35,9 +32,7 @@ package final class ImageBackend: DisklessBackend {
     return pairs
   }
 
-  private func scan(
-    _ bucket: Bucket, after: Bytes?, _ visit: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Bool
-  ) {
+  private func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
     guard let place = image.bucketNames.firstIndex(of: bucket.name.bytes) else { return }
     do throws(BoltError) { try image.scan(place, after: after, visit) } catch {
       broken("a checked store file changed under its reader: \(error)")

@@ -22,11 +22,11 @@ package enum StoreHash {
 
 /// The result of `etcdctl snapshot status`.
 package struct SnapshotStatus: Equatable, Sendable {
-  package var hash: UInt32
+  package var hash: UInt32 = 0
   /// Main revision of the newest row. 0 if there is none.
-  package var revision: Int64
+  package var revision: Int64 = 0
   /// Pairs of all buckets.
-  package var totalKeys: Int
+  package var totalKeys: Int = 0
   /// Size of the image in bytes, without the digest.
   package var totalBytes: Int64
   /// Only clusters of version 3.6 or later store one.
@@ -35,9 +35,8 @@ package struct SnapshotStatus: Equatable, Sendable {
   /// Reads everything in the image, including its consistent index. As etcd 3.4: clientv3/snapshot/v3_snapshot.go,
   /// Status.
   package init(of image: any StoreImage) throws(BoltError) {
+    totalBytes = image.sizeBytes
     var crc = CRC32C()
-    var revision: Int64 = 0
-    var totalKeys = 0
     for (place, name) in image.bucketNames.enumerated() {
       crc.update(name)
       let isRows = name == Bucket.key.name.bytes
@@ -49,10 +48,7 @@ package struct SnapshotStatus: Equatable, Sendable {
         return true
       }
     }
-    self.hash = crc.value
-    self.revision = revision
-    self.totalKeys = totalKeys
-    totalBytes = image.sizeBytes
+    hash = crc.value
     storageVersion = try image.value(.meta, MetaKey.storageVersion).map { String(utf8: $0) }
   }
 }

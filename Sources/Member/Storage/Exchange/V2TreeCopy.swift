@@ -53,9 +53,7 @@ package struct V2TreeCopy: Sendable, Equatable {
   }
 
   /// Visits the content of the bucket behind `after`, until `visit` returns false.
-  func visit(
-    after: Bytes?, _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) {
+  func visit(after: Bytes?, _ visit: PairVisitor) {
     func show(_ key: Bytes, _ value: UnsafeRawBufferPointer) -> Bool {
       if let after, compareBytes(key, after) <= 0 { return true }
       return key.withUnsafeBytes { visit($0, value) }
@@ -84,10 +82,7 @@ package final class ExportSource: BoltSource {
   }
 
   package let bucketNames: [Bytes]
-  package func scan(
-    _ bucket: Int, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) {
+  package func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) {
     if bucket < Bucket.allCases.count { return view.scan(Bucket.allCases[bucket], after: after, visit) }
     v2?.visit(after: after, visit)
   }

@@ -1,5 +1,4 @@
 import Base
-import CLMDB
 import CShim
 import Glibc
 import Platform

@@ -15,7 +15,7 @@ final class ImportedStore: StagedStore {
   deinit { if !isInPlace.isRaised { LMDBFile.discard(environment) } }
 
   func open(onCommitted: @escaping @Sendable () -> Void) throws(BackendError) -> any DurableStore {
-    try LMDBBackend(of: self, onCommitted: onCommitted)
+    try LMDBBackend(environment, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
   }
 
   func install() throws(BackendError) {

@@ -1,5 +1,4 @@
 import Base
-import CLMDB
 import Glibc
 import Platform
 import Synchronization
@@ -38,23 +37,9 @@ final class LMDBBackend: DurableStore {
   private(set) var isDefragmenting = false
   private var defragmentResult: Result<Void, BackendError>?
 
-  convenience init(
-    path: String, unsafeNoSync: Bool = false, log: Log = .silent,
-    onCommitted: @escaping @Sendable () -> Void
-  ) throws(BackendError) {
-    let environment = try LMDBFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
-    try self.init(environment, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
-  }
-
-  convenience init(
-    of imported: ImportedStore, onCommitted: @escaping @Sendable () -> Void
-  ) throws(BackendError) {
-    try self.init(imported.environment, unsafeNoSync: imported.unsafeNoSync, onCommitted: onCommitted)
-  }
-
-  private init(
-    _ environment: LMDBEnvironment, unsafeNoSync: Bool, onCommitted: @escaping @Sendable () -> Void
-  ) throws(BackendError) {
+  init(_ environment: LMDBEnvironment, unsafeNoSync: Bool, onCommitted: @escaping @Sendable () -> Void)
+    throws(BackendError)
+  {
     self.unsafeNoSync = unsafeNoSync
     let reader = try LMDBReader(environment)
     openReader = reader
@@ -134,10 +119,7 @@ final class LMDBBackend: DurableStore {
     return true
   }
 
-  func scanRows(
-    from: Revision, through: Revision,
-    _ visit: (_ revision: Revision, _ isTombstone: Bool, _ record: UnsafeRawBufferPointer) -> Bool
-  ) {
+  func scanRows(from: Revision, through: Revision, _ visit: RowVisitor) {
     let running = self.running
     let committing = self.committing
     // Rows of a commit that has ended but was not reported yet are in the file too. They are read from the batch.

@@ -9,7 +9,10 @@ package let defaultStoreEngine: any StoreEngine = LMDBEngine()
 struct LMDBEngine: StoreEngine {
   func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
     throws(BackendError) -> any DurableStore
-  { try LMDBBackend(path: path, unsafeNoSync: unsafeNoSync, log: log, onCommitted: onCommitted) }
+  {
+    let environment = try LMDBFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
+    return try LMDBBackend(environment, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
+  }
 
   func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore {
     try ImportedStore(image: image, path: path, unsafeNoSync: unsafeNoSync)

@@ -158,10 +158,8 @@ final class LMDBEnvironment: @unchecked Sendable {
   }
 
   /// Opens the tables. Creates them in a new file.
-  private static func openTables(_ handle: OpaquePointer, _ path: String, flags: Int32) throws(BackendError)
-    -> (
-      [MDB_dbi], MDB_dbi
-    )
+  private static func openTables(_ handle: OpaquePointer, _ path: String, flags: Int32)
+    throws(BackendError) -> ([MDB_dbi], MDB_dbi)
   {
     var begun: OpaquePointer?
     try check(mdb_txn_begin(handle, nil, UInt32(flags), &begun), "open", path)
@@ -282,10 +280,9 @@ extension Bytes {
   func withValue<Result, Failure: Error>(_ body: (inout MDB_val) throws(Failure) -> Result) throws(Failure)
     -> Result
   {
-    let outcome: Swift.Result<Result, Failure> = withUnsafeBytes { bytes in
-      var value = MDB_val(bytes)
-      do throws(Failure) { return .success(try body(&value)) } catch { return .failure(error) }
+    try withUnsafeBufferPointer { bytes throws(Failure) in
+      var value = MDB_val(UnsafeRawBufferPointer(bytes))
+      return try body(&value)
     }
-    return try outcome.get()
   }
 }

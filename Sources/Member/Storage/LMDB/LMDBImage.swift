@@ -48,10 +48,7 @@ final class LMDBImage: StoreImage {
   /// The whole file was checked when it was opened.
   func check() {}
 
-  func scan(
-    _ bucket: Int, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) throws(BoltError) {
+  func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
     let bucket = Bucket.allCases[bucket]
     let long = bucket == .key ? [] : try longPairs(bucket)
     if long.isEmpty { return try scanTable(bucket.name.bytes, after: after, visit) }
@@ -76,10 +73,7 @@ final class LMDBImage: StoreImage {
     return pairs
   }
 
-  private func scanTable(
-    _ name: Bytes, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) throws(BoltError) {
+  private func scanTable(_ name: Bytes, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
     guard let table = tables[name] else { return }
     var walk = LMDBWalk(pages, table)
     try walk.run(after: after) { (_, key, value) throws(BoltError) in visit(key, value) }

@@ -164,10 +164,7 @@ final class LMDBReader {
   }
 
   /// Visits the pairs of a bucket behind `after`, ascending, until `visit` returns false.
-  func scan(
-    _ bucket: Bucket, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) {
+  func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
     wake()
     let long = bucket == .key ? [] : longPairs(bucket)
     if long.isEmpty { return scanTable(environment.table(bucket), after: after, visit) }
@@ -189,10 +186,7 @@ final class LMDBReader {
     return pairs
   }
 
-  private func scanTable(
-    _ table: MDB_dbi, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) {
+  private func scanTable(_ table: MDB_dbi, after: Bytes?, _ visit: PairVisitor) {
     var opened: OpaquePointer?
     expect(mdb_cursor_open(handle, table, &opened))
     guard let cursor = opened else { return }
@@ -206,7 +200,7 @@ final class LMDBReader {
         key = sought
         return code
       }
-      if code == 0, compareBytes(key.bytes, after) == 0 {
+      if code == 0, key.bytes.elementsEqual(after) {
         code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
       }
     } else {
@@ -222,10 +216,6 @@ final class LMDBReader {
   private func expect(_ code: Int32) {
     invariant(code == 0, "the store cannot be read: \(lmdbText(of: code))")
   }
-}
-
-private func compareBytes(_ a: UnsafeRawBufferPointer, _ b: Bytes) -> Int {
-  b.withUnsafeBytes { Base.compareBytes(a, $0) }
 }
 
 /// The key of a row for the duration of the call, without an allocation.
@@ -244,10 +234,7 @@ final class LMDBView: FrozenView, @unchecked Sendable {
   private let reader: LMDBReader
   init(_ environment: LMDBEnvironment) throws(BackendError) { reader = try LMDBReader(environment) }
 
-  func scan(
-    _ bucket: Bucket, after: Bytes?,
-    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
-  ) { reader.scan(bucket, after: after, visit) }
+  func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) { reader.scan(bucket, after: after, visit) }
 }
 
 extension Revision {

@@ -27,10 +27,8 @@ struct StoreLoader {
     }
   }
 
-  typealias Visit = (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Bool
-
   /// One transaction for each slice of rows. A slice begins behind the last key of the one before.
-  private func load(_ bucket: Bucket, _ scan: (_ after: Bytes?, Visit) throws(BackendError) -> Void)
+  private func load(_ bucket: Bucket, _ scan: (_ after: Bytes?, PairVisitor) throws(BackendError) -> Void)
     throws(BackendError)
   {
     var last: Bytes?
@@ -39,7 +37,7 @@ struct StoreLoader {
 
   /// Returns the last key of a full slice, and nil at the end of the bucket.
   private func loadSlice(
-    _ bucket: Bucket, after: Bytes?, _ scan: (_ after: Bytes?, Visit) throws(BackendError) -> Void
+    _ bucket: Bucket, after: Bytes?, _ scan: (_ after: Bytes?, PairVisitor) throws(BackendError) -> Void
   ) throws(BackendError) -> Bytes? {
     let writer = try LMDBWriter(environment)
     var count = 0

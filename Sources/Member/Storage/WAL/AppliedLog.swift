@@ -39,10 +39,10 @@ package struct AppliedLogWriter: ~Copyable {
     encoder.addChecksum()
     let head: AppliedLogHead = AppliedLogHead(
       nodeID: metadata.nodeID, clusterID: metadata.clusterID, version: DiskFormat.appliedLog.version)
-    encoder.add(metadata: head.encoded())
+    encoder.add(.metadata, bytes: head.encoded())
   }
 
-  package mutating func add(_ mark: AppliedMark) { encoder.add(mark: mark.encoded) }
+  package mutating func add(_ mark: AppliedMark) { encoder.add(.mark, bytes: mark.encoded) }
   package mutating func add(_ entry: Entry) { encoder.add(.entry, entry) }
 
   /// The encoded records, valid until the next call.

@@ -8,12 +8,8 @@ package struct WALContents: Sendable {
   package var state = HardState()
   /// Every entry behind the snapshot the log was opened at, without gaps.
   package var entries: [Entry] = []
-  /// True if the log records the snapshot that it was opened at. Go's etcd continues without, and the caller may too,
-  /// with a warning.
-  package var hasSnapshot = false
   /// Path of a copy made before a torn end was cut off.
   package var brokenCopy: String?
-  package init() {}
 }
 
 extension WAL {

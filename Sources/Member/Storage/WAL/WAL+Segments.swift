@@ -32,7 +32,7 @@ extension WAL {
   /// Every file begins with the chained checksum, the metadata and the state, so that it can be read by itself.
   func addHead() {
     encoder.addChecksum()
-    encoder.add(metadata: metadata)
+    encoder.add(.metadata, bytes: metadata)
     if !state.isEmpty { encoder.add(.state, state) }
   }
 

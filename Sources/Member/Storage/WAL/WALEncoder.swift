@@ -46,12 +46,8 @@ struct WALEncoder: ~Copyable {
     seal(end: cursor)
   }
 
-  mutating func add(metadata: Bytes) {
-    frame(.metadata, size: metadata.count) { buffer in buffer.copyBytes(from: metadata) }
-  }
-
-  mutating func add(mark: Bytes) {
-    frame(.mark, size: mark.count) { buffer in buffer.copyBytes(from: mark) }
+  mutating func add(_ kind: WALRecordKind, bytes: Bytes) {
+    frame(kind, size: bytes.count) { buffer in buffer.copyBytes(from: bytes) }
   }
 
   mutating func add<Message: WireMessage>(_ kind: WALRecordKind, _ message: Message) {

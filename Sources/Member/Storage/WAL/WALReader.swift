@@ -198,26 +198,23 @@ struct FieldReader {
     case other
   }
 
-  private let bytes: UnsafeRawBufferPointer
-  private var position = 0
+  private var reader: ByteReader
   private(set) var isBroken = false
 
-  init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+  init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
 
   /// Nil at the end, or if the bytes are no message. Then `isBroken` is true.
   mutating func next() -> Field? {
-    if position == bytes.count || isBroken { return nil }
-    guard let tag = varint(), tag >> 3 != 0, tag >> 3 <= 0x1fff_ffff else { return broken() }
+    if reader.isAtEnd || isBroken { return nil }
+    guard let tag = reader.varint(), tag >> 3 != 0, tag >> 3 <= 0x1fff_ffff else { return broken() }
     switch tag & 7 {
     case 0:
-      guard let value = varint() else { return broken() }
+      guard let value = reader.varint() else { return broken() }
       return .number(tag >> 3, value)
     case 1: return skip(8)
     case 2:
-      guard let count = varint(), count <= UInt64(bytes.count - position) else { return broken() }
-      let start = position
-      position += Int(count)
-      return .bytes(tag >> 3, UnsafeRawBufferPointer(rebasing: bytes[start..<position]))
+      guard let count = reader.varint(), let data = reader.raw(Int(clamping: count)) else { return broken() }
+      return .bytes(tag >> 3, data)
     case 5: return skip(4)
     default: return broken()
     }
@@ -226,35 +223,19 @@ struct FieldReader {
   /// The end of a log record's head (everything before the bytes of its data) and of the whole record, even if that
   /// much is not there. Nil if this is no such head.
   mutating func endOfRecord() -> (head: Int, end: Int)? {
-    guard varint() == 1 << 3, let kind = varint(), varint() == 2 << 3, varint() != nil else { return nil }
-    if kind == WALRecordKind.checksum.rawValue { return (position, position) }
-    guard varint() == 3 << 3 | 2, let count = varint(), count < UInt64(Limits.WAL.recordBytes) else {
-      return nil
-    }
-    return (position, position + Int(count))
+    guard reader.varint() == 1 << 3, let kind = reader.varint(), reader.varint() == 2 << 3,
+      reader.varint() != nil
+    else { return nil }
+    if kind == WALRecordKind.checksum.rawValue { return (reader.offset, reader.offset) }
+    guard reader.varint() == 3 << 3 | 2, let count = reader.varint(), count < UInt64(Limits.WAL.recordBytes)
+    else { return nil }
+    return (reader.offset, reader.offset + Int(count))
   }
 
-  private mutating func skip(_ count: Int) -> Field? {
-    if bytes.count - position < count { return broken() }
-    position += count
-    return .other
-  }
+  private mutating func skip(_ count: Int) -> Field? { reader.raw(count) == nil ? broken() : .other }
 
   private mutating func broken() -> Field? {
     isBroken = true
-    return nil
-  }
-
-  private mutating func varint() -> UInt64? {
-    var value: UInt64 = 0
-    var shift: UInt64 = 0
-    while position < bytes.count, shift < 64 {
-      let byte = bytes[position]
-      position += 1
-      value |= UInt64(byte & 0x7f) << shift
-      if byte < 0x80 { return value }
-      shift += 7
-    }
     return nil
   }
 }

@@ -43,10 +43,8 @@ struct WALReplay {
     case .snapshot:
       let snapshot = try WALSnapshot(decoding: data)
       snapshots.append(snapshot)
-      if snapshot.index == start.index {
-        if snapshot.term != start.term { return .snapshotTerm }
-        contents.hasSnapshot = true
-      }
+      // The log need not record the snapshot that it is opened at: Go's etcd also continues without.
+      if snapshot.index == start.index, snapshot.term != start.term { return .snapshotTerm }
     case .checksum: break
     case .mark: return .unknownKind
     }
