@@ -83,3 +83,8 @@ import Wire
     #expect(encoding.messages(limit: 100_000).map(\.isFragment) == [false])
   }
 }
+
+extension WatchEncoding {
+  /// The whole response as bytes.
+  func encoded(_ message: WatchMessage) -> Bytes { Bytes(encoding: message.size) { encode(message, to: &$0) } }
+}

@@ -259,7 +259,7 @@ private struct ModelRun {
     for stream in streams { world.hub.closeStream(stream) }
     world.catchUpFully()
     #expect(world.hub.counters.watchers == 0 && world.hub.counters.streams == 0)
-    let isEmpty = world.hub.index.isEmpty
+    let isEmpty = world.hub.index.liveGroups == 0
     #expect(isEmpty)
   }
 }
@@ -301,7 +301,7 @@ private struct ModelRun {
       #expect(found.sorted() == expected.keys.sorted())
     }
     for watcher in model.values { index.remove(entry: watcher.entry) }
-    let isEmpty = index.isEmpty
+    let isEmpty = index.liveGroups == 0
     #expect(isEmpty)
   }
 }

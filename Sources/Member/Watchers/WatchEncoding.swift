@@ -126,11 +126,6 @@ package struct WatchEncoding {
     for pick in message.part { event(at: pick).encode(to: &writer) }
   }
 
-  /// The whole response as bytes, for callers that do not frame it.
-  package func encoded(_ message: WatchMessage) -> Bytes {
-    Bytes(encoding: message.size) { encode(message, to: &$0) }
-  }
-
   private var baseSize: Int {
     var size = 1 + WireSize.delimited(header.encodedSize)
     if delivery.watchID != 0 { size += 1 + WireSize.varint(delivery.watchID) }

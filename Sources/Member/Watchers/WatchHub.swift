@@ -28,14 +28,14 @@ package final class WatchHub {
     /// Its entry in the index. -1 marks a free slot.
     var entry: Int32
     // Links of the list that its state names (queue, cohort or parked). `next` also links free slots.
-    var previous: Int32
-    var next: Int32
+    var previous: Int32 = -1
+    var next: Int32 = -1
     /// Its cohort while it is batched, or the index of its delivery while one call groups matches. Otherwise -1.
-    var mark: Int32
-    var state: State
+    var mark: Int32 = -1
+    var state: State = .synced
     var options: WatchOptions
     /// Nothing was sent since the last progress interval.
-    var isQuiet: Bool
+    var isQuiet: Bool = true
   }
 
   struct List {
@@ -47,8 +47,6 @@ package final class WatchHub {
     var watchers: [Int64: Int32] = [:]
     var nextID: Int64 = 0
     var isPaused = false
-    /// The client is gone, and its watchers are being removed. The stream stays paused, so that nothing is delivered.
-    var isClosing = false
     /// A progress request waits until all watchers are synced.
     var owesProgress = false
     var behind = 0
@@ -134,8 +132,8 @@ package final class WatchHub {
   /// and the stream's number is not reused before that.
   package func closeStream(_ stream: StreamID) {
     counters.streams -= 1
+    // The stream stays paused while its watchers are removed, so that nothing is delivered.
     streams[stream.index].isPaused = true
-    streams[stream.index].isClosing = true
     streams[stream.index].owesProgress = false
     closing.append(Closing(stream: stream.index, rest: streams[stream.index].watchers.values.makeIterator()))
     streams[stream.index].watchers = [:]
@@ -205,7 +203,7 @@ package final class WatchHub {
     watchers[Int(watcher)] = Watcher(
       watchID: id, nextRevision: startRevision == 0 ? revision + 1 : startRevision,
       stream: Int32(stream.index), entry: index.insert(watcher: watcher, key: key, extent: extent),
-      previous: -1, next: -1, mark: -1, state: .synced, options: options, isQuiet: true)
+      options: options)
     streams[stream.index].watchers[id] = watcher
     streams[stream.index].latestStart = max(streams[stream.index].latestStart, startRevision)
     counters.watchers += 1
@@ -241,10 +239,7 @@ package final class WatchHub {
       freeWatcher = watchers[Int(slot)].next
       return slot
     }
-    watchers.append(
-      Watcher(
-        watchID: 0, nextRevision: 0, stream: -1, entry: -1, previous: -1, next: -1, mark: -1, state: .synced,
-        options: [], isQuiet: true))
+    watchers.append(Watcher(watchID: 0, nextRevision: 0, stream: -1, entry: -1, options: []))
     return Int32(watchers.count - 1)
   }
 

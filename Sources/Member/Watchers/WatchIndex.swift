@@ -37,7 +37,7 @@ struct WatchIndex: ~Copyable {
 
   private var groups: [Group] = []
   private var freeGroup = none
-  private var liveGroups = 0
+  private(set) var liveGroups = 0
   private var entries: [Entry] = []
   private var freeEntry = none
   /// Open addressing with linear probing. Holds group numbers, or -1 for a free slot. The size is a power of two.
@@ -51,8 +51,6 @@ struct WatchIndex: ~Copyable {
   deinit {
     for group in groups where group.keyLength != UInt32.max { group.bytes.deallocate() }
   }
-
-  var isEmpty: Bool { liveGroups == 0 }
 
   /// Adds a watcher. Returns its entry for `remove`.
   mutating func insert(watcher: Int32, key: Bytes, extent: KeyRange.End) -> Int32 {
@@ -168,19 +166,14 @@ struct WatchIndex: ~Copyable {
     let memory = UnsafeMutableRawPointer.allocate(byteCount: max(1, key.count + end.count), alignment: 1)
     if let base = key.baseAddress { memory.copyMemory(from: base, byteCount: key.count) }
     if let base = end.baseAddress { (memory + key.count).copyMemory(from: base, byteCount: end.count) }
-    var group = Group(
+    let place: Int32 = freeGroup != Self.none ? freeGroup : Int32(groups.count)
+    let group = Group(
       bytes: memory, keyLength: UInt32(key.count), endLength: endLength, hash: hash, head: Self.none,
-      left: Self.none, right: Self.none, furthest: Self.none,
-      priority: UInt32(truncatingIfNeeded: random.next()))
-    let place: Int32
+      left: Self.none, right: Self.none, furthest: place, priority: UInt32(truncatingIfNeeded: random.next()))
     if freeGroup != Self.none {
-      place = freeGroup
       freeGroup = groups[Int(place)].head
-      group.furthest = place
       groups[Int(place)] = group
     } else {
-      place = Int32(groups.count)
-      group.furthest = place
       groups.append(group)
     }
     return place

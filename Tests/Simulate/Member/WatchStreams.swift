@@ -121,7 +121,8 @@ final class WatchStreams {
         encoding = WatchEncoding(end, of: output, header: header)
       }
       for message in encoding.messages(limit: 400) {
-        line.client.post(encoding.encoded(message), stream: line.number)
+        let response: Bytes = Bytes(encoding: message.size) { encoding.encode(message, to: &$0) }
+        line.client.post(response, stream: line.number)
       }
       if line.client.isFull { hub.setPaused(delivery.stream, true) }
     }
