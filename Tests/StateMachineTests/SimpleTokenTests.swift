@@ -15,10 +15,10 @@ import Testing
       tokens.expire(now: at(second))
     }
     #expect(tokens.user(of: "unused.2", now: at(50)) == nil)
-    #expect(tokens.count == 1)
+    #expect(tokens.held.count == 1)
     #expect(tokens.user(of: "used.1", now: at(60)) == nil, "refused before a sweep has seen it")
     tokens.expire(now: at(60))
-    #expect(tokens.count == 0)
+    #expect(tokens.held.count == 0)
   }
 
   @Test func `a user's tokens can be forgotten, the others' stay`() {
@@ -35,7 +35,7 @@ import Testing
   @Test func `the number of tokens is bounded; the oldest goes first`() {
     var tokens = SimpleTokens(ttl: .seconds(10))
     for number in 0...Limits.Auth.simpleTokens { tokens.assign("t.\(number)", to: "a", now: at(0)) }
-    #expect(tokens.count == Limits.Auth.simpleTokens)
+    #expect(tokens.held.count == Limits.Auth.simpleTokens)
     #expect(tokens.user(of: "t.0", now: at(1)) == nil)
     #expect(tokens.user(of: "t.1", now: at(1)) == "a")
   }
@@ -44,8 +44,8 @@ import Testing
     var tokens = SimpleTokens(ttl: .seconds(10))
     for number in 0..<5_000 { tokens.assign("t.\(number)", to: "a", now: at(0)) }
     tokens.expire(now: at(20))
-    #expect(tokens.count == 5_000 - Limits.Auth.tokensPerSweep)
+    #expect(tokens.held.count == 5_000 - Limits.Auth.tokensPerSweep)
     for _ in 0..<5 { tokens.expire(now: at(20)) }
-    #expect(tokens.count == 0)
+    #expect(tokens.held.count == 0)
   }
 }

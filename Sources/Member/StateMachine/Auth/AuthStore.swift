@@ -44,11 +44,8 @@ package final class AuthStore {
     self.backend = backend
     self.hashPassword = hashPassword
     tokenKind = kind
-    if case .simple(let ttl) = kind {
-      tokens = SimpleTokens(ttl: ttl)
-    } else {
-      tokens = SimpleTokens(ttl: .zero)
-    }
+    let ttl: TimeSpan = if case .simple(let ttl) = kind { ttl } else { .zero }
+    tokens = SimpleTokens(ttl: ttl)
     restore(from: backend)
     // As etcd 3.4: NewAuthStore. A new store begins at 1, so that 0 can mean "no user".
     if revision == 0 { advance() }

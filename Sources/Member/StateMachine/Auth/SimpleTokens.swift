@@ -6,20 +6,18 @@ import Base
 /// Each member counts from the token's last use there. No stored state depends on that time. As etcd 3.4:
 /// auth/simple_token.go.
 package struct SimpleTokens: Sendable {
-  private struct Held {
+  struct Held {
     var user: String
     var deadline: Instant
   }
 
   private let ttl: TimeSpan
-  private var held: [Key: Held] = [:]
+  private(set) var held: [Key: Held] = [:]
   /// All tokens, in the order in which their deadlines were last checked. Those before `head` are removed.
   private var queue: [Key] = []
   private var head = 0
 
   package init(ttl: TimeSpan) { self.ttl = ttl }
-
-  package var count: Int { held.count }
 
   /// Assigns a token to a user. If there are too many, the one that was checked longest ago is forgotten.
   package mutating func assign(_ token: String, to user: String, now: Instant) {

@@ -55,6 +55,5 @@ package struct LeaseCounters: Sendable, Equatable {
   package var granted: UInt64 = 0
   package var revoked: UInt64 = 0
   package var renewed: UInt64 = 0
-  package var expired: UInt64 = 0
   package init() {}
 }

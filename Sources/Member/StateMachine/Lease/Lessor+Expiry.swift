@@ -7,12 +7,10 @@ struct PendingRevocations {
 
   var isFull: Bool { totalCost >= Limits.Lease.pendingRevokeCost }
 
-  /// False if the lease is there already.
-  mutating func insert(_ id: LeaseID, keyCount: Int) -> Bool {
-    guard costs[id] == nil else { return false }
+  mutating func insert(_ id: LeaseID, keyCount: Int) {
+    guard costs[id] == nil else { return }
     costs[id] = Limits.Lease.revokeCost + keyCount
     totalCost += Limits.Lease.revokeCost + keyCount
-    return true
   }
 
   mutating func remove(_ id: LeaseID) { totalCost -= costs.removeValue(forKey: id) ?? 0 }
@@ -38,7 +36,7 @@ extension Lessor {
       }
       // Queue it again in case the revocation is lost.
       requeue(due.id, at: now + Limits.Lease.revokeRetryInterval)
-      if revoking.insert(due.id, keyCount: keyCount(due.id)) { counters.expired += 1 }
+      revoking.insert(due.id, keyCount: keyCount(due.id))
       result.append(due.id)
     }
     isBehind = nextExpiry.map { $0 <= now } ?? false

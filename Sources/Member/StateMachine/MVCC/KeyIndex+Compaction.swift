@@ -37,7 +37,7 @@ extension KeyIndex {
       cursor.advance(to: index < leaf.count ? Bytes(leaf.key(index)) : upperFence())
       if gone != 0 {
         leaf.removeRecords(gone)
-        noteRemoved(gone.nonzeroBitCount)
+        keyCount -= gone.nonzeroBitCount
         joinThinNodes()
       }
       if left <= 0 { return }

@@ -20,7 +20,7 @@ package struct KeyIndex: ~Copyable {
   /// The path of the last descent: nodes from the root, and the child taken in each.
   let path: UnsafeMutablePointer<Step>
   /// All keys, existing and deleted.
-  package private(set) var keyCount = 0
+  package internal(set) var keyCount = 0
   /// Keys that exist now.
   package internal(set) var liveCount = 0
   /// Oldest first. No record may be freed while there is one.
@@ -156,8 +156,6 @@ package struct KeyIndex: ~Copyable {
     let (position, isEqual) = node.lowerBound(key)
     return isEqual ? Place(leaf: node, position: position) : nil
   }
-
-  mutating func noteRemoved(_ count: Int) { keyCount -= count }
 
   /// Inserts a new record at the position of the last descent.
   private mutating func insert(_ record: KeyRecord, at leaf: KeyNode, _ position: Int, isLive: Bool) {

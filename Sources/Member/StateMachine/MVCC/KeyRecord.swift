@@ -86,12 +86,12 @@ package struct KeyRecord: Hashable {
   func put(at revision: Revision, isLeased: Bool) {
     invariant(modified < revision, "put at \(revision) behind \(modified)")
     if isDead {
-      pushHistory(modified, isTombstone: true)
-      pushLife()
+      pushHistory(.revision(modified, isTombstone: true))
+      pushHistory(.life(created: head.pointee.created, version: head.pointee.version))
       head.pointee.created = revision.main
       head.pointee.version = 1
     } else {
-      pushHistory(modified, isTombstone: false)
+      pushHistory(.revision(modified, isTombstone: false))
       head.pointee.version += 1
     }
     setModified(revision, isTombstone: false, isLeased: isLeased)
@@ -101,7 +101,7 @@ package struct KeyRecord: Hashable {
   func tombstone(at revision: Revision) {
     invariant(!isDead, "tombstone of a dead key at \(revision)")
     invariant(modified < revision, "tombstone at \(revision) behind \(modified)")
-    pushHistory(modified, isTombstone: false)
+    pushHistory(.revision(modified, isTombstone: false))
     // The tombstone counts in the version of the life that it ends, so that versions of older revisions can be
     // derived.
     head.pointee.version += 1
@@ -147,15 +147,8 @@ package struct KeyRecord: Hashable {
     head.pointee.length = UInt32(keyLength) | (isLeased ? Self.topBit : 0)
   }
 
-  private func pushHistory(_ revision: Revision, isTombstone: Bool) {
-    head.pointee.history =
-      KeyHistory.push(.revision(revision, isTombstone: isTombstone), to: head.pointee.history)
-  }
-
-  private func pushLife() {
-    head.pointee.history =
-      KeyHistory.push(
-        .life(created: head.pointee.created, version: head.pointee.version), to: head.pointee.history)
+  private func pushHistory(_ slot: KeyHistory.Slot) {
+    head.pointee.history = KeyHistory.push(slot, to: head.pointee.history)
   }
 
   private static func narrow(_ sub: Int64) -> UInt32 {

@@ -62,10 +62,9 @@ package final class SpaceEstimate {
     _ = store.backend.row(at: state.modified) { record, _ in
       measured.rows += 1
       measured.bytes += Double(record.count)
-      add(key.withUnsafeBytes { share(of: $0) }) {
-        $0.keys += weight
-        $0.bytes += weight * Double(record.count)
-      }
+      let prefix: Key = key.withUnsafeBytes { share(of: $0) }
+      shares[prefix, default: Share()].keys += weight
+      shares[prefix, default: Share()].bytes += weight * Double(record.count)
     }
   }
 
@@ -78,7 +77,8 @@ package final class SpaceEstimate {
       guard isTombstone || row.version > 1 else { return true }
       // The tombstone itself is small, and has no value to judge the deleted one by.
       let average = measured.rows > 0 ? measured.bytes / measured.rows : 0
-      add(share(of: row.key)) { $0.oldBytes += weight * (isTombstone ? average : Double(record.count)) }
+      let bytes: Double = isTombstone ? average : Double(record.count)
+      shares[share(of: row.key), default: Share()].oldBytes += weight * bytes
       return true
     }
   }
@@ -88,8 +88,6 @@ package final class SpaceEstimate {
   private func share(of key: UnsafeRawBufferPointer) -> Key {
     Key(Bytes(key[..<min(Key.folderLength(key, depth: Self.depth), Limits.Page.prefixBytes)]))
   }
-
-  private func add(_ prefix: Key, _ change: (inout Share) -> Void) { change(&shares[prefix, default: Share()]) }
 
   /// The prefixes that take most, the largest first.
   package func largest(_ count: Int) -> [(prefix: Bytes, share: Share)] {

@@ -186,7 +186,7 @@ extension Store {
     case .create: order = Self.order(state.created, compare.number)
     case .mod: order = Self.order(state.modified.main, compare.number)
     case .value: order = valueOrder(state.modified, compare.bytes)
-    case .lease: order = Self.order(isLeased ? lease(at: state.modified) : 0, compare.number)
+    case .lease: order = Self.order(isLeased ? lease(at: state.modified).rawValue : 0, compare.number)
     case .unrecognized: order = 0
     }
     return Self.holds(compare.result, order)
@@ -200,9 +200,9 @@ extension Store {
     return order
   }
 
-  private func lease(at revision: Revision) -> Int64 {
-    var lease: Int64 = 0
-    withRow(at: revision) { lease = StoredRecord($0).lease.rawValue }
+  func lease(at revision: Revision) -> LeaseID {
+    var lease: LeaseID = .none
+    withRow(at: revision) { lease = StoredRecord($0).lease }
     return lease
   }
 
