@@ -7,7 +7,7 @@ import Wire
 
 /// Receives all requests of a listener. Dispatches gRPC and gateway calls to their services, keeps deadlines and counts; every
 /// other request goes to the HTTP pages.
-package final class CallDispatcher: ExchangeHandler, CallOwner {
+package final class CallDispatcher: ExchangeHandler {
   /// The requests that a port serves. With `--listen-client-http-urls`, gRPC and all else have ports of their own.
   package enum Requests { case all, grpc, http }
 
@@ -16,7 +16,8 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     var messageLimit: Int
     /// `--metrics=extensive`: measures how long calls take.
     var measuresCalls = false
-    /// See `CallOwner`. True on a client port that requires certificates.
+    /// A client certificate names the user of its calls. True on a client port that requires certificates. False on
+    /// the peer port, where it names a member.
     var acceptsCertificateUsers = false
     var slowCalls: SlowCallLog?
     var requests = Requests.all
@@ -132,29 +133,20 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   private static let isForGRPC = "this port serves gRPC only; HTTP has the ports of --listen-client-http-urls\n"
   private static let isForHTTP = "this port serves HTTP only; gRPC has the ports of --listen-client-urls"
 
-  private enum Timeout {
-    case none
-    case until(Instant)
-    case malformed(String)
-  }
-
-  private func timeout(of exchange: Exchange) -> Timeout {
+  private func timeoutText(of exchange: Exchange) -> Bytes? {
     // Under HTTP/1.1, the gateway's clients send it like any other field.
-    let sent =
-      exchange.timeoutText
-      ?? (exchange.isHTTP2 ? nil : exchange.headers.withValue("grpc-timeout") { Bytes($0) })
-    guard let sent else { return .none }
-    guard let span = sent.withUnsafeBytes({ GRPC.timeout($0) }) else { return .malformed(String(utf8: sent)) }
-    return span.nanoseconds > Limits.Request.deadlineTime.nanoseconds ? .none : .until(loop.now + span)
+    exchange.timeoutText ?? (exchange.isHTTP2 ? nil : exchange.headers.withValue("grpc-timeout") { Bytes($0) })
   }
 
   private func open(_ exchange: Exchange, _ head: KnownHead, json: JSONTranscoder?) {
     var deadline: Instant?
     var malformedTimeout: String?
-    switch timeout(of: exchange) {
-    case .none: break
-    case .until(let end): deadline = end
-    case .malformed(let text): malformedTimeout = text
+    if let sent: Bytes = timeoutText(of: exchange) {
+      if let span: TimeSpan = sent.withUnsafeBytes({ GRPC.timeout($0) }) {
+        if span <= Limits.Request.deadlineTime { deadline = loop.now + span }
+      } else {
+        malformedTimeout = String(utf8: sent)
+      }
     }
     if let malformedTimeout, json == nil {
       return exchange.replyError(13, "malformed time-out: \(malformedTimeout)")
@@ -211,6 +203,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     end(call, .bodyStalled)
   }
 
+  /// Delivers one request message to the call's service.
   func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
     guard !call.isFinished else { return }
     if call.didReceiveMessage {
@@ -318,12 +311,14 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
 
   // MARK: Events of calls
 
+  /// One message of a stream was sent.
   /// As etcd 3.4, bytes are counted without gRPC's five-byte prefix: api/v3rpc/codec.go.
   func sent(_ call: ServerCall, bytes: Int) {
     metrics.sentBytes += UInt64(bytes)
     metrics.lines[call.method.id].sent += 1
   }
 
+  /// The call has finished; `bytes` is the length of its last message, nil if none came with the status.
   func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?) {
     if call.deadline != nil { timedCalls[ObjectIdentifier(call)] = nil }
     if !leaderBoundCalls.isEmpty { leaderBoundCalls[ObjectIdentifier(call)] = nil }

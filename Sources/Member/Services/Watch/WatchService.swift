@@ -1,6 +1,5 @@
 import Base
 import Event
-import HTTP
 import StateMachine
 import Telemetry
 import Watchers
