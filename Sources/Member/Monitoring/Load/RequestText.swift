@@ -28,7 +28,9 @@ enum RequestText {
       return "\(header) compaction:<revision:\(compaction.revision) \(physical)> "
     case .leaseGrant(let grant)?: return "\(header) lease_grant:<ttl:\(grant.ttl)-second id:\(hex16(grant.id))>"
     case .leaseRevoke(let revoke)?: return "\(header) lease_revoke:<id:\(hex16(revoke.id))>"
-    case let body?: return "\(header) \(name(of: body)):<>"
+    case .alarm?: return "\(header) alarm:<>"
+    case .leaseCheckpoint?: return "\(header) lease_checkpoint:<>"
+    case .some: return "\(header) auth:<>"
     case nil: return header
     }
   }
@@ -78,14 +80,6 @@ enum RequestText {
     case .requestDeleteRange(let delete)?: "request_delete_range:<\(of(delete))> "
     case .requestTxn(let txn)?: "request_txn:<\(of(txn))>"
     case nil: ""
-    }
-  }
-
-  private static func name(of body: InternalRaftRequest.Body) -> String {
-    switch body {
-    case .alarm: "alarm"
-    case .leaseCheckpoint: "lease_checkpoint"
-    default: "auth"
     }
   }
 

@@ -1,6 +1,4 @@
 import CShim
-import Glibc
-import StateMachine
 import Telemetry
 import Watchers
 
