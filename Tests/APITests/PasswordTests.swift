@@ -1,5 +1,6 @@
 import Base
 import Testing
+import Wire
 
 @testable import API
 
@@ -25,10 +26,10 @@ import Testing
   }
 
   @Test func `what cannot be kept faithfully is refused`() {
-    #expect(throws: Passwords.Failure.tooLong) {
+    #expect(throws: RPCStatus.passwordTooLong) {
       try Passwords.hash(String(repeating: "a", count: 73), cost: 4)
     }
-    #expect(throws: Passwords.Failure.holdsZero) { try Passwords.hash("a\0b", cost: 4) }
+    #expect(throws: RPCStatus.passwordHoldsZero) { try Passwords.hash("a\0b", cost: 4) }
   }
 
   @Test(arguments: ["a\0b", "a\0"])

@@ -112,9 +112,7 @@ final class AuthService: Service {
       from: .client(of: call.exchange), isCancelled: { call.isFinished }
     ) { outcome in
       guard case .hashed(let result) = outcome else { return call.fail(.tooManyRequests) }
-      do throws(RPCStatus) {
-        try next(String(utf8: result.mapError { RPCStatus($0) }.get()))
-      } catch { call.fail(error) }
+      do throws(RPCStatus) { try next(String(utf8: result.get())) } catch { call.fail(error) }
     }
   }
 

@@ -5,6 +5,7 @@ import Platform
 import StateMachine
 import Storage
 import TLS
+import Wire
 
 /// Threads for work that takes too long for the event loop: checking and hashing passwords, signing tokens.
 ///
@@ -20,7 +21,7 @@ final class PasswordPool {
 
   enum Outcome: Sendable {
     case checked(isGood: Bool)
-    case hashed(Result<Bytes, Passwords.Failure>)
+    case hashed(Result<Bytes, RPCStatus>)
     /// Nil if signing failed.
     case signed(token: String?)
     /// Too many tasks waited, and this one's client or user had most of them.
@@ -186,7 +187,7 @@ final class PasswordPool {
     switch work {
     case .check(let password, let hash): return .checked(isGood: Passwords.matches(password, hash))
     case .hash(let password, let cost):
-      return .hashed(Result { () throws(Passwords.Failure) in try Passwords.hash(password, cost: cost) })
+      return .hashed(Result { () throws(RPCStatus) in try Passwords.hash(password, cost: cost) })
     case .sign(let user, let expiry):
       guard let key else { return .signed(token: nil) }
       let unsigned = WebToken.unsigned(user, algorithm: key.algorithm.rawValue, expiry: expiry)

@@ -5,27 +5,19 @@ import Wire
 /// Password hashes as etcd stores them: bcrypt, `$2a$`, 60 bytes. They are slow on purpose, so they run on other threads. The
 /// only exception is a clear-text password that a member of 3.4 wrote into the Raft log.
 package enum Passwords {
-  package enum Failure: Error {
-    /// bcrypt would ignore all but the first 72 bytes. As etcd 3.4.45.
-    case tooLong
-    /// libcrypt would stop at the zero byte.
-    case holdsZero
-    case unhashable
-  }
-
   private static let longest = 72
   /// The size of `crypt_data`, which Swift imports without its largest part.
   private static let workBytes = 32_768
 
   /// - Parameter cost: the binary logarithm of the work, 4 to 31.
-  package static func hash(_ password: String, cost: Int) throws(Failure) -> Bytes {
+  package static func hash(_ password: String, cost: Int) throws(RPCStatus) -> Bytes {
     let bytes = Array(password.utf8)
-    if bytes.count > longest { throw .tooLong }
-    if bytes.contains(0) { throw .holdsZero }
+    if bytes.count > longest { throw .passwordTooLong }
+    if bytes.contains(0) { throw .passwordHoldsZero }
     var salt = [CChar](repeating: 0, count: Int(CRYPT_GENSALT_OUTPUT_SIZE))
     guard crypt_gensalt_rn("$2b$", UInt(cost), nil, 0, &salt, Int32(salt.count)) != nil,
       let hash = crypt(bytes, salt.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
-    else { throw .unhashable }
+    else { throw .unmapped("auth: the password cannot be hashed") }
     return "$2a$".bytes + hash.dropFirst(4)
   }
 
@@ -65,12 +57,8 @@ package enum Passwords {
 }
 
 extension RPCStatus {
-  /// The texts of Go's bcrypt and etcd 3.4.45.
-  init(_ failure: Passwords.Failure) {
-    switch failure {
-    case .tooLong: self = .unmapped("bcrypt: password length exceeds 72 bytes")
-    case .holdsZero: self = RPCStatus(.invalidArgument, "etcdserver: a password may hold no zero byte")
-    case .unhashable: self = .unmapped("auth: the password cannot be hashed")
-    }
-  }
+  /// bcrypt would ignore all but the first 72 bytes. The text is that of Go's bcrypt, as in etcd 3.4.45.
+  static let passwordTooLong = RPCStatus.unmapped("bcrypt: password length exceeds 72 bytes")
+  /// libcrypt would stop at the zero byte.
+  static let passwordHoldsZero = RPCStatus(.invalidArgument, "etcdserver: a password may hold no zero byte")
 }

@@ -236,7 +236,7 @@ final class V2AuthStore {
       if let expected, error.code == expected.code { return done(.failure(.refused(expected.refusal))) }
       done(.failure(.store(error)))
     }
-    afterDirectories(orFail: fail) { [self] in
+    make(hasDirectories ? [] : Self.directories[...], fail) { [self] in
       api.execute(request) { [self] outcome in
         if case .failure(let error) = outcome { return fail(error) }
         log(.notice, text)
@@ -245,16 +245,12 @@ final class V2AuthStore {
     }
   }
 
-  /// Creates missing directories and the `enabled` flag first. As etcd 3.4: v2auth/auth_requests.go, ensureAuthDirectories.
-  private func afterDirectories(orFail fail: @escaping (V2Error) -> Void, then next: @escaping () -> Void) {
-    if hasDirectories { return next() }
-    var missing = ["", "/users", "/roles"].map {
-      V2Request(method: "PUT", path: Self.root + $0, dir: true, prevExist: false)
-    }
-    missing.append(V2Request(method: "PUT", path: Self.root + "/enabled", val: "false", prevExist: false))
-    make(missing[...], fail, next)
-  }
+  /// They come before the first write, with the `enabled` flag. As etcd 3.4: v2auth/auth_requests.go, ensureAuthDirectories.
+  private static let directories: [V2Request] =
+    ["", "/users", "/roles"].map { V2Request(method: "PUT", path: root + $0, dir: true, prevExist: false) }
+    + [V2Request(method: "PUT", path: root + "/enabled", val: "false", prevExist: false)]
 
+  /// Creates those that are missing.
   private func make(
     _ requests: ArraySlice<V2Request>, _ fail: @escaping (V2Error) -> Void, _ next: @escaping () -> Void
   ) {
@@ -284,10 +280,10 @@ final class V2AuthStore {
     passwords.begin(
       .hash(password: password, cost: Self.hashCost), from: isRoot ? [] : [.unknownUser]
     ) { outcome in
-      guard case .hashed(let result) = outcome else { return done(.failure(.busy)) }
-      switch result {
-      case .success(let hash): next(String(utf8: hash))
-      case .failure(let failure): done(.refused(400, RPCStatus(failure).message))
+      switch outcome {
+      case .hashed(.success(let hash)): next(String(utf8: hash))
+      case .hashed(.failure(let failure)): done(.refused(400, failure.message))
+      default: done(.failure(.busy))
       }
     }
   }
