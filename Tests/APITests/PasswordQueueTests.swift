@@ -27,8 +27,8 @@ import Testing
 
   @Test func `One connection that guesses holds up nobody else`() {
     var queue = Queue(limit: 64)
-    for guess in 0..<200 { _ = queue.add("guess \(guess)", from: from(attacker, "a", "root")) }
-    #expect(queue.count == 64)
+    let refused = (0..<200).compactMap { queue.add("guess \($0)", from: from(attacker, "a", "root")) }
+    #expect(refused.count == 200 - 64)
     #expect(queue.add("alice", from: from(proxy, "b", "alice")) != "alice")
     #expect(place(of: "alice", in: queue) == 0)
   }

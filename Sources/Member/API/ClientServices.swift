@@ -13,7 +13,6 @@ import Wire
 package final class ClientServices {
   private let deferredMessages: DeferredMessages
   private let watch: WatchService
-  private let maintenance: MaintenanceService
   let locks: LockDispatcher
   let renewals: LeaseRenewals
   private let authorizer: Authorizer
@@ -42,8 +41,6 @@ package final class ClientServices {
       messageLimit: messageLimit, readIndex: member.proposer.awaitReadIndex)
     renewals = LeaseRenewals(member, leader)
     locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
-    maintenance = MaintenanceService(
-      member, requests, changes, storage, authorizer, responder.scheduler, hashes)
     all = [
       KVService(
         requests: requests, status: member.status, responder: responder, store: state.store, rights: rights,
@@ -51,7 +48,7 @@ package final class ClientServices {
       watch,
       LeaseService(member, requests, authorizer, attempts, renewals),
       ClusterService(member, changes, authorizer, attempts),
-      maintenance,
+      MaintenanceService(member, requests, changes, storage, authorizer, responder.scheduler, hashes),
       AuthService(member, requests, authorizer),
       health,
       LockService(requests: requests, status: member.status, dispatcher: locks),

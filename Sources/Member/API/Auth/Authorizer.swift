@@ -55,10 +55,7 @@ package final class Authorizer: RightsChecks {
   // MARK: Rights
 
   /// Refuses anonymous calls. As etcd 3.4.45: etcdserver/v3_server.go, requireAuthInfo.
-  func requireUser(_ call: ServerCall) throws(RPCStatus) {
-    guard isEnabled else { return }
-    if try credential(of: call) == nil { throw .userEmpty }
-  }
+  func requireUser(_ call: ServerCall) throws(RPCStatus) { try require(call) { _, _ in } }
 
   /// Refuses users without the role root. As etcd 3.4.45: api/v3rpc/auth.go, AuthAdmin.
   package func requireAdmin(_ call: ServerCall) throws(RPCStatus) {

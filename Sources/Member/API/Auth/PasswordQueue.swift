@@ -33,8 +33,6 @@ struct PasswordQueue<Task> {
 
   init(limit: Int) { self.limit = limit }
 
-  var count: Int { waiting.count }
-
   /// Adds a task. If too many wait in all or for its user, removes and returns one of them. That is the newest task of the busiest sources,
   /// and may be the new one.
   mutating func add(_ task: Task, from sources: [PasswordSource]) -> Task? {
@@ -111,11 +109,9 @@ extension [PasswordSource] {
 
   /// The sources of a new password to hash.
   static func client(of exchange: Exchange) -> [PasswordSource] {
-    var sources: [PasswordSource] = []
-    if let connection = exchange.connection {
-      sources.append(.connection(ObjectIdentifier(connection)))
-      if let owner = connection.owner as? Connection { sources.append(.address(owner.clientAddress)) }
-    }
-    return sources
+    guard let connection = exchange.connection else { return [] }
+    let own: PasswordSource = .connection(ObjectIdentifier(connection))
+    guard let owner = connection.owner as? Connection else { return [own] }
+    return [own, .address(owner.clientAddress)]
   }
 }

@@ -33,11 +33,10 @@ final class ClusterService: Service {
     // checkMembershipOperationPermission.
     if call.method.name == "MemberList" {
       try authorizer.requireUser(call)
-    } else {
-      try authorizer.requireAdmin(call)
+      return list(try decode(MemberListRequest.self, message), call)
     }
+    try authorizer.requireAdmin(call)
     switch call.method.name {
-    case "MemberList": list(try decode(MemberListRequest.self, message), call)
     case "MemberAdd": try add(decode(MemberAddRequest.self, message), call)
     case "MemberRemove": remove(try decode(MemberRemoveRequest.self, message), call)
     case "MemberUpdate": try update(decode(MemberUpdateRequest.self, message), call)

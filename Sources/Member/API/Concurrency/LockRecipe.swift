@@ -13,10 +13,7 @@ enum LockRecipe {
   static func prefixEnd(_ name: Bytes) -> Bytes { RangeEnd.ofPrefix(prefix(name)) }
 
   /// As Go prints the lease ID: a negative number has a minus sign.
-  static func key(_ name: Bytes, lease: Int64) -> Bytes {
-    let digits = String(lease.magnitude, radix: 16)
-    return prefix(name) + Bytes((lease < 0 ? "-" + digits : digits).utf8)
-  }
+  static func key(_ name: Bytes, lease: Int64) -> Bytes { prefix(name) + String(lease, radix: 16).bytes }
 
   // MARK: Transactions
 

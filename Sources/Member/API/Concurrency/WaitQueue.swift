@@ -121,8 +121,7 @@ struct WaitQueue {
       return notices
     }
     waiterCount -= first.count
-    notices += first.map { .turn($0.token) }
-    return notices
+    return notices + first.map { .turn($0.token) }
   }
 
   /// Moves an existing key to the front, and removes all deleted keys once they are the majority.

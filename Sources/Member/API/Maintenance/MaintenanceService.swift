@@ -87,27 +87,18 @@ final class MaintenanceService: Service {
   // MARK: Status and alarms
 
   private func status(_ call: ServerCall) {
-    var reply = StatusResponse()
-    reply.header = status.header()
-    reply.version = etcdVersion
-    reply.dbSize = maintenance.storeSizeBytes
-    reply.dbSizeInUse = maintenance.storeSizeInUseBytes
-    reply.leader = status.leaderID
-    reply.raftIndex = status.committedIndex
-    reply.raftAppliedIndex = status.appliedIndex
-    reply.raftTerm = status.header().raftTerm
-    reply.isLearner = status.isLearner
-    reply.storageVersion = storageVersion
-    reply.dbSizeQuota = stateMachine.quota.limitBytes ?? 0
+    var errors: [String] = status.leaderID == 0 ? [RPCStatus.noLeader.message] : []
+    // As Go prints the message, with a space at its end.
+    errors += stateMachine.alarms.active().map { "memberID:\($0.memberID) alarm:\($0.kindName) " }
+    let header: ResponseHeader = status.header()
     let target = stateMachine.membership.downgradeTarget
-    reply.downgradeInfo = DowngradeInfo(enabled: target != nil, targetVersion: target?.text ?? "")
-    if status.leaderID == 0 { reply.errors.append(RPCStatus.noLeader.message) }
-    for alarm in stateMachine.alarms.active() {
-      // As Go prints the message, with a space at its end.
-      reply.errors.append(
-        "memberID:\(alarm.memberID) alarm:\(alarm.kindName) ")
-    }
-    call.reply(reply)
+    call.reply(
+      StatusResponse(
+        header: header, version: etcdVersion, dbSize: maintenance.storeSizeBytes, leader: status.leaderID,
+        raftIndex: status.committedIndex, raftTerm: header.raftTerm, raftAppliedIndex: status.appliedIndex,
+        errors: errors, dbSizeInUse: maintenance.storeSizeInUseBytes, isLearner: status.isLearner,
+        storageVersion: storageVersion, dbSizeQuota: stateMachine.quota.limitBytes ?? 0,
+        downgradeInfo: DowngradeInfo(enabled: target != nil, targetVersion: target?.text ?? "")))
   }
 
   /// The version whose members can read the store: that of the cluster. Empty until the first leader has set it.

@@ -26,7 +26,6 @@ package final class V2API: V2KeyServer {
   private lazy var listings: V2Listings = V2Listings(self)
   private(set) lazy var auth: V2AuthStore = V2AuthStore(
     self, v3Authorizer.passwords, log: member.log.named("etcdserver/auth"))
-  private(set) lazy var authorizer: V2Authorizer = V2Authorizer(self, v3Authorizer)
 
   /// The objects behind the interfaces must outlive this one.
   package init(
@@ -44,6 +43,7 @@ package final class V2API: V2KeyServer {
   package var loop: EventLoop { member.loop }
   package var tree: V2Store { member.stateMachine.v2 }
   package var clusterID: ClusterID { member.status.clusterID }
+  var authorizer: V2Authorizer { V2Authorizer(api: self, passwords: v3Authorizer) }
   var keys: V2Keys { V2Keys(self, watches) }
 
   // MARK: Pages

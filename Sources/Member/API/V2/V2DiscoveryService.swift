@@ -22,9 +22,7 @@ struct V2DiscoveryService {
 
   /// A token has 32 hex digits.
   private static func isBelowToken(_ exchange: Exchange) -> Bool {
-    guard let first = RequestTarget(exchange.target)?.text.dropFirst().prefix(while: { $0 != "/" }) else {
-      return false
-    }
+    let first: Substring = RequestTarget(exchange.target)?.text.dropFirst().prefix { $0 != "/" } ?? ""
     return first.utf8.count == 32
       && first.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }
   }

@@ -21,28 +21,24 @@ final class V2Listings {
   init(_ api: V2API) { self.api = api }
 
   private struct Request {
-    let path: String
-    let recursive: Bool
-    let method: String
+    let query: V2Request
     let call: V2Call
     let began: Instant
   }
 
   /// A printed directory.
   private final class Listing {
-    let path: String
-    let recursive: Bool
+    let query: V2Request
     let index: UInt64
     let text: Bytes
 
     init(_ request: Request, index: UInt64, _ text: Bytes) {
-      path = request.path
-      recursive = request.recursive
+      query = request.query
       self.index = index
       self.text = text
     }
 
-    func matches(_ request: Request) -> Bool { path == request.path && recursive == request.recursive }
+    func matches(_ other: V2Request) -> Bool { query.path == other.path && query.recursive == other.recursive }
   }
 
   /// A reply that is being sent to one client.
@@ -57,8 +53,7 @@ final class V2Listings {
   }
 
   func read(_ request: V2Request, _ call: V2Call, _ began: Instant) {
-    let request = Request(
-      path: request.path, recursive: request.recursive, method: request.method, call: call, began: began)
+    let request = Request(query: request, call: call, began: began)
     var index: UInt64 = 0
     api.member.longWork.begin { [unowned self] in
       replyOrPrint(request, &index)
@@ -74,14 +69,14 @@ final class V2Listings {
   private func replyOrPrint(_ request: Request, _ index: inout UInt64) -> LongWork.Work? {
     if request.call.isOver { return nil }
     // The remaining seconds to live change without an event.
-    if let latest, latest.matches(request), latest.index == api.tree.index, !api.tree.hasExpiringKeys {
+    if let latest, latest.matches(request.query), latest.index == api.tree.index, !api.tree.hasExpiringKeys {
       reply(request, latest)
       return nil
     }
     api.tree.unixNow = api.loop.wallNanoseconds
     let event: @Sendable () -> V2Event
     do throws(V2Error) {
-      event = try api.tree.listing(request.path, recursive: request.recursive)
+      event = try api.tree.listing(request.query.path, recursive: request.query.recursive)
     } catch {
       request.call.fail(error.forClient)
       return nil
@@ -105,7 +100,7 @@ final class V2Listings {
       if transfers.isEmpty { latest = nil }
     }
     call.whenDrained = { [unowned self] in sendMore(transfer) }
-    api.metrics.requests[request.method]?.durations.observe(api.loop.clock - request.began)
+    api.metrics.requests[request.query.method]?.durations.observe(api.loop.clock - request.began)
     sendMore(transfer)
     dropSlowest()
   }

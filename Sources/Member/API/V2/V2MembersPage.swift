@@ -102,9 +102,7 @@ struct V2MembersPage {
       call.refusePlainly(405, "Method Not Allowed\n")
       return nil
     }
-    guard text.utf8.allSatisfy({ $0 != UInt8(ascii: "+") && $0 != UInt8(ascii: "-") }),
-      let number = UInt64(text, radix: 16)
-    else {
+    guard text.allSatisfy(\.isHexDigit), let number = UInt64(text, radix: 16) else {
       call.refuse(404, "No such member: \(text)")
       return nil
     }

@@ -104,12 +104,9 @@ struct V2AuthPages {
       return call.refuse(400, "User JSON name does not match the name in the URL")
     }
     func told(_ outcome: V2AuthStore.Outcome<V2User>, _ status: Int) {
-      let shown = outcome.map { user in
-        var user = user
-        user.password = ""
-        return user.json
-      }
-      reply(call, shown, status: status)
+      guard case .success(var shown) = outcome else { return reply(call, outcome.map(\.json)) }
+      shown.password = ""
+      reply(call, .success(shown.json), status: status)
     }
     if user.isChange {
       if user.hasRoles { return call.refuse(400, "User JSON contains both roles and grant/revoke") }
@@ -147,27 +144,23 @@ struct V2AuthPages {
   }
 
   private func reply(_ call: V2Call, _ outcome: V2AuthStore.Outcome<Bytes>, status: Int = 200) {
-    switch outcome {
-    case .success(let body): call.replyJSON(status, body + [0x0a])
-    case .failure(let failure): fail(call, failure)
-    }
+    send(call, outcome.map { $0 + [0x0a] }, status)
   }
 
   private func reply(_ call: V2Call, _ outcome: V2AuthStore.Outcome<Void>) {
-    switch outcome {
-    case .success: call.replyJSON(200, [])
-    case .failure(let failure): fail(call, failure)
-    }
+    send(call, outcome.map { [] }, 200)
   }
 
-  private func fail(_ call: V2Call, _ failure: V2AuthStore.Failure) {
-    switch failure {
-    case .refused(let refusal): call.refuse(refusal.status, refusal.message)
+  private func send(_ call: V2Call, _ outcome: V2AuthStore.Outcome<Bytes>, _ status: Int) {
+    switch outcome {
+    case .success(let body): call.replyJSON(status, body)
+    case .failure(.refused(let refusal)): call.refuse(refusal.status, refusal.message)
     // These pages have no code of their own for a request that the log did not accept.
-    case .store(let error) where error.code == .raftInternal: call.refuse(500, "Internal Server Error")
-    case .store(let error): call.fail(error)
-    case .unreadable: call.refuse(500, "Internal Server Error")
-    case .busy: call.refuse(503, "etcdserver: too many requests")
+    case .failure(.store(let error)) where error.code == .raftInternal:
+      call.refuse(500, "Internal Server Error")
+    case .failure(.store(let error)): call.fail(error)
+    case .failure(.unreadable): call.refuse(500, "Internal Server Error")
+    case .failure(.busy): call.refuse(503, "etcdserver: too many requests")
     }
   }
 }

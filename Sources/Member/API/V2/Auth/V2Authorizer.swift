@@ -12,16 +12,11 @@ import V2Tree
 ///
 /// Stricter than etcd: with v3's authentication on, every write needs a name. It must be v3's root, or, with v2's authentication
 /// on too, a v2 user with the right.
-final class V2Authorizer {
-  private unowned let api: V2API
-  private unowned let passwords: Authorizer
+struct V2Authorizer {
+  unowned let api: V2API
+  unowned let passwords: Authorizer
+
   private var log: Log { api.log }
-
-  init(_ api: V2API, _ passwords: Authorizer) {
-    self.api = api
-    self.passwords = passwords
-  }
-
   private var store: V2AuthStore { api.auth }
 
   private enum Caller {
