@@ -45,25 +45,23 @@ final class ClusterPages {
 
   private func finish(_ path: String, _ found: [MemberID: Result<Bytes, PeerFetchFailure>]) {
     // A member may have joined meanwhile.
-    let members = membership.members.filter { found[$0.id] != nil }
+    let rows = membership.members.compactMap { member in found[member.id].map { (member: member, page: $0) } }
     var json = JSONWriter()
-    json.raw("{\"members\":[")
-    for (place, member) in members.enumerated() {
-      if place > 0 { json.raw(",") }
-      json.raw("{\"id\":\"\(member.id.hex)\",\"name\":")
-      json.string(member.name)
-      switch found[member.id] {
-      case .success(let page)?:
+    json.raw("{\"members\":")
+    json.array(rows) { row, json in
+      json.raw("{\"id\":\"\(row.member.id.hex)\",\"name\":")
+      json.string(row.member.name)
+      switch row.page {
+      case .success(let page):
         json.raw(",\"page\":")
         json.raw(page)
-      case .failure(let failure)?:
+      case .failure(let failure):
         json.raw(",\"problem\":")
         json.string(failure.text)
-      case nil: break
       }
       json.raw("}")
     }
-    json.raw("]}\n")
+    json.raw("}\n")
     for exchange in waiting.removeValue(forKey: path) ?? [] { ConsolePages.reply(exchange, json.bytes) }
   }
 }

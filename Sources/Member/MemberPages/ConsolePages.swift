@@ -65,8 +65,7 @@ final class ConsolePages {
   }
 
   private func activity(since: Int64) -> Bytes {
-    costs.activity.json(
-      since: since, unixSeconds: loop.wallSeconds, clock: loop.now)
+    costs.activity.json(since: since, unixSeconds: loop.wallSeconds, clock: loop.now)
   }
 
   private var load: Bytes {
@@ -128,12 +127,11 @@ final class SpaceEstimates {
     var json = JSONWriter()
     json.raw("{\"keys\":\(store.keyCount),\"revision\":\(store.currentRevision)")
     json.raw(",\"compactRevision\":\(max(0, store.compactRevision))")
-    json.raw(",\"total\":{\(figures(estimate.total))},\"rows\":[")
-    for (place, row) in estimate.largest(Limits.Page.consoleRows).enumerated() {
-      if place > 0 { json.raw(",") }
+    json.raw(",\"total\":{\(figures(estimate.total))},\"rows\":")
+    json.array(estimate.largest(Limits.Page.consoleRows)) { row, json in
       json.raw("{\"name\":\"\(Base64.encode(row.prefix))\",\(figures(row.share))}")
     }
-    json.raw("]}")
+    json.raw("}")
     return json.bytes
   }
 }

@@ -81,11 +81,8 @@ final class HealthPages {
       problems[page] = nil
       return false
     }
-    var last = problems[page] ?? (problem, NoticePace())
-    if last.text != problem { last = (problem, NoticePace()) }
-    let isDue = last.pace.isDue(true, now: loop.now)
-    problems[page] = last
-    return isDue
+    if problems[page]?.text != problem { problems[page] = (problem, NoticePace()) }
+    return problems[page]?.pace.isDue(true, now: loop.now) == true
   }
 
   // MARK: /livez and /readyz

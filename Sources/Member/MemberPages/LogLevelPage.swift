@@ -15,7 +15,8 @@ struct LogLevelPage {
     guard let sink = log.sink as? DescriptorLogSink else {
       return refuse(request, "the log of this process has no level that could be changed")
     }
-    log(.notice, "globalLogLevel set to \(goQuoted(Self.fullName(level, name.uppercased())))")
+    let fullName: String = ["TRACE", "5", "T"].contains(name.uppercased()) ? "TRACE" : "\(level)".uppercased()
+    log(.notice, "globalLogLevel set to \(goQuoted(fullName))")
     sink.setLevelOfAll(level)
     request.exchange.respond(204)
   }
@@ -31,11 +32,6 @@ struct LogLevelPage {
     guard let members = value.members else { return nil }
     guard let field = members.last(where: { $0.name.lowercased() == "level" }) else { return "" }
     return field.value.isNull ? "" : field.value.string
-  }
-
-  private static func fullName(_ level: LogLevel, _ given: String) -> String {
-    if ["TRACE", "5", "T"].contains(given) { return "TRACE" }
-    return "\(level)".uppercased()
   }
 
   private func refuse(_ request: PageRequest, _ text: String) {

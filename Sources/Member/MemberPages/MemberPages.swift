@@ -2,6 +2,7 @@ import API
 import Base
 import Config
 import Diagnosis
+import Event
 import HTTP
 import Interfaces
 import Monitoring
@@ -9,6 +10,7 @@ import Peers
 import Replica
 import StateMachine
 import Telemetry
+import Transport
 
 // MemberPages: the HTTP pages of a member: health, metrics, version, diagnosis, the console.
 //
@@ -72,8 +74,20 @@ package struct MemberPages {
     console?.install(in: &table)
     guard let v2API else { return Pages(table, access: AccessControl(settings), log: log) }
     v2API.install(in: &table)
-    let requests: RequestLog = RequestLog(log: log.named("etcdserver/api/v2http"), format: settings.logFormat)
-    return Pages(table, access: AccessControl(settings), log: log, note: { requests.note($0) })
+    let v2Log: Log = log.named("etcdserver/api/v2http")
+    return Pages(table, access: AccessControl(settings), log: log, note: { Self.logRequest($0, to: v2Log) })
+  }
+
+  /// Logs each HTTP request to the client port, when the v2 API is on. As etcd 3.4: v2http/http.go, requestLogger.
+  private static func logRequest(_ exchange: Exchange, to log: Log) {
+    guard log.sink.accepts(.debug, package: log.package) else { return }
+    let method = String(utf8: exchange.methodText)
+    let target = String(utf8: exchange.target)
+    let client = (exchange.connection?.owner as? Connection).map { "\($0.socket.peer)" } ?? ""
+    let line: ZapLine = ZapLine(
+      .debug, "handling HTTP request", LogField("method", method), LogField("request-uri", target),
+      LogField("remote-addr", client))
+    log(.debug, "[\(method)] \(target) remote:\(client)", zap: line)
   }
 
   /// `--listen-metrics-urls`. As etcd 3.4: embed/etcd.go, serveMetrics; with health checks since 3.4.29.
