@@ -31,12 +31,9 @@ package struct BackupFile: Hashable, Sendable {
       isSnapshot: false)
   }
 
-  package static let snapshotSuffix = ".db"
-  package static let entriesSuffix = ".log"
-
   package var name: String {
-    if isSnapshot { return "\(hex16(last)).r\(revision).\(through.name)\(Self.snapshotSuffix)" }
-    return "\(hex16(first))-\(hex16(last)).r\(revision).\(from.name).\(through.name)\(Self.entriesSuffix)"
+    if isSnapshot { return "\(hex16(last)).r\(revision).\(through.name).db" }
+    return "\(hex16(first))-\(hex16(last)).r\(revision).\(from.name).\(through.name).log"
   }
 }
 

@@ -63,7 +63,7 @@ package final class BackupUploader {
   package func copyEntries(now: BackupTime) throws(BackupError) -> BackupProgress {
     do throws(BackupError) {
       var chain = try knownChain(now: now)
-      let waiting = try onDisk { () throws(DiskError) in try BackupSpool.closed(disk, in: spool) }
+      let waiting = try onDisk(BackupSpool.closed(disk, in: spool))
       for file in waiting {
         if file.last > copiedThrough {
           try copy(file, to: chain.path)
@@ -72,9 +72,7 @@ package final class BackupUploader {
           self.chain = chain
         }
         // The newest one stays: the next start of the member continues behind it.
-        if file != waiting.last {
-          try onDisk { () throws(DiskError) in try disk.remove(spool + "/" + file.name) }
-        }
+        if file != waiting.last { try onDisk(disk.remove(spool + "/" + file.name)) }
       }
       return progress(chain, now: now)
     } catch {
@@ -84,15 +82,13 @@ package final class BackupUploader {
   }
 
   private func copy(_ file: BackupFile, to folder: String) throws(BackupError) {
-    let source = try onDisk { () throws(DiskError) in try disk.open(spool + "/" + file.name, .read) }
+    let source = try onDisk(disk.open(spool + "/" + file.name, .read))
     defer { source.close() }
     var offset = 0
     try save("\(folder)/\(file.name)") { () throws(BackupError) in
       var piece = Bytes(repeating: 0, count: Limits.Backup.pieceBytes)
-      let count = try onDisk { () throws(DiskError) in
-        try piece.withUnsafeMutableBufferPointer { buffer throws(DiskError) in
-          try source.read(into: UnsafeMutableRawBufferPointer(buffer), at: offset)
-        }
+      let count = try piece.withUnsafeMutableBufferPointer { buffer throws(BackupError) in
+        try onDisk(source.read(into: UnsafeMutableRawBufferPointer(buffer), at: offset))
       }
       offset += count
       piece.removeSubrange(count...)
@@ -174,14 +170,12 @@ package final class BackupUploader {
     if let chain { return chain }
     let path = "\(folder)/\(try chosenName())"
     var found = try listed().first { $0.path == path } ?? BackupChain(path: path, [])
-    let newest = try onDisk { () throws(DiskError) in try BackupSpool.closed(disk, in: spool).last }
+    let newest = try onDisk(BackupSpool.closed(disk, in: spool).last)
     let copied = found.entries.last?.last ?? 0
     if copied > newest?.last ?? 0 {
       // The data directory was put back from an older copy, and its log continues differently from here.
       let name = now.name
-      try onDisk { () throws(DiskError) in
-        try disk.open("\(spool)/\(Self.renamePrefix)\(name)", .create).close()
-      }
+      try onDisk(disk.open("\(spool)/\(Self.renamePrefix)\(name)", .create).close())
       log(
         .warning,
         "the backups have entries that this data directory does not have; they continue in \(folder)/\(name)")
@@ -196,7 +190,7 @@ package final class BackupUploader {
 
   /// The chain's folder bears the name of the spool's, unless another one was needed.
   private func chosenName() throws(BackupError) -> String {
-    let names = try onDisk { () throws(DiskError) in try disk.names(in: spool) }
+    let names = try onDisk(disk.names(in: spool))
     let renamed = names.last { $0.hasPrefix(Self.renamePrefix) }
     return renamed.map { String($0.dropFirst(Self.renamePrefix.count)) } ?? lastPart(of: spool)
   }
@@ -224,7 +218,7 @@ package final class BackupUploader {
     bytes += UInt64(count)
   }
 
-  private func onDisk<Result>(_ body: () throws(DiskError) -> Result) throws(BackupError) -> Result {
+  private func onDisk<Value>(_ body: @autoclosure () throws(DiskError) -> Value) throws(BackupError) -> Value {
     do throws(DiskError) { return try body() } catch { throw BackupError("\(error)") }
   }
 }

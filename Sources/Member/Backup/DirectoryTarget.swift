@@ -17,15 +17,12 @@ package final class DirectoryTarget: BackupTarget {
 
   package func list(_ folder: String) throws(BackupError) -> [BackupObject] {
     try checkRoot()
-    return try onDisk { () throws(DiskError) in
-      var found: [BackupObject] = []
-      let folder = trimmed(folder)
-      if try disk.exists(full(folder)) { try collect(folder, into: &found) }
-      return found
-    }
+    var found: [BackupObject] = []
+    let folder: String = folder.split(separator: "/").joined(separator: "/")
+    if try onDisk(disk.exists(full(folder))) { try onDisk(collect(folder, into: &found)) }
+    return found
   }
 
-  private func trimmed(_ folder: String) -> String { folder.split(separator: "/").joined(separator: "/") }
   private func full(_ path: String) -> String { path.isEmpty ? text : "\(text)/\(path)" }
 
   private func collect(_ folder: String, into found: inout [BackupObject]) throws(DiskError) {
@@ -46,8 +43,7 @@ package final class DirectoryTarget: BackupTarget {
 
   /// The directory itself is not created: it may be a mount point that is not mounted, and the backups would fill the disk below it.
   private func checkRoot() throws(BackupError) {
-    let status = try onDisk { () throws(DiskError) in try disk.status(of: text) }
-    guard let status else {
+    guard let status = try onDisk(disk.status(of: text)) else {
       throw BackupError("\(text) does not exist: mount it, or create it for the user that runs etcd")
     }
     if !status.isDirectory { throw BackupError("\(text) is no directory") }
@@ -57,13 +53,11 @@ package final class DirectoryTarget: BackupTarget {
     try checkRoot()
     let target = full(path)
     let part = target + Self.partSuffix
-    try onDisk { () throws(DiskError) in _ = try disk.makeDirectories(parentPath(of: target)) }
+    _ = try onDisk(disk.makeDirectories(parentPath(of: target)))
     do throws(BackupError) {
       try fill(part, next)
-      try onDisk { () throws(DiskError) in
-        try disk.rename(part, to: target)
-        try disk.syncDirectory(parentPath(of: target))
-      }
+      try onDisk(disk.rename(part, to: target))
+      try onDisk(disk.syncDirectory(parentPath(of: target)))
     } catch {
       // The space is needed for the next attempt.
       unlink(part)
@@ -72,15 +66,15 @@ package final class DirectoryTarget: BackupTarget {
   }
 
   private func fill(_ part: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError) {
-    let file = try onDisk { () throws(DiskError) in try disk.open(part, .create) }
+    let file = try onDisk(disk.open(part, .create))
     defer { file.close() }
-    try onDisk { () throws(DiskError) in try file.truncate(to: 0) }
+    try onDisk(file.truncate(to: 0))
     var offset = 0
     while let piece = try next() {
-      try onDisk { () throws(DiskError) in try file.write(piece, at: offset) }
+      try onDisk(file.write(piece, at: offset))
       offset += piece.count
     }
-    try onDisk { () throws(DiskError) in try file.sync() }
+    try onDisk(file.sync())
   }
 
   package func read(
@@ -114,7 +108,7 @@ package final class DirectoryTarget: BackupTarget {
     BackupError("\(call) \(path): \(String(cString: strerror(errno)))")
   }
 
-  private func onDisk<Result>(_ body: () throws(DiskError) -> Result) throws(BackupError) -> Result {
+  private func onDisk<Value>(_ body: @autoclosure () throws(DiskError) -> Value) throws(BackupError) -> Value {
     do throws(DiskError) { return try body() } catch {
       throw BackupError("\(error.operation.rawValue) \(error.path): \(String(cString: strerror(error.code)))")
     }

@@ -14,7 +14,7 @@ package struct RestorePlan: Sendable {
   package var snapshot: BackupFile
   package var entries: [BackupFile]
   /// The member was part of the cluster at this moment, so nothing can be missing. Otherwise it is the last state before it.
-  package var isCovered: Bool
+  package var isCovered: Bool = true
   /// The last time up to the moment at which the member was part of the cluster.
   package var known: BackupTime
   /// Files of other members that may hold the moment. A follower applies entries a little later than the leader, so these may show that more
@@ -76,11 +76,9 @@ package struct RestorePlan: Sendable {
       // The revision in a snapshot's name may be a little ahead of its content, so the next file is read in any case.
       let count = following.prefix { $0.revision < revision }.count
       entries = Array(following.prefix(count + 1))
-      isCovered = true
       known = entries.last?.through ?? base.through
     case .newest:
       entries = following
-      isCovered = true
       known = following.last?.through ?? base.through
     }
   }
