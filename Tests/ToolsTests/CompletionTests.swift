@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct CompletionTests {
   private func names(_ words: String...) -> [String] {
-    Completer(CommandTable.root).complete(words).candidates.map(\.text)
+    Completer(root: CommandTable.root).complete(words).candidates.map(\.text)
   }
 
   @Test func `commands are completed at every depth, shortened ones above them included`() {
@@ -25,7 +25,7 @@ import Testing
     #expect(names("get", "--pr") == ["--prefix", "--print-value-only"])
     #expect(names("--dial") == ["--dial-timeout"])
     #expect(names("put", "--prefi") == [])
-    let all = Completer(CommandTable.root).complete(["get", "-"]).candidates
+    let all = Completer(root: CommandTable.root).complete(["get", "-"]).candidates
     #expect(all.allSatisfy { !$0.about.isEmpty && $0.text.hasPrefix("--") })
   }
 
@@ -38,7 +38,7 @@ import Testing
   }
 
   @Test func `names of files are left to the shell`() {
-    let completer = Completer(CommandTable.root)
+    let completer = Completer(root: CommandTable.root)
     for words in [
       ["snapshot", "save", ""], ["snapshot", "restore", "a", "--data-dir", ""], ["get", "--cacert=/"],
       ["--cert", "x"],

@@ -30,7 +30,7 @@ struct UtilityTests {
   }
 
   @Test func `the completion knows the commands of etcdutl`() {
-    let completer = Completer(UtilityTable.root)
+    let completer = Completer(root: UtilityTable.root)
     #expect(completer.complete(["snapshot", ""]).candidates.map(\.text) == ["restore", "status"])
     #expect(completer.complete(["hashkv", ""]).wantsFiles)
     #expect(completer.complete(["mig"]).candidates.map(\.text) == ["migrate"])

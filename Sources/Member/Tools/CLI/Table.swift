@@ -4,7 +4,7 @@ package enum Table {
   private static let widest = 30
 
   package static func text(_ header: [String], _ rows: [[String]]) -> String {
-    let head = header.map { wrapped(heading($0)) }
+    let head = header.map { wrapped($0.replacing("_", with: " ").uppercased()) }
     let body = rows.map { $0.map { wrapped($0) } }
     let widths = header.indices.map { column in
       (body.map { $0[column] } + [head[column]]).flatMap { $0 }.map(\.count).max() ?? 0
@@ -13,10 +13,6 @@ package enum Table {
     var text = rule + lines(head, widths, centred) + rule
     for row in body { text += lines(row, widths, pushedRight) }
     return rows.isEmpty ? text : text + rule
-  }
-
-  private static func heading(_ name: String) -> String {
-    name.replacing("_", with: " ").uppercased()
   }
 
   private static func lines(_ row: [[String]], _ widths: [Int], _ place: (String, Int) -> String) -> String {

@@ -15,9 +15,10 @@ extension Command {
       throw Failure(.error, "accepts 1 arg(s), received \(invocation.arguments.count)")
     }
     let printer = try invocation.printer()
-    invocation.waitUntilUnlocked(invocation.arguments[0].text)
-    let (hash, revision, compacted) = try fileHash(
-      invocation.arguments[0].text, at: invocation.flags.integer("rev"))
+    let path: String = invocation.arguments[0].text
+    invocation.waitUntilUnlocked(path)
+    let found: KVHash = try fileHash(path, at: invocation.flags.integer("rev"))
+    let (hash, revision, compacted) = (found.hash, found.hashRevision, found.compactRevision)
     let json: JSONValue = JSONValue([
       "hash": .integer(hash), "hashRevision": .integer(revision), "compactRevision": .integer(compacted),
     ])
@@ -28,13 +29,10 @@ extension Command {
   }
 }
 
-private func fileHash(_ path: String, at revision: Int64) throws(Failure) -> (
-  hash: UInt32, revision: Int64, compacted: Int64
-) {
+private func fileHash(_ path: String, at revision: Int64) throws(Failure) -> KVHash {
   let backend: ImageBackend = try Failure.describing { try ImageBackend(SnapshotFile(path: path)) }
   let store = Store(backend: backend, leases: Lessor(backend: backend, options: LessorOptions()))
   do throws(RPCStatus) {
-    let hash = try HashComputation(store: store, revision: revision, allowsCompacted: true).finish()
-    return (hash.hash, hash.hashRevision, hash.compactRevision)
+    return try HashComputation(store: store, revision: revision, allowsCompacted: true).finish()
   } catch { throw Failure(.error, error.message.replacing("etcdserver: ", with: "", maxReplacements: 1)) }
 }

@@ -86,12 +86,8 @@ private struct KeptEntries {
     guard entry.type == .normal else { return "ignoring EntryConfChange raft entry" }
     let data = entry.data ?? []
     let request = try? InternalRaftRequest(decoding: data)
-    var old: V2Request?
-    if case .v2(let inner)? = request?.body {
-      old = inner
-    } else if request == nil {
-      old = try? V2Request(decoding: data)
-    }
+    var old: V2Request? = request == nil ? try? V2Request(decoding: data) : nil
+    if case .v2(let inner)? = request?.body { old = inner }
     if let old, old.method == "PUT", isMemberAttribute(old.path) {
       return "ignoring member attribute update on \(old.path)"
     }

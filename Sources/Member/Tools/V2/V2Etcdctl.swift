@@ -11,16 +11,12 @@ private typealias V2FlagParser = FlagParser<FlagValues>
 /// parser, urfave/cli.
 package struct V2Etcdctl {
   private let loop: EventLoop
-  private var global: FlagValues
+  private let global: FlagValues
 
   /// Runs a command line. Returns the exit code.
   package static func run(_ words: [Argument], on loop: EventLoop = EventLoop()) -> Int32 {
     defer { Output.flush() }
-    var program: V2Etcdctl = V2Etcdctl(loop: loop, global: FlagValues(V2CommandTable.globalFlags))
-    return program.execute(words)
-  }
-
-  private mutating func execute(_ words: [Argument]) -> Int32 {
+    var global = FlagValues(V2CommandTable.globalFlags)
     var rest: ArraySlice<Argument>
     do throws(V2FlagParser.Stop) {
       var parser = V2FlagParser(V2CommandTable.globalFlags, .go)
@@ -31,7 +27,8 @@ package struct V2Etcdctl {
     if global.bool("help") { return show(V2Help.program()) }
     if global.bool("version") { return show("etcdctl version: \(etcdVersion)\nAPI version: 2\n") }
     guard let name = rest.popFirst() else { return show(V2Help.program()) }
-    return execute(name, rest, in: V2CommandTable.all, path: ["etcdctl"], V2Help.program)
+    let program: V2Etcdctl = V2Etcdctl(loop: loop, global: global)
+    return program.execute(name, rest, in: V2CommandTable.all, path: ["etcdctl"], V2Help.program)
   }
 
   private func execute(
@@ -68,17 +65,17 @@ package struct V2Etcdctl {
       return error.code.rawValue
     }
   }
+}
 
-  private func show(_ page: String) -> Int32 {
-    Output.write(page)
-    return 0
-  }
+private func show(_ page: String) -> Int32 {
+  Output.write(page)
+  return 0
+}
 
-  private func misused(_ start: String, _ stop: V2FlagParser.Stop, _ page: String) -> Int32 {
-    guard case .malformed(let reason) = stop else { return show(page) }
-    Output.line("\(start)\(reason)\n")
-    Output.write(page)
-    Output.errorLine(reason)
-    return 1
-  }
+private func misused(_ start: String, _ stop: V2FlagParser.Stop, _ page: String) -> Int32 {
+  guard case .malformed(let reason) = stop else { return show(page) }
+  Output.line("\(start)\(reason)\n")
+  Output.write(page)
+  Output.errorLine(reason)
+  return 1
 }

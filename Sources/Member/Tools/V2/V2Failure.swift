@@ -27,9 +27,7 @@ struct V2Failure: Error {
     V2Failure(code: code, text: "Error:  \(fault.description)\n\(fault.detail)")
   }
 
-  static func badArguments(_ text: String) -> V2Failure {
-    V2Failure(code: .badArguments, text: "Error:  \(text)\n")
-  }
+  static func badArguments(_ text: String) -> V2Failure { error(.badArguments, .other(text)) }
 }
 
 /// Why a request failed.

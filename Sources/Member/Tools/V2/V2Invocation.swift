@@ -17,9 +17,9 @@ struct V2Invocation {
   var format: String { global.text("output") }
   var words: [String] { arguments.map(\.text) }
 
-  /// The argument at this index, or all of standard input if there is none.
-  func valueOrInput(_ place: Int) throws(V2Failure) -> Bytes {
-    if place < arguments.count { return arguments[place].bytes }
+  /// The argument after the key, or all of standard input if there is none.
+  func value() throws(V2Failure) -> Bytes {
+    if arguments.count > 1 { return arguments[1].bytes }
     let input = Terminal.readAll()
     if input.isEmpty { throw .badArguments("value required") }
     return input

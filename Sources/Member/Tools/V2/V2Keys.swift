@@ -78,7 +78,9 @@ enum V2Keys {
       method: method, path: path(try run.key()), parameters: parameters, contentType: form, isOneShot: isOneShot
     )
     if isDirectory { query.parameters.append(("dir", "true")) }
-    query.body = body(isDirectory ? nil : try run.valueOrInput(1), ttl: run.flags.integer("ttl"))
+    var fields: [(name: String, value: String)] = isDirectory ? [] : [("value", String(utf8: try run.value()))]
+    if case let ttl = run.flags.integer("ttl"), ttl > 0 { fields.append(("ttl", "\(ttl)")) }
+    query.body = V2Client.form(fields)
     let response = try response(run, query)
     if !isDirectory || run.format != "simple" { response.show(as: run.format) }
   }
@@ -88,13 +90,6 @@ enum V2Keys {
     let value: String = run.flags.text(prefix + "-value")
     let index: UInt64 = UInt64(bitPattern: run.flags.integer(prefix + "-index"))
     return (value.isEmpty ? [] : [("prevValue", value)]) + (index == 0 ? [] : [("prevIndex", String(index))])
-  }
-
-  private static func body(_ value: Bytes?, ttl: Int64) -> Bytes {
-    var fields: [(name: String, value: String)] = []
-    if let value { fields.append(("value", String(utf8: value))) }
-    if ttl > 0 { fields.append(("ttl", "\(ttl)")) }
-    return V2Client.form(fields)
   }
 
   // MARK: Removing

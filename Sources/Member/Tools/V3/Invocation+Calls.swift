@@ -51,12 +51,13 @@ extension Invocation {
     return RPCFailure(failure.status, isPastDeadline: true, unusable: [cause])
   }
 
-  /// Sends a request and returns the reply. Throws `Error: …` with `code` if it fails.
+  /// Sends a request and returns the reply. Throws `Error: …` with `code` if it fails. `text` describes the failure.
   @discardableResult
   func reply<Query, Reply>(
-    _ unary: Unary<Query, Reply>, _ query: Query, code: ExitCode = .error, isTimed: Bool = true
+    _ unary: Unary<Query, Reply>, _ query: Query, code: ExitCode = .error, isTimed: Bool = true,
+    text: (RPCFailure) -> String = \.explained
   ) throws(Failure) -> Reply {
-    try call(unary, query, deadline: isTimed ? deadline : nil).reply(code)
+    try call(unary, query, deadline: isTimed ? deadline : nil).reply(code, text: text)
   }
 
   /// Changes a user or a role, without a deadline, and prints the reply. The simple format prints `line`.
@@ -82,7 +83,8 @@ extension Invocation {
 extension Result where Failure == RPCFailure {
   /// The reply. Throws the failure with its causes.
   @discardableResult
-  func reply(_ code: ExitCode = .error) throws(CLI.Failure) -> Success {
-    do throws(RPCFailure) { return try get() } catch { throw CLI.Failure(code, error.explained) }
+  func reply(_ code: ExitCode = .error, text: (Failure) -> String = \.explained) throws(CLI.Failure) -> Success
+  {
+    do throws(RPCFailure) { return try get() } catch { throw CLI.Failure(code, text(error)) }
   }
 }

@@ -22,8 +22,7 @@ enum Help {
   }
 
   private static func useLine(_ path: CommandPath) -> String {
-    let parents = path.parents.map(\.name)
-    let line = (parents + [path.command.use]).joined(separator: " ")
+    let line = (path.parents.map(\.name) + [path.command.use]).joined(separator: " ")
     return line.contains("[flags]") ? line : line + " [flags]"
   }
 

@@ -12,9 +12,7 @@ struct Completer {
     var wantsFiles = false
   }
 
-  private let root: Command
-
-  init(_ root: Command) { self.root = root }
+  let root: Command
 
   /// - Parameter words: the words after the program's name. The last one is incomplete and may be empty.
   func complete(_ words: [String]) -> Completion {

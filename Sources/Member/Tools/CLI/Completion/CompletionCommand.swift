@@ -25,11 +25,7 @@ enum Completion {
     case bash, fish, zsh
 
     func loading(_ program: String) -> String {
-      switch self {
-      case .bash: "source <(\(program) completion bash)"
-      case .fish: "\(program) completion fish | source"
-      case .zsh: "source <(\(program) completion zsh)"
-      }
+      self == .fish ? "\(program) completion fish | source" : "source <(\(program) completion \(rawValue))"
     }
 
     /// - Parameter form: the output format of `__complete`. `bash` has no descriptions; the others have them as the
@@ -47,7 +43,7 @@ enum Completion {
   /// the shell add file names.
   static func run(_ words: [Argument], root: Command) {
     guard let form = words.first?.text else { return }
-    let completion = Completer(root).complete(words.dropFirst().map(\.text))
+    let completion = Completer(root: root).complete(words.dropFirst().map(\.text))
     for candidate in completion.candidates { Output.line(line(candidate, form)) }
     if completion.wantsFiles { Output.line(":files") }
   }

@@ -160,11 +160,10 @@ private func checkDatascale(_ invocation: Invocation) throws(Failure) {
 
 /// Memory used by the member at the first endpoint, from its metrics.
 private func residentBytes(_ invocation: Invocation, _ when: String) throws(Failure) -> Int64 {
-  let failure = "FAIL: Could not read process_resident_memory_bytes \(when) the put operations."
   guard let endpoint = try invocation.endpoints().first,
     let bytes = try ClusterPlaces.metric("process_resident_memory_bytes", of: endpoint, invocation)
   else {
-    Output.line(failure)
+    Output.line("FAIL: Could not read process_resident_memory_bytes \(when) the put operations.")
     throw .reported
   }
   return bytes

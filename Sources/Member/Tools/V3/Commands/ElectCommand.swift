@@ -37,7 +37,7 @@ extension Command {
     let interruption = Interruption(invocation.loop)
     let printer = try invocation.printer()
     let prefix = name + [0x2F]
-    while true {
+    repeat {
       do throws(Failure) {
         guard var shown = try leader(prefix, invocation, interruption) else { return }
         try printer.get(RangeResponse(header: shown.header, kvs: shown.kvs))
@@ -46,8 +46,7 @@ extension Command {
         if interruption.isRaised { return }
         throw Failure(.error, "elect: observer lost")
       }
-      if interruption.isRaised { return }
-    }
+    } while !interruption.isRaised
   }
 
   /// Returns the current leader, or waits for the first one. Returns nil on a signal.

@@ -43,12 +43,10 @@ extension Command {
 /// The endpoints of `--endpoints`, or with `--cluster` those of all members.
 private func targets(_ invocation: Invocation) throws(Failure) -> [String] {
   guard invocation.flags.bool("cluster") else { return try invocation.endpoints() }
-  let query = MemberListRequest(linearizable: true)
-  switch try invocation.call(EtcdRPC.memberList, query, deadline: invocation.deadline) {
-  case .success(let reply): return reply.members.flatMap(\.clientURLs)
-  case .failure(let failure):
-    throw Failure(.error, "failed to fetch endpoints from etcd cluster member list: \(failure)")
+  let reply = try invocation.reply(EtcdRPC.memberList, MemberListRequest(linearizable: true)) {
+    "failed to fetch endpoints from etcd cluster member list: \($0)"
   }
+  return reply.members.flatMap(\.clientURLs)
 }
 
 /// Calls the endpoints one after another. For each that fails, prints what `failed` says of it, and the reason. Returns the last failure.

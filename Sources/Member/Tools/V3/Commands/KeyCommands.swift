@@ -81,20 +81,16 @@ enum KeyQueries {
       throw .badArguments("get command needs one argument as key and an optional argument as range_end")
     }
     try checkRangeFlags(flags)
-    var query = RangeRequest()
-    query.serializable = try isSerializable(flags)
-    (query.key, query.rangeEnd) = try range(arguments, flags)
-    query.limit = flags.integer("limit")
-    query.revision = max(0, flags.integer("rev"))
-    query.keysOnly = flags.bool("keys-only")
-    query.countOnly = flags.bool("count-only")
+    let serializable: Bool = try isSerializable(flags)
+    let (key, end) = try range(arguments, flags)
+    var query = RangeRequest(
+      key: key, rangeEnd: end, limit: flags.integer("limit"), revision: max(0, flags.integer("rev")),
+      serializable: serializable, keysOnly: flags.bool("keys-only"), countOnly: flags.bool("count-only"),
+      minModRevision: flags.integer("min-mod-rev"), maxModRevision: flags.integer("max-mod-rev"),
+      minCreateRevision: flags.integer("min-create-rev"), maxCreateRevision: flags.integer("max-create-rev"))
     if query.keysOnly, query.countOnly {
       throw .badArguments("`--keys-only` and `--count-only` cannot be set at the same time, choose one")
     }
-    query.minCreateRevision = flags.integer("min-create-rev")
-    query.maxCreateRevision = flags.integer("max-create-rev")
-    query.minModRevision = flags.integer("min-mod-rev")
-    query.maxModRevision = flags.integer("max-mod-rev")
     try sort(&query, flags)
     return query
   }

@@ -38,19 +38,15 @@ private func grant(_ invocation: Invocation) throws(Failure) {
     throw .badArguments("bad TTL (\(error.text))")
   }
   let query = LeaseGrantRequest(ttl: ttl)
-  switch try invocation.call(EtcdRPC.leaseGrant, query, deadline: invocation.deadline) {
-  case .success(let reply): try invocation.printer().grant(reply)
-  case .failure(let failure): throw Failure(.error, "failed to grant lease (\(failure))")
-  }
+  let reply = try invocation.reply(EtcdRPC.leaseGrant, query) { "failed to grant lease (\($0))" }
+  try invocation.printer().grant(reply)
 }
 
 private func revoke(_ invocation: Invocation) throws(Failure) {
   let id = try leaseID(invocation.expectArguments(1, "lease revoke command needs 1 argument")[0])
-  switch try invocation.call(EtcdRPC.leaseRevoke, LeaseRevokeRequest(id: id), deadline: invocation.deadline) {
-  case .success(let reply):
-    try invocation.printer().show(reply, "lease \(leaseText(id)) revoked", fields: reply.header.fields)
-  case .failure(let failure): throw Failure(.error, "failed to revoke lease (\(failure))")
-  }
+  let query = LeaseRevokeRequest(id: id)
+  let reply = try invocation.reply(EtcdRPC.leaseRevoke, query) { "failed to revoke lease (\($0))" }
+  try invocation.printer().show(reply, "lease \(leaseText(id)) revoked", fields: reply.header.fields)
 }
 
 private func timeToLive(_ invocation: Invocation) throws(Failure) {
@@ -78,13 +74,10 @@ private func keepAlive(_ invocation: Invocation) throws(Failure) {
   var replies: [LeaseKeepAliveResponse] = []
   var isOver = false
   let keeper = LeaseKeeper(client, id, onReply: { replies.append($0) }, onEnd: { isOver = true })
-  while true {
-    for reply in replies { try printer.keepAlive(reply) }
-    replies = []
-    Output.flush()
-    if isOver { break }
-    invocation.loop.turn(waits: true)
-  }
+  repeat {
+    invocation.loop.turn { isOver || !replies.isEmpty }
+    for reply in exchange(&replies, with: []) { try printer.keepAlive(reply) }
+  } while !isOver
   withExtendedLifetime(keeper) {}
   if printer.format == .simple { Output.line("lease \(leaseText(id)) expired or revoked.") }
 }

@@ -137,13 +137,11 @@ private final class Mirror {
     let reader = try WatchReader(
       invocation, WatchCreateRequest(key: key, rangeEnd: end, startRevision: revision))
     while let response = try reader.next(nil) {
-      for batch in MirrorBatches.of(response.events, names, limit: maxOperations) { try commit(batch) }
+      for batch in MirrorBatches.of(response.events, names, limit: maxOperations) {
+        try invocation.call(EtcdRPC.txn, TxnRequest(success: batch), on: destination, deadline: nil).reply()
+        total += batch.count
+      }
     }
-  }
-
-  private func commit(_ operations: [RequestOp]) throws(Failure) {
-    try invocation.call(EtcdRPC.txn, TxnRequest(success: operations), on: destination, deadline: nil).reply()
-    total += operations.count
   }
 }
 
@@ -159,14 +157,12 @@ enum MirrorBatches {
         batches.append([])
       }
       last = pair.modRevision
-      batches[batches.count - 1].append(operation(event.type == .delete, pair, names))
+      let key: Bytes = names(pair.key)
+      batches[batches.count - 1].append(
+        event.type == .delete
+          ? RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))
+          : RequestOp(request: .requestPut(PutRequest(key: key, value: pair.value))))
     }
     return batches
-  }
-
-  private static func operation(_ isDelete: Bool, _ pair: KeyValue, _ names: MirrorNames) -> RequestOp {
-    isDelete
-      ? RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: names(pair.key))))
-      : RequestOp(request: .requestPut(PutRequest(key: names(pair.key), value: pair.value)))
   }
 }

@@ -63,12 +63,9 @@ final class ProgressBar {
   private static func bar(_ current: Int, of total: Int, size: Int) -> String {
     // Rounded up.
     let filled = min(size, (current * size + total - 1) / total)
-    let empty = size - filled
-    let done =
-      empty == 0
-      ? String(repeating: "o", count: filled)
-      : filled == 0 ? "" : String(repeating: "o", count: filled - 1) + "m"
-    return "B" + done + String(repeating: " ", count: empty) + "!"
+    var done = String(repeating: "o", count: filled)
+    if filled > 0, filled < size { done = done.dropLast() + "m" }
+    return "B" + done + String(repeating: " ", count: size - filled) + "!"
   }
 
   private static func percentText(_ current: Int, of total: Int) -> String {

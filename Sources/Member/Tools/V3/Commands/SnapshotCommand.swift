@@ -45,13 +45,10 @@ private func save(_ invocation: Invocation) throws(Failure) {
   log(
     "fetched snapshot",
     [("endpoint", endpoints[0]), ("size", sizeText(Int64(download.size))), ("took", took)])
-  log("saved", [("path", path), ("v2-keys", "\(v2KeyCount(path))")])
+  // Counted for the operator: the snapshot of a Go member contains no v2 keys.
+  let v2Keys: Int = (try? SnapshotFile(path: path).v2Tree())?.keyCount ?? 0
+  log("saved", [("path", path), ("v2-keys", "\(v2Keys)")])
   Output.line("Snapshot saved at \(path)")
-}
-
-/// Counted for the operator: the snapshot of a Go member contains no v2 keys.
-private func v2KeyCount(_ path: String) -> Int {
-  do throws(SnapshotError) { return try SnapshotFile(path: path).v2Tree()?.keyCount ?? 0 } catch { return 0 }
 }
 
 /// Writes a snapshot to `path.part`, and renames it once it is complete.

@@ -49,17 +49,14 @@ enum TxnLines {
       throw Failure(.invalidInput, "malformed comparison: \(line)")
     }
     let target = String(line[..<bracket])
-    var rest = line[line.index(after: bracket)...]
-    rest = rest.drop(while: \.isWhitespace)
+    var rest = line[line.index(after: bracket)...].drop(while: \.isWhitespace)
     let key = GoText.readQuoted(&rest)
     var sign = Substring()
     var value: Bytes?
     if key != nil, rest.first == ")" {
-      rest.removeFirst()
-      rest = rest.drop(while: \.isWhitespace)
+      rest = rest.dropFirst().drop(while: \.isWhitespace)
       sign = rest.prefix { !$0.isWhitespace }
-      rest = rest.dropFirst(sign.count)
-      rest = rest.drop(while: \.isWhitespace)
+      rest = rest.dropFirst(sign.count).drop(while: \.isWhitespace)
       value = GoText.readQuoted(&rest)
     }
     guard let key, let value, !sign.isEmpty else {

@@ -97,10 +97,8 @@ private final class Watcher {
   func watch(_ words: WatchWords, _ flags: FlagValues) throws(Failure) {
     let number = stream.watch(try words.request(flags))
     commands[number] = words.command
-    while true {
-      if try show() { throw Failure(.interrupted, "watch is canceled by the server") }
-      invocation.loop.turn(waits: true)
-    }
+    while try !show() { invocation.loop.turn(waits: true) }
+    throw Failure(.interrupted, "watch is canceled by the server")
   }
 
   /// Prints the updates that have arrived. Returns true if a watch has ended.

@@ -185,7 +185,11 @@ final class ClusterVisit {
     let metrics: Bytes? = if case .answered(let body) = page?.body { body } else { nil }
     var facts: MemberFacts = MemberFacts(
       (try? statuses[place]?.get()) ?? StatusResponse(), member, metrics: metrics)
-    facts.certificates = [page?.certificate].compactMap(\.self)
+    if let shown = page?.certificate {
+      facts.certificates = [
+        CertificateFacts(.server, subject: shown.subject, start: shown.start, end: shown.end)
+      ]
+    }
     return facts
   }
 
@@ -223,7 +227,7 @@ final class ClusterVisit {
   private struct Page {
     var body: CallOutcome<Bytes>
     /// What the server has shown.
-    var certificate: CertificateFacts?
+    var certificate: CertificateValidity?
 
     var json: CallOutcome<JSONValue> { body.read { try? JSONValue(parsing: $0) } }
   }
@@ -247,9 +251,7 @@ final class ClusterVisit {
       } catch { done(.noAnswer(error.description)) }
     }
     return Dictionary(
-      zip(endpoints, pages).map {
-        ($0, Page(body: $1, certificate: fetches[$0]?.certificate.map(CertificateFacts.init)))
-      },
+      zip(endpoints, pages).map { ($0, Page(body: $1, certificate: fetches[$0]?.certificate)) },
       uniquingKeysWith: { first, _ in first })
   }
 
@@ -293,9 +295,7 @@ final class ClusterVisit {
       var settings = try invocation.settings(for: [endpoint])
       // A member that is down is reported, not waited for.
       settings.connectWait = ClientSettings.ConnectWait(longest: timeout, duringOutage: .zero)
-      do throws(ClientError) { clients.append(try Client(invocation.loop, settings)) } catch {
-        throw .badArguments(error.description)
-      }
+      clients.append(try Failure.describing(code: .badArguments) { try Client(invocation.loop, settings) })
       clients.last?.token = token
     }
     let deadline = invocation.loop.clock + timeout
@@ -318,11 +318,5 @@ extension Result where Failure == RPCFailure {
   fileprivate var reason: String? {
     guard case .failure(let failure) = self, !isRefusal else { return nil }
     return failure.unusable.first?.explanation ?? failure.description
-  }
-}
-
-extension CertificateFacts {
-  fileprivate init(_ shown: CertificateValidity) {
-    self.init(.server, subject: shown.subject, start: shown.start, end: shown.end)
   }
 }

@@ -62,7 +62,7 @@ struct LearnerWait {
   /// Whether the learner has what the others have. Its own index is the best measure. Where it cannot be asked, the leader decides
   /// alone, which accepts nine tenths of the log.
   private mutating func isLevel(_ member: ClusterMember) throws(Failure) -> Bool {
-    guard let leader = try status(of: cluster) else { return false }
+    guard let leader = status(of: cluster) else { return false }
     guard !member.name.isEmpty else {
       show("not started yet")
       return false
@@ -73,7 +73,7 @@ struct LearnerWait {
       Output.line("\(name) has started")
     }
     if learner == nil, !member.clientURLs.isEmpty { learner = try invocation.client(for: member.clientURLs) }
-    guard let learner, let own = try status(of: learner), own.header?.memberID == id else {
+    guard let learner, let own = status(of: learner), own.header?.memberID == id else {
       // It serves nobody until it has the data.
       let sent = try sentBytes(by: leader.leader)
       show("\(sizeText(sent)) received; the store has \(sizeText(leader.dbSize))")
@@ -84,10 +84,9 @@ struct LearnerWait {
     return missing <= Limits.Etcdctl.levelEntries
   }
 
-  private func status(of client: Client) throws(Failure) -> StatusResponse? {
+  private func status(of client: Client) -> StatusResponse? {
     let limit = invocation.loop.now + Limits.Etcdctl.statusTimeout
-    let result = try invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: limit)
-    return try? result.get()
+    return try? invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: limit).get()
   }
 
   /// Returns false if the leader finds it too early.

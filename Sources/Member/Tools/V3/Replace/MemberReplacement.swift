@@ -41,10 +41,8 @@ private final class MemberReplacement {
     invocation.logsFailedAttempts = false
     wanted = name
     peerURLs = invocation.flags.text("peer-urls").split(separator: ",").map { String($0) }
-    for url in peerURLs {
-      do throws(EndpointURL.Failure) { _ = try EndpointURL(parsing: url) } catch {
-        throw Failure(.error, error.text)
-      }
+    do throws(EndpointURL.Failure) { _ = try peerURLs.map(EndpointURL.init(parsing:)) } catch {
+      throw Failure(.error, error.text)
     }
   }
 

@@ -33,7 +33,8 @@ extension Command {
 
       Whoever watches or reads at an older revision is told that it has been compacted.
       """,
-    flags: [.bool("dry-run", "Only say what would be done")], run: recoverSpace)
+    flags: [.bool("dry-run", "Only say what would be done")],
+    run: { invocation throws(Failure) in try SpaceRecovery(invocation).run() })
 }
 
 private func show(_ invocation: Invocation) throws(Failure) {

@@ -5,20 +5,16 @@ import Config
 import Wire
 
 /// Frees space in a cluster, and prints each step.
-func recoverSpace(_ invocation: Invocation) throws(Failure) {
-  try invocation.expectArguments(0, "space recover command accepts no arguments")
-  try invocation.printer().require(.simple)
-  try SpaceRecovery(invocation).run()
-}
-
-private final class SpaceRecovery {
+final class SpaceRecovery {
   private let invocation: Invocation
   private let isDry: Bool
   /// Status after the defragmentation, by member ID.
   private var done: [UInt64: StatusResponse] = [:]
   private var hasFailed = false
 
-  init(_ invocation: Invocation) {
+  init(_ invocation: Invocation) throws(Failure) {
+    try invocation.expectArguments(0, "space recover command accepts no arguments")
+    try invocation.printer().require(.simple)
     self.invocation = invocation
     isDry = invocation.flags.bool("dry-run")
   }
