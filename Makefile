@@ -62,8 +62,7 @@ build: libraries
 	ONLY_PROGRAMS=1 $(SWIFT) build $(RELEASE)
 	@mkdir -p bin
 	@for program in etcd etcdctl etcdutl; do \
-	  strip -o bin/$$program.new "$$($(SWIFT) build $(RELEASE) --show-bin-path)/$$program" && \
-	  mv -f bin/$$program.new bin/$$program; done
+	  strip -o bin/$$program.new .build/release/$$program && mv -f bin/$$program.new bin/$$program; done
 	@ls -l bin
 
 # The verdict on a change: style, unit tests, and the programs beside the originals. One debug build serves both kinds of tests: its

@@ -14,18 +14,23 @@ let settings: [SwiftSetting] = [
   .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
 ]
 
-/// Reads and writes of keys do not pass these modules, so they are optimised for size.
+/// These modules compile while most others wait, so they use all cores. Each of the others is one unit for LLVM, which then compiles
+/// shared specialisations once instead of once a file.
+let awaited: Set<String> = ["Base", "Wire", "Server"]
+
+/// Reads and writes of keys do not pass these modules, so they are optimised for size, and only by Swift's own passes.
 let cold: Set<String> = [
   "Config", "Diagnosis", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages", "CLI", "OfflineCommands",
   "V2Commands", "V3Commands",
 ]
 
 func module(_ name: String, _ path: String, uses: [String] = [], exclude: [String] = []) -> Target {
-  .target(
+  let flags: [String] =
+    (cold.contains(name) ? ["-Osize", "-Xfrontend", "-disable-llvm-optzns"] : [])
+    + (awaited.contains(name) ? [] : ["-Xfrontend", "-enable-single-module-llvm-emission"])
+  return .target(
     name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Sources/\(path)",
-    exclude: exclude,
-    swiftSettings: settings
-      + (cold.contains(name) ? [.unsafeFlags(["-Osize"], .when(configuration: .release))] : []))
+    exclude: exclude, swiftSettings: settings + [.unsafeFlags(flags, .when(configuration: .release))])
 }
 
 func program(_ name: String, _ path: String, uses: [String]) -> Target {
