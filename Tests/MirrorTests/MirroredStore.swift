@@ -142,7 +142,8 @@ final class MirroredStore {
       guard let number = streams.first(where: { $0.value == delivery.stream })?.key else { continue }
       let encoding = WatchEncoding(delivery, of: output, header: header)
       for message in encoding.messages(limit: .max) {
-        if let reply = try? WatchResponse(decoding: encoding.encoded(message)) {
+        let bytes = Bytes(encoding: message.size) { encoding.encode(message, to: &$0) }
+        if let reply = try? WatchResponse(decoding: bytes) {
           mirror.receive(reply, from: number, now: now)
         }
       }
