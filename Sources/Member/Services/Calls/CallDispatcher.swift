@@ -7,7 +7,7 @@ import Wire
 
 /// Receives all requests of a listener. Dispatches gRPC and gateway calls to their services, keeps deadlines and counts; every
 /// other request goes to the HTTP pages.
-package final class CallDispatcher: ExchangeHandler {
+package final class CallDispatcher: ExchangeHandler, CallOwner {
   /// The requests that a port serves. With `--listen-client-http-urls`, gRPC and all else have ports of their own.
   package enum Requests { case all, grpc, http }
 
@@ -16,8 +16,7 @@ package final class CallDispatcher: ExchangeHandler {
     var messageLimit: Int
     /// `--metrics=extensive`: measures how long calls take.
     var measuresCalls = false
-    /// A client certificate names the user of its calls. True on a client port that requires certificates. False on
-    /// the peer port, where it names a member.
+    /// See `CallOwner`. True on a client port that requires certificates.
     var acceptsCertificateUsers = false
     var slowCalls: SlowCallLog?
     var requests = Requests.all
@@ -133,20 +132,29 @@ package final class CallDispatcher: ExchangeHandler {
   private static let isForGRPC = "this port serves gRPC only; HTTP has the ports of --listen-client-http-urls\n"
   private static let isForHTTP = "this port serves HTTP only; gRPC has the ports of --listen-client-urls"
 
-  private func timeoutText(of exchange: Exchange) -> Bytes? {
+  private enum Timeout {
+    case none
+    case until(Instant)
+    case malformed(String)
+  }
+
+  private func timeout(of exchange: Exchange) -> Timeout {
     // Under HTTP/1.1, the gateway's clients send it like any other field.
-    exchange.timeoutText ?? (exchange.isHTTP2 ? nil : exchange.headers.withValue("grpc-timeout") { Bytes($0) })
+    let sent =
+      exchange.timeoutText
+      ?? (exchange.isHTTP2 ? nil : exchange.headers.withValue("grpc-timeout") { Bytes($0) })
+    guard let sent else { return .none }
+    guard let span = sent.withUnsafeBytes({ GRPC.timeout($0) }) else { return .malformed(String(utf8: sent)) }
+    return span.nanoseconds > Limits.Request.deadlineTime.nanoseconds ? .none : .until(loop.now + span)
   }
 
   private func open(_ exchange: Exchange, _ head: KnownHead, json: JSONTranscoder?) {
     var deadline: Instant?
     var malformedTimeout: String?
-    if let sent: Bytes = timeoutText(of: exchange) {
-      if let span: TimeSpan = sent.withUnsafeBytes({ GRPC.timeout($0) }) {
-        if span <= Limits.Request.deadlineTime { deadline = loop.now + span }
-      } else {
-        malformedTimeout = String(utf8: sent)
-      }
+    switch timeout(of: exchange) {
+    case .none: break
+    case .until(let end): deadline = end
+    case .malformed(let text): malformedTimeout = text
     }
     if let malformedTimeout, json == nil {
       return exchange.replyError(13, "malformed time-out: \(malformedTimeout)")
@@ -203,7 +211,6 @@ package final class CallDispatcher: ExchangeHandler {
     end(call, .bodyStalled)
   }
 
-  /// Delivers one request message to the call's service.
   func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
     guard !call.isFinished else { return }
     if call.didReceiveMessage {
@@ -311,14 +318,12 @@ package final class CallDispatcher: ExchangeHandler {
 
   // MARK: Events of calls
 
-  /// One message of a stream was sent.
   /// As etcd 3.4, bytes are counted without gRPC's five-byte prefix: api/v3rpc/codec.go.
   func sent(_ call: ServerCall, bytes: Int) {
     metrics.sentBytes += UInt64(bytes)
     metrics.lines[call.method.id].sent += 1
   }
 
-  /// The call has finished; `bytes` is the length of its last message, nil if none came with the status.
   func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?) {
     if call.deadline != nil { timedCalls[ObjectIdentifier(call)] = nil }
     if !leaderBoundCalls.isEmpty { leaderBoundCalls[ObjectIdentifier(call)] = nil }

@@ -35,11 +35,11 @@ package final class ServerCall {
   package var query: ReadQuery?
   /// Replies when the call's write is applied or its read may be served. Not counted: it outlives all calls.
   package unowned(unsafe) var responder: Responder?
-  unowned let owner: CallDispatcher
+  unowned let owner: any CallOwner
 
   init(
     exchange: Exchange, method: Wire.Method, service: any Service, began: Instant, deadline: Instant?,
-    messageLimit: Int, json: JSONTranscoder?, owner: CallDispatcher
+    messageLimit: Int, json: JSONTranscoder?, owner: any CallOwner
   ) {
     self.exchange = exchange
     self.method = method
@@ -199,4 +199,19 @@ package final class ServerCall {
     owner.finished(self, code, sent: bytes)
     state = nil
   }
+}
+
+/// Opens calls and receives their events: the dispatcher of a listener.
+protocol CallOwner: AnyObject {
+  var loop: EventLoop { get }
+  /// A client certificate names the user of its calls. False on the peer port, where it names a member.
+  var acceptsCertificateUsers: Bool { get }
+  /// Delivers one request message to the call's service.
+  func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall)
+  /// The client has gone.
+  func requestCancelled(_ exchange: Exchange)
+  /// One message of a stream was sent.
+  func sent(_ call: ServerCall, bytes: Int)
+  /// The call has finished; `bytes` is the length of its last message, nil if none came with the status.
+  func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?)
 }

@@ -43,11 +43,15 @@ package final class ResponseScheduler {
   }
 
   /// Begins to reply with the range as it is now; later changes do not show in it.
-  /// With `isDeletion`, the reply is that of a deletion, and the range holds the records that it returns.
-  func begin(_ request: RangeRequest, isDeletion: Bool = false, _ call: ServerCall) throws(RPCStatus) {
-    let computation = try RangeComputation(
-      store: store, request: request, header: status.header(), isDeletion: isDeletion)
-    begin(.range(request), computation, call)
+  func begin(_ request: RangeRequest, _ call: ServerCall) throws(RPCStatus) {
+    begin(.range(request), try RangeComputation(store: store, request: request, header: status.header()), call)
+  }
+
+  /// The same for the records that a deletion returns.
+  func begin(deleted request: RangeRequest, _ call: ServerCall) throws(RPCStatus) {
+    begin(
+      .range(request),
+      try RangeComputation(store: store, request: request, header: status.header(), isDeletion: true), call)
   }
 
   /// The same for a transaction that only reads.

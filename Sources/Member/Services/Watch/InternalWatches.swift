@@ -1,5 +1,6 @@
 import Base
 import Event
+import StateMachine
 import Watchers
 
 /// Watches that the server itself needs: one for each contested prefix and each Observe call. They share a stream of the hub,

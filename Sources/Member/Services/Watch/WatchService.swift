@@ -1,5 +1,6 @@
 import Base
 import Event
+import HTTP
 import StateMachine
 import Telemetry
 import Watchers
