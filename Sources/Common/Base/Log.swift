@@ -72,6 +72,8 @@ package struct Log: Sendable {
   }
   /// The same sink under another package name.
   package func named(_ package: String) -> Log { Log(sink, package: package) }
+  /// The same log without the lines below a warning, unless it shows debug lines.
+  package var quiet: Log { Log(QuietSink(sink: sink), package: package) }
   /// A log that discards all lines, for tests and tools.
   package static let silent = Log(SilentSink(), package: "")
 }
@@ -79,4 +81,15 @@ package struct Log: Sendable {
 private struct SilentSink: LogSink {
   func accepts(_ level: LogLevel, package: String) -> Bool { false }
   func write(_ level: LogLevel, package: String, message: String, fields: [LogField]) {}
+}
+
+private struct QuietSink: LogSink {
+  let sink: any LogSink
+  var format: LogFormat { sink.format }
+  func accepts(_ level: LogLevel, package: String) -> Bool {
+    sink.accepts(level < .warning ? .debug : level, package: package)
+  }
+  func write(_ level: LogLevel, package: String, message: String, fields: [LogField]) {
+    sink.write(level, package: package, message: message, fields: fields)
+  }
 }

@@ -110,9 +110,11 @@ private struct RetryingCall {
     let next = attempt + 1
     if failure.isPastDeadline || next >= Limits.Client.attempts { return done(.failure(failure)) }
     if needsToken(failure) { return signIn(before: next) }
-    // A learner or a member with a full disk did nothing, and another endpoint may serve. A single endpoint would refuse again.
+    // A learner, a witness or a member with a full disk did nothing, and another endpoint may serve. A single endpoint would refuse again.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
-    if failure.means(.notSupportedForLearner) || failure.means(.diskFull) {
+    if failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
+      || failure.means(.diskFull)
+    {
       return client.router.endpointCount > 1 ? startLater(attempt: next) : done(.failure(failure))
     }
     let isCutShort = failure.status.code == .deadlineExceeded || failure.status.code == .cancelled

@@ -114,6 +114,8 @@ package struct Settings: ClientPortOwner {
   package var strictReconfigCheck = false
   package var preVote = false
   package var maxLearners = 0
+  package var isWitness: Bool = false
+  package var leaderPriority: Int = 0
   package var enableV2 = false
   /// As given. `V2Deprecation` tells what it demands.
   package var v2Deprecation = ""

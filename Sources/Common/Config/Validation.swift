@@ -23,7 +23,9 @@ extension ConfigReader {
     try checkV2()
     try checkTimes()
     raisePeerTimeouts()
-    if settings.advertiseClientURLs.isEmpty, !settings.listenClientURLs.isEmpty, !settings.mayBeProxy {
+    if settings.advertiseClientURLs.isEmpty, !settings.listenClientURLs.isEmpty, !settings.mayBeProxy,
+      !settings.isWitness
+    {
       throw .unadvertised
     }
     guard ["", "periodic", "revision"].contains(settings.autoCompactionMode) else {
@@ -36,6 +38,7 @@ extension ConfigReader {
     {
       throw .verifying(fault)
     }
+    try checkWitness()
     try checkBuilt()
   }
 

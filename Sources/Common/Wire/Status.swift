@@ -58,6 +58,9 @@ extension RPCStatus {
     .failedPrecondition, "can only promote a learner member which is in sync with leader")
   package static let tooManyLearners = etcd(.failedPrecondition, "too many learner members in cluster")
   package static let notSupportedForLearner = etcd(.unavailable, "rpc not supported for learner")
+  /// Ours. Clients with several endpoints try the next one.
+  package static let notSupportedForWitness: RPCStatus = etcd(
+    .unavailable, "this member is a witness and has no keys; use the client URL of another member")
   package static let badLeaderTransferee = etcd(.failedPrecondition, "bad leader transferee")
   /// As 3.5.
   package static let clusterIDMismatch = etcd(.failedPrecondition, "cluster ID mismatch")
@@ -155,7 +158,8 @@ extension RPCStatus {
     futureRevision, noSpace, requestTooLarge, tooManyRequests, invalidSortOption, invalidClientVersion,
     leaseNotFound, leaseExists, leaseTTLTooLarge, watchCanceled, memberExists, peerURLExists,
     notEnoughStartedMembers, badMemberURLs, memberNotFound, memberNotLearner, learnerNotReady, tooManyLearners,
-    notSupportedForLearner, badLeaderTransferee, clusterIDMismatch, rootUserNotFound, rootRoleNotGranted,
+    notSupportedForLearner, notSupportedForWitness, badLeaderTransferee, clusterIDMismatch, rootUserNotFound,
+    rootRoleNotGranted,
     userExists, userEmpty, userNotFound, roleExists, roleNotFound, roleEmpty, authFailed, permissionDenied,
     roleNotGranted, permissionNotGranted, permissionNotGiven, authNotEnabled, invalidAuthToken,
     invalidAuthManagement, authOldRevision, noLeader, notLeader, leaderChanged, notCapable, stopped, timeout,

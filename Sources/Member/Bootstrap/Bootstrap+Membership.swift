@@ -63,6 +63,11 @@ extension Bootstrap {
   private func membershipOfNewCluster(_ cluster: InitialCluster) throws -> Membership {
     let records = records(cluster)
     let own = try own(of: records)
+    if settings.isWitness, records.count == 1 {
+      throw BootstrapError.refused(
+        "a witness cannot be a cluster by itself: add it to a running one with `etcdctl member add \(settings.name) --witness`"
+      )
+    }
     // A discovery service refuses a second registration.
     if records.count > 1, settings.discoveryURL.isEmpty { try refuseSecondBootstrap(own, cluster) }
     return Membership(
@@ -73,7 +78,7 @@ extension Bootstrap {
   /// As etcd 3.4: etcdserver/cluster_util.go, isMemberBootstrapped.
   private func refuseSecondBootstrap(_ own: MemberRecord, _ cluster: InitialCluster) throws {
     guard let found = remoteCluster.members(from: otherURLs(cluster), timeout: settings.peerDialTimeout),
-      let known = found.members.first(where: { $0.id == own.id }), !known.clientURLs.isEmpty
+      let known = found.members.first(where: { $0.id == own.id }), known.isWitness || !known.clientURLs.isEmpty
     else { return }
     throw lostData("member \(own.id.hex) has already been bootstrapped")
   }
@@ -110,10 +115,27 @@ extension Bootstrap {
     if own.isStarted {
       throw lostData("member \(own.id.hex) has taken part in this cluster before")
     }
+    try checkRole(of: own, among: members)
     try checkVersions(members.filter { $0.id != own.id })
     own.name = settings.name
     members.sort { $0.id < $1.id }
     return Membership(own: own, members: members, clusterID: found.clusterID, isNewCluster: false)
+  }
+
+  /// A voter that was added without `--witness` may start as one: Go members add no other kind.
+  private func checkRole(of own: MemberRecord, among members: [MemberRecord]) throws(BootstrapError) {
+    if own.isWitness, !settings.isWitness {
+      throw .refused("member \(own.id.hex) was added as a witness: start it with --witness")
+    }
+    guard settings.isWitness else { return }
+    if own.isLearner {
+      throw .refused(
+        "member \(own.id.hex) was added as a learner, and a witness votes: remove it, and add it with --witness"
+      )
+    }
+    if let other: MemberRecord = members.first(where: { $0.isWitness && $0.id != own.id }) {
+      throw .refused("\(other.shownName) is the witness of this cluster, and a cluster has only one")
+    }
   }
 
   /// As etcd 3.4: etcdserver/cluster_util.go, isCompatibleWithCluster.

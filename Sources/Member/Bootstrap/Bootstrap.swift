@@ -4,6 +4,7 @@ import Config
 import Discovery
 import Peers
 import Raft
+import Replica
 import StateMachine
 import Storage
 import TLS
@@ -63,24 +64,21 @@ package struct Bootstrap {
     log: Log
   ) {
     self.settings = settings
-    directory = DataDirectory(settings.dataDirectory, wal: settings.walDirectory)
+    directory = settings.directory
     self.disk = disk
     self.engine = engine
     self.log = log
     remoteCluster = RemoteClusterClient(tls: peerTLS, log: log)
     walOptions.syncs = !settings.skipsSync
-    walOptions.log = log.named("wal")
+    walOptions.log = settings.isWitness ? log.named("wal").quiet : log.named("wal")
+    if settings.isWitness { walOptions.segmentBytes = Limits.Witness.segmentBytes }
     walOptions.now = { Instant(nanoseconds: cshim_monotonic_now()) }
   }
 
   var storePath: String { directory.snap + "/db" }
 
   func open() throws -> MemberStart {
-    let use = try directory.use(disk, log: log.named("etcdmain"))
-    if use == .proxy {
-      throw BootstrapError.refused(
-        "the directory \(directory.path) belongs to a proxy; this member needs one of its own")
-    }
+    try checkUse(directory.use(disk, log: log.named("etcdmain")))
     let isUsed = WAL.exists(disk, in: directory.wal)
     let membership = isUsed ? nil : try membership()
     try directory.prepare(disk, log: log.named("pkg/fileutil"))
@@ -92,9 +90,23 @@ package struct Bootstrap {
     return try restart(files)
   }
 
+  private func checkUse(_ use: DataDirectory.Use) throws(BootstrapError) {
+    let problem: String
+    switch use {
+    case .proxy: problem = "a proxy; this member needs one of its own"
+    case .witness where !settings.isWitness: problem = "a witness, which has no keys; start it with --witness"
+    case .member where settings.isWitness:
+      problem =
+        "a member with data; to make it a witness, remove the member and add it with `etcdctl member add --witness`"
+    default: return
+    }
+    throw .refused("the directory \(directory.path) belongs to \(problem)")
+  }
+
   /// Checks the settings as `open` does, but writes nothing. It may query other members, but not a discovery service: that
   /// would use up a place of the token.
   package func check() throws {
+    if let use: DataDirectory.Use = try? directory.use(disk) { try checkUse(use) }
     guard !WAL.exists(disk, in: directory.wal) else { return }
     if settings.usesToken {
       _ = try checkInitialCluster()
@@ -261,7 +273,8 @@ package struct Bootstrap {
   private func openStateMachine(clusterID: ClusterID, snapshot: RaftSnapshot?) throws -> (
     any DurableStore, StateMachine
   ) {
-    let backend: any DurableStore = try openStore()
+    let backend: any DurableStore =
+      settings.isWitness ? EmptyStore(consistentIndex: snapshot?.metadata.index ?? 0) : try openStore()
     let v2 = V2Store()
     let membership = ClusterMembership(clusterID: clusterID, tree: v2, backend: backend)
     membership.maxLearners = settings.maxLearners
@@ -326,6 +339,7 @@ package struct Bootstrap {
     var config = Node.Config(id: id.rawValue, random: SeededRandom(seed: seed ^ id.rawValue))
     config.electionTicks = settings.electionTicks
     config.preVotes = settings.preVote
+    config.candidacy = settings.role.candidacy
     config.log = log.named("raft")
     return config
   }

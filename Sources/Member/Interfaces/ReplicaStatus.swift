@@ -12,6 +12,8 @@ package protocol ReplicaStatus: ServerStatus {
   var isAlone: Bool { get }
   /// A member without a vote.
   var isLearner: Bool { get }
+  /// A member without keys.
+  var isWitness: Bool { get }
   /// Shutdown has begun: new requests are refused.
   var isStopping: Bool { get }
   /// This member takes no entries from its leader, because its disk is full. To a client that requires a leader, it has none.
@@ -35,6 +37,7 @@ extension ReplicaStatus {
   package func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? {
     if isStopping { return .stopped }
     if isLearner, !method.isServedByLearner { return .notSupportedForLearner }
+    if isWitness, !method.isServedByWitness { return .notSupportedForWitness }
     if leaderID == 0 || isStalledFollower, exchange.headers.has("hasleader", "true") { return .noLeader }
     return nil
   }
@@ -46,4 +49,6 @@ extension Wire.Method {
   fileprivate var isServedByLearner: Bool {
     ["Range", "RangeStream", "Status", "Snapshot"].contains(name)
   }
+
+  fileprivate var isServedByWitness: Bool { ["Status", "MemberList"].contains(name) }
 }

@@ -34,7 +34,7 @@ final class ClusterSurvey {
     return true
   }
 
-  private var records: [MemberRecord] { member.stateMachine.membership.members }
+  private var records: [MemberRecord] { member.proposer.releases.members }
 
   private func begin() {
     let records = records

@@ -11,6 +11,7 @@ import Replica
 import StateMachine
 import Telemetry
 import Transport
+import Wire
 
 // MemberPages: the HTTP pages of a member: health, metrics, version, diagnosis, the console.
 //
@@ -72,6 +73,12 @@ package struct MemberPages {
       table["/debug/events"] = .any { debug.events($0) }
     }
     console?.install(in: &table)
+    if settings.isWitness {
+      let refusal: Route = .any {
+        PlainText.reply($0.exchange, 503, RPCStatus.notSupportedForWitness.message + "\n")
+      }
+      table["/v2/"] = refusal
+    }
     guard let v2API else { return Pages(table, access: AccessControl(settings), log: log) }
     v2API.install(in: &table)
     let v2Log: Log = log.named("etcdserver/api/v2http")
@@ -96,7 +103,8 @@ package struct MemberPages {
   /// The peer port. `PeerPortHandler` handles the streams, messages and snapshots of other members itself.
   /// As etcd 3.4: etcdserver/api/etcdhttp/peer.go.
   package func peers() -> Pages {
-    let pages: PeerPages = PeerPages(membership: member.stateMachine.membership, loop: member.loop)
+    let pages: PeerPages = PeerPages(
+      membership: member.stateMachine.membership, releases: replica.releases, loop: member.loop)
     var table: PageTable = PageTable()
     table["/version"] = .get { version($0, server: pages.serverVersion, PeerVersion.header) }
     table["/downgrade/enabled"] = .get {

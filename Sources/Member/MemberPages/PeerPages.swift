@@ -9,12 +9,13 @@ import Wire
 /// `/members` and `/raft/probing` of the peer port.
 struct PeerPages {
   let membership: ClusterMembership
+  let releases: ClusterReleases
   let loop: EventLoop
 
   func members(_ request: PageRequest) {
     request.exchange.respond(
       200, ["content-type": "application/json", "x-etcd-cluster-id": membership.clusterID.hex],
-      body: MemberRecord.list(membership.members) + "\n".bytes)
+      body: MemberRecord.list(releases.members) + "\n".bytes)
   }
 
   /// The version that this member tells its peers. A Go leader ends a downgrade when all members tell its target. So this member tells the

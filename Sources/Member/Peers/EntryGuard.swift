@@ -39,7 +39,7 @@ final class EntryGuard {
   }
 
   private func admitsAppend(_ entries: [Entry], to receiver: MemberID) -> Bool {
-    guard let release = releases.told[receiver], release.level < .current,
+    guard let release = releases.told[receiver], release.level < .first,
       let unreadable = entries.last(where: { !EntryKind($0).isRead(by: release) })
     else { return true }
     replica.replaceBySnapshot(through: unreadable.index)

@@ -17,6 +17,8 @@ package final class PeerInput {
     case removed
     /// Its log lacks entries that it has acknowledged. This is logged already.
     case lostData
+    /// This is logged already.
+    case secondWitness
   }
 
   /// The member looks at it after each turn: a link that reports it is still handling its reply.
@@ -34,7 +36,7 @@ package final class PeerInput {
 
   init(_ member: MemberContext, _ replica: Replica) {
     self.replica = replica
-    releases = member.proposer.releases
+    releases = replica.releases
     settings = member.settings
     loop = member.loop
     log = member.log
@@ -115,10 +117,21 @@ package final class PeerInput {
 
   /// A member named its release, as it does with each stream and each posted message.
   func peerTold(_ release: MemberRelease, _ peer: MemberID) {
-    guard releases.note(release, of: peer) else { return }
+    if release.role == .witness { endAsSecondWitness(beside: peer) }
+    guard replica.note(release, of: peer) else { return }
     do throws(DiskError) {
-      try ReleasesFile(DataDirectory(settings.dataDirectory)).write(releases.told)
+      try ReleasesFile(settings.directory).write(releases.told)
     } catch { log(.warning, "cannot note the release of member \(peer.hex): \(error)") }
+  }
+
+  /// Two witnesses were started at once. The one that was added as a witness stays, or else the one with the lower ID.
+  private func endAsSecondWitness(beside other: MemberID) {
+    guard replica.isWitness, verdict == nil, membership[replica.id]?.isWitness != true,
+      membership[other]?.isWitness == true || other < replica.id
+    else { return }
+    let name: String = membership[other]?.shownName ?? other.hex
+    log(.critical, "\(name) is the witness of this cluster, and a cluster has only one: remove this member")
+    verdict = .secondWitness
   }
 
   /// Its process has ended: no link is left, and all its addresses refuse connections. Repeated while that lasts.

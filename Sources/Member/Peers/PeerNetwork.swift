@@ -30,7 +30,9 @@ package final class PeerNetwork {
     self.member = member
     input = PeerInput(member, replica)
     transport = PeerTransport(
-      PeerIdentity(id: replica.id, clusterID: member.status.clusterID, urls: settings.advertisePeerURLs),
+      PeerIdentity(
+        id: replica.id, clusterID: member.status.clusterID, urls: settings.advertisePeerURLs,
+        role: settings.role),
       dialer, input,
       readTimeout: settings.peerReadTimeout, log: member.log.named("rafthttp"))
     leader = LeaderCalls(member, transport)

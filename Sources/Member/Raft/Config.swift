@@ -13,6 +13,15 @@ extension Node {
       case withReady
     }
 
+    /// When this member campaigns.
+    package enum Candidacy: Sendable {
+      case usual
+      /// After the others have had their turn. Its log may be the only one that can win.
+      case last
+      /// A witness.
+      case never
+    }
+
     /// This member; not 0.
     package var id: UInt64
     /// A member campaigns after this many ticks without a message from its leader, or up to twice as many, at random.
@@ -34,6 +43,7 @@ extension Node {
     /// A member asks the others whether it could win before it raises the term (thesis 9.6).
     package var preVotes = false
     package var writing = Writing.behind
+    package var candidacy: Candidacy = .usual
     /// Draws the random part of the election timeout. The program seeds it.
     package var random: SeededRandom
     package var log = Log.silent

@@ -18,7 +18,11 @@ extension Node {
 
   mutating func tickElection() {
     electionElapsed += 1
-    if isPromotable && electionElapsed >= electionTimeout {
+    guard electionElapsed >= electionTimeout || electionElapsed > config.electionTicks && isOnlySuccessor else {
+      return
+    }
+    if config.candidacy == .never { lead = 0 }
+    if isPromotable {
       electionElapsed = 0
       hup()
     }
@@ -27,6 +31,7 @@ extension Node {
   mutating func drawElectionTimeout() {
     isLeaderGone = false
     electionTimeout = config.electionTicks + random.below(config.electionTicks)
+    if config.candidacy == .last { electionTimeout += 2 * config.electionTicks }
   }
 
   /// The leader's process has ended: its links broke and it accepts no new ones. So this member need not wait for its
@@ -36,8 +41,8 @@ extension Node {
   /// If the leader still runs, nothing is lost: members that hear from it refuse the vote, and without a quorum the
   /// term stays. Like etcd's random timeout, this one decides when an election starts, never who wins.
   package mutating func leaderIsGone() {
-    guard role == .follower, lead != 0 else { return }
-    let others = tracker.membership.voters.ids.filter { $0 != lead }.sorted()
+    guard role == .follower, lead != 0, config.candidacy == .usual else { return }
+    let others = tracker.membership.voters.ids.filter { $0 != lead && $0 != witness }.sorted()
     guard let turn = others.firstIndex(of: id) else { return }
     electionTimeout = min(electionTimeout, config.electionTicks + 1 + 2 * turn)
     isLeaderGone = true
@@ -127,7 +132,9 @@ extension Node {
       tracker.members[place] = Progress(
         id: old.id, match: old.id == id ? ownMatch : 0, next: log.lastIndex + 1,
         inflightMessages: config.maxInflightMessages, isLearner: old.isLearner)
+      tracker.members[place].silentTicks = old.silentTicks
     }
+    reliesOnWitness = false
     pendingChangeIndex = 0
     leaveIndex = 0
     uncommittedBytes = 0
@@ -149,7 +156,7 @@ extension Node {
   /// As etcd 3.5: raft/raft.go, promotable.
   var isPromotable: Bool {
     guard let place = tracker.place(of: id) else { return false }
-    return !tracker.members[place].isLearner && !log.isAwaitingSnapshot
+    return !tracker.members[place].isLearner && !log.isAwaitingSnapshot && config.candidacy != .never
   }
 
   mutating func hup() {
@@ -184,7 +191,7 @@ extension Node {
       becomeCandidate()
       request.type = .vote
       request.term = term
-      if kind == .transfer { request.context = Campaign.transferContext }
+      if kind == .transfer { (request.context, transferTerm) = (Campaign.transferContext, term) }
     }
     if count(vote: true, from: id, request.type.voteResponse).result == .won {
       // There is no other voter.
@@ -250,6 +257,7 @@ extension Node {
   mutating func isIgnoredForLease(_ m: RaftMessage) -> Bool {
     guard m.type == .vote || m.type == .preVote else { return false }
     let isForced = m.context == Campaign.transferContext
+    if isForced { transferTerm = m.term }
     let isInLease = config.checksQuorum && lead != 0 && electionElapsed < config.electionTicks
     if isForced || !isInLease { return false }
     logVote(

@@ -98,7 +98,8 @@ extension Node {
       return
     }
     let context = reads.add(m, index: log.committed, confirmedBy: id)
-    broadcastHeartbeat(context: context)
+    // The witness confirms the read with the next heartbeat, should the others not do so first.
+    broadcastHeartbeat(context: context, except: reliesOnWitness ? 0 : witness)
   }
 
   /// Starts the reads that came before an entry of this term was committed.

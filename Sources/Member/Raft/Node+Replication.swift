@@ -43,6 +43,8 @@ extension Node {
       refused = "must transition out of joint config first"
     } else if !isJoint && wantsToLeave {
       refused = "not in joint state; refusing empty conf change"
+    } else if witness != 0 && change.removes(id) {
+      refused = "a leader beside a witness must hand over before its removal"
     }
     if let refused {
       logger(
@@ -89,6 +91,7 @@ extension Node {
 
   /// Advances the commit index as far as a quorum allows.
   mutating func maybeCommit() -> Bool {
+    if reliesOnWitness { feedWitness(evenIfEmpty: false) }
     guard log.commit(through: tracker.committed, ofTerm: term) else { return false }
     startEarlyReads()
     return true
@@ -119,10 +122,19 @@ extension Node {
   /// - Returns: true if anything was sent.
   @discardableResult
   mutating func sendAppend(at place: Int, evenIfEmpty: Bool) -> Bool {
+    guard tracker.members[place].id == witness else {
+      return sendEntries(at: place, through: log.lastIndex, evenIfEmpty: evenIfEmpty)
+    }
+    if reliesOnWitness { feedWitness(evenIfEmpty: evenIfEmpty && tracker.members[place].state == .probe) }
+    return false
+  }
+
+  mutating func sendEntries(at place: Int, through limit: UInt64, evenIfEmpty: Bool) -> Bool {
     let progress = tracker.members[place]
     if progress.isPaused { return false }
     guard
-      let entries = log.entries(from: progress.next, maxBytes: config.maxMessageBytes)
+      let entries = progress.next > limit
+        ? [] : log.entries(progress.next..<limit + 1, maxBytes: config.maxMessageBytes)
     else { return evenIfEmpty && sendSnapshot(at: place) }
     if entries.isEmpty && !evenIfEmpty { return false }
     let previous = progress.next &- 1
@@ -142,8 +154,8 @@ extension Node {
     return true
   }
 
-  mutating func broadcastHeartbeat(context: Bytes?) {
-    for progress in tracker.members where progress.id != id {
+  mutating func broadcastHeartbeat(context: Bytes?, except spared: UInt64 = 0) {
+    for progress in tracker.members where progress.id != id && progress.id != spared {
       // Never send a commit index beyond what the member is known to hold.
       send(
         RaftMessage(
@@ -166,6 +178,7 @@ extension Node {
     }
     let wasPaused = tracker.members[place].isPaused
     guard tracker.members[place].acknowledge(m.index) else { return }
+    noteProgress(at: place)
     let progress = tracker.members[place]
     switch progress.state {
     case .probe: tracker.members[place].becomeReplicate()
@@ -213,7 +226,13 @@ extension Node {
     if tracker.members[place].state == .replicate && tracker.members[place].inflights.isFull {
       tracker.members[place].inflights.freeFirst()
     }
-    if tracker.members[place].match < log.lastIndex { sendAppend(at: place, evenIfEmpty: true) }
+    if tracker.members[place].match == log.lastIndex {
+      noteProgress(at: place)
+    } else if m.from == witness {
+      feedWitness(evenIfEmpty: true)
+    } else {
+      sendAppend(at: place, evenIfEmpty: true)
+    }
     confirmRead(m)
   }
 

@@ -14,6 +14,7 @@ extension Node {
       logger(.debug, "\(hexID) is learner. Ignored transferring leadership")
       return
     }
+    if peer == witness { return logger(.debug, "\(hexID) ignored transferring leadership to the witness") }
     if transferee == peer {
       logger(
         .info,

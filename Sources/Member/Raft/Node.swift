@@ -49,6 +49,13 @@ package struct Node {
   var uncommittedBytes = 0
   var reads = PendingReads()
 
+  /// The voter that keeps no data, or 0. The owner sets it. See `Node+Witness`.
+  package var witness: UInt64 = 0
+  /// This leader commits with the witness in place of a member with data.
+  package internal(set) var reliesOnWitness: Bool = false
+  /// The last term whose election a leader asked for, as far as this member has seen.
+  package internal(set) var transferTerm: UInt64 = 0
+
   // Effects gathered for the next `ready()`.
   var messages: [RaftMessage] = []
   /// The followers have not been sent the newest entries or commit index. See `broadcastAppend`.
@@ -140,6 +147,7 @@ package struct Node {
   /// One tick has passed.
   package mutating func tick() {
     if role == .leader { tickLeader() } else { tickElection() }
+    tickWitness()
   }
 
   /// Handles a message from another member.
@@ -149,6 +157,9 @@ package struct Node {
     if message.type.isLocal { throw .localMessage }
     if !message.isValid { throw .malformed }
     try checkSender(of: message)
+    if role != .leader, let place: Int = tracker.place(of: message.from) {
+      tracker.members[place].silentTicks = 0
+    }
     try receive(message)
   }
 

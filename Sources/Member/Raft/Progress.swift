@@ -25,6 +25,10 @@ package struct Progress: Equatable, Sendable {
   package var isProbeSent = false
   package var inflights: Inflights
   package var isLearner: Bool
+  /// Ticks without a message of the member. On a leader: without progress.
+  package var silentTicks: Int = 0
+  /// Set while the member is silent or catching up: it keeps up again when it has this index. Only in a cluster with a witness.
+  package var catchUpIndex: UInt64?
 
   package init(
     id: UInt64, match: UInt64 = 0, next: UInt64, inflightMessages: Int, isLearner: Bool = false,

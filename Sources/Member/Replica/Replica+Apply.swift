@@ -62,6 +62,7 @@ extension Replica {
   private func changeMembers(_ verdict: CheckedConfigChange) {
     confState = node.applyConfigChange(.single(verdict.change))
     if verdict.isAccepted { syncState() }
+    findWitness()
   }
 
   // MARK: Leases

@@ -41,20 +41,14 @@ extension Replica {
   /// timeout that nobody leads them, and lose what they proposed meanwhile.
   private func handsOver(before message: RaftMessage, now: Instant) -> Bool {
     guard isLeader, leadership.handedOverIn != node.term,
-      message.entries.contains(where: { removes($0, id.rawValue) })
+      message.entries.contains(where: { MemberChange($0)?.removes(id.rawValue) == true })
     else { return false }
     let others = node.progress.filter { $0.id != id.rawValue && !$0.isLearner && isLinked(MemberID($0.id)) }
-    guard let successor = others.max(by: { $0.match < $1.match }) else { return false }
+    let newestFirst: [MemberID] = others.sorted { $0.match > $1.match }.map { MemberID($0.id) }
+    guard let successor: MemberID = preferred(among: newestFirst).first else { return false }
     leadership.handedOverIn = node.term
-    transferLeadership(to: MemberID(successor.id), now: now) { _ in }
+    transferLeadership(to: successor, now: now) { _ in }
     return true
-  }
-
-  private func removes(_ entry: Entry, _ member: UInt64) -> Bool {
-    guard entry.type == .confChange, let change = try? ConfChange(decoding: entry.data ?? []) else {
-      return false
-    }
-    return change.type == .removeNode && change.nodeID == member
   }
 
   /// Whether a change waits and can be proposed now.

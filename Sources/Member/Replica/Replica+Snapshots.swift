@@ -58,6 +58,8 @@ package struct CapturedState {
 extension Replica {
   /// Index of the newest raft snapshot, on disk or on its way there.
   package var snapshotIndex: UInt64 { snapshots.index }
+  /// A busy witness saves a snapshot every few seconds, which is not worth three lines.
+  private var snapshotLog: Log { isWitness ? log.quiet : log }
 
   // MARK: Own snapshots
 
@@ -71,7 +73,7 @@ extension Replica {
       isLong || snapshots.replacesLog && applied > snapshots.index
         || applied > snapshots.index + options.snapshotCount
     else { return }
-    log(
+    snapshotLog(
       .info, "start to snapshot (applied: \(applied), lastsnap: \(snapshots.index))",
       zap: ZapLine(
         .info, "triggering snapshot", LogField("local-member-applied-index", applied),
@@ -100,7 +102,7 @@ extension Replica {
   /// The disk has saved a snapshot and noted it in the log.
   package func snapshotSaved(index: UInt64, now: Instant) {
     snapshots.isSaving = false
-    log(
+    snapshotLog(
       .info, "saved snapshot at index \(index)",
       zap: ZapLine(.info, "saved snapshot", LogField("snapshot-index", index)))
     if !isAlone || snapshots.replacesLog { forgetOldEntries(before: index, now: now) }
@@ -147,7 +149,7 @@ extension Replica {
     let end = min(snapshot - kept, node.stableIndex)
     guard end >= entries.firstIndex else { return }
     forget(through: end, snapshotAt: min(snapshot, node.log.applied))
-    log(
+    snapshotLog(
       .info, "compacted raft log at \(end)",
       zap: ZapLine(.info, "compacted Raft logs", LogField("compact-index", end)))
   }
@@ -180,6 +182,10 @@ extension Replica {
     do { return try entries.term(at: index) } catch { broken("no term for applied entry \(index): \(error)") }
   }
 
+  var appliedPlace: SnapshotMetadata {
+    SnapshotMetadata(confState: confState, index: node.log.applied, term: appliedTerm(node.log.applied))
+  }
+
   // MARK: Snapshots for other members
 
   /// The owner begins to send the snapshot of a `snap` message. `reportSnapshot` ends it.
@@ -210,10 +216,8 @@ extension Replica {
   /// Takes a raft snapshot of the current state, and seals the batch that ends with it.
   func captureIfPossible() {
     guard canCapture else { return }
-    let applied = node.log.applied
-    let metadata = SnapshotMetadata(confState: confState, index: applied, term: appliedTerm(applied))
     let sealed = SealedState(
-      metadata: metadata, tree: stateMachine.v2.makeImage(), v2KeyCount: stateMachine.v2.clientKeyCount)
+      metadata: appliedPlace, tree: stateMachine.v2.makeImage(), v2KeyCount: stateMachine.v2.clientKeyCount)
     backend.seal()
     if backend.isCommitting { snapshots.sealed = sealed } else { finishCapture(sealed) }
   }
@@ -254,6 +258,7 @@ extension Replica {
     backend.consistentIndex = max(backend.consistentIndex, index)
     stateMachine.store(snapshot.metadata)
     confState = snapshot.metadata.confState
+    findWitness()
     snapshots.index = index
     snapshots.isInstalling = snapshots.durable != nil || writes.arriving != nil
     snapshots.isOpening = false

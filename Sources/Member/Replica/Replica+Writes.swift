@@ -140,6 +140,8 @@ struct ReplicaWaiters {
   var changes: [WaitingChange] = []
   /// Proposals that wait for a leader.
   var held = HeldProposals()
+  /// Only on a witness.
+  var appends: DelayedAppends?
 }
 
 struct AppliedWaiter {

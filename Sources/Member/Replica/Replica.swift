@@ -17,6 +17,8 @@ import Wire
 /// The owner's turn: `beginTurn`, then `advance` until it returns false. After each `advance` it carries out `output`
 /// and calls `applyNext` until that returns nil; `pauseApplying` ends that early. At the end of the turn it serves
 /// `removeReadyReads`, and calls `continueDeletions`.
+///
+/// Many properties: each is the state of one subject, which has a file of its own.
 package final class Replica {
   package let id: MemberID
   package let options: ReplicaOptions
@@ -26,6 +28,7 @@ package final class Replica {
   /// The recent part of the log.
   let entries: MemoryLog
   package let stateMachine: StateMachine
+  package let releases: ClusterReleases
   /// Tasks for the owner, which empties this after carrying them out.
   package var output = ReplicaOutput()
 
@@ -51,6 +54,7 @@ package final class Replica {
     node = start.node
     entries = start.entries
     stateMachine = start.stateMachine
+    releases = ClusterReleases(own: id, role: options.role, stateMachine, told: start.told)
     confState = start.confState
     snapshots = SnapshotProgress(index: start.snapshotIndex)
     requestIDs = start.requestIDs
@@ -59,6 +63,8 @@ package final class Replica {
     self.options = options
     self.log = log
     stateMachine.store.deletionSlice = options.deletionSlice
+    if isWitness { waiters.appends = DelayedAppends(electionTicks: options.electionTicks) }
+    findWitness()
   }
 
   package var isLeader: Bool { node.role == .leader }
@@ -73,6 +79,8 @@ package final class Replica {
   /// Advances Raft by one tick, and fails callers that have waited too long.
   package func tick(now: Instant) {
     node.tick()
+    releaseDelayedAppends()
+    followPriorities(now: now)
     if writes.underWay == 0 { writeDeferredState() }
     failLateProposals(now: now)
     failLateReads(now: now)
@@ -91,6 +99,10 @@ package final class Replica {
     // Entries would only fill the memory. The leader sends them again.
     if isStalled, message.type == .app { return }
     if message.type == .prop, mustWait(message, now: now) { return }
+    if isWitness {
+      if let kept: RaftMessage = try admitAsWitness(message) { try node.step(kept) }
+      return
+    }
     do throws(RaftError) { try node.step(message) } catch {
       let needsLeader = message.type == .prop && (node.lead == 0 || node.transferee != 0)
       if error == .proposalDropped, needsLeader, waiters.held.add(message, now: now) { return }
@@ -153,7 +165,7 @@ package final class Replica {
       proposeHeld(now: now)
     }
     if let batch = ready.batch { write(ready, batch) }
-    output.messages.append(contentsOf: ready.messages)
+    send(ready.messages)
     for state in ready.readStates { reads.confirm(state) }
     applying.entries = ready.committed[...]
     return true
@@ -221,6 +233,8 @@ package struct ReplicaStart {
   /// Index of the newest raft snapshot on disk, 0 without one.
   package var snapshotIndex: UInt64
   package var requestIDs: RequestIDs
+  /// What the other members told an earlier process.
+  package var told: [MemberID: MemberRelease] = [:]
 
   package init(
     node: Node, entries: MemoryLog, stateMachine: StateMachine, confState: ConfState, snapshotIndex: UInt64,
@@ -250,6 +264,8 @@ package struct ReplicaOptions: Sendable {
   package var deletionSlice: Int = Limits.Store.deletionSliceKeys
   /// Largest entry that a client may propose.
   package var maxRequestBytes: Int
+  /// The node must have its `candidacy`.
+  package var role: MemberRole = .usual
 
   package init(
     electionTimeout: TimeSpan, heartbeatInterval: TimeSpan, snapshotCount: UInt64, maxRequestBytes: Int
@@ -262,6 +278,7 @@ package struct ReplicaOptions: Sendable {
 
   /// How long a request may take. As etcd 3.4: etcdserver/config.go, ReqTimeout.
   package var requestTimeout: TimeSpan { .seconds(5) + electionTimeout * 2 }
+  var electionTicks: Int { Int(electionTimeout.nanoseconds / heartbeatInterval.nanoseconds) }
 }
 
 package struct ReplicaCounters: Sendable {
@@ -284,4 +301,5 @@ struct Leadership {
   var handedOverIn: UInt64 = 0
   /// When all links to the leader were lost; nil while there is one.
   var unlinkedSince: Instant?
+  var succession: Succession = Succession()
 }

@@ -54,9 +54,7 @@ final class Member {
     let longWork: LongWork = LongWork(Completions(wake))
     driver = ReplicaDriver(
       start, settings, wake: wake, longWork: longWork, metrics: metrics, loop: loop, log: log)
-    let told: [MemberID: MemberRelease] = ReleasesFile(DataDirectory(settings.dataDirectory)).read()
-    let own: OwnRequests = OwnRequests(
-      driver.replica, ClusterReleases(own: driver.id, state, told: told), loop: loop)
+    let own: OwnRequests = OwnRequests(driver.replica, loop: loop)
     context = MemberContext(
       settings, state, status: driver, proposer: own, metrics: metrics, longWork: longWork, loop: loop, log: log
     )

@@ -6,6 +6,7 @@ import Config
 import Discovery
 import Event
 import Glibc
+import Peers
 import Storage
 import Telemetry
 import Transport
@@ -25,8 +26,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
   ProgramSignals.hold()
   let loop = EventLoop()
   let main = log.named("etcdmain")
-  let isUsed = WAL.exists(
-    SystemDisk(), in: DataDirectory(settings.dataDirectory, wal: settings.walDirectory).wal)
+  let isUsed = WAL.exists(SystemDisk(), in: settings.directory.wal)
   announceStart(settings, isUsed: isUsed, log.named("embed"))
   if settings.enableProfiling { log.named("embed")(.notice, "pprof is enabled under /debug/pprof") }
   if let problem = HTTPServer.tooFewDescriptors() {

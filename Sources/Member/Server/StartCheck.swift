@@ -2,6 +2,7 @@ import API
 import Base
 import Bootstrap
 import Config
+import Peers
 import Storage
 import Transport
 
@@ -17,7 +18,7 @@ package func obstaclesToMember(_ settings: Settings) -> [String] {
   var peers = PeerTLS()
   attempt { peers = try makePeerTLS(settings.withoutAutomaticPairs, .silent) }
   attempt { _ = try TokenProvider(settings, .silent) }
-  let directory = DataDirectory(settings.dataDirectory, wal: settings.walDirectory)
+  let directory = settings.directory
   let own = [directory.path, directory.member, directory.snap].lazy.compactMap(
     StartChecks.obstacle(toWritingIn:))
   if let problem = own.first { found.append(problem) }

@@ -2,27 +2,28 @@ import Base
 import Glibc
 
 /// The paths of a member's files: `DATA/member/wal`, `DATA/member/snap`. A proxy has `DATA/proxy`.
+/// A witness has `DATA/witness`: no release and no flag must take its log, which lacks the data, for that of a full member.
 ///
 /// As etcd 3.4: etcdserver/config.go, etcdmain/etcd.go.
 package struct DataDirectory: Sendable {
   package let path: String
   /// The value of `--wal-dir`, or `member/wal`.
   package let wal: String
+  package let member: String
 
   /// If `wal` is empty or nil, the log is in `member/wal`.
-  package init(_ path: String, wal: String? = nil) {
-    let path = Self.trimmed(path)
-    self.path = path
-    self.wal = wal.map(Self.trimmed).flatMap { $0.isEmpty ? nil : $0 } ?? path + "/member/wal"
+  package init(_ path: String, wal: String? = nil, isWitness: Bool = false) {
+    self.path = Self.trimmed(path)
+    member = self.path + (isWitness ? "/witness" : "/member")
+    self.wal = wal.map(Self.trimmed).flatMap { $0.isEmpty ? nil : $0 } ?? member + "/wal"
   }
 
-  package var member: String { path + "/member" }
-  package var snap: String { path + "/member/snap" }
+  package var snap: String { member + "/snap" }
 
   /// What the directory was used for.
   package enum Use: String, Sendable {
     case nothing = "empty"
-    case member, proxy
+    case member, proxy, witness
   }
 
   /// Detects whether a member or a proxy used the directory. Warns about unknown names. A missing directory is
@@ -33,7 +34,7 @@ package struct DataDirectory: Sendable {
       if error.isMissing { return .nothing }
       throw .disk(error)
     }
-    for name in names where name != "member" && name != "proxy" {
+    for name in names where !["member", "proxy", "witness"].contains(name) {
       log(
         .warning,
         "found invalid file/dir \(name) under data dir \(path) (Ignore this if you are upgrading etcd)")
@@ -42,7 +43,7 @@ package struct DataDirectory: Sendable {
     case (true, true): throw .both
     case (true, false): return .member
     case (false, true): return .proxy
-    case (false, false): return .nothing
+    case (false, false): return names.contains("witness") ? .witness : .nothing
     }
   }
 

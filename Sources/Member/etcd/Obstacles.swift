@@ -7,7 +7,8 @@ import Transport
 /// Prints on standard error every reason why a start with these settings would fail. Returns true if there is one.
 func reportObstacles(_ settings: Settings) -> Bool {
   var found: [String] = []
-  let directory = DataDirectory(settings.dataDirectory, wal: settings.walDirectory)
+  let directory = DataDirectory(
+    settings.dataDirectory, wal: settings.walDirectory, isWitness: settings.isWitness)
   var use = DataDirectory.Use.nothing
   do throws(DataDirectoryError) { use = try directory.use(SystemDisk()) } catch { found.append("\(error)") }
   let isProxy = use == .proxy || use == .nothing && settings.proxy != "off"

@@ -15,9 +15,9 @@ func run(_ settings: Settings, _ log: Log, seed: UInt64) -> ProgramEnd {
     return .code(1)
   }
   switch use {
-  case .member, .proxy:
+  case .member, .proxy, .witness:
     announceUse(use, settings, log.named("etcdmain"))
-    return use == .proxy ? proxy() : member()
+    return use == .proxy && !settings.isWitness ? proxy() : member()
   case .nothing: return settings.proxy == "off" ? member() : proxy()
   }
 

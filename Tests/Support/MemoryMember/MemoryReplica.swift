@@ -21,6 +21,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var isLeader = true
   var isAlone = true
   var isLearner = false
+  var isWitness = false
   var isStopping = false
   var isStalledFollower = false
   var leaderID: UInt64 = 0x8e9e_05c5_2164_694d

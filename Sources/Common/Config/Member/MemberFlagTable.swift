@@ -190,6 +190,14 @@ extension MemberFlag {
       nameSince36: "max-learners",
       "Learners that the cluster may have. Must be the same on all members. Since 3.5."),
     MemberFlag(
+      "witness", .bool(\.isWitness), "false", .clustering,
+      "Vote, but store no keys and never lead. Two members and a witness survive the loss of any one. Not in 3.4."
+    ),
+    MemberFlag(
+      "leader-priority", .int(\.leaderPriority), "1", .clustering,
+      "The leader hands over to a healthy member with a higher priority. 0: lead only while no other member can. Not in 3.4."
+    ),
+    MemberFlag(
       "pre-vote", .bool(\.preVote), "true", .clustering,
       "Ask whether an election could be won before calling it, so that a returning member disturbs nobody. Off in 3.4."
     ),

@@ -9,6 +9,7 @@ package struct ClusterMember: WireMessage {
   package var peerURLs: [String] = []
   package var clientURLs: [String] = []
   package var isLearner: Bool = false
+  package var isWitness: Bool = false
 
   package init() {}
   package init(
@@ -16,13 +17,15 @@ package struct ClusterMember: WireMessage {
     name: String = "",
     peerURLs: [String] = [],
     clientURLs: [String] = [],
-    isLearner: Bool = false
+    isLearner: Bool = false,
+    isWitness: Bool = false
   ) {
     self.id = id
     self.name = name
     self.peerURLs = peerURLs
     self.clientURLs = clientURLs
     self.isLearner = isLearner
+    self.isWitness = isWitness
   }
 
   package var encodedSize: Int {
@@ -32,6 +35,7 @@ package struct ClusterMember: WireMessage {
     for value in peerURLs { size += 1 + WireSize.delimited(value.utf8.count) }
     for value in clientURLs { size += 1 + WireSize.delimited(value.utf8.count) }
     if isLearner { size += 1 + 1 }
+    if isWitness { size += 2 + 1 }
     return size
   }
 
@@ -56,6 +60,10 @@ package struct ClusterMember: WireMessage {
       writer.byte(40)
       writer.bool(isLearner)
     }
+    if isWitness {
+      writer.tag(8000)
+      writer.bool(isWitness)
+    }
   }
 
   package mutating func merge(from reader: inout WireReader) throws(DecodeError) {
@@ -68,7 +76,8 @@ package struct ClusterMember: WireMessage {
       case 26: peerURLs.append(try reader.string())
       case 34: clientURLs.append(try reader.string())
       case 40: isLearner = try reader.bool()
-      default: try reader.skip(tag, isKnown: 1...5 ~= tag >> 3)
+      case 8000: isWitness = try reader.bool()
+      default: try reader.skip(tag, isKnown: 1...5 ~= tag >> 3 || tag >> 3 == 1000)
       }
     }
   }
@@ -77,20 +86,24 @@ package struct ClusterMember: WireMessage {
 package struct MemberAddRequest: WireMessage {
   package var peerURLs: [String] = []
   package var isLearner: Bool = false
+  package var isWitness: Bool = false
 
   package init() {}
   package init(
     peerURLs: [String] = [],
-    isLearner: Bool = false
+    isLearner: Bool = false,
+    isWitness: Bool = false
   ) {
     self.peerURLs = peerURLs
     self.isLearner = isLearner
+    self.isWitness = isWitness
   }
 
   package var encodedSize: Int {
     var size = 0
     for value in peerURLs { size += 1 + WireSize.delimited(value.utf8.count) }
     if isLearner { size += 1 + 1 }
+    if isWitness { size += 2 + 1 }
     return size
   }
 
@@ -103,6 +116,10 @@ package struct MemberAddRequest: WireMessage {
       writer.byte(16)
       writer.bool(isLearner)
     }
+    if isWitness {
+      writer.tag(8000)
+      writer.bool(isWitness)
+    }
   }
 
   package mutating func merge(from reader: inout WireReader) throws(DecodeError) {
@@ -112,7 +129,8 @@ package struct MemberAddRequest: WireMessage {
       case 0: return
       case 10: peerURLs.append(try reader.string())
       case 16: isLearner = try reader.bool()
-      default: try reader.skip(tag, isKnown: 1...2 ~= tag >> 3)
+      case 8000: isWitness = try reader.bool()
+      default: try reader.skip(tag, isKnown: 1...2 ~= tag >> 3 || tag >> 3 == 1000)
       }
     }
   }
@@ -488,6 +506,7 @@ extension ClusterMember: JSONMessage {
     FieldDescriptor(3, "peerURLs", "peerURLs", .string, .repeated),
     FieldDescriptor(4, "clientURLs", "clientURLs", .string, .repeated),
     FieldDescriptor(5, "isLearner", "isLearner", .bool),
+    FieldDescriptor(1000, "isWitness", "isWitness", .bool),
   ])
 }
 
@@ -495,6 +514,7 @@ extension MemberAddRequest: JSONMessage {
   package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "peerURLs", "peerURLs", .string, .repeated),
     FieldDescriptor(2, "isLearner", "isLearner", .bool),
+    FieldDescriptor(1000, "isWitness", "isWitness", .bool),
   ])
 }
 

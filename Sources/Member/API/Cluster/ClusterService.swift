@@ -61,15 +61,16 @@ final class ClusterService: Service {
   }
 
   private func list(_ call: ServerCall) {
-    call.reply(MemberListResponse(header: header, members: membership.members.map(\.message)))
+    call.reply(MemberListResponse(header: header, members: proposer.releases.members.map(\.message)))
   }
 
   private func add(_ request: MemberAddRequest, _ call: ServerCall) throws(RPCStatus) {
     let urls = try checked(request.peerURLs)
     let now = loop.wallSeconds
-    let record = MemberRecord(
+    var record = MemberRecord(
       name: "", peerURLs: urls, clusterToken: "", unixSeconds: now, isLearner: request.isLearner)
-    changes.addMember(record) { [unowned self] in
+    record.isWitness = request.isWitness
+    changes.addMember(record) { [unowned self, record] in
       reply(to: call, $0) { MemberAddResponse(header: header, member: record.message, members: $0) }
     }
   }
@@ -93,7 +94,7 @@ final class ClusterService: Service {
     var mayBeDone: Bool = false
     let done: ClusterChanges.MembershipCompletion = { [unowned self] result in
       var result: Result<[MemberRecord], RPCStatus> = result
-      if mayBeDone, case .failure(.memberNotLearner) = result { result = .success(membership.members) }
+      if mayBeDone, case .failure(.memberNotLearner) = result { result = .success(proposer.releases.members) }
       reply(to: call, result) { MemberPromoteResponse(header: header, members: $0) }
     }
     // Go leaders from 3.5 on check the client's rights again.

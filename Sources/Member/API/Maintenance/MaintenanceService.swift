@@ -18,6 +18,7 @@ final class MaintenanceService: Service {
   private unowned let changes: any ClusterChanges
   private unowned let maintenance: any StoreMaintenance
   private let stateMachine: StateMachine
+  private let releases: ClusterReleases
   private let authorizer: Authorizer
   private let scheduler: ResponseScheduler
   private let hashes: HashQueue
@@ -43,6 +44,7 @@ final class MaintenanceService: Service {
     self.changes = changes
     self.maintenance = maintenance
     stateMachine = member.stateMachine
+    releases = member.proposer.releases
     self.authorizer = authorizer
     self.scheduler = scheduler
     self.hashes = hashes
@@ -232,6 +234,11 @@ final class MaintenanceService: Service {
       throw .badLeaderTransferee
     }
     if target == status.id { return call.reply(MoveLeaderResponse()) }
+    let role: MemberRole = releases.role(of: target)
+    guard role.leaderPriority > 0 else {
+      let reason: String = role == .witness ? "is a witness" : "has --leader-priority 0"
+      throw RPCStatus(.failedPrecondition, "etcdserver: \(record.shownName) \(reason) and does not lead")
+    }
     changes.transferLeadership(to: target) { isDone in
       if isDone { return call.reply(MoveLeaderResponse()) }
       // As etcd 3.4, whose table of codes does not contain this error.

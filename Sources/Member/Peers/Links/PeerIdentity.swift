@@ -9,6 +9,7 @@ package struct PeerIdentity {
   let clusterID: ClusterID
   /// Own advertised peer URLs. A member that does not know this one yet sends its replies there.
   let urls: [EndpointURL]
+  var role: MemberRole = .usual
 
   package static let version = SemanticVersion(etcdVersion) ?? .v37
 
@@ -17,6 +18,7 @@ package struct PeerIdentity {
       "x-server-from": id.hex, "x-server-version": etcdVersion,
       "x-min-cluster-version": ClusterVersionPolicy.oldest.text,
       "x-etcd-cluster-id": clusterID.hex, "x-peerurls": urls.text, "x-protocol-level": Self.level,
+      "x-member-role": role.description,
     ]
   }
 
@@ -25,14 +27,18 @@ package struct PeerIdentity {
 
   /// Of the reply that opens a stream.
   var streamHeaders: HeaderList {
-    ["x-server-version": etcdVersion, "x-etcd-cluster-id": clusterID.hex, "x-protocol-level": Self.level]
+    [
+      "x-server-version": etcdVersion, "x-etcd-cluster-id": clusterID.hex, "x-protocol-level": Self.level,
+      "x-member-role": role.description,
+    ]
   }
 
   private static let level: String = String(ProtocolLevel.current.number)
 
   /// The release of the member that sent these headers.
   static func release(_ headers: HeaderList) -> MemberRelease? {
-    MemberRelease(version: headers["x-server-version"], level: headers["x-protocol-level"])
+    MemberRelease(
+      version: headers["x-server-version"], level: headers["x-protocol-level"], role: headers["x-member-role"])
   }
 
   /// The reason to refuse a request, by its sender's version or cluster; nil to accept it.

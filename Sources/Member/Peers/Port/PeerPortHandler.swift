@@ -1,6 +1,7 @@
 import Base
 import HTTP
 import Interfaces
+import Replica
 import StateMachine
 import Storage
 import Wire
@@ -71,6 +72,7 @@ package final class PeerPortHandler: ExchangeHandler {
       exchange.userData = SnapshotReceiver(exchange, network, snapshots, from: sender(of: exchange))
     } else if path == "/members/hashkv" {
       guard allows(exchange, .get, "GET") else { return }
+      if network.replica.isWitness { return refuse(exchange, 400, RPCStatus.notSupportedForWitness.message) }
       // Members of 3.4 do not name their cluster here.
       if exchange.headers.contains("x-etcd-cluster-id"), !identity.isOfCluster(exchange.headers) {
         return refuse(exchange, 412, "cluster ID mismatch")

@@ -19,7 +19,7 @@ extension PeerNetwork {
     let patience: TimeSpan = replica.options.electionTimeout * (1 << doublings)
     transport.metrics[receiver, default: PeerMetrics()].snapshotsSent.underWay += 1
     replica.sendingSnapshot()
-    replica.captureState { [unowned self] captured in
+    replica.captureState(for: receiver) { [unowned self] captured in
       var merged = message
       merged.snapshot = captured.snapshot
       let index = merged.snapshot.metadata.index

@@ -57,8 +57,10 @@ final class SnapshotReceiver {
   func receive(_ bytes: UnsafeRawBufferPointer) {
     guard !isCancelled else { return exchange.consumed(bytes.count) }
     if let pieces { return pieces.post(.bytes(Bytes(bytes))) }
-    head.append(contentsOf: bytes)
     exchange.consumed(bytes.count)
+    // A witness drops the store.
+    guard message == nil else { return }
+    head.append(contentsOf: bytes)
     readMessage()
   }
 
@@ -82,6 +84,7 @@ final class SnapshotReceiver {
       return refuse(400, "a snapshot that no member sends")
     }
     if network.replica.isStalled { return refuse(500, RPCStatus.diskFull.message) }
+    if network.replica.isWitness { return (self.message, head) = (message, []) }
     if let earlier = network.snapshotReceiver {
       // A leader sends one at a time, so it has given the earlier one up. The end of that connection may never arrive.
       if message.from == network.member.status.leaderID {
@@ -118,6 +121,7 @@ final class SnapshotReceiver {
   func end() {
     guard !isCancelled else { return }
     if let pieces { return pieces.post(.end) }
+    if let message { return deliver(message) }
     refuse(400, "error unmarshalling raft message")
   }
 
@@ -220,7 +224,11 @@ final class SnapshotReceiver {
       zap: ZapLine(
         .info, "received and saved database snapshot", LogField("remote-snapshot-sender-id", from.hex),
         LogField("incoming-snapshot-index", index), LogField("download-took", network.loop.now - began)))
-    network.input.receive(message, from: from)
+    deliver(message)
+  }
+
+  private func deliver(_ message: RaftMessage) {
+    network.input.receive(message, from: MemberID(message.from))
     exchange.respond(204, network.transport.identity.clusterHeader)
   }
 }

@@ -75,7 +75,7 @@ final class Housekeeping {
     }
     every(Limits.V2.expiryInterval) { [treeExpiry] in treeExpiry.step() }
     every(.seconds(1)) { [unowned self] in everySecond() }
-    every(.seconds(30)) { [unowned self] in purge() }
+    every(.seconds(settings.isWitness ? 1 : 30)) { [unowned self] in purge() }
     purge()
   }
 
@@ -114,7 +114,8 @@ final class Housekeeping {
     services.releaseDeferredMessages()
     peers.checkQuorum(now: now)
     corruption.step(now: now)
-    space.check(isBusy: driver.replica.isBusy)
+    // A witness needs no reserve, and its whole disk may be smaller than one.
+    if !settings.isWitness { space.check(isBusy: driver.replica.isBusy) }
     costs.tick(now: now, v2: v2API?.metrics)
   }
 

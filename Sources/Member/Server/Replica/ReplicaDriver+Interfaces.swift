@@ -15,6 +15,7 @@ extension ReplicaDriver: ReplicaStatus {
   var isLeader: Bool { replica.isLeader }
   var isAlone: Bool { replica.isOnlyVoter }
   var isLearner: Bool { replica.isLearner }
+  var isWitness: Bool { replica.isWitness }
   var isStopping: Bool { replica.isStopped }
   var isStalledFollower: Bool { replica.isStalled && !replica.isLeader }
   var leaderID: UInt64 { replica.node.lead }

@@ -6,6 +6,7 @@ import Event
 import Glibc
 import Interfaces
 import Monitoring
+import Peers
 import Platform
 import Raft
 import Replica
@@ -63,12 +64,14 @@ final class ReplicaDriver {
       snapshotCount: UInt64(settings.snapshotCount), maxRequestBytes: settings.maxRequestBytes)
     options.prefersRevocations = settings.prefersRevocations
     options.catchUpEntries = UInt64(settings.snapshotCatchUpEntries)
+    options.role = settings.role
     let requestIDs = RequestIDs(
       member: MemberID(start.node.id), unixMilliseconds: loop.wallNanoseconds / 1_000_000)
-    replica = Replica(
-      ReplicaStart(
-        node: start.node, entries: start.raftLog, stateMachine: start.stateMachine, confState: start.confState,
-        snapshotIndex: start.snapshotIndex, requestIDs: requestIDs), options: options, log: log)
+    var parts: ReplicaStart = ReplicaStart(
+      node: start.node, entries: start.raftLog, stateMachine: start.stateMachine, confState: start.confState,
+      snapshotIndex: start.snapshotIndex, requestIDs: requestIDs)
+    parts.told = ReleasesFile(settings.directory).read()
+    replica = Replica(parts, options: options, log: log)
     store = start.store
     files = start.files
     reports = Mailbox(onFirst: { wake.signal() })
@@ -80,7 +83,8 @@ final class ReplicaDriver {
     self.log = log
     self.metrics = metrics
     logThread = LogThread(
-      wal: start.wal, snapshots: files.snapshots, disk: files.disk, log: log.named("wal"),
+      wal: start.wal, snapshots: files.snapshots, disk: files.disk,
+      log: settings.isWitness ? log.named("wal").quiet : log.named("wal"),
       report: { [reports] in reports.post($0) })
   }
 
@@ -155,6 +159,7 @@ final class ReplicaDriver {
     case .leaderChanged: handler(.leaderChanged)
     case .leaseExpired: metrics.leasesExpired += 1
     case .encodeTree(let image, let done): encode(image, done)
+    case .installSnapshot(let snapshot) where replica.isWitness: installMembers(of: snapshot, handler)
     case .installSnapshot(let snapshot): openReceivedStore(snapshot)
     }
   }
@@ -250,6 +255,15 @@ final class ReplicaDriver {
   }
 
   // MARK: Received snapshots
+
+  /// A witness has no store to replace.
+  private func installMembers(of snapshot: RaftSnapshot, _ handler: Handler) {
+    let nothing: LoadedSnapshot = LoadedSnapshot(backend: store, options: replica.stateMachine.lessor.options)
+    do { try replica.install(snapshot, nothing) } catch {
+      broken("the witness's own tree cannot be read: \(error)")
+    }
+    handler(.snapshotInstalled)
+  }
 
   /// Opens a received store on a thread of its own, then replaces this member's store with it.
   private func openReceivedStore(_ snapshot: RaftSnapshot) {

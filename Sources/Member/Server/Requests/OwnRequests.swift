@@ -9,15 +9,14 @@ import Wire
 /// Passes the member's own requests to the replica.
 final class OwnRequests: Proposer {
   let replica: Replica
-  let releases: ClusterReleases
   let loop: EventLoop
 
-  init(_ replica: Replica, _ releases: ClusterReleases, loop: EventLoop) {
+  init(_ replica: Replica, loop: EventLoop) {
     self.replica = replica
-    self.releases = releases
     self.loop = loop
   }
 
+  var releases: ClusterReleases { replica.releases }
   var requestTimeout: TimeSpan { replica.options.requestTimeout }
   func nextRequestID() -> UInt64 { replica.requestIDs.next() }
 

@@ -32,6 +32,9 @@ final class Reconfiguration: ClusterChanges {
   var membership: ClusterMembership { replica.stateMachine.membership }
 
   func addMember(_ record: MemberRecord, _ done: @escaping MembershipCompletion) {
+    if record.isWitness, let reason: String = reasonAgainst(witness: record) {
+      return done(.failure(RPCStatus(.failedPrecondition, "etcdserver: \(reason)")))
+    }
     let refusal: RPCStatus? = refusal("add request") { () throws(RPCStatus) in
       try rules.checkAdd(isLearner: record.isLearner)
     }
@@ -39,7 +42,21 @@ final class Reconfiguration: ClusterChanges {
     configure(record.isLearner ? .addLearnerNode : .addNode, record.id, record.json, done)
   }
 
+  private func reasonAgainst(witness: MemberRecord) -> String? {
+    if witness.isLearner { return "a witness votes, so it cannot be a learner" }
+    return replica.releases.members.first(where: \.isWitness).map {
+      "\($0.shownName) is the witness of this cluster, and a cluster has only one"
+    }
+  }
+
   func removeMember(_ target: MemberID, _ done: @escaping MembershipCompletion) {
+    let staying: [MemberRecord] = replica.releases.members.filter { !$0.isLearner && $0.id != target }
+    if !staying.isEmpty, staying.allSatisfy(\.isWitness) {
+      return done(
+        .failure(
+          RPCStatus(.failedPrecondition, "etcdserver: the witness would be the only voter, and it has no keys"))
+      )
+    }
     let refusal: RPCStatus? = refusal("remove request of \(target.hex)") { () throws(RPCStatus) in
       try rules.checkRemove(target, isActive: target == replica.id || transport.activeSince(target) != nil)
     }
@@ -112,7 +129,7 @@ final class Reconfiguration: ClusterChanges {
   private func configure(_ change: ConfChange, until deadline: Instant, _ done: @escaping MembershipCompletion)
   {
     requests.propose(change) { [unowned self] result in
-      guard case .failed(let status) = result else { return done(.success(membership.members)) }
+      guard case .failed(let status) = result else { return done(.success(replica.releases.members)) }
       if status == .timeoutLeaderFailure, loop.now < deadline {
         return configure(change, until: deadline, done)
       }
@@ -126,11 +143,12 @@ final class Reconfiguration: ClusterChanges {
     replica.transferLeadership(to: target, now: loop.now, done)
   }
 
-  /// The other voters that are connected, those with the oldest links first.
+  /// The other voters that are connected and can lead: by their priority, then those with the oldest links first.
   var successors: [MemberID] {
-    replica.confState.voters.map { MemberID($0) }
-      .compactMap { id in transport.activeSince(id).map { (id, $0) } }
-      .sorted { $0.1 < $1.1 }.map(\.0)
+    replica.preferred(
+      among: replica.confState.voters.map { MemberID($0) }
+        .compactMap { id in transport.activeSince(id).map { (id, $0) } }
+        .sorted { $0.1 < $1.1 }.map(\.0))
   }
 
   /// Transfers the leadership to one of the `successors`; false if there are not that many.

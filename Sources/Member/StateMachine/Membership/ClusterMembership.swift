@@ -59,7 +59,7 @@ package final class ClusterMembership {
     try recoverVersion()
   }
 
-  private func readTree() throws(V2RecoveryError) -> ([MemberID: MemberRecord], Set<MemberID>) {
+  func readTree() throws(V2RecoveryError) -> ([MemberID: MemberRecord], Set<MemberID>) {
     var found: [MemberID: MemberRecord] = [:]
     for node in (try? tree.get(MembershipPath.members, recursive: true))?.node.nodes ?? [] {
       let record = try readMember(node)

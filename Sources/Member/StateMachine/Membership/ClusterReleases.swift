@@ -8,11 +8,15 @@ package final class ClusterReleases {
   /// What the other members told last, also before this process started.
   package private(set) var told: [MemberID: MemberRelease]
   private let own: MemberID
+  private let ownRole: MemberRole
   private let membership: ClusterMembership
   private let tree: V2Store
 
-  package init(own: MemberID, _ state: StateMachine, told: [MemberID: MemberRelease] = [:]) {
+  package init(
+    own: MemberID, role: MemberRole = .usual, _ state: StateMachine, told: [MemberID: MemberRelease] = [:]
+  ) {
     self.own = own
+    ownRole = role
     membership = state.membership
     tree = state.v2
     self.told = told
@@ -31,6 +35,24 @@ package final class ClusterReleases {
 
   /// The level that all members have. A member that has told none has none.
   package var level: ProtocolLevel { others.reduce(.current) { min($0, told[$1.id]?.level ?? .none) } }
+
+  // MARK: Roles
+
+  package func role(of id: MemberID) -> MemberRole {
+    if membership[id]?.isWitness == true { return .witness }
+    return id == own ? ownRole : told[id]?.role ?? .usual
+  }
+
+  /// The members, ascending by ID, with each witness marked as one.
+  package var members: [MemberRecord] {
+    membership.members.map { record in
+      var record: MemberRecord = record
+      record.isWitness = role(of: record.id) == .witness
+      return record
+    }
+  }
+
+  package var witness: MemberID? { membership.ids.first { role(of: $0) == .witness } }
 
   // MARK: Decisions
 

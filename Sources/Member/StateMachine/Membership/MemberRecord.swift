@@ -8,6 +8,8 @@ package struct MemberRecord: Sendable, Equatable {
   package var id: MemberID
   package var peerURLs: [String]
   package var isLearner: Bool
+  /// Added as a witness. Go members drop this, so `ClusterReleases` also goes by what the member tells.
+  package var isWitness: Bool = false
   /// Empty until the member has published itself.
   package var name: String
   package var clientURLs: [String]
@@ -31,7 +33,8 @@ package struct MemberRecord: Sendable, Equatable {
   /// As the Cluster service returns it.
   package var message: ClusterMember {
     ClusterMember(
-      id: id.rawValue, name: name, peerURLs: peerURLs, clientURLs: clientURLs, isLearner: isLearner)
+      id: id.rawValue, name: name, peerURLs: peerURLs, clientURLs: clientURLs, isLearner: isLearner,
+      isWitness: isWitness)
   }
 
   // MARK: Ids
@@ -81,6 +84,7 @@ package struct MemberRecord: Sendable, Equatable {
   private var raftAttributes: [JSONValue.Member] {
     var fields: [JSONValue.Member] = [.init("peerURLs", JSONValue(strings: peerURLs))]
     if isLearner { fields.append(.init("isLearner", .bool(true))) }
+    if isWitness { fields.append(.init("isWitness", .bool(true))) }
     return fields
   }
 
@@ -109,6 +113,7 @@ package struct MemberRecord: Sendable, Equatable {
     guard json.members != nil, let urls = MemberRecord.texts(json["peerURLs"]) else { return false }
     peerURLs = urls
     isLearner = json["isLearner"]?.bool ?? false
+    isWitness = json["isWitness"]?.bool ?? false
     return true
   }
 

@@ -3,16 +3,46 @@ package struct MemberRelease: Hashable, Sendable {
   /// The version of etcd that it calls itself.
   package var version: SemanticVersion
   package var level: ProtocolLevel
+  package var role: MemberRole
 
-  package init(_ version: SemanticVersion, level: ProtocolLevel = .none) {
+  package init(_ version: SemanticVersion, level: ProtocolLevel = .none, role: MemberRole = .usual) {
     self.version = version
     self.level = level
+    self.role = role
   }
 
   /// Nil if `version` is none. A level that is missing or unreadable promises nothing.
-  package init?(version: String?, level: String?) {
+  package init?(version: String?, level: String?, role: String? = nil) {
     guard let version = version.flatMap({ SemanticVersion($0) }) else { return nil }
-    self.init(version, level: ProtocolLevel(number: level.flatMap { UInt32($0) } ?? 0))
+    self.init(
+      version, level: ProtocolLevel(number: level.flatMap { UInt32($0) } ?? 0),
+      role: role.flatMap { MemberRole($0) } ?? .usual)
+  }
+}
+
+/// What a member was started as.
+package enum MemberRole: Hashable, Sendable, LosslessStringConvertible {
+  case witness
+  /// It holds the data, and has this `--leader-priority`.
+  case data(priority: Int)
+
+  /// Also of members that tell no role.
+  package static let usual: MemberRole = .data(priority: 1)
+
+  /// A member with 0 should not lead, and one with less cannot.
+  package var leaderPriority: Int { if case .data(let priority) = self { priority } else { -1 } }
+
+  package var description: String { self == .witness ? "witness" : "priority=\(leaderPriority)" }
+
+  package init?(_ text: String) {
+    if text == "witness" {
+      self = .witness
+    } else if text.hasPrefix("priority="), let priority = Int(text.dropFirst("priority=".count)), priority >= 0
+    {
+      self = .data(priority: priority)
+    } else {
+      return nil
+    }
   }
 }
 
@@ -25,7 +55,9 @@ package struct ProtocolLevel: Hashable, Comparable, Sendable {
   package static let none: ProtocolLevel = ProtocolLevel(number: 0)
   /// Reads the entries of etcd 3.4 to 3.7, and renews many leases in one request.
   package static let first: ProtocolLevel = ProtocolLevel(number: 1)
-  package static let current: ProtocolLevel = .first
+  /// Knows witnesses and priorities, compares digests, and sends its state to a member that repairs itself.
+  package static let second: ProtocolLevel = ProtocolLevel(number: 2)
+  package static let current: ProtocolLevel = .second
 
   package static func < (a: ProtocolLevel, b: ProtocolLevel) -> Bool { a.number < b.number }
 }

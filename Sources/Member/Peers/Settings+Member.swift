@@ -1,0 +1,8 @@
+import Config
+import StateMachine
+import Storage
+
+extension Settings {
+  package var directory: DataDirectory { DataDirectory(dataDirectory, wal: walDirectory, isWitness: isWitness) }
+  package var role: MemberRole { isWitness ? .witness : .data(priority: leaderPriority) }
+}

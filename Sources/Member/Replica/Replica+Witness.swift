@@ -1,0 +1,65 @@
+import Base
+import Raft
+import StateMachine
+import Storage
+import Wire
+
+// The witness: what a leader sends to it, and what it keeps. `Node+Witness` decides when.
+
+extension Replica {
+  package var isWitness: Bool { options.role == .witness }
+
+  /// Notes the release and role that a member tells. Returns true if that is news.
+  package func note(_ release: MemberRelease, of member: MemberID) -> Bool {
+    guard releases.note(release, of: member) else { return false }
+    findWitness()
+    return true
+  }
+
+  func findWitness() { node.witness = releases.witness?.rawValue ?? 0 }
+
+  /// Passes Raft's messages to the owner. Keys never reach the witness from here.
+  func send(_ messages: [RaftMessage]) {
+    guard node.witness != 0 else { return output.messages.append(contentsOf: messages) }
+    for var message in messages {
+      if message.type == .app, message.to == node.witness {
+        message.entries = message.entries.map(\.forWitness)
+      }
+      output.messages.append(message)
+    }
+  }
+
+  /// As `captureState`, for the snapshot of another member. A witness gets index, term and members, at once.
+  package func captureState(for receiver: MemberID, _ done: @escaping (CapturedState) -> Void) {
+    guard releases.role(of: receiver) == .witness else { return captureState(done) }
+    let snapshot: RaftSnapshot = RaftSnapshot(
+      data: stateMachine.membership.treeForWitness, metadata: appliedPlace)
+    done(CapturedState(snapshot: snapshot, view: EmptyStore().frozenView()))
+  }
+
+  /// Removes the keys from a message to this witness: a leader of Go's sends them. Nil if the message has to wait.
+  func admitAsWitness(_ message: RaftMessage) throws(RaftError) -> RaftMessage? {
+    var message: RaftMessage = message
+    if message.type == .snap {
+      guard let tree = try? ClusterMembership.treeForWitness(message.snapshot.data ?? []) else {
+        throw .malformed
+      }
+      message.snapshot.data = tree
+    }
+    guard message.type == .app else { return message }
+    message.entries = message.entries.map(\.forWitness)
+    // Appends of a new term pass Raft's checks first, so that a stranger cannot hold up the leader's.
+    guard message.term == node.term, message.isValid,
+      releases.told[MemberID(message.from)]?.level ?? .none < .second
+    else { return message }
+    return waiters.appends?.delay(message) == true ? nil : message
+  }
+
+  func releaseDelayedAppends() {
+    for message in waiters.appends?.tick() ?? [] where !isStalled {
+      do throws(RaftError) { try node.step(message) } catch {
+        log(.debug, "an append of \(MemberID(message.from).hex) was refused: \(error)")
+      }
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import Base
+import Storage
+import V2Tree
+import Wire
+
+// What a witness keeps of entries and snapshots: the members and the cluster version.
+
+extension Entry {
+  /// Index and term alone, unless the entry is about the members.
+  package var forWitness: Entry {
+    guard type == .normal, data != nil else { return self }
+    let kind: EntryKind = EntryKind(self)
+    return kind == .v2Membership || kind == .since35 ? self : Entry(term: term, index: index)
+  }
+}
+
+extension ClusterMembership {
+  /// The data of a raft snapshot that has nothing else.
+  package var treeForWitness: Bytes {
+    let copy: ClusterMembership = ClusterMembership(clusterID: clusterID, tree: V2Store(), backend: nil)
+    // From the tree: a member that has just joined knows members whose addition is still to come.
+    for member in ((try? readTree())?.0 ?? [:]).values.sorted(by: { $0.id < $1.id }) {
+      copy.add(member)
+      copy.updateAttributes(of: member.id, name: member.name, clientURLs: member.clientURLs)
+    }
+    for id in removed.sorted() { copy.remove(id) }
+    if let version { copy.setVersion(version) }
+    return copy.tree.makeImage().json
+  }
+
+  /// The same of another member's snapshot.
+  package static func treeForWitness(_ data: Bytes) throws(V2RecoveryError) -> Bytes {
+    let whole: ClusterMembership = ClusterMembership(clusterID: ClusterID(0), tree: V2Store(), backend: nil)
+    try whole.tree.recover(data)
+    try whole.recover()
+    return whole.treeForWitness
+  }
+}
