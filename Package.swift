@@ -153,7 +153,8 @@ let package = Package(
     module(
       "Bootstrap", "Member/Bootstrap",
       uses: [
-        "Base", "Wire", "Config", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine", "Replica",
+        "Base", "Wire", "Config", "Event", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine",
+        "Replica",
         "Monitoring",
         "Peers", "CShim",
       ]),

@@ -21,7 +21,7 @@ import Wire
     settings.initialCluster = "\(name)=http://127.0.0.1:2380"
     var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
     bootstrap.walOptions.segmentBytes = 8192
-    return try bootstrap.openOrAdvise()
+    return try bootstrap.openOrRepair()
   }
 
   private func close(_ start: MemberStart) {

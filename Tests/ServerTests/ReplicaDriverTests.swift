@@ -33,7 +33,7 @@ private final class DriverBench {
     bootstrap.walOptions.segmentBytes = 8192
     let wake = Wake()
     bootstrap.onCommitted = { wake.signal() }
-    let start = try bootstrap.openOrAdvise()
+    let start = try bootstrap.openOrRepair()
     driver = ReplicaDriver(
       start, settings, wake: wake, longWork: LongWork(Completions(wake)), metrics: Metrics(), loop: loop,
       log: .silent)

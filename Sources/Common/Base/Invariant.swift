@@ -17,3 +17,13 @@ package func broken(_ rule: String, file: StaticString = #fileID, line: UInt = #
   text.withUTF8 { _ = write(2, $0.baseAddress, $0.count) }
   abort()
 }
+
+/// Gets the reason of `damaged`, on any thread. A member that can repair itself sets it once, and does not return from it.
+package nonisolated(unsafe) var onDamage: (@Sendable (String) -> Void)?
+
+/// Reports stored data that breaks a rule. It stops the process like a broken invariant, unless the member can repair itself.
+@inline(never)
+package func damaged(_ rule: String, file: StaticString = #fileID, line: UInt = #line) -> Never {
+  onDamage?(rule)
+  broken(rule, file: file, line: line)
+}

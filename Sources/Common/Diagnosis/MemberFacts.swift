@@ -17,12 +17,20 @@ package struct MemberFacts: Hashable, Sendable {
   package var appliedIndex: UInt64 = 0
   package var revision: Int64 = 0
   package var isLearner = false
+  package var isWitness: Bool = false
+  /// Nil for a witness.
+  package var leaderPriority: Int64?
+  /// This leader commits with the witness in place of a member with data.
+  package var reliesOnWitness: Bool = false
   /// Within the last hour, or since the start of the process if that is later.
   package var leaderChanges: Int64?
 
   package var store: StoreFacts?
   package var disk: DiskFacts?
   package var alarms: [AlarmFacts] = []
+  package var repair: RepairFacts?
+  /// What differed between the members at the last comparison, where nobody can mend it. Nil if nothing did.
+  package var difference: String?
   package var residentBytes: Int64?
   package var certificates: [CertificateFacts] = []
 
@@ -56,6 +64,20 @@ package struct DiskFacts: Hashable, Sendable {
   package init() {}
 }
 
+/// The last time that a member repaired its data.
+package struct RepairFacts: Hashable, Sendable {
+  /// Of all repairs of this data directory.
+  package var count: Int64 = 0
+  /// Time since 1970.
+  package var time: TimeSpan = .zero
+  package var reason: String = ""
+  /// Where the damage was.
+  package var directory: String = ""
+  /// The member that sent its state. Empty if none was needed.
+  package var source: String = ""
+  package init() {}
+}
+
 package struct AlarmFacts: Hashable, Sendable {
   /// `NOSPACE` or `CORRUPT`.
   package var kind = ""
@@ -80,6 +102,9 @@ extension MemberFacts: JSONRecord {
       JSONField("certificates", \.certificates), JSONField("clockSeconds", \.clock),
       JSONField("uptimeSeconds", \.uptime), JSONField("settings", \.settings),
       JSONField("protocolLevel", \.protocolLevel), JSONField("clusterProtocolLevel", \.clusterProtocolLevel),
+      JSONField("isWitness", \.isWitness), JSONField("leaderPriority", \.leaderPriority),
+      JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("repair", \.repair),
+      JSONField("difference", \.difference),
     ]
   }
 }
@@ -99,6 +124,15 @@ extension DiskFacts: JSONRecord {
       JSONField("directory", \.directory), JSONField("freeBytes", \.freeBytes),
       JSONField("totalBytes", \.totalBytes), JSONField("syncMedianSeconds", \.syncMedian),
       JSONField("sync99thPercentileSeconds", \.sync99thPercentile),
+    ]
+  }
+}
+
+extension RepairFacts: JSONRecord {
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("count", \.count), JSONField("timeSeconds", \.time), JSONField("reason", \.reason),
+      JSONField("directory", \.directory), JSONField("source", \.source),
     ]
   }
 }

@@ -48,6 +48,8 @@ extension Bootstrap {
     _ = try log.wal.flush(mustSync: true)
     entries = forced.entries
     state = forced.state
+    try repairFiles.write(cluster: nil)
+    try repairFiles.write(damage: nil)
     try noteForced()
   }
 
@@ -56,6 +58,9 @@ extension Bootstrap {
     try disk.open(mark, .create).close()
     try disk.syncDirectory(directory.member)
   }
+
+  /// This start makes a one-member cluster, so this copy is the truth, whatever its damage.
+  var isForced: Bool { settings.forceNewCluster && (try? disk.exists(mark)) == false }
 
   /// This file exists once the flag has been applied here. Backups and restored snapshots do not have it.
   private var mark: String { directory.member + "/forced-new-cluster" }

@@ -251,7 +251,7 @@ package struct Bootstrap {
   /// As etcd 3.4: etcdserver/backend.go, recoverSnapshotBackend.
   private func installReceivedStore(_ snapshots: SnapStore, _ position: SnapshotMetadata) throws {
     let received = snapshots.databasePath(index: position.index)
-    guard position.index > 0, try disk.exists(received) else { return }
+    guard position.index > 0, !settings.isWitness, try disk.exists(received) else { return }
     let own: any DurableStore = try engine.open(path: storePath, unsafeNoSync: settings.skipsSync, log: log) {}
     let index = own.consistentIndex
     own.close()

@@ -102,7 +102,7 @@ package struct MemberPages {
 
   /// The peer port. `PeerPortHandler` handles the streams, messages and snapshots of other members itself.
   /// As etcd 3.4: etcdserver/api/etcdhttp/peer.go.
-  package func peers() -> Pages {
+  package func peers(with more: [String: Route] = [:]) -> Pages {
     let pages: PeerPages = PeerPages(
       membership: member.stateMachine.membership, releases: replica.releases, loop: member.loop)
     var table: PageTable = PageTable()
@@ -113,6 +113,7 @@ package struct MemberPages {
     table["/members"] = .get { pages.members($0) }
     table["/diagnosis"] = .get { DiagnosisPages.reply($0, facts().json) }
     table["/raft/probing"] = .any { pages.probing($0) }
+    for (path, route) in more { table[path] = route }
     console?.installForPeers(in: &table)
     return Pages(table, access: nil, log: log)
   }

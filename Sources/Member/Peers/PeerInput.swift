@@ -15,8 +15,8 @@ package final class PeerInput {
   package enum Verdict {
     /// Another member says that this one was removed from the cluster.
     case removed
-    /// Its log lacks entries that it has acknowledged. This is logged already.
-    case lostData
+    /// Its log lacks entries that it has acknowledged. `advice` is for one that cannot repair itself.
+    case lostData(Damage, advice: String)
     /// This is logged already.
     case secondWitness
   }
@@ -84,10 +84,9 @@ package final class PeerInput {
     nextCutLogNote = loop.now + .seconds(60)
     let others = membership.members.filter { $0.id != replica.id }.flatMap(\.clientURLs)
     let advice = repairAdvice(name: settings.name, isAlone: false, clientURLs: others)
-    log(isSure ? .critical : .warning, "\(error). \(advice)")
-    guard isSure else { return }
+    guard isSure else { return log(.warning, "\(error). \(advice)") }
     replica.stop(.stopped)
-    verdict = .lostData
+    verdict = .lostData(Damage("\(error)", isLogLost: true), advice: advice)
   }
 
   // MARK: Links

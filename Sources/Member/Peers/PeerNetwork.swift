@@ -20,6 +20,8 @@ package final class PeerNetwork {
   private var outage: QuorumOutage
   /// Only one snapshot at a time is received.
   var snapshotReceiver: SnapshotReceiver?
+  /// Only one state at a time is sent to a member that repairs itself. Its exchange owns it.
+  weak var stateSender: StateSender?
 
   /// Opens no link yet: `linkPeers` does.
   package init(_ member: MemberContext, _ replica: Replica, tls: TLSContext?) {

@@ -15,6 +15,8 @@ struct SnapshotProgress {
   /// The next snapshot is due at once, and the log keeps nothing before it. Set when the cluster goes down to an earlier version:
   /// members that join then get the snapshot instead of entries that they cannot read.
   var replacesLog = false
+  /// The next snapshot is due when an entry behind this one is applied.
+  var dueAfter: UInt64 = .max
   /// Members and term as of `index`, while a snapshot is being saved.
   var confState = ConfState()
   var term: UInt64 = 0
@@ -70,7 +72,7 @@ extension Replica {
     let applied = node.log.applied
     let isLong = snapshots.logBytes > Limits.Replica.snapshotLogBytes
     guard !snapshots.isSaving, !snapshots.isInstalling,
-      isLong || snapshots.replacesLog && applied > snapshots.index
+      isLong || applied > snapshots.dueAfter || snapshots.replacesLog && applied > snapshots.index
         || applied > snapshots.index + options.snapshotCount
     else { return }
     snapshotLog(
@@ -80,11 +82,20 @@ extension Replica {
         LogField("local-member-snapshot-index", snapshots.index)))
     snapshots.isSaving = true
     snapshots.logBytes = 0
+    if applied > snapshots.dueAfter { snapshots.dueAfter = .max }
     snapshots.index = applied
     snapshots.confState = confState
     snapshots.term = appliedTerm(applied)
     output.events.append(
       .encodeTree(stateMachine.v2.makeImage()) { [unowned self] in save($0, index: applied) })
+  }
+
+  /// Makes the log's files so far needless, after damage was found in them: a new file begins, and a snapshot follows in it.
+  package func supersedeLog(now: Instant) {
+    output.diskTasks.append(.beginFile)
+    snapshots.dueAfter = node.log.lastIndex
+    // Without it, the next write of a client brings the snapshot.
+    try? proposeOwn(LostLog.barrier, id: requestIDs.next(), by: nil, now: now)
   }
 
   /// `data` is the v2 store as of `index`.

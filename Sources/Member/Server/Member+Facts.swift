@@ -7,6 +7,7 @@ import Event
 import Interfaces
 import Monitoring
 import Peers
+import Raft
 import Replica
 import Services
 import StateMachine
@@ -68,6 +69,10 @@ extension Member {
     facts.appliedIndex = driver.appliedIndex
     facts.revision = stateMachine.store.currentRevision
     facts.isLearner = driver.isLearner
+    facts.isWitness = driver.isWitness
+    facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)
+    facts.reliesOnWitness = driver.replica.node.reliesOnWitness
+    (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
     facts.leaderChanges = Int64(costs.activity.leaderChanges)
     facts.store = storeFacts
     facts.disk = diskFacts

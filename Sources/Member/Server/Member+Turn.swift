@@ -26,7 +26,8 @@ extension Member {
   /// Called at the end of each turn of the loop.
   func endTurn() {
     let replica = driver.replica
-    if let verdict = peers.input.verdict { stop(verdict == .removed ? .removed : .failure) }
+    if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
+    if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {
       services.sendRenewals()
       driver.run(apply: applyCommitted, handle)
@@ -48,6 +49,17 @@ extension Member {
     requests.responder.endTurn()
     // Requests made after `driver.run` must not wait for the next event of the loop.
     if replica.hasWork, exit == nil { loop.post {} }
+  }
+
+  private func follow(_ verdict: PeerInput.Verdict) {
+    switch verdict {
+    case .removed: stop(.removed)
+    case .secondWitness: stop(.failure)
+    case .lostData(let damage, _) where checks.repair.isPossible: checks.repair.begin(damage)
+    case .lostData(let damage, let advice):
+      log(.critical, "\(damage.reason). \(advice)")
+      stop(.failure)
+    }
   }
 
   private func catchWatchersUp() {
@@ -81,6 +93,7 @@ extension Member {
 
   private func applied(_ entry: AppliedEntry) {
     backups?.applied(entry.entry)
+    if entry.entry.isCompaction { checks.applied(compaction: entry) }
     if let verdict = entry.applied.change, verdict.isAccepted { changed(verdict.change) }
     changeLog.applied(entry.applied, entry.entry)
     if case .failed(let status) = entry.applied.result {
@@ -116,6 +129,7 @@ extension Member {
     case .snapshotInstalled:
       peers.linkPeers()
       changeLog.installed()
+      hashes.ofCompactions.noticeSnapshot()
     case .logSpace(let space): housekeeping.space.logSpaceChanged(space)
     case .diskFailed: stop(.failure)
     }

@@ -34,6 +34,7 @@ final class Member {
   /// Nil without `--enable-v2`.
   let v2API: V2API?
   let ports: MemberPorts
+  let checks: DataChecks
   let housekeeping: Housekeeping
   let certificates: CertificateWatch
   /// Nil without `--backup-dir`.
@@ -84,8 +85,11 @@ final class Member {
 
     ports = MemberPorts(context)
     ports.clients.onActivity = costs.record(client:requests:bytes:)
+    checks = DataChecks(
+      context, driver, hashes, peers.transport,
+      replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
-      context, driver, requests, members, services, v2API, hashes, ports, peers, costs)
+      context, driver, requests, members, services, v2API, checks, ports, peers, costs)
   }
 
   var settings: Settings { context.settings }
@@ -101,7 +105,7 @@ final class Member {
       facts: { [unowned self] in facts },
       metricsSnapshot: { [unowned self] in metricsSnapshot })
     let peerPort: PeerPortHandler = PeerPortHandler(
-      peers, changes: members, snapshots: driver.files.snapshots, pages: pages.peers()
+      peers, changes: members, snapshots: driver.files.snapshots, pages: pages.peers(with: checks.pages)
     ) { [hashes] in hashes.add(at: $0, $1) }
     try ports.listen(
       services, clientPages: pages.client(v2API), peerPages: peerPort, metricsPages: pages.metrics(), tls)
@@ -120,7 +124,7 @@ final class Member {
     housekeeping.stop()
     // Before the data directory is free for the next process, which continues its files.
     backups?.stop()
-    driver.close(keepsStore: exit != .failure)
+    driver.close(keepsStore: exit != .failure && exit != .damaged)
   }
 
   /// Ends the member: refuses new calls, fails those that wait, and stops the loop. `run` then makes the last writes durable.
@@ -129,6 +133,10 @@ final class Member {
     self.exit = exit
     if case .removed = exit { logRemoval() }
     driver.replica.stop(.stopped)
+    // No graceful exit, which would serve on. A successor that has the whole log still saves the others an election timeout.
+    if exit == .damaged, driver.isLeader, members.passLeadership(), driver.replica.advance(now: loop.now) {
+      driver.replica.pauseApplying(now: loop.now)
+    }
     driver.carryOut(handle)
     requests.compactions.stop()
     services.stop()
@@ -161,4 +169,6 @@ enum MemberExit {
   case removed
   /// An error that the member cannot survive. It is logged already.
   case failure
+  /// Its data must be repaired: see `SelfRepair`.
+  case damaged
 }

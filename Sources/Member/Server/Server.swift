@@ -24,6 +24,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
   // As in Go programs: this signal has no use here and must not end the process.
   signal(SIGUSR1, SIG_IGN)
   ProgramSignals.hold()
+  let suspicion: String? = Restart.takeReason()
   let loop = EventLoop()
   let main = log.named("etcdmain")
   let isUsed = WAL.exists(SystemDisk(), in: settings.directory.wal)
@@ -55,12 +56,14 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     bootstrap.tokens = tokens.kind
     bootstrap.hashPassword = { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) }
     bootstrap.onCommitted = { wake.signal() }
+    if bootstrap.repairFiles.cluster != nil, !settings.forceNewCluster { Restart.onDamage() }
     member = Member(
-      try bootstrap.openOrAdvise(), settings, tokens, tls, seed: seed, wake: wake, loop: loop,
+      try bootstrap.openOrRepair(suspicion: suspicion), settings, tokens, tls, seed: seed, wake: wake,
+      loop: loop,
       log: log.named("etcdserver"))
     member.ports.clients.onRequestEnd = accessLog?.record
     announceQuota(settings, log.named("etcdserver"))
-    if isUsed { try member.housekeeping.corruption.checkAtStart(bootstrap.remoteCluster) }
+    if isUsed { try member.checks.corruption.checkAtStart(bootstrap.remoteCluster) }
     try member.start(tls)
     announceServing(settings, member: member.driver.id.hex, log.named("embed"))
   } catch BootstrapError.discovery(let failure) {
@@ -81,7 +84,11 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
   if settings.logFormat == .zap {
     log.named("embed")(.info, "closed etcd server", LogField("name", settings.name))
   }
-  if case .failure? = member.exit { return .ended(.code(1)) }
+  if let damage: Damage = member.checks.repair.damage, member.exit == .damaged {
+    Restart.now(because: damage.reason)
+    main(.critical, "\(damage.reason). The next start repairs this member")
+  }
+  if member.exit == .failure || member.exit == .damaged { return .ended(.code(1)) }
   return .ended(signals.end)
 }
 

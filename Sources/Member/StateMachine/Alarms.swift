@@ -30,7 +30,7 @@ package final class Alarms {
     raised.removeAll()
     for row in backend.pairs(.alarm) {
       guard let alarm = try? AlarmMember(decoding: row.key) else {
-        broken("alarm row \(hex(row.key)) cannot be read")
+        damaged("alarm row \(hex(row.key)) cannot be read")
       }
       raised.insert(Raised(type: alarm.alarm.rawValue, member: MemberID(alarm.memberID)))
     }

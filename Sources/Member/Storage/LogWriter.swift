@@ -10,6 +10,8 @@ package enum DiskTask: Sendable {
   case snapshot(RaftSnapshot)
   /// Removes files of the log and snapshots beyond these numbers; 0 keeps all.
   case purge(logs: Int, snapshots: Int)
+  /// Begins the log's next file. A start does not read the earlier ones once there is a later snapshot.
+  case beginFile
   /// Gives the space of the log's next file to others.
   case giveUpNextFile
   /// Reports anew whether there is space for the log.
@@ -152,6 +154,9 @@ package final class LogWriter {
       }
       // Not aside: a snapshot must not replace the one before until the log has its record.
       Self.purge(keeping: kept, log) { try snapshots.purge(keep: $0) }
+    case .beginFile:
+      wal.endsFile = true
+      _ = try whenThereIsSpace { try wal.flush() }
     case .giveUpNextFile: _ = wal.giveUpNextFile()
     case .checkSpace: break  // `perform` does it after every task.
     }

@@ -25,6 +25,18 @@ package struct V2Image: Sendable {
     return writer.bytes
   }
 
+  /// A hash of the clients' keys, users and roles. Not of indexes and statistics: those count the member's own requests too.
+  package var digest: UInt64 {
+    ["1", "2"].compactMap { root.children?[V2Name($0)] }.reduce(0) { $0 &+ digest(below: $1) }
+  }
+
+  private func digest(below node: V2Node) -> UInt64 {
+    (node.children ?? [:]).values.reduce(0) { sum, child in
+      sum &+ UInt64(CRC32C.of(child.path.bytes + [child.isDirectory ? 0 : 1] + child.value.bytes))
+        &+ digest(below: child)
+    }
+  }
+
   private func write(_ node: V2Node, to writer: inout JSONWriter) {
     writer.raw("{\"Path\":")
     writer.string(node.path)

@@ -17,6 +17,8 @@ package final class HashQueue {
   }
 
   package let ofCompactions: CompactionHashes
+  /// Clients get the hashes of compactions too. Otherwise those revisions are compacted to them, as in etcd 3.4.
+  private let tellsCompactions: Bool
   private let store: Store
   private let membership: ClusterMembership
   private let loop: EventLoop
@@ -26,8 +28,12 @@ package final class HashQueue {
 
   package init(_ member: MemberContext) {
     store = member.stateMachine.store
-    ofCompactions = CompactionHashes(store: store, isEnabled: member.settings.compactHashCheck, log: member.log)
-    membership = member.stateMachine.membership
+    let (membership, isAsked): (ClusterMembership, Bool) = (
+      member.stateMachine.membership, member.settings.compactHashCheck
+    )
+    ofCompactions = CompactionHashes(store: store, isEnabled: isAsked || membership.count > 1, log: member.log)
+    tellsCompactions = isAsked
+    self.membership = membership
     loop = member.loop
     metrics = member.metrics
   }
@@ -37,10 +43,12 @@ package final class HashQueue {
   /// The hash at a revision, 0 for the newest; that of a compaction is known if all of them are hashed. `done` may run at once,
   /// and does not run once `isCancelled` returns true.
   package func add(
-    at revision: Int64, isCancelled: @escaping () -> Bool = { false },
+    at revision: Int64, forClient: Bool = false, isCancelled: @escaping () -> Bool = { false },
     _ done: @escaping (Result<KVHash, RPCStatus>) -> Void
   ) {
-    if let known = ofCompactions.hash(at: revision) { return done(.success(known)) }
+    if tellsCompactions || !forClient, let known = ofCompactions.hash(at: revision) {
+      return done(.success(known))
+    }
     do throws(RPCStatus) {
       let computation: HashComputation = try HashComputation(
         store: store, revision: revision, allowsCompacted: membership.isAtLeast(.v36))

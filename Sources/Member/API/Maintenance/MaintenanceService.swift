@@ -167,7 +167,8 @@ final class MaintenanceService: Service {
   }
 
   private func hashKV(_ request: HashKVRequest, _ call: ServerCall) {
-    hashes.add(at: request.revision, isCancelled: { call.isFinished }) { [unowned self] result in
+    hashes.add(at: request.revision, forClient: true, isCancelled: { call.isFinished }) {
+      [unowned self] result in
       switch result {
       case .success(let hash):
         call.reply(

@@ -1,9 +1,12 @@
 import Base
+import Diagnosis
 import Event
 import HTTP
 import StateMachine
+import Storage
 import TLS
 import Transport
+import Wire
 
 /// Queries the members of a cluster before this member has started. Each request runs a loop of its own, since no other runs
 /// yet.
@@ -21,6 +24,9 @@ package struct RemoteClusterClient {
     self.tls = tls
     self.log = log
   }
+
+  /// For requests that are repeated: it logs no failures.
+  package var quiet: RemoteClusterClient { RemoteClusterClient(tls: tls, log: .silent) }
 
   /// The list of members from the first peer that replies; nil if none does.
   package func members(from urls: [EndpointURL], timeout: TimeSpan) -> Found? {
@@ -59,6 +65,40 @@ package struct RemoteClusterClient {
   /// The hash of a member's keys at a revision.
   package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> CallOutcome<PeerHash> {
     fetch(PeerHash.page(revision: revision, timeout: timeout), at: url).outcome.read(PeerHash.init)
+  }
+
+  /// A member's term. Members of Go's tell none.
+  package func term(of member: MemberRecord, timeout: TimeSpan) -> UInt64? {
+    for url in member.peerEndpoints {
+      let page: PeerPage = PeerPage("/diagnosis", timeout: timeout, limit: Limits.Diagnosis.factsBytes)
+      let outcome: CallOutcome<MemberFacts> = fetch(page, at: url).outcome.read {
+        (try? JSONValue(parsing: $0)).flatMap { MemberFacts(json: $0) }
+      }
+      if case .answered(let facts) = outcome, facts.id == member.id { return facts.term }
+    }
+    return nil
+  }
+
+  /// A member's raft snapshot. Its store is written to `file`.
+  package func state(
+    _ request: StateRequest, of cluster: ClusterID, from url: EndpointURL, into file: any DiskFile,
+    dialTimeout: TimeSpan
+  ) -> CallOutcome<RaftSnapshot> {
+    let loop: EventLoop = EventLoop()
+    let dialer: PeerCall.Dialer = PeerCall.Dialer(
+      loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: dialTimeout)
+    let download: StateDownload = StateDownload(into: file)
+    let post: Request = Request(
+      "POST", StateRequest.path, at: url, headers: ["x-etcd-cluster-id": cluster.hex],
+      body: .bytes(request.json))
+    let call: PeerCall = PeerCall(
+      dialer, url, post, timeout: nil, readTimeout: Limits.Repair.sourceSilence, owner: download)
+    return withExtendedLifetime((call, dialer.resolver)) {
+      while true {
+        if let outcome = download.outcome { return outcome }
+        loop.turn(waits: true)
+      }
+    }
   }
 
   private func fetch(_ page: PeerPage, at url: EndpointURL) -> PeerTransport.Reply {

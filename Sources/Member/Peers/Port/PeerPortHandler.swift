@@ -78,6 +78,10 @@ package final class PeerPortHandler: ExchangeHandler {
         return refuse(exchange, 412, "cluster ID mismatch")
       }
       collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] in hashKV($0, $1) }
+    } else if path == StateRequest.path {
+      guard allows(exchange, .post, "POST") else { return }
+      guard identity.isOfCluster(exchange.headers) else { return refuse(exchange, 412, "cluster ID mismatch") }
+      collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] in sendState($0, $1) }
     } else if path.hasPrefix("/members/promote/") {
       guard allows(exchange, .post, "POST") else { return }
       collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] exchange, _ in
@@ -118,6 +122,7 @@ package final class PeerPortHandler: ExchangeHandler {
   package func requestCancelled(_ exchange: Exchange) {
     switch exchange.userData {
     case let receiving as SnapshotReceiver: receiving.cancel()
+    case let sending as StateSender: sending.cancel()
     case is Request: if exchange.path == "/raft" { transport.receiveFailed(from: sender(of: exchange)) }
     case is IgnoredBody: for peer in transport.peers.values { peer.detach(exchange) }
     default: pages.requestCancelled(exchange)
@@ -125,13 +130,14 @@ package final class PeerPortHandler: ExchangeHandler {
   }
 
   package func exchangeDrained(_ exchange: Exchange) {
+    (exchange.userData as? StateSender)?.resume()
     if exchange.userData == nil { pages.exchangeDrained(exchange) }
   }
 
   package func awaitsBody(_ exchange: Exchange) -> Bool {
     switch exchange.userData {
     case is Request, is SnapshotReceiver: true
-    case is IgnoredBody: false
+    case is IgnoredBody, is StateSender: false
     default: pages.awaitsBody(exchange)
     }
   }
@@ -260,6 +266,16 @@ package final class PeerPortHandler: ExchangeHandler {
       case .failure(let error): refuse(exchange, 500, error.message)
       }
     }
+  }
+
+  private func sendState(_ exchange: Exchange, _ body: Bytes) {
+    guard let request = StateRequest(json: body) else {
+      return refuse(exchange, 400, "error unmarshalling request")
+    }
+    let sender: StateSender = StateSender(exchange, network)
+    exchange.userData = sender
+    exchange.connection?.isLink = true
+    sender.begin(request)
   }
 
   private func hashKV(_ exchange: Exchange, _ body: Bytes) {

@@ -71,7 +71,7 @@ final class Compactions {
   /// all by the disk's work for removed rows.
   func step(hasWaitingCallers: Bool) {
     guard store.isCompacting, !pause.isRunning else { return }
-    if hashes.step() { return loop.post {} }
+    if hashes.step() { return next(hasWaitingCallers: hasWaitingCallers) }
     let began = loop.clock
     let rows = store.counters.compactedRows
     let progress = store.compactSlice(batchRows: batchRows)
@@ -85,6 +85,10 @@ final class Compactions {
       reply(through: revision)
       if !store.isCompacting { becameIdle() }
     }
+    next(hasWaitingCallers: hasWaitingCallers)
+  }
+
+  private func next(hasWaitingCallers: Bool) {
     if hasWaitingCallers { pause.once(after: sliceInterval) } else { loop.post {} }
   }
 

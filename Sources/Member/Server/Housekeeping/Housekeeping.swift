@@ -15,7 +15,7 @@ import Watchers
 /// versions.
 final class Housekeeping {
   let space: SpaceMonitor
-  let corruption: CorruptionCheck
+  private let checks: DataChecks
   private let compactions: Compactions
   private let publisher: Publisher
   private let clusterVersion: ClusterVersion
@@ -34,7 +34,7 @@ final class Housekeeping {
 
   init(
     _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests, _ members: Reconfiguration,
-    _ services: ClientServices, _ v2API: V2API?, _ hashes: HashQueue, _ ports: MemberPorts,
+    _ services: ClientServices, _ v2API: V2API?, _ checks: DataChecks, _ ports: MemberPorts,
     _ peers: PeerNetwork,
     _ costs: CostLog
   ) {
@@ -52,12 +52,13 @@ final class Housekeeping {
     // The cluster knows this member, and the log of earlier runs is applied: clients may come.
     publisher = Publisher(member) {
       requests.admission.recallAlarm()
+      checks.repair.noteMembers()
       ports.openToClients()
       Notify.ready()
       ProgramPages.releaseAfterStart(member.loop)
     }
     clusterVersion = ClusterVersion(member, fetchVersions: peers.transport.fetchVersions)
-    corruption = CorruptionCheck(member, hashes, peers.transport)
+    self.checks = checks
     treeExpiry = TreeExpiry(member)
   }
 
@@ -113,7 +114,7 @@ final class Housekeeping {
     driver.replica.stateMachine.auth.tokens.expire(now: now)
     services.releaseDeferredMessages()
     peers.checkQuorum(now: now)
-    corruption.step(now: now)
+    checks.step(now: now, isServing: publisher.isPublished)
     // A witness needs no reserve, and its whole disk may be smaller than one.
     if !settings.isWitness { space.check(isBusy: driver.replica.isBusy) }
     costs.tick(now: now, v2: v2API?.metrics)

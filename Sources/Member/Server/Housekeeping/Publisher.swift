@@ -27,6 +27,8 @@ final class Publisher {
     self.published = published
   }
 
+  var isPublished: Bool { state == .published }
+
   /// Call it with every tick, and when entries were applied. True if it has begun to publish.
   func step() -> Bool {
     guard state == .waiting, status.leaderID != 0, membership[status.id] != nil else { return false }

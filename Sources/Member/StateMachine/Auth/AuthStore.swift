@@ -39,6 +39,7 @@ package final class AuthStore {
   let hashPassword: PasswordHasher
   private(set) var backend: any Backend
   private var generation: UInt64 = 1
+  private var hashed: (generation: UInt64, sum: UInt64) = (0, 0)
 
   init(backend: any Backend, tokens kind: TokenKind, hashPassword: @escaping PasswordHasher) {
     self.backend = backend
@@ -57,20 +58,20 @@ package final class AuthStore {
     isEnabled = backend.get(.auth, Self.enabledKey) == [1]
     revision = 0
     if let row = backend.get(.auth, Self.revisionKey) {
-      invariant(row.count == 8, "the auth revision has \(row.count) bytes")
+      if row.count != 8 { damaged("the auth revision has \(row.count) bytes") }
       revision = row.reduce(0) { $0 << 8 | UInt64($1) }
     }
     users = [:]
     for row in backend.pairs(.authUsers) {
       guard let record = try? AuthUser(decoding: row.value) else {
-        broken("user row \(hex(row.key)) cannot be read")
+        damaged("user row \(hex(row.key)) cannot be read")
       }
       users[Key(row.key)] = User(record: record)
     }
     roles = [:]
     for row in backend.pairs(.authRoles) {
       guard let role = try? AuthRole(decoding: row.value) else {
-        broken("role row \(hex(row.key)) cannot be read")
+        damaged("role row \(hex(row.key)) cannot be read")
       }
       roles[Key(row.key)] = role
     }
@@ -112,6 +113,21 @@ package final class AuthStore {
   func put(_ role: AuthRole) {
     roles[Key(role.name)] = role
     backend.put(.authRoles, role.name, role.encoded())
+  }
+
+  /// A hash of users, roles and the state. Without passwords: each member salts those that came as clear text.
+  var digest: UInt64 {
+    if hashed.generation != generation {
+      var sum: UInt64 = 0
+      for user in users.values {
+        var record: AuthUser = user.record
+        record.password = []
+        sum &+= mixed(Int64(CRC32C.of(record.encoded())), 0)
+      }
+      for role in roles.values { sum &+= mixed(Int64(CRC32C.of(role.encoded())), 1) }
+      hashed = (generation, sum)
+    }
+    return hashed.sum &+ mixed(Int64(bitPattern: revision), isEnabled ? 1 : 0)
   }
 
   // MARK: Identity of a client

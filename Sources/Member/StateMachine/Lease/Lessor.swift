@@ -48,6 +48,8 @@ package final class Lessor {
   package static let maximumTTL: Int64 = 9_000_000_000
 
   var leases: LeaseTable<Lease> = LeaseTable()
+  /// The sum of `digest(of:)` over all leases.
+  private(set) var digest: UInt64 = 0
   var promotion: Promotion = Promotion()
   /// Empty unless this lessor is primary.
   var expiries = BinaryHeap<Due>()
@@ -66,10 +68,11 @@ package final class Lessor {
     self.options = options
     for row in backend.pairs(.lease) {
       guard let record = try? LeaseRecord(decoding: row.value) else {
-        broken("lease row \(hex(row.key)) cannot be read")
+        damaged("lease row \(hex(row.key)) cannot be read")
       }
       leases[LeaseID(record.id)] = Lease(
         grantedTTL: max(record.ttl, options.minimumTTL), remainingTTL: record.remainingTTL)
+      digest &+= Self.digest(of: LeaseID(record.id), ttl: record.ttl)
     }
   }
 
@@ -80,6 +83,7 @@ package final class Lessor {
     demote()
     backend = other.backend
     swap(&leases, &other.leases)
+    digest = other.digest
   }
 
   // MARK: Replicated requests
@@ -93,6 +97,7 @@ package final class Lessor {
     guard leases[id] == nil else { throw .exists }
     let lease = Lease(grantedTTL: max(ttl, options.minimumTTL))
     leases[id] = lease
+    digest &+= Self.digest(of: id, ttl: ttl)
     persist(LeaseRecord(id: id.rawValue, ttl: ttl))
     if isPrimary { setExpiry(of: id, from: now, now: now) }
     counters.granted += 1
@@ -101,7 +106,8 @@ package final class Lessor {
 
   /// Applies a revoke: removes the lease and its row. The caller must delete its keys in the same batch.
   package func revoke(_ id: LeaseID) throws(LeaseError) {
-    guard leases[id].take() != nil else { throw .notFound }
+    guard let lease: Lease = leases[id].take() else { throw .notFound }
+    digest &-= Self.digest(of: id, ttl: lease.grantedTTL)
     revoking.remove(id)
     backend.delete(.lease, Lessor.rowKey(id))
     counters.revoked += 1
@@ -204,6 +210,9 @@ package final class Lessor {
     leases[id] = lease
     if isFirst { scheduleCheckpoint(id, now: now) }
   }
+
+  /// Short times count as equal: each member raises them to its own minimum, which is 75 s at most.
+  private static func digest(of id: LeaseID, ttl: Int64) -> UInt64 { mixed(id.rawValue, max(ttl, 75)) }
 
   private func persist(_ record: LeaseRecord) {
     backend.put(.lease, Lessor.rowKey(LeaseID(record.id)), record.encoded())

@@ -84,7 +84,7 @@ package struct KeyRecord: Hashable {
 
   /// Records a put. Starts a new life if the key is deleted.
   func put(at revision: Revision, isLeased: Bool) {
-    invariant(modified < revision, "put at \(revision) behind \(modified)")
+    if modified >= revision { damaged("put at \(revision) behind \(modified)") }
     if isDead {
       pushHistory(.revision(modified, isTombstone: true))
       pushHistory(.life(created: head.pointee.created, version: head.pointee.version))
@@ -100,7 +100,7 @@ package struct KeyRecord: Hashable {
   /// Records a deletion. Only for a key that exists.
   func tombstone(at revision: Revision) {
     invariant(!isDead, "tombstone of a dead key at \(revision)")
-    invariant(modified < revision, "tombstone at \(revision) behind \(modified)")
+    if modified >= revision { damaged("tombstone at \(revision) behind \(modified)") }
     pushHistory(.revision(modified, isTombstone: false))
     // The tombstone counts in the version of the life that it ends, so that versions of older revisions can be
     // derived.
@@ -152,7 +152,7 @@ package struct KeyRecord: Hashable {
   }
 
   private static func narrow(_ sub: Int64) -> UInt32 {
-    invariant(sub >= 0 && sub < Int64(topBit), "sub revision \(sub)")
+    if sub < 0 || sub >= Int64(topBit) { damaged("sub revision \(sub)") }
     return UInt32(truncatingIfNeeded: sub)
   }
 }

@@ -46,7 +46,7 @@ extension Store {
   /// Detaches a key from the lease that its record at `revision` names, unless that is `kept`. The lease may be gone.
   func detach(_ key: UnsafeRawBufferPointer, recordAt revision: Revision, unless kept: LeaseID = .none) {
     let lease: LeaseID = lease(at: revision)
-    invariant(lease != .none, "the record at \(revision) is indexed with a lease and has none")
+    if lease == .none { damaged("the record at \(revision) is indexed with a lease and has none") }
     if lease != kept { leasedKeys[lease]?.remove(key) }
   }
 }

@@ -187,6 +187,6 @@ extension Store {
   func withRow(at revision: Revision, _ body: (UnsafeRawBufferPointer) -> Void) {
     if isDeleting, let record: Bytes = waitingRows.record(at: revision) { return record.withUnsafeBytes(body) }
     let isThere = backend.row(at: place(of: revision)) { record, _ in body(record) }
-    invariant(isThere, "the index names \(revision), the backend has no such row")
+    if !isThere { damaged("the index names \(revision), the backend has no such row") }
   }
 }

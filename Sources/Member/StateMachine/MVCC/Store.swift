@@ -100,7 +100,7 @@ extension Store {
   private func storedRevision(_ key: Bytes) -> Int64? {
     guard let value = backend.get(.meta, key) else { return nil }
     guard let decoded = value.withUnsafeBytes({ RevisionKey.decode($0) }) else {
-      broken("\(String(utf8: key)) holds \(hex(value)), which is no revision")
+      damaged("\(String(utf8: key)) holds \(hex(value)), which is no revision")
     }
     return decoded.revision.main
   }

@@ -3,7 +3,7 @@ import Wire
 
 /// The value of a row in place: an encoded mvccpb.KeyValue, read field by field without a copy.
 ///
-/// Rows were written by this program or checked when they were imported. An unreadable one is a broken invariant.
+/// Rows were written by this program or checked when they were imported. An unreadable one is damaged.
 struct StoredRecord {
   let raw: UnsafeRawBufferPointer
 
@@ -89,7 +89,7 @@ struct StoredRecord {
   }
 
   private func unreadable(_ error: DecodeError) -> Never {
-    broken("a row of \(raw.count) bytes is no record: \(error)")
+    damaged("a row of \(raw.count) bytes is no record: \(error)")
   }
 }
 

@@ -54,6 +54,14 @@ package final class ClusterReleases {
 
   package var witness: MemberID? { membership.ids.first { role(of: $0) == .witness } }
 
+  /// The voters that hold the data.
+  package var dataVoters: [MemberID] { members.filter { !$0.isLearner && !$0.isWitness }.map(\.id) }
+
+  /// Whether a member compares digests, repairs itself, and sends its state to one that does.
+  package func repairs(_ id: MemberID) -> Bool {
+    role(of: id) != .witness && (id == own || told[id]?.level ?? .none >= .second)
+  }
+
   // MARK: Decisions
 
   /// Why such an entry may not be proposed, and the way out. Nil if it may.

@@ -99,9 +99,14 @@ package protocol FrozenView: AnyObject, Sendable {
   /// Visits the pairs of the bucket in key order, beginning behind `after` (nil: with the first), until `visit`
   /// returns false. Keys of `.key` are in etcd's format of 17 or 18 bytes.
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor)
+  /// Reports by `damaged` if a search would miss a pair that a scan finds.
+  func verify()
 }
 
 extension FrozenView {
+  /// Without an index there is nothing to verify.
+  package func verify() {}
+
   /// Visits every pair of the bucket in key order until `visit` returns false.
   package func scan(_ bucket: Bucket, _ visit: PairVisitor) { scan(bucket, after: nil, visit) }
 }

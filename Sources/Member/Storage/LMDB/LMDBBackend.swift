@@ -246,6 +246,7 @@ final class LMDBBackend: DurableStore {
       defragmentResult = .failure(error)
     case .outOfSpace(let error): shortage = error
     case .reopened(let environment): replaceEnvironment(with: environment)
+    case .failed(.damaged(_, let rule)): damaged(rule)
     // After a failed commit the state of the file is unknown until it is opened again, so the process stops.
     case .failed(let error): broken("the store could not be made durable: \(error)\(error.remedy)")
     }

@@ -144,6 +144,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       guard let handle = made else { throw .failed(call: "create", path: path, code: ENOMEM) }
       mdb_env_set_maxdbs(handle, UInt32(Bucket.allCases.count + 2))
       mdb_env_set_maxreaders(handle, Limits.Store.readers)
+      mdb_env_set_assert(handle) { _, text in damaged(text.map { String(cString: $0) } ?? "a page is wrong") }
       mdb_env_set_mapsize(handle, mapBytes)
       let code = mdb_env_open(handle, path, UInt32(MDB_NOSUBDIR | MDB_NOTLS | flags), 0o600)
       if code == 0 { return handle }
@@ -251,6 +252,9 @@ extension BackendError {
   /// LMDB returns error numbers of the system, and negative ones of its own.
   static func lmdb(call: String, path: String, code: Int32) -> BackendError {
     if code > 0 { return .failed(call: call, path: path, code: code) }
+    if [MDB_CORRUPTED, MDB_PAGE_NOTFOUND, MDB_CURSOR_FULL, MDB_INCOMPATIBLE].contains(code) {
+      return .damaged(path: path, rule: lmdbText(of: code))
+    }
     return .engine(call: call, path: path, reason: lmdbText(of: code), isOutOfSpace: code == MDB_MAP_FULL)
   }
 }

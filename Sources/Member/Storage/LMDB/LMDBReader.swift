@@ -5,7 +5,7 @@ import Synchronization
 /// A read transaction with a cursor on the key table. Resetting and renewing it costs a sixth of a microsecond. Used
 /// by one thread at a time.
 ///
-/// If LMDB cannot read (a damaged page, for example), an invariant is broken: any result could be wrong.
+/// If LMDB cannot read (a damaged page, for example), it reports damage: any result could be wrong.
 final class LMDBReader {
   let environment: LMDBEnvironment
   private(set) var handle: OpaquePointer
@@ -125,12 +125,12 @@ final class LMDBReader {
       var code = mdb_cursor_get(rows, &key, &value, MDB_SET_RANGE)
       while code == 0 {
         guard let decoded = RevisionKey.decode(key.bytes) else {
-          broken("a row's key is no revision: \(hex(key.bytes))")
+          damaged("a row's key is no revision: \(hex(key.bytes))")
         }
         if !visit(decoded, value.bytes) { return }
         code = mdb_cursor_get(rows, &key, &value, MDB_NEXT)
       }
-      invariant(code == MDB_NOTFOUND, "the store cannot be read: \(lmdbText(of: code))")
+      if code != MDB_NOTFOUND { damaged("the store cannot be read: \(lmdbText(of: code))") }
     }
   }
 
@@ -186,6 +186,28 @@ final class LMDBReader {
     return pairs
   }
 
+  /// A wrong key in a branch hides the first or the last pair of a leaf from searches. So this searches for those.
+  fileprivate func verify() {
+    for table in environment.tables {
+      var former: MDB_val?
+      scanTable(table, after: nil) { bytes, _ in
+        let key: MDB_val = MDB_val(bytes)
+        defer { former = key }
+        // Pages are aligned, and have 4 KiB or more.
+        guard let former, Int(bitPattern: former.mv_data) >> 12 != Int(bitPattern: key.mv_data) >> 12 else {
+          return true
+        }
+        for var sought in [former, key] {
+          var value: MDB_val = MDB_val()
+          if mdb_get(handle, table, &sought, &value) != 0 {
+            damaged("its index misses the row \(hex(sought.bytes))")
+          }
+        }
+        return true
+      }
+    }
+  }
+
   private func scanTable(_ table: MDB_dbi, after: Bytes?, _ visit: PairVisitor) {
     var opened: OpaquePointer?
     expect(mdb_cursor_open(handle, table, &opened))
@@ -210,11 +232,11 @@ final class LMDBReader {
       if !visit(key.bytes, value.bytes) { return }
       code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
     }
-    invariant(code == MDB_NOTFOUND, "the store cannot be read: \(lmdbText(of: code))")
+    if code != MDB_NOTFOUND { damaged("the store cannot be read: \(lmdbText(of: code))") }
   }
 
   private func expect(_ code: Int32) {
-    invariant(code == 0, "the store cannot be read: \(lmdbText(of: code))")
+    if code != 0 { damaged("the store cannot be read: \(lmdbText(of: code))") }
   }
 }
 
@@ -235,6 +257,7 @@ final class LMDBView: FrozenView, @unchecked Sendable {
   init(_ environment: LMDBEnvironment) throws(BackendError) { reader = try LMDBReader(environment) }
 
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) { reader.scan(bucket, after: after, visit) }
+  func verify() { reader.verify() }
 }
 
 extension Revision {

@@ -48,7 +48,7 @@ struct LMDBWriter: ~Copyable {
     let code = withRowKey(revision, isTombstone: isTombstone) {
       mdb_cursor_put(rows, &$0, &value, UInt32(MDB_APPEND))
     }
-    invariant(code != MDB_KEYEXIST, "row \(revision) is not above the rows of the store")
+    if code == MDB_KEYEXIST { damaged("row \(revision) is not above the rows of the store") }
     try checkWrite(code)
   }
 

@@ -23,7 +23,7 @@ enum LongKey {
   }
 
   static func unpack(_ packed: UnsafeRawBufferPointer) -> (key: Bytes, value: Bytes) {
-    invariant(isWhole(packed), "a long key does not fit its pair of \(packed.count) bytes")
+    if !isWhole(packed) { damaged("a long key does not fit its pair of \(packed.count) bytes") }
     let count: Int = Int(packed.u32(0))
     return (Bytes(packed[4..<4 + count]), Bytes(packed[(4 + count)...]))
   }

@@ -112,6 +112,10 @@ extension WAL {
       }
       options.log(.notice, "repaired \(reader.path)")
     }
+    // A snapshot from another member has replaced entries that contradict it, and no later entry has been written yet.
+    if let first: Entry = replay.contents.entries.first, first.term < snapshot.term {
+      replay.contents.entries = []
+    }
     guard replay.hasMetadata else { throw reader.damaged(.noMetadata) }
     let wal = WAL(
       disk: disk, directory: directory, options: options, metadata: replay.contents.metadata,

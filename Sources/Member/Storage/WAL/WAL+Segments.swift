@@ -12,8 +12,7 @@ extension WAL {
     try sync(&work)
 
     guard let file = spare else { broken("a log is cut before its next file was made") }
-    spare = nil
-    nextSpareAttempt = 0
+    (spare, nextSpareAttempt, endsFile) = (nil, 0, false)
     let name = WALName(sequence: tail.name.sequence + 1, firstIndex: lastIndex + 1)
     segments.append(Segment(name: name, file: file))
     offset = 0

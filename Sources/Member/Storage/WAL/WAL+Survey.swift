@@ -23,6 +23,19 @@ extension WAL {
     return replay.snapshots.filter { $0.index <= replay.contents.state.commit }
   }
 
+  /// Checks every record that a start from the snapshot at `index` would read. The log may be written meanwhile.
+  package static func damage(_ disk: any Disk, in directory: String, from index: UInt64) -> WALError? {
+    func read() -> WALError? {
+      do throws(WALError) { _ = try validSnapshots(disk, in: directory, from: index) } catch {
+        if case .damaged = error { return error }
+      }
+      return nil
+    }
+    // A record that is being written looks damaged only once.
+    guard let found: WALError = read() else { return nil }
+    return read() == found ? found : nil
+  }
+
   /// Reads a log that another process may be writing. A torn end is treated as the end.
   package static func read(
     _ disk: any Disk, in directory: String, at snapshot: WALSnapshot

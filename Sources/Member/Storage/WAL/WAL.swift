@@ -58,6 +58,8 @@ package final class WAL {
   /// True if the encoded records that are not written yet change entries, term or vote.
   private var mustSync = false
   var isBroken = false
+  /// The next `flush` begins a new file, although this one is not full.
+  var endsFile: Bool = false
   /// The next file, prepared in advance, and the number of files prepared so far. The names `0.tmp` and `1.tmp`
   /// alternate.
   var spare: (any DiskFile)?
@@ -125,7 +127,7 @@ package final class WAL {
       throw .disk(error)
     }
     do throws(DiskError) {
-      if offset >= options.segmentBytes, try hasNextFile() {
+      if offset >= options.segmentBytes || endsFile, try hasNextFile() {
         try cut(&work)
       } else if mustSync || asked {
         try sync(&work)

@@ -57,6 +57,11 @@ int cshim_stack_take(int slot, struct cshim_stack *stack);
 struct cshim_place { const char *module; uint64_t offset; const char *symbol; };
 int cshim_find_place(uint64_t address, struct cshim_place *place);
 
+/// Replaces this process with a program, without its descriptors and blocked signals. Returns only if that fails.
+void cshim_restart(const char *path, char *const *arguments, char *const *environment);
+/// Does that after SIGSEGV or SIGBUS, and leaves a core file first. The pointers must stay valid.
+void cshim_restart_after_fault(const char *path, char *const *arguments, char *const *environment);
+
 /// The files of the console, which are part of the program: their names, media types and bytes.
 struct cshim_file { const char *name; const char *type; const uint8_t *bytes; size_t count; };
 size_t cshim_console_count(void);

@@ -1,12 +1,10 @@
 import Base
-import StateMachine
 import Wire
 
-/// With `--experimental-compact-hash-check-enabled`: hashes the keys at the revision of each compaction, before its rows go. All members
-/// do so, and the leader compares: see `CorruptionCheck`. As etcd 3.5: mvcc/hash.go, hashStorage.
+/// Hashes the keys at the revision of each compaction, before its rows go. As etcd 3.5: mvcc/hash.go, hashStorage.
 package final class CompactionHashes {
   private let store: Store
-  private let isEnabled: Bool
+  private let isEnabled: () -> Bool
   private let log: Log
   /// By revision, ascending. Bounded by `Limits.Compaction.hashes`.
   package private(set) var all: [KVHash] = []
@@ -17,7 +15,7 @@ package final class CompactionHashes {
   /// The compaction that was hashed or passed over, and that has not begun yet.
   private var settled: Int64?
 
-  init(store: Store, isEnabled: Bool, log: Log) {
+  package init(store: Store, isEnabled: @escaping @autoclosure () -> Bool, log: Log) {
     self.store = store
     self.isEnabled = isEnabled
     self.log = log.named("mvcc")
@@ -27,23 +25,29 @@ package final class CompactionHashes {
 
   /// Hashes a slice of the keys for the next compaction, which has to wait while this returns true.
   package func step() -> Bool {
-    guard isEnabled, let revision = store.nextCompaction, revision != settled else { return false }
-    if computation == nil { computation = begin(revision) }
+    noticeSnapshot()
+    guard let revision = store.nextCompaction, revision != settled else { return false }
+    if computation == nil, isEnabled() { computation = begin(revision) }
     guard let running = computation else { return pass(revision) }
     do throws(RPCStatus) {
       guard let hash = try running.step(budgetRows: Limits.Store.hashedRowsPerTurn) else { return true }
       keep(hash)
-    } catch {}  // an installed snapshot has replaced the store
+    } catch {}  // only an installed snapshot fails it, and that was noticed above
     return pass(revision)
   }
 
+  /// Call it after a leader's snapshot was installed, before the next compaction is applied. Otherwise that one is not hashed.
+  package func noticeSnapshot() {
+    guard generation != store.generation else { return }
+    (generation, all, computation, settled) = (store.generation, [], nil, nil)
+    former = store.isCompacting ? nil : store.compactRevision
+  }
+
+  /// The hash of the compaction at this revision is known, or there will be none.
+  func isSettled(_ revision: Int64) -> Bool { settled ?? -1 >= revision }
+
   private func begin(_ revision: Int64) -> HashComputation? {
-    if generation != store.generation {
-      generation = store.generation
-      former = nil
-      all = []
-    }
-    return former.map { HashComputation(store: store, beforeCompactionAt: revision, compactRevision: $0) }
+    former.map { HashComputation(store: store, beforeCompactionAt: revision, compactRevision: $0) }
   }
 
   /// Lets the compaction begin.
@@ -66,7 +70,7 @@ package final class CompactionHashes {
   }
 
   /// The hash of a compaction at this revision, for which HashKV could compute none any more.
-  func hash(at revision: Int64) -> KVHash? {
+  package func hash(at revision: Int64) -> KVHash? {
     guard var hash = all.first(where: { $0.hashRevision == revision }) else { return nil }
     hash.currentRevision = store.currentRevision
     return hash

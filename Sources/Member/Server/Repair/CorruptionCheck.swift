@@ -1,14 +1,16 @@
 import API
 import Base
 import Config
+import HTTP
 import Interfaces
 import Peers
 import StateMachine
+import Telemetry
 import Transport
 import Wire
 
-/// Compares the hash of this member's keys with those of the other members: at a start, and as leader from time to time.
-/// As etcd 3.5: etcdserver/corrupt.go.
+/// The checks that etcd's flags ask for, which Go members take part in: compares the hash of this member's keys with those of the
+/// others, at a start, and as leader from time to time. As etcd 3.5: etcdserver/corrupt.go.
 final class CorruptionCheck {
   /// Rounds at an interval, one at a time.
   private struct Rounds {
@@ -29,6 +31,7 @@ final class CorruptionCheck {
   private let stateMachine: StateMachine
   private let hashes: HashQueue
   private let transport: PeerTransport
+  private let repair: SelfRepair
   private let checksAtStart: Bool
   private let log: Log
   /// `--experimental-corrupt-check-time`: each round hashes all keys.
@@ -41,12 +44,13 @@ final class CorruptionCheck {
   /// Compactions up to this revision are compared.
   private var checkedRevision: Int64 = 0
 
-  init(_ member: MemberContext, _ hashes: HashQueue, _ transport: PeerTransport) {
+  init(_ member: MemberContext, _ hashes: HashQueue, _ transport: PeerTransport, _ repair: SelfRepair) {
     proposer = member.proposer
     status = member.status
     stateMachine = member.stateMachine
     self.hashes = hashes
     self.transport = transport
+    self.repair = repair
     checksAtStart = member.settings.initialCorruptCheck
     log = member.log
     fullRounds = Rounds(interval: member.settings.corruptCheckTime)
@@ -62,27 +66,52 @@ final class CorruptionCheck {
     }
   }
 
-  /// Asks each member for its hash at the revision of `own`. Raises the alarm for each that differs, after `differs` has logged it.
+  /// Asks each member for its hash at the revision of `own`. `differs` logs each that differs.
   /// `done` gets the number of members that agree.
   private func compare(
     _ own: KVHash, differs: @escaping (PeerHash, MemberID) -> Void,
     isSilent: @escaping (MemberRecord, _ reason: String) -> Void = { _, _ in }, done: @escaping (Int) -> Void
   ) {
-    var agreeing: Int = 0
+    var told: [MemberID: UInt64] = [status.id: UInt64(own.hash)]
     transport.fetchFromOthers(PeerHash.page(revision: own.hashRevision, timeout: proposer.requestTimeout)) {
-      [unowned self] other, reply in
+      other, reply in
       switch reply.outcome.read(PeerHash.init) {
-      case .answered(let found) where found.differs(from: own):
-        differs(found, other.id)
-        // Nobody can tell which of the two is wrong, so the alarm names no member. As etcd 3.4.23.
-        proposer.proposeOwn(.alarm(AlarmRequest(action: .activate, memberID: 0, alarm: .corrupt))) { _ in }
-      case .answered(let found): if found.compactRevision == own.compactRevision { agreeing += 1 }
+      case .answered(let found):
+        if found.differs(from: own) { differs(found, other.id) }
+        if found.compactRevision == own.compactRevision { told[other.id] = UInt64(found.hash) }
       // The revision is compacted or in the future there. The next round compares another one.
       case .refused: break
       case .noAnswer(let reason), .notUnderstood(let reason): isSilent(other, reason)
       }
-    } done: {
-      done(agreeing)
+    } done: { [unowned self] in
+      judge(told, at: own.hashRevision)
+      done(told.values.count { $0 == UInt64(own.hash) } - 1)
+    }
+  }
+
+  /// A member of ours that differs from the majority repairs itself. Any other difference raises the alarm.
+  private func judge(_ hashes: [MemberID: UInt64], at revision: Int64) {
+    let releases: ClusterReleases = proposer.releases
+    switch Agreement(of: status.id, hashes, voters: releases.dataVoters) {
+    case .unanimous: break
+    case .outvoted(let majority) where majority.contains(where: releases.repairs):
+      repair.begin(
+        Damage("this member differs from the majority in its keys at revision \(revision)", sources: majority))
+    case .othersDiffer(let members) where members.allSatisfy(releases.repairs) && status.isLeader:
+      let page: PeerPage = PeerPage(
+        "/members/compare?revision=\(revision)", timeout: Limits.Repair.replyTimeout)
+      for member in members { transport.fetch(page, from: member) { _ in } }
+    default: if status.isLeader { proposer.raiseCorruptAlarm() }
+    }
+  }
+
+  /// `/members/compare?revision=N` of the peer port: the leader has found this member in the minority. It makes sure by itself.
+  var page: Route {
+    .get { [unowned self] request in
+      if !fullRounds.isUnderWay, let revision = request.query["revision"].flatMap({ Int64($0) }) {
+        compareAllKeys(at: revision)
+      }
+      request.exchange.respond(204)
     }
   }
 
@@ -95,6 +124,10 @@ final class CorruptionCheck {
   private func compareAllKeys() {
     let revision: Int64 = formerRevision > stateMachine.store.compactRevision ? formerRevision : 0
     formerRevision = stateMachine.store.currentRevision
+    compareAllKeys(at: revision)
+  }
+
+  private func compareAllKeys(at revision: Int64) {
     fullRounds.isUnderWay = true
     hashes.add(at: revision) { [unowned self] result in
       guard case .success(let own) = result else { return fullRounds.isUnderWay = false }
@@ -121,7 +154,7 @@ final class CorruptionCheck {
       "\(status.id.hex) starting initial corruption check with timeout \(GoDuration.text(proposer.requestTimeout))..."
     )
     let hash = try HashComputation(store: stateMachine.store, revision: 0).finish()
-    for other in stateMachine.membership.members where other.id != status.id {
+    for other in proposer.releases.members where other.id != status.id && !other.isWitness {
       for url in other.peerEndpoints {
         guard
           case .answered(let found) = remoteCluster.hash(
@@ -147,7 +180,7 @@ final class CorruptionCheck {
   /// Compares the last of the hashes. If a member does not have it, the one before is next.
   private func compareCompactions(_ rest: [KVHash]) {
     guard let own = rest.last, stateMachine.membership.count > 1 else { return }
-    let others: Int = stateMachine.membership.count - 1
+    let others: Int = proposer.releases.members.count { !$0.isWitness } - 1
     compactionRounds.isUnderWay = true
     compare(own) { [unowned self] found, other in
       log(

@@ -1,0 +1,21 @@
+extension Limits {
+  /// How members find damaged data, and mend it.
+  package enum Repair {
+    /// Digests that a member keeps for the others, which may be that many compactions behind.
+    package static let digests: Int = 100
+    /// Rounds in which a member asks for the others' digests, a second apart. A larger store takes longer to hash than that, but on all members.
+    package static let rounds: Int = 30
+    /// Wait for another member's digest.
+    package static let replyTimeout: TimeSpan = .seconds(2)
+    /// The check of log and store pauses this many times as long as it took, so it uses a hundredth of a processor at most.
+    package static let checkPauseFactor: Int64 = 100
+    /// A damaged member looks for a healthy one for this long: enough for an election. Then it ends with advice, and its next start tries again.
+    package static let patience: TimeSpan = .seconds(10)
+    /// Pause between two such attempts.
+    package static let retryInterval: TimeSpan = .milliseconds(250)
+    /// The source of a repair may be silent for this long, while it commits and measures its store.
+    package static let sourceSilence: TimeSpan = .seconds(60)
+    /// Repairs in one run of the program. More point to a broken disk or to a bug, and the member ends at the next damage.
+    package static let restarts: Int = 20
+  }
+}

@@ -1,0 +1,42 @@
+#include "cshim.h"
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+static const char *next_path;
+static char *const *next_arguments, *const *next_environment;
+
+void cshim_restart(const char *path, char *const *arguments, char *const *environment) {
+  // LMDB keeps its file open across exec. It is among the first that a member opens.
+  for (int descriptor = 3; descriptor < 4096; descriptor++) fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, NULL);
+  execve(path, arguments, environment);
+}
+
+// The handler is reset, so a process that returns from here repeats its fault and ends.
+static void on_fault(int number, siginfo_t *info, void *context) {
+  (void)context;
+  // Sent by another process: no fault.
+  if (info->si_code <= 0) {
+    raise(number);
+    return;
+  }
+  // The fault may be a bug, so a copy of the process ends by it. Not fork(), which takes locks.
+  long copy = syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0);
+  if (copy == 0) return;
+  if (copy > 0) waitpid(copy, NULL, 0);
+  cshim_restart(next_path, next_arguments, next_environment);
+}
+
+void cshim_restart_after_fault(const char *path, char *const *arguments, char *const *environment) {
+  next_path = path;
+  next_arguments = arguments;
+  next_environment = environment;
+  struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_RESETHAND | SA_ONSTACK};
+  sigaction(SIGSEGV, &action, NULL);
+  sigaction(SIGBUS, &action, NULL);
+}

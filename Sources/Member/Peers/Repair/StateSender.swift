@@ -1,0 +1,140 @@
+import Base
+import Event
+import HTTP
+import Interfaces
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Wire
+
+/// Answers `POST /members/state` of a member that repairs itself: the length of a raft snapshot, that snapshot, and the store as a bbolt image.
+/// Works on the loop in slices, at the receiver's speed.
+final class StateSender {
+  let exchange: Exchange
+  private unowned let network: PeerNetwork
+  private var writer: SnapshotWriter?
+  /// The snapshot, until the store is measured.
+  private var head: Bytes?
+  private var isWorking: Bool = false
+
+  init(_ exchange: Exchange, _ network: PeerNetwork) {
+    self.exchange = exchange
+    self.network = network
+  }
+
+  func begin(_ request: StateRequest) {
+    if let reason: String = refusal(of: request) { return refuse(reason) }
+    network.stateSender?.exchange.reset(.cancel)
+    network.stateSender = self
+    guard request.needsBarrier else { return capture(for: request.member) }
+    network.member.proposer.proposeOwn(LostLog.barrier) { [weak self] result in
+      if case .failed(let status) = result {
+        self?.refuse("the other members commit nothing: \(status.message)")
+      } else {
+        // Later: the replica is in the middle of its entries.
+        self?.network.loop.post { self?.capture(for: request.member) }
+      }
+    }
+  }
+
+  private func refusal(of request: StateRequest) -> String? {
+    let state: StateMachine = network.member.stateMachine
+    if network.replica.isWitness { return "it is a witness" }
+    if state.membership[request.member] == nil { return "it does not know member \(request.member.hex)" }
+    // A member that repairs itself has no links. This also keeps the state from strangers while all members run.
+    if network.transport.activeSince(request.member) != nil { return "member \(request.member.hex) is running" }
+    if state.alarms.isActive(.corrupt) {
+      return "the cluster has the alarm CORRUPT, so no copy is known to be right"
+    }
+    if network.replica.isStalled || network.replica.isStopped { return "it is out of service" }
+    return network.member.status.appliedIndex < request.leastIndex ? "it is behind" : nil
+  }
+
+  private func refuse(_ reason: String) {
+    PlainText.reply(exchange, 503, reason + "\n", network.transport.identity.clusterHeader)
+  }
+
+  private func capture(for member: MemberID) {
+    network.replica.captureState(for: member) { [weak self] captured in
+      guard let self else { return }
+      network.log(
+        .notice,
+        "sending the state at index \(captured.snapshot.metadata.index) to member \(member.hex), which repairs itself"
+      )
+      let snapshot: Bytes = captured.snapshot.encoded()
+      (writer, head) = (SnapshotWriter(captured.view), MetaKey.encode(UInt64(snapshot.count)) + snapshot)
+      resume()
+    }
+  }
+
+  /// Call it when the exchange has drained.
+  func resume() {
+    guard !isWorking, let writer else { return }
+    do throws(BoltError) { guard try step(writer) else { return } } catch {
+      network.log(.error, "the state cannot be sent: \(error)")
+      self.writer = nil
+      return exchange.reset(.internalError)
+    }
+    isWorking = true
+    network.loop.post { [weak self] in
+      self?.isWorking = false
+      self?.resume()
+    }
+  }
+
+  /// True if it can go on in the next turn.
+  private func step(_ writer: SnapshotWriter) throws(BoltError) -> Bool {
+    if let head {
+      guard try writer.count(pairs: Limits.Snapshot.peerPairsPerTurn) else { return true }
+      exchange.sendHeaders(200, network.transport.identity.clusterHeader)
+      exchange.send(head)
+      self.head = nil
+    }
+    for _ in 0..<Limits.Snapshot.peerChunksPerTurn {
+      guard exchange.canSend else { return false }
+      guard let chunk: Bytes = try writer.nextChunk() else {
+        self.writer = nil
+        exchange.finish()
+        return false
+      }
+      exchange.send(chunk)
+    }
+    return true
+  }
+
+  /// The receiver has gone. Frees the view of the store.
+  func cancel() { writer = nil }
+}
+
+/// What a member that repairs itself asks for.
+package struct StateRequest {
+  let member: MemberID
+  /// The state must not be older.
+  let leastIndex: UInt64
+  /// See `LostLog`.
+  let needsBarrier: Bool
+
+  static let path: String = "/members/state"
+
+  /// - Parameter log: the state of the member's log; nil if that is lost.
+  package init(of member: MemberID, log: HardState?) {
+    self.member = member
+    leastIndex = max(log?.commit ?? 0, 1)
+    needsBarrier = log == nil
+  }
+
+  init?(json: Bytes) {
+    guard let value: JSONValue = try? JSONValue(parsing: json), let member: UInt64 = value["member"]?.uint64,
+      let index: UInt64 = value["leastIndex"]?.uint64, let needsBarrier: Bool = value["needsBarrier"]?.bool
+    else { return nil }
+    (self.member, leastIndex, self.needsBarrier) = (MemberID(member), index, needsBarrier)
+  }
+
+  var json: Bytes {
+    JSONValue([
+      "member": .integer(member.rawValue), "leastIndex": .integer(leastIndex),
+      "needsBarrier": .bool(needsBarrier),
+    ]).serialized()
+  }
+}

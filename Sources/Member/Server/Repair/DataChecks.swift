@@ -1,0 +1,47 @@
+import API
+import Base
+import Bootstrap
+import Config
+import Interfaces
+import Peers
+import Replica
+import StateMachine
+import Storage
+import Telemetry
+import Wire
+
+/// The checks of a member's data, and the repair that they lead to.
+final class DataChecks {
+  let repair: SelfRepair
+  let digest: DigestCheck
+  let corruption: CorruptionCheck
+  private let disk: DiskCheck
+
+  init(
+    _ member: MemberContext, _ driver: ReplicaDriver, _ hashes: HashQueue, _ transport: PeerTransport,
+    replayedThrough: UInt64
+  ) {
+    repair = SelfRepair(member, RepairFiles(driver.files.disk, member.settings.directory))
+    digest = DigestCheck(member, hashes.ofCompactions, transport, repair, replayedThrough: replayedThrough)
+    corruption = CorruptionCheck(member, hashes, transport, repair)
+    disk = DiskCheck(member, driver, repair)
+  }
+
+  /// Of the peer port.
+  var pages: [String: Route] { ["/members/digest": digest.page, "/members/compare": corruption.page] }
+
+  func applied(compaction: AppliedEntry) {
+    digest.digests.applied(compaction.entry, compaction.applied.result)
+    disk.isDue = true
+  }
+
+  /// Call it about once a second.
+  ///
+  /// - Parameter isServing: the log of earlier runs is applied.
+  func step(now: Instant, isServing: Bool) {
+    if isServing { repair.noteMembers() }
+    digest.step()
+    corruption.step(now: now)
+    disk.step(now: now)
+  }
+}

@@ -1,0 +1,61 @@
+import Base
+import Config
+import Diagnosis
+import Interfaces
+import Peers
+import StateMachine
+import Storage
+
+/// Keeps this member ready to repair itself, and holds the damage that makes it do so. The repair is `Bootstrap`'s, after a `Restart`.
+final class SelfRepair {
+  let files: RepairFiles
+  private unowned let status: any ReplicaStatus
+  private let releases: ClusterReleases
+  private let log: Log
+  /// As in `files`.
+  private var cluster: RepairFiles.Cluster?
+  /// The member looks at it after each turn, and ends.
+  private(set) var damage: Damage?
+  private(set) var last: RepairFacts?
+
+  init(_ member: MemberContext, _ files: RepairFiles) {
+    self.files = files
+    status = member.status
+    releases = member.proposer.releases
+    log = member.log
+    (cluster, last) = (files.cluster, files.lastRepair)
+  }
+
+  /// Another member could send its state.
+  var isPossible: Bool { cluster != nil }
+
+  /// Notes the members on disk when they have changed. Call it about once a second, once the log of earlier runs is applied.
+  func noteMembers() {
+    let members: [MemberRecord] = releases.members
+    let hasSource: Bool = members.contains { $0.id != status.id && releases.repairs($0.id) }
+    let present: RepairFiles.Cluster? =
+      hasSource ? RepairFiles.Cluster(id: status.clusterID, own: status.id, members: members) : nil
+    guard present != cluster else { return }
+    // A full disk is logged elsewhere. The next second tries again.
+    guard (try? files.write(cluster: present)) != nil else { return }
+    cluster = present
+    if hasSource { Restart.onDamage() }
+  }
+
+  /// Ends the member for a repair. The file keeps it from serving its data again, even after a crash.
+  func begin(_ found: Damage) {
+    guard damage == nil else { return }
+    damage = found
+    do throws(DiskError) { try files.write(damage: found) } catch {
+      log(.error, "cannot note the damage: \(error)")
+    }
+  }
+
+  /// Notes a repair that needed no other member.
+  func noteRepair(_ reason: String, in directory: String, wallNanoseconds: Int64) {
+    do throws(DiskError) {
+      try files.noteRepair(reason, in: directory, from: "", wallNanoseconds: wallNanoseconds)
+    } catch { log(.error, "cannot note the repair: \(error)") }
+    last = files.lastRepair
+  }
+}

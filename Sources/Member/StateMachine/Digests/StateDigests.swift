@@ -1,0 +1,116 @@
+import Base
+import V2Tree
+import Wire
+
+/// Hashes of the whole state after one entry of the log. They are equal on all members with data.
+package struct StateDigest: Equatable, Sendable {
+  package enum Part: String, CaseIterable, Sendable {
+    case revision, keys, leases, users
+    case v2Keys = "v2 keys"
+  }
+
+  package let index: UInt64
+  /// The revision of the hash of the keys.
+  package let compactRevision: Int64
+  /// A part is missing where it could not be hashed.
+  package var parts: [Part: UInt64]
+
+  /// The reply to a peer.
+  package var json: Bytes {
+    JSONValue.object(
+      Part.allCases.compactMap { part in parts[part].map { .init(part.rawValue, .integer($0)) } }
+    )
+    .serialized()
+  }
+
+  /// Reads a peer's reply. Nil if it has no part.
+  package static func parts(json: Bytes) -> [Part: UInt64]? {
+    guard let value: JSONValue = try? JSONValue(parsing: json) else { return nil }
+    var parts: [Part: UInt64] = [:]
+    for part in Part.allCases { parts[part] = value[part.rawValue]?.uint64 }
+    return parts.isEmpty ? nil : parts
+  }
+}
+
+/// Takes a digest at each compaction in the log, also if it fails here: a member that has lost revisions must be compared too.
+package final class StateDigests {
+  private struct Slot {
+    var digest: StateDigest
+    var awaitsKeys: Bool
+    var awaitsTree: Bool = true
+  }
+
+  private let state: StateMachine
+  private let hashes: CompactionHashes
+  /// Calls back with `V2Image.digest`, which may take long.
+  private let hashTree: (V2Image, _ done: @escaping (UInt64) -> Void) -> Void
+  /// An earlier process may have applied the entries through this index, so the store may be ahead of them.
+  private let replayedThrough: UInt64
+  /// Ascending by index. Bounded by `Limits.Repair.digests`.
+  private var slots: [Slot] = []
+
+  package init(
+    _ state: StateMachine, _ hashes: CompactionHashes, replayedThrough: UInt64,
+    hashTree: @escaping (V2Image, _ done: @escaping (UInt64) -> Void) -> Void
+  ) {
+    self.state = state
+    self.hashes = hashes
+    self.replayedThrough = replayedThrough
+    self.hashTree = hashTree
+  }
+
+  /// Call it after each entry for which `isCompaction` is true.
+  package func applied(_ entry: Entry, _ result: ApplyResult) {
+    guard entry.index > replayedThrough, state.membership.count > 1 else { return }
+    let store: Store = state.store
+    let digest: StateDigest = StateDigest(
+      index: entry.index, compactRevision: store.compactRevision,
+      parts: [
+        .revision: mixed(store.currentRevision, store.compactRevision), .leases: state.lessor.digest,
+        .users: state.auth.digest,
+      ])
+    let isScheduled: Bool = if case .compaction = result { true } else { false }
+    slots.append(Slot(digest: digest, awaitsKeys: isScheduled))
+    if slots.count > Limits.Repair.digests { slots.removeFirst() }
+    hashTree(state.v2.makeImage()) { [weak self] hash in
+      guard let self, let place: Int = slots.firstIndex(where: { $0.digest.index == entry.index }) else {
+        return
+      }
+      (slots[place].digest.parts[.v2Keys], slots[place].awaitsTree) = (hash, false)
+    }
+  }
+
+  /// Nil if there is none at this index, or if it is not complete yet.
+  package func digest(at index: UInt64) -> StateDigest? { complete.first { $0.index == index } }
+  package var newest: StateDigest? { complete.last }
+
+  private var complete: [StateDigest] {
+    for place in slots.indices where slots[place].awaitsKeys {
+      let revision: Int64 = slots[place].digest.compactRevision
+      slots[place].awaitsKeys = !hashes.isSettled(revision)
+      slots[place].digest.parts[.keys] = hashes.hash(at: revision).map {
+        StateDigest.value(of: $0.hash, $0.compactRevision)
+      }
+    }
+    return slots.filter { !$0.awaitsKeys && !$0.awaitsTree }.map(\.digest)
+  }
+}
+
+extension StateDigest {
+  /// The part `keys`, from the hash of a compaction and the revision of the one before.
+  package static func value(of hash: UInt32, _ compactRevision: Int64) -> UInt64 {
+    mixed(Int64(hash), compactRevision)
+  }
+}
+
+extension Entry {
+  /// Proposers write the fields of a request in their order, and this one is the seventh.
+  package var isCompaction: Bool { data?.first == 7 << 3 | 2 && type == .normal }
+}
+
+/// A hash of two numbers that is the same in every process and release.
+func mixed(_ a: Int64, _ b: Int64) -> UInt64 {
+  let first: UInt64 = (UInt64(bitPattern: a) &+ 1) &* 0x9E37_79B9_7F4A_7C15
+  let second: UInt64 = (first ^ first >> 32 ^ UInt64(bitPattern: b)) &* 0xBF58_476D_1CE4_E5B9
+  return second ^ second >> 29
+}
