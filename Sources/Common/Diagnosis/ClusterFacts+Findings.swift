@@ -3,9 +3,14 @@ import Base
 extension ClusterFacts {
   /// What is wrong, worst first. Empty: all is well.
   package func findings() -> [Finding] {
-    var found = quorum() + members.flatMap(reachability) + unknownEndpoints() + leadership()
+    // It says why there is no leader, although a quorum replies.
+    let blocked: Finding? = blockedElection()
+    var found: [Finding] = blocked.map { [$0] } ?? quorum()
+    found += [reliance(), uselessWitness()].compactMap(\.self)
+    found += members.flatMap(reachability) + unknownEndpoints() + (blocked == nil ? leadership() : [])
     found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
     found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
+    found += members.compactMap(repair) + [difference()].compactMap(\.self)
     found += versions() + settings() + failedChecks()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)
@@ -27,9 +32,11 @@ extension ClusterFacts {
 
   /// One line for a cluster without findings: `3 members, leader m1, revision 4711`.
   package var summary: String {
-    let voters = members.filter { !$0.isLearner }.count
-    let learners = members.count - voters
-    var parts = [Self.count(voters, "member") + (learners > 0 ? " and " + Self.count(learners, "learner") : "")]
+    var kinds: [String] = [Self.count(members.count { !$0.isLearner && !$0.isWitness }, "member")]
+    let learners: Int = members.count(where: \.isLearner)
+    if learners > 0 { kinds.append(Self.count(learners, "learner")) }
+    if let witness { kinds.append("the witness \(witness.title)") }
+    var parts: [String] = [Self.list(kinds)]
     if let leader = leader.flatMap(member) { parts.append("leader \(leader.title)") }
     if let revision = members.compactMap({ $0.facts?.revision }).max(), revision > 0 {
       parts.append("revision \(revision)")

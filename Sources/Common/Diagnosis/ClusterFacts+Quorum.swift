@@ -35,10 +35,11 @@ extension ClusterFacts {
     guard running.isEmpty else {
       return [Finding.Step("mend the connections to \(Self.list(running)), as said below")]
     }
+    let survivor: String = witness == nil ? "one that is left" : "one that has data"
     return [
       Finding.Step("start \(Self.list(missing.map(\.title)))"),
       Finding.Step(
-        "only if the data of too many members is lost for ever, restart one that is left with --force-new-cluster, and add the others anew"
+        "only if the data of too many members is lost for ever, restart \(survivor) with --force-new-cluster, and add the others anew"
       ),
     ]
   }
@@ -85,7 +86,8 @@ extension ClusterFacts {
 
   private func down(_ member: Member) -> Finding {
     Finding(
-      .problem, .reachability, member: member.title, "does not reply: \(member.error)",
+      .problem, .reachability, member: member.title,
+      (member.isWitness ? "is the witness and " : "") + "does not reply: \(member.error)",
       remedy: Self.onMachine(of: member, run: "systemctl start etcd"),
       Finding.Step("only if its data is lost", run: etcdctl("member", "replace", member.name, at: reachable)))
   }
@@ -96,11 +98,12 @@ extension ClusterFacts {
       "was added with \(Self.list(member.peerURLs)) but has never started"
         + (member.isLearner ? "" : ". It counts for the quorum"),
       remedy: Finding.Step(
-        "start it there, or remove it", run: etcdctl("member", "remove", member.id.hex, at: reachable)))
+        "start it there\(member.isWitness ? " with --witness" : ""), or remove it",
+        run: etcdctl("member", "remove", member.id.hex, at: reachable)))
   }
 
   /// Endpoints that reply, so that a remedy does not wait for one that is down.
-  private var reachable: [String] {
+  var reachable: [String] {
     let found = replies.flatMap(\.member.reachableURLs)
     return found.isEmpty ? etcdctl.endpoints : found
   }
@@ -129,7 +132,9 @@ extension ClusterFacts {
     guard let (_, facts) = replies.max(by: { ($0.facts.leaderChanges ?? 0) < ($1.facts.leaderChanges ?? 0) }),
       let changes = facts.leaderChanges, changes >= Threshold.leaderChanges
     else { return [] }
-    let slow = replies.filter { ($0.facts.disk?.sync99thPercentile ?? .zero) > Threshold.slowSync }
+    let slow = replies.filter {
+      !$0.member.isWitness && ($0.facts.disk?.sync99thPercentile ?? .zero) > Threshold.slowSync
+    }
     let step =
       slow.isEmpty
       ? "look at the network between the members. If it is slow, raise --heartbeat-interval and --election-timeout on all"
@@ -145,7 +150,9 @@ extension ClusterFacts {
   // MARK: Who is behind
 
   func progress(of member: Member) -> Finding? {
-    guard let facts = member.facts, let newest = replies.map(\.facts.committedIndex).max() else { return nil }
+    // A witness gets its entries a heartbeat late, and answers no reads.
+    guard !member.isWitness, let facts = member.facts, let newest = replies.map(\.facts.committedIndex).max()
+    else { return nil }
     let missing = newest - min(newest, facts.appliedIndex)
     let isLate = missing > Threshold.lateEntries
     if member.isLearner { return learner(member, missing: isLate ? missing : 0) }

@@ -4,8 +4,9 @@ import Base
 
 extension ClusterFacts {
   func alarms() -> [Finding] {
-    // The alarms are part of the replicated state, so one member's list is enough: the newest.
-    guard let facts = replies.map(\.facts).max(by: { $0.appliedIndex < $1.appliedIndex }) else { return [] }
+    // The alarms are part of the replicated state, so one member's list is enough: the newest. A witness has none.
+    let lists: [MemberFacts] = replies.filter { !$0.member.isWitness }.map(\.facts)
+    guard let facts = lists.max(by: { $0.appliedIndex < $1.appliedIndex }) else { return [] }
     return facts.alarms.map { alarm in
       let name = alarm.member == .none ? "" : member(alarm.member)?.title ?? alarm.member.hex
       return alarm.kind == "CORRUPT" ? corrupt(name) : noSpace(name, member(alarm.member))
@@ -42,7 +43,8 @@ extension ClusterFacts {
     return groups.values.flatMap { group -> [Finding] in
       let values = Dictionary(grouping: group, by: \.hash.hash)
       guard values.count > 1, let first = group.first else { return [] }
-      let majority = values.values.first { $0.count > members.count / 2 }
+      let copies: Int = members.count { !$0.isWitness }
+      let majority = values.values.first { $0.count > copies / 2 }
       let odd = majority.map { most in group.filter { $0.hash != most[0].hash } } ?? []
       guard !odd.isEmpty else {
         let texts = group.map { "\($0.member.title) \($0.hash.hash)" }
@@ -95,6 +97,7 @@ extension ClusterFacts {
 
   func disk(of member: Member) -> [Finding] {
     guard let disk = member.facts?.disk else { return [] }
+    if member.isWitness { return self.disk(ofWitness: member, disk) }
     var found: [Finding] = []
     // A defragmentation, a received snapshot and a backup each need a copy of the store.
     let copy = member.facts?.store?.inUseBytes ?? 0
@@ -107,9 +110,7 @@ extension ClusterFacts {
             + (isFull
               ? ". It refuses writes"
               : ", and a copy of its store needs \(sizeText(max(Threshold.freeDisk, copy)))"),
-          remedy: Self.onMachine(
-            of: member, "see what else takes the disk, and remove it",
-            run: "df -h \(EtcdctlCall.quoted(disk.directory))")))
+          remedy: Self.clear(disk, of: member)))
     }
     if let slow = disk.sync99thPercentile, slow > Threshold.slowSync {
       let usual = disk.syncMedian.map { ", and usually \(Self.text($0))" } ?? ""
@@ -120,6 +121,12 @@ extension ClusterFacts {
           remedy: Finding.Step("put --wal-dir on a faster disk, or on one that nothing else writes to")))
     }
     return found
+  }
+
+  static func clear(_ disk: DiskFacts, of member: Member) -> Finding.Step {
+    onMachine(
+      of: member, "see what else takes the disk, and remove it",
+      run: "df -h \(EtcdctlCall.quoted(disk.directory))")
   }
 
   /// In milliseconds, or seconds from ten on.

@@ -22,6 +22,7 @@ package struct ClusterFacts: Hashable, Sendable {
     package var name = ""
     package var id = MemberID.none
     package var isLearner = false
+    package var isWitness: Bool = false
     package var peerURLs: [String] = []
     package var clientURLs: [String] = []
     /// Nil: the member did not reply, and `error` says why.
@@ -41,7 +42,7 @@ package struct ClusterFacts: Hashable, Sendable {
 
     /// The name, or the ID of a member without one.
     package var title: String { name.isEmpty ? id.hex : name }
-    var reachableURLs: [String] { clientURLs.filter { unreachable[$0] == nil } }
+    package var reachableURLs: [String] { clientURLs.filter { unreachable[$0] == nil } }
   }
 
   package struct KeyHash: Hashable, Sendable {
@@ -65,7 +66,7 @@ extension ClusterFacts.Member: JSONRecord {
       JSONField("peerURLs", \.peerURLs), JSONField("clientURLs", \.clientURLs), JSONField("facts", \.facts),
       JSONField("error", \.error), JSONField("roundTripSeconds", \.roundTrip),
       JSONField("clockOffsetSeconds", \.clockOffset), JSONField("unreachable", \.unreachable),
-      JSONField("hash", \.hash), JSONField("unchecked", \.unchecked),
+      JSONField("hash", \.hash), JSONField("unchecked", \.unchecked), JSONField("isWitness", \.isWitness),
     ]
   }
 }

@@ -15,6 +15,9 @@ package struct MemberFacts: Hashable, Sendable {
   package var term: UInt64 = 0
   package var committedIndex: UInt64 = 0
   package var appliedIndex: UInt64 = 0
+  /// Of the last entry in its log. Voters compare these.
+  package var lastTerm: UInt64?
+  package var lastIndex: UInt64?
   package var revision: Int64 = 0
   package var isLearner = false
   package var isWitness: Bool = false
@@ -25,6 +28,7 @@ package struct MemberFacts: Hashable, Sendable {
   /// Within the last hour, or since the start of the process if that is later.
   package var leaderChanges: Int64?
 
+  /// Nil for a witness.
   package var store: StoreFacts?
   package var disk: DiskFacts?
   package var alarms: [AlarmFacts] = []
@@ -104,7 +108,8 @@ extension MemberFacts: JSONRecord {
       JSONField("protocolLevel", \.protocolLevel), JSONField("clusterProtocolLevel", \.clusterProtocolLevel),
       JSONField("isWitness", \.isWitness), JSONField("leaderPriority", \.leaderPriority),
       JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("repair", \.repair),
-      JSONField("difference", \.difference),
+      JSONField("difference", \.difference), JSONField("lastTerm", \.lastTerm),
+      JSONField("lastIndex", \.lastIndex),
     ]
   }
 }

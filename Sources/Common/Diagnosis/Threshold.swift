@@ -14,6 +14,10 @@ enum Threshold {
   static let emptyBytes: Int64 = 100 * 1_000 * 1_000
   /// The write-ahead log prepares files of 64 MB, and keeps five.
   static let freeDisk: Int64 = 500 * 1_000 * 1_000
+  /// The log and the snapshots of a witness stay below this.
+  static let freeWitnessDisk: Int64 = 10 * 1_000 * 1_000
+  /// A repair stays a finding for a week, so that a weekly look sees it.
+  static let recentRepair: TimeSpan = .seconds(7 * 86_400)
   /// Below this a member refuses writes, and continues at twice as much.
   static let diskReserve = 2 * Limits.Store.diskReserveBytes
 }

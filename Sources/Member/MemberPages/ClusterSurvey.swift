@@ -123,6 +123,7 @@ extension ClusterFacts.Member {
     name = record.name
     id = record.id
     isLearner = record.isLearner
+    isWitness = record.isWitness
     peerURLs = record.peerURLs
     clientURLs = record.clientURLs
   }

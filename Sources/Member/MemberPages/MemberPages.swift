@@ -72,12 +72,16 @@ package struct MemberPages {
       table["/debug/requests"] = .any { debug.requests($0) }
       table["/debug/events"] = .any { debug.events($0) }
     }
-    console?.install(in: &table)
     if settings.isWitness {
       let refusal: Route = .any {
         PlainText.reply($0.exchange, 503, RPCStatus.notSupportedForWitness.message + "\n")
       }
+      table.root = refusal
       table["/v2/"] = refusal
+      // A witness knows no users, so it would show to everybody what the others show only to root.
+      table["/diagnosis/cluster"] = refusal
+    } else {
+      console?.install(in: &table)
     }
     guard let v2API else { return Pages(table, access: AccessControl(settings), log: log) }
     v2API.install(in: &table)

@@ -151,8 +151,11 @@ export class Overview {
 
   memberRow(member, newest) {
     const facts = member.facts
+    const priority = Number(facts?.leaderPriority ?? 1)
     const name = h('td', null, h(`i.swatch.${this.colors.get(member.id)}`), h('b', null, member.name || 'not started yet'), ' ',
       facts?.leader === member.id && h('span.badge', null, 'leader'), member.isLearner && h('span.badge', null, 'learner'),
+      member.isWitness && h('span.badge', { title: 'It votes, stores no keys and never leads' }, 'witness'),
+      priority !== 1 && [' ', h('span.badge.plain', { title: 'A leader hands over to a member with a higher --leader-priority' }, `priority ${priority}`)],
       h('small', null, member.clientURLs?.join(', ') || member.id))
     if (member.hidden) return h('tr', null, name, h('td.quiet', { colspan: 8 }, member.hidden))
     if (!facts) return h('tr', null, name, h('td.problem', { colspan: 8 }, `Does not answer: ${member.error || 'the reason is unknown'}`))
@@ -160,10 +163,11 @@ export class Overview {
     const now = history.latestOf(member.id)
     const { store, disk } = facts
     return h('tr', null, name,
-      figure('Behind', behind > 5000 && 'warning', behind < 10 ? 'level' : `${count(behind)} entries`),
+      // A witness gets its entries a heartbeat late, on purpose.
+      member.isWitness ? figure('Behind', null, '–') : figure('Behind', behind > 5000 && 'warning', behind < 10 ? 'level' : `${count(behind)} entries`),
       figure('Requests', null, now ? `${rate(now.requests)}/s` : '–'),
       figure('Sync', null, disk?.sync99thPercentileSeconds ? span(disk.sync99thPercentileSeconds * 1e6) : '–'),
-      figure('Store', null, store ? size(store.sizeBytes) : '–',
+      figure('Store', null, store ? size(store.sizeBytes) : member.isWitness ? 'no keys' : '–',
         store?.quotaBytes > 0 && bar(store.sizeBytes / store.quotaBytes, `${percent(store.sizeBytes / store.quotaBytes)} of its quota of ${size(store.quotaBytes)}`)),
       figure('Disk', null, disk?.totalBytes ? `${size(disk.freeBytes)} free` : '–',
         disk?.totalBytes > 0 && bar(1 - disk.freeBytes / disk.totalBytes, `${percent(1 - disk.freeBytes / disk.totalBytes)} of ${size(disk.totalBytes)} are used`)),
@@ -244,8 +248,8 @@ async function publicFacts(reason) {
     leader: hex(status.leader), committedIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex ?? status.raftIndex,
     revision: Number(status.header.revision), version: status.version, store: { sizeBytes: Number(status.dbSize), inUseBytes: Number(status.dbSizeInUse ?? 0) },
   }
-  const members = list.members.map(({ ID, name = '', clientURLs, isLearner }) => ({
-    id: hex(ID), name, clientURLs, isLearner, facts: hex(ID) === own ? facts : null, hidden: hex(ID) !== own && reason,
+  const members = list.members.map(({ ID, name = '', clientURLs, isLearner, isWitness }) => ({
+    id: hex(ID), name, clientURLs, isLearner, isWitness, facts: hex(ID) === own ? facts : null, hidden: hex(ID) !== own && reason,
   }))
   const findings = (status.errors ?? []).map(text => ({ severity: 'problem', member: '', text, remedy: [] }))
   return { members, findings, isPublic: true }
