@@ -123,7 +123,8 @@ groups:
 
       - alert: etcdDiskLowSpace
         expr: |
-          etcd_disk_free_bytes{job=~".*etcd.*"} < 500e6
+          (etcd_disk_free_bytes{job=~".*etcd.*"} < 500e6 unless etcd_server_is_witness{job=~".*etcd.*"} == 1)
+          or etcd_disk_free_bytes{job=~".*etcd.*"} < 10e6
           or etcd_disk_free_bytes{job=~".*etcd.*"} < etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"}
         for: 1m
         labels: {severity: critical}
@@ -173,6 +174,23 @@ groups:
           runbook_url: docs/alerts.md#etcdalarmraised
           summary: "Alarm {{ $labels.alarm_type }} on {{ $labels.instance }}."
           description: NOSPACE stops writing, CORRUPT stops everything, until `etcdctl alarm disarm`.
+
+      - alert: etcdLeaderReliesOnWitness
+        expr: etcd_server_relies_on_witness{job=~".*etcd.*"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdleaderreliesonwitness
+          summary: "{{ $labels.instance }} commits with the witness in place of a member with data."
+          description: New writes have fewer copies; with two members, only this one has them. `etcdctl doctor` names the missing member.
+
+      - alert: etcdMemberRepairedItself
+        expr: increase(etcd_server_repairs_total{job=~".*etcd.*"}[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdmemberrepaireditself
+          summary: "{{ $labels.instance }} found its data damaged and repaired it within the last day."
+          description: It serves again, but its disk may be failing. `etcdctl doctor` names the cause and the directory.
 
       - alert: etcdSlowApplies
         expr: increase(etcd_server_slow_apply_total{job=~".*etcd.*"}[10m]) > 10

@@ -27,6 +27,9 @@ extension Member {
     snapshot.hasLeader = driver.leaderID != 0
     snapshot.isLeader = driver.isLeader
     snapshot.isLearner = driver.isLearner
+    snapshot.isWitness = driver.isWitness
+    snapshot.reliesOnWitness = driver.replica.node.reliesOnWitness
+    snapshot.repairs = UInt64(clamping: checks.repair.last?.count ?? 0)
     snapshot.committedIndex = driver.committedIndex
     snapshot.appliedIndex = driver.appliedIndex
     snapshot.pendingProposals = driver.replica.proposals.count
@@ -67,14 +70,16 @@ extension Member {
     facts.term = driver.term
     facts.committedIndex = driver.committedIndex
     facts.appliedIndex = driver.appliedIndex
-    facts.revision = stateMachine.store.currentRevision
+    let lastIndex: UInt64 = driver.replica.node.log.lastIndex
+    (facts.lastTerm, facts.lastIndex) = (driver.replica.node.log.term(at: lastIndex), lastIndex)
+    facts.revision = driver.isWitness ? 0 : stateMachine.store.currentRevision
     facts.isLearner = driver.isLearner
     facts.isWitness = driver.isWitness
     facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)
     facts.reliesOnWitness = driver.replica.node.reliesOnWitness
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
     facts.leaderChanges = Int64(costs.activity.leaderChanges)
-    facts.store = storeFacts
+    facts.store = driver.isWitness ? nil : storeFacts
     facts.disk = diskFacts
     facts.alarms = stateMachine.alarms.active().map { AlarmFacts($0.kindName, of: MemberID($0.memberID)) }
     facts.residentBytes = Int64(ProcessFacts.memory.resident)
@@ -110,12 +115,15 @@ extension Member {
 
   /// The settings that should be equal in all members. Where they differ, the cluster behaves differently with each leader.
   private var commonSettings: [String: String] {
-    let flags = [
-      "heartbeat-interval", "election-timeout", "pre-vote", "strict-reconfig-check", "max-request-bytes",
-      "max-txn-ops", "auto-compaction-mode", "auto-compaction-retention", "enable-v2",
-      "experimental-enable-lease-checkpoint",
+    var values: [String: String] = [:]
+    for flag in ["heartbeat-interval", "election-timeout"] { values[flag] = settings.text(ofFlag: flag) }
+    // A witness never campaigns, and serves no requests.
+    if settings.isWitness { return values }
+    let flags: [String] = [
+      "pre-vote", "strict-reconfig-check", "max-request-bytes", "max-txn-ops", "auto-compaction-mode",
+      "auto-compaction-retention", "enable-v2", "experimental-enable-lease-checkpoint",
     ]
-    var values = Dictionary(uniqueKeysWithValues: flags.map { ($0, settings.text(ofFlag: $0)) })
+    for flag in flags { values[flag] = settings.text(ofFlag: flag) }
     // 0 means the default, which another member may have written out.
     values["quota-backend-bytes"] = "\(settings.quotaBytes ?? -1)"
     // The other words name files, which may differ.

@@ -28,8 +28,8 @@ struct MembershipLog {
   mutating func recovered(_ membership: ClusterMembership) {
     if let found = membership.version, found != version { enabled(found) }
     for record in membership.members {
-      log(
-        .info,
+      added(
+        record,
         "added member \(record.id.hex) \(Self.list(record.peerURLs)) to cluster \(cluster.hex) from store",
         zap: ZapLine(
           .info, "recovered/added member from store", clusterField, member,
@@ -94,8 +94,8 @@ struct MembershipLog {
         .notice, "promote member \(id) in cluster \(cluster.hex)",
         zap: ZapLine(.info, "promote member", clusterField, member, LogField("promoted-member-id", id)))
     case .addNode, .addLearnerNode:
-      log(
-        .info, "added member \(id) \(Self.list(urls)) to cluster \(cluster.hex)",
+      added(
+        record, "added member \(id) \(Self.list(urls)) to cluster \(cluster.hex)",
         zap: ZapLine(
           .info, "added member", clusterField, member, LogField("added-peer-id", id),
           LogField("added-peer-peer-urls", .texts(urls))))
@@ -111,6 +111,14 @@ struct MembershipLog {
         zap: ZapLine(.info, "removed member", clusterField, member, LogField("removed-remote-peer-id", id)))
     case .unrecognized: break
     }
+  }
+
+  /// Names a witness at the end of the line, so that programs still find etcd's text.
+  private func added(_ record: MemberRecord?, _ text: String, zap: ZapLine) {
+    guard record?.isWitness == true else { return log(.info, text, zap: zap) }
+    var zap: ZapLine = zap
+    zap.fields.append(LogField("role", "witness"))
+    log(.info, text + " as a witness", zap: zap)
   }
 
   private func isPromotion(_ change: ConfChange) -> Bool {

@@ -88,7 +88,21 @@ extension MetricFamily {
       },
       .gauge("etcd_debugging_auth_revision", "The current revision of auth store.", \.authRevision),
     ]
-    + healthFamilies + applyFamilies
+    + faultFamilies + healthFamilies + applyFamilies
+
+  /// Etcd has none of these.
+  private static let faultFamilies: [MetricFamily] = [
+    .gauge(
+      "etcd_server_is_witness", "Whether or not this member is a witness. 1 if is, 0 otherwise.", \.isWitness),
+    .gauge(
+      "etcd_server_relies_on_witness",
+      "Whether or not this leader commits with the witness in place of a member with data. 1 if it does, 0 otherwise.",
+      \.reliesOnWitness),
+    .counter(
+      "etcd_server_repairs_total",
+      "The total number of times that this member has repaired its data directory.",
+      \.repairs),
+  ]
 
   private static let healthFamilies: [MetricFamily] = [
     .counter(

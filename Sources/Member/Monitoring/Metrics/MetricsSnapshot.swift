@@ -26,6 +26,10 @@ package struct MetricsSnapshot {
   package var hasLeader = false
   package var isLeader = false
   package var isLearner = false
+  package var isWitness: Bool = false
+  package var reliesOnWitness: Bool = false
+  /// Of this data directory, not of this process: a repair restarts it.
+  package var repairs: UInt64 = 0
   package var committedIndex: UInt64 = 0
   package var appliedIndex: UInt64 = 0
   package var pendingProposals = 0
