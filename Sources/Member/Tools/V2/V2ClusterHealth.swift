@@ -21,7 +21,7 @@ enum V2ClusterHealth {
       throw .error(.serverError, error)
     }
     while true {
-      let healthy = members.filter { isHealthy($0, client) }.count
+      let healthy = members.filter { isHealthy($0, among: members, client) }.count
       Output.line(
         healthy == members.count
           ? "cluster is healthy" : healthy == 0 ? "cluster is unavailable" : "cluster is degraded")
@@ -35,7 +35,15 @@ enum V2ClusterHealth {
   }
 
   /// Prints the result. The first URL that replies decides.
-  private static func isHealthy(_ member: V2Members.Member, _ client: V2Client) -> Bool {
+  private static func isHealthy(
+    _ member: V2Members.Member, among members: [V2Members.Member], _ client: V2Client
+  ) -> Bool {
+    if let witness: V2Witness = V2Witness(member, among: members, client) {
+      Output.line(
+        "member \(member.id) is \(witness.isHealthy ? "healthy" : "unhealthy"): it is the witness, and \(witness.state)"
+      )
+      return witness.isHealthy
+    }
     if member.clientURLs.isEmpty {
       Output.line("member \(member.id) is unreachable: no available published client urls")
       return false
@@ -54,14 +62,17 @@ enum V2ClusterHealth {
   }
 
   private static func health(_ url: String, _ client: V2Client) throws(V2Fault) -> Bool {
+    let health: JSONValue? = try page("/health", at: url, client)["health"]
+    return health?.string == "true" || health?.bool == true
+  }
+
+  static func page(_ path: String, at url: String, _ client: V2Client) throws(V2Fault) -> JSONValue {
     guard let endpoint = try? EndpointURL(parsing: url) else { throw .other("\(url) is no address") }
     let request = Request(
-      "GET", "/health", authority: endpoint.authority, scheme: endpoint.scheme.rawValue)
+      "GET", path, authority: endpoint.authority, scheme: endpoint.scheme.rawValue)
     switch client.get(endpoint, request, timeout: V2Client.dialTimeout) {
-    case .failure(let failure): throw .other("Get \(goQuoted(url + "/health")): \(failure)")
-    case .success(let reply):
-      let health: JSONValue? = try V2Client.json(of: reply)["health"]
-      return health?.string == "true" || health?.bool == true
+    case .failure(let failure): throw .other("Get \(goQuoted(url + path)): \(failure)")
+    case .success(let reply): return try V2Client.json(of: reply)
     }
   }
 }

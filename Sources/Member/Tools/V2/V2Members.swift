@@ -33,8 +33,9 @@ enum V2Members {
         Output.line("\(member.id)[unstarted]: peerURLs=\(peers)")
       } else {
         let clients = member.clientURLs.joined(separator: ",")
+        let role: String = V2Witness(member, among: members, client) == nil ? "" : " isWitness=true"
         Output.line(
-          "\(member.id): name=\(member.name) peerURLs=\(peers) clientURLs=\(clients) isLeader=\(member.id == leader.id)"
+          "\(member.id): name=\(member.name) peerURLs=\(peers) clientURLs=\(clients) isLeader=\(member.id == leader.id)\(role)"
         )
       }
     }

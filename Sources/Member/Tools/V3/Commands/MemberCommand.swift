@@ -15,6 +15,7 @@ extension Command {
         flags: [
           .text("peer-urls", "comma separated peer URLs for the new member."),
           .bool("learner", "indicates if the new member is raft learner"),
+          .bool("witness", "the new member votes, but stores no keys and never leads"),
         ], run: add),
       Command(use: "remove <memberID>", short: "Removes a member from the cluster", run: remove),
       Command(
@@ -61,7 +62,11 @@ private func add(_ invocation: Invocation) throws(Failure) {
     let hints = invocation.arguments.map(\.text).filter { $0.lowercased().hasPrefix("http") }
     throw .badArguments("too many arguments" + hints.map { ", did you mean --peer-urls=\($0)" }.joined())
   }
-  let query = MemberAddRequest(peerURLs: try peerURLs(invocation), isLearner: invocation.flags.bool("learner"))
+  let query: MemberAddRequest = MemberAddRequest(
+    peerURLs: try peerURLs(invocation), isLearner: invocation.flags.bool("learner"),
+    isWitness: invocation.flags.bool("witness"))
+  if query.isWitness, query.isLearner { throw .badArguments("a witness votes, so it cannot be a learner") }
+  if query.isWitness { try ClusterPlaces.refuseSecondWitness(among: ClusterPlaces.find(invocation)) }
   let reply = try invocation.reply(EtcdRPC.memberAdd, query)
   let printer = try invocation.printer()
   try printer.memberChange(reply.member?.id ?? 0, "added to", reply, reply.header)
@@ -74,10 +79,11 @@ private func add(_ invocation: Invocation) throws(Failure) {
   Output.line("ETCD_INITIAL_CLUSTER=\(goQuoted(cluster.joined(separator: ",")))")
   Output.line("ETCD_INITIAL_ADVERTISE_PEER_URLS=\(goQuoted(invocation.flags.text("peer-urls")))")
   Output.line("ETCD_INITIAL_CLUSTER_STATE=\"existing\"")
+  if query.isWitness { Output.line("ETCD_WITNESS=\"true\"") }
   // Scripts read the variables from standard output, and start the member with flags that further variables would contradict.
   let command = StartCommand(
     name: name, peerURLs: reply.member?.peerURLs ?? [], clientURLs: [], members: reply.members,
-    id: reply.member?.id ?? 0, clientAuthority: invocation.clientAuthority)
+    id: reply.member?.id ?? 0, clientAuthority: invocation.clientAuthority, isWitness: query.isWitness)
   Output.errorLine(
     "\nWith these variables alone the member listens on localhost only. The whole command:\n\n\(command.text)\n\n"
       + command.advice.joined(separator: "\n"))

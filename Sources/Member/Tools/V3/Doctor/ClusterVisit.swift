@@ -14,6 +14,8 @@ final class ClusterVisit {
   private let token: String
   /// What each endpoint said about its member.
   private var statuses: [String: Result<StatusResponse, RPCFailure>] = [:]
+  /// A member has told how it reaches the others. That counts for more than how this program reaches their peer ports.
+  private var hasSurvey: Bool = false
 
   init(_ invocation: Invocation) throws(Failure) {
     self.invocation = invocation
@@ -38,9 +40,15 @@ final class ClusterVisit {
     } else {
       try visitMembers(&cluster, records, given)
     }
-    let originals: [String] = cluster.members.filter {
+    let reticent: [ClusterFacts.Member] = cluster.members.filter {
       $0.facts != nil && $0.facts?.clock == nil && $0.unchecked[Self.machine] == nil
-    }.map(\.title)
+    }
+    for member in reticent where member.clientURLs.isEmpty && member.facts?.version == "" {
+      cluster.omissions.append(
+        "the state of \(member.title): it runs, but tells it only to peers. Add its --listen-client-urls to --endpoints"
+      )
+    }
+    let originals: [String] = reticent.filter { !$0.clientURLs.isEmpty || $0.facts?.version != "" }.map(\.title)
     if !originals.isEmpty {
       cluster.omissions.append(
         "\(Self.machine) of \(ClusterFacts.list(originals)): Go's etcd does not tell them")
@@ -85,6 +93,10 @@ final class ClusterVisit {
     let places = records.map(place)
     try readPages(of: &cluster.members, places)
     try askOthers(about: &cluster.members, places)
+    for index in records.indices where records[index].mayBeWitness {
+      try askPeerPort(of: &cluster.members[index])
+    }
+    avoidWitness(in: &cluster)
     if !invocation.flags.bool("no-hash") {
       try readHashes(of: &cluster.members, places, omissions: &cluster.omissions)
     }
@@ -131,6 +143,7 @@ final class ClusterVisit {
     row.name = record.name
     row.id = MemberID(record.id)
     row.isLearner = record.isLearner
+    row.isWitness = record.isWitness
     row.peerURLs = record.peerURLs
     row.clientURLs = record.clientURLs
     for url in record.clientURLs {
@@ -197,15 +210,19 @@ final class ClusterVisit {
   private func askOthers(about members: inout [ClusterFacts.Member], _ places: [String?]) throws(Failure) {
     let troubled: [Int] = members.indices.filter { members[$0].facts?.leader ?? MemberID.none == MemberID.none }
     guard !troubled.isEmpty else { return }
-    let witnesses: [String] = (members.indices.filter { !troubled.contains($0) } + troubled).compactMap {
+    let sources: [String] = (members.indices.filter { !troubled.contains($0) } + troubled).compactMap {
       places[$0]
     }
     let rows: [ClusterFacts.Member] =
-      if case .answered(let rows) = try survey(at: witnesses) { rows } else { [] }
+      if case .answered(let rows) = try survey(at: sources) { rows } else { [] }
+    let askerID: MemberID? = rows.first { $0.roundTrip == .zero }?.id
+    let asker: ClusterFacts.Member? = members.first { $0.id == askerID }
     for index in troubled {
       let row: ClusterFacts.Member? = rows.first { $0.id == members[index].id }
       let reasons: [String] = members[index].unreachable.values.sorted() + [row?.error].compactMap(\.self)
       members[index].facts = members[index].facts ?? row?.facts
+      if row?.isWitness == true { members[index].isWitness = true }
+      if let row, row.isWitness, let asker { members[index].takeClock(of: row, askedBy: asker) }
       members[index].error =
         members[index].facts != nil
         ? row?.error ?? ""
@@ -219,9 +236,50 @@ final class ClusterVisit {
     for endpoint in endpoints {
       guard let page = try fetch("/diagnosis/cluster", [endpoint])[endpoint] else { continue }
       outcome = page.json.read { $0["members"].flatMap { [ClusterFacts.Member](json: $0) } }
-      if case .answered = outcome { break }
+      guard case .answered = outcome else { continue }
+      hasSurvey = true
+      break
     }
     return outcome
+  }
+
+  // MARK: The witness
+
+  /// What can be learned about a member without client URLs, from the members at `endpoints` or from itself.
+  func visit(_ record: ClusterMember, through endpoints: [String]) throws(Failure) -> ClusterFacts.Member {
+    var member: ClusterFacts.Member = row(of: record)
+    if case .answered(let rows) = try survey(at: endpoints), let row = rows.first(where: { $0.id == member.id })
+    {
+      (member.facts, member.isWitness) = (row.facts, member.isWitness || row.isWitness)
+      return member
+    }
+    try askPeerPort(of: &member)
+    return member
+  }
+
+  /// The only way to a witness if the other members are Go's, or tell this user nothing.
+  private func askPeerPort(of member: inout ClusterFacts.Member) throws(Failure) {
+    for url in member.peerURLs where member.facts == nil && !hasSurvey {
+      switch try fetch("/diagnosis", [url])[url]?.json.read({ MemberFacts(json: $0) }) {
+      case .answered(let facts) where facts.id == member.id: (member.facts, member.error) = (facts, "")
+      // It runs, and wants the certificate of a peer.
+      case .noAnswer(let reason) where LinkObstacle(reason: reason) == .certificate:
+        (member.facts, member.error) = (MemberFacts(), "")
+      case .noAnswer(let reason) where member.isWitness: member.error = reason
+      default: break
+      }
+    }
+    if member.facts?.isWitness == true { member.isWitness = true }
+  }
+
+  /// A witness would refuse the commands in remedies.
+  private func avoidWitness(in cluster: inout ClusterFacts) {
+    let witness: UInt64? = cluster.members.first(where: \.isWitness)?.id.rawValue
+    let usable: [String] = cluster.etcdctl.endpoints.filter {
+      (try? statuses[$0]?.get())?.header?.memberID ?? 0 != witness
+    }
+    guard usable != cluster.etcdctl.endpoints else { return }
+    cluster.etcdctl.endpoints = usable.isEmpty ? cluster.members.flatMap(\.reachableURLs) : usable
   }
 
   private struct Page {
@@ -304,6 +362,17 @@ final class ClusterVisit {
         done(result.flatMap(Client.decode))
       }
     }
+  }
+}
+
+extension ClusterFacts.Member {
+  /// The offset in `row` is from the clock of `asker`, not from this program's.
+  fileprivate mutating func takeClock(of row: Self, askedBy asker: Self) {
+    guard clockOffset == nil, let base: TimeSpan = asker.clockOffset, let offset: TimeSpan = row.clockOffset
+    else { return }
+    clockOffset = TimeSpan(nanoseconds: base.nanoseconds &+ offset.nanoseconds)
+    // Each offset is exact to half its round trip.
+    roundTrip = max(asker.roundTrip ?? .zero, row.roundTrip ?? .zero)
   }
 }
 

@@ -22,21 +22,27 @@ extension Printer {
   }
 
   func memberList(_ reply: MemberListResponse) throws(Failure) {
+    // Only with a witness, and last, so that scripts find their columns.
+    let hasWitness: Bool = reply.members.contains(where: \.isWitness)
     let rows: [[String]] = reply.members.map { member in
-      [
+      let role: [String] =
+        format == .simple ? (member.isWitness ? ["witness"] : []) : (hasWitness ? ["\(member.isWitness)"] : [])
+      return [
         hexText(member.id), member.name.isEmpty ? "unstarted" : "started", member.name,
         member.peerURLs.joined(separator: ","), member.clientURLs.joined(separator: ","), "\(member.isLearner)",
-      ]
+      ] + role
     }
     var fields: String = reply.header.fields
     for member in reply.members {
       fields += fieldLines(["ID": member.id, "Name": goQuoted(member.name)])
       for url in member.peerURLs { fields += fieldLines(["PeerURL": goQuoted(url)]) }
       for url in member.clientURLs { fields += fieldLines(["ClientURL": goQuoted(url)]) }
-      fields += fieldLines(["IsLearner": member.isLearner]) + "\n"
+      fields += fieldLines(["IsLearner": member.isLearner])
+      fields += (hasWitness ? fieldLines(["IsWitness": member.isWitness]) : "") + "\n"
     }
     try show(
-      ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"], rows, fields: fields,
+      ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"] + (hasWitness ? ["Is Witness"] : []),
+      rows, fields: fields,
       json: isHex ? hexJSON(reply).serialized() : reply.json(.go), protobuf: reply.encoded())
   }
 
@@ -53,6 +59,7 @@ extension Printer {
         "peerURLs": JSONValue(strings: member.peerURLs),
         // The last letter is large in etcd 3.5, and so scripts know it.
         "clientURLS": JSONValue(strings: member.clientURLs),
+        "isWitness": member.isWitness ? .bool(true) : nil,
       ])
     }
     return JSONValue(["header": ids, "members": .array(members)])

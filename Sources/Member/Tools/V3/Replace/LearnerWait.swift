@@ -4,7 +4,7 @@ import Client
 import Event
 import Wire
 
-/// Waits until a learner has started and has caught up, and promotes it.
+/// Waits until a learner has started and has caught up, and promotes it. A witness only has to start.
 struct LearnerWait {
   let invocation: Invocation
   /// Calls the other members.
@@ -13,6 +13,7 @@ struct LearnerWait {
   let endpoints: [UInt64: String]
   let id: UInt64
   let name: String
+  let isWitness: Bool
   let interruption: Interruption
   private let progress = Progress()
   /// The client of the learner, once it has published its address.
@@ -34,7 +35,7 @@ struct LearnerWait {
     Output.flush()
     while !interruption.isRaised {
       if let member = try member() {
-        if !member.isLearner { return }
+        if isWitness ? !member.name.isEmpty : !member.isLearner { return }
         if try isLevel(member), try promote() { return }
       }
       invocation.loop.pause(Limits.Etcdctl.learnerInterval, unless: { interruption.isRaised })

@@ -12,10 +12,12 @@ extension Command {
     use: "replace <name or ID> [-- flags of etcd]", short: "Replaces a member whose machine or data is lost",
     long:
       "Removes the member, adds it again as a learner, prints the command that starts it, waits until it has caught up, and "
-      + "promotes it.\nIt may be interrupted: the same command goes on where it was. Flags behind -- go into the printed command.",
+      + "promotes it. A witness is added again as a witness, and only has to start.\n"
+      + "It may be interrupted: the same command goes on where it was. Flags behind -- go into the printed command.",
     flags: [
       .text("peer-urls", "comma separated peer URLs for the new member (default: those of the old one)"),
       .bool("force", "replace the member although it is healthy"),
+      .bool("witness", "the member is a witness (needed only if no member can tell that)"),
       .bool("wait", "wait for the new member and promote it", default: true),
     ], isOurs: true, run: { invocation throws(Failure) in try MemberReplacement(invocation).run() })
 }
@@ -52,34 +54,48 @@ private final class MemberReplacement {
     old = note.read()
     var members = places.map(\.member)
     while true {
-      switch try ReplacementStep.next(wanted, peerURLs: peerURLs, members, old: old) {
+      switch try ReplacementStep.next(
+        wanted, peerURLs: peerURLs, members, old: old, isWitness: invocation.flags.bool("witness"))
+      {
       case .remove(let member):
         try remove(member)
         members.removeAll { $0.id == member.id }
-      case .add(let name, let urls):
-        members = try add(name, urls)
-      case .promote(let member):
-        printCommand(for: member, members)
-        guard invocation.flags.bool("wait") else {
-          return Output.line(
-            "\nRun the same command again once it has started: it waits for the member and promotes it.")
-        }
-        let endpoints = Dictionary(
-          places.compactMap { place in place.response.map { (place.member.id, $0.endpoint) } }
-        ) { $1 }
-        var wait: LearnerWait = LearnerWait(
-          invocation: invocation, cluster: try cluster(), endpoints: endpoints, id: member.id,
-          name: name(of: member), interruption: interruption)
-        try wait.run()
-        note.remove()
-        return Output.line("\(name(of: member)) (\(hex16(member.id))) is level and votes")
+      case .add(let name, let urls, let isWitness):
+        members = try add(name, urls, isWitness: isWitness)
+      case .promote(let member): return try finish(member, members, isWitness: false)
+      case .start(let member): return try finish(member, members, isWitness: true)
       case .finished(let member):
-        guard old != nil else { return Output.line("\(name(of: member)) (\(hex16(member.id))) votes already") }
+        // A witness votes by itself, also if this command did not wait for it.
+        let isDone: Bool =
+          old?.isWitness == true && places.contains { $0.member.id == member.id && $0.isHealthy }
+        if old != nil { note.remove() }
+        if old == nil || isDone {
+          return Output.line("\(name(of: member)) (\(hex16(member.id))) votes already")
+        }
         // An earlier replacement was finished by other means. The member may have been lost again since.
-        note.remove()
         old = nil
       }
     }
+  }
+
+  /// Says how to start the new member, and waits until it votes.
+  private func finish(_ member: ClusterMember, _ members: [ClusterMember], isWitness: Bool) throws(Failure) {
+    printCommand(for: member, members, isWitness: isWitness)
+    guard invocation.flags.bool("wait") else {
+      return Output.line(
+        isWitness
+          ? "\nIt votes as soon as it has started."
+          : "\nRun the same command again once it has started: it waits for the member and promotes it.")
+    }
+    let endpoints = Dictionary(
+      places.compactMap { place in place.response.map { (place.member.id, $0.endpoint) } }
+    ) { $1 }
+    var wait: LearnerWait = LearnerWait(
+      invocation: invocation, cluster: try cluster(), endpoints: endpoints, id: member.id,
+      name: name(of: member), isWitness: isWitness, interruption: interruption)
+    try wait.run()
+    note.remove()
+    Output.line("\(name(of: member)) (\(hex16(member.id))) \(isWitness ? "has started" : "is level") and votes")
   }
 
   private func name(of member: ClusterMember) -> String {
@@ -91,7 +107,7 @@ private final class MemberReplacement {
   private func cluster() throws(Failure) -> Client {
     if let client { return client }
     let staying: [ClusterPlaces.Place] = places.filter {
-      $0.member.id != old?.id.rawValue && !$0.member.isLearner
+      $0.member.id != old?.id.rawValue && !$0.member.isLearner && !$0.member.isWitness
     }
     let endpoints: [String] = staying.compactMap(\.response?.endpoint)
     let made: Client = try invocation.client(for: endpoints.isEmpty ? invocation.endpoints() : endpoints)
@@ -104,7 +120,8 @@ private final class MemberReplacement {
   private func remove(_ member: ClusterMember) throws(Failure) {
     let name = member.title
     func voter(_ place: ClusterPlaces.Place) -> RemovalCheck.Voter {
-      RemovalCheck.Voter(name: place.member.title, isHealthy: (place.response?.status.leader ?? 0) != 0)
+      RemovalCheck.Voter(
+        name: place.member.title, isHealthy: place.isHealthy, isWitness: place.member.isWitness)
     }
     let voters = places.filter { !$0.member.isLearner }
     guard let target = voters.first(where: { $0.member.id == member.id }).map(voter) else { return }
@@ -112,14 +129,20 @@ private final class MemberReplacement {
     if let obstacle = RemovalCheck.obstacle(toRemoving: target, others: others) {
       throw Failure(.error, "\(name) is not replaced: \(obstacle)")
     }
-    if target.isHealthy { try confirm(name) }
-    let record = MemberRecord(
+    let isWitness: Bool = member.isWitness || invocation.flags.bool("witness")
+    if isWitness, !member.clientURLs.isEmpty {
+      throw Failure(.error, "\(name) is not replaced: it has data, and --witness is only for a witness")
+    }
+    if isWitness { try ClusterPlaces.refuseSecondWitness(among: places.filter { $0.member.id != member.id }) }
+    if target.isHealthy { try confirm(name, isWitness: isWitness) }
+    var record: MemberRecord = MemberRecord(
       id: MemberID(member.id), peerURLs: peerURLs.isEmpty ? member.peerURLs : peerURLs, name: member.name,
       clientURLs: member.clientURLs)
+    record.isWitness = isWitness
     if !note.write(record) {
       Output.errorLine(
         "should this be interrupted, go on with: etcdctl member replace \(name) --peer-urls "
-          + record.peerURLs.joined(separator: ","))
+          + record.peerURLs.joined(separator: ",") + (isWitness ? " --witness" : ""))
     }
     old = record
     try change(
@@ -128,9 +151,10 @@ private final class MemberReplacement {
     Output.flush()
   }
 
-  private func confirm(_ name: String) throws(Failure) {
+  private func confirm(_ name: String, isWitness: Bool) throws(Failure) {
     if invocation.flags.bool("force") { return }
-    let fact = "\(name) is healthy. Replacing it fetches all its data anew"
+    let fact =
+      "\(name) is healthy. Replacing it \(isWitness ? "needs a new start" : "fetches all its data anew")"
     guard isatty(0) == 1, isatty(2) == 1 else {
       throw Failure(.error, "\(fact); add --force if that is what you want")
     }
@@ -142,22 +166,26 @@ private final class MemberReplacement {
 
   // MARK: Adding
 
-  private func add(_ name: String, _ urls: [String]) throws(Failure) -> [ClusterMember] {
+  private func add(_ name: String, _ urls: [String], isWitness: Bool) throws(Failure) -> [ClusterMember] {
     let reply = try change(
-      "add \(name)", EtcdRPC.memberAdd, MemberAddRequest(peerURLs: urls, isLearner: true),
+      "add \(name)", EtcdRPC.memberAdd,
+      MemberAddRequest(peerURLs: urls, isLearner: !isWitness, isWitness: isWitness),
       isDone: .peerURLExists)
-    if let id = reply?.member?.id { Output.line("added \(name) again as a learner (\(hex16(id)))") }
+    if let id = reply?.member?.id {
+      Output.line("added \(name) again as a \(isWitness ? "witness" : "learner") (\(hex16(id)))")
+    }
     if let reply { return reply.members }
     return try LearnerWait.members(invocation, cluster())
   }
 
-  private func printCommand(for member: ClusterMember, _ members: [ClusterMember]) {
+  private func printCommand(for member: ClusterMember, _ members: [ClusterMember], isWitness: Bool) {
     // Only a member that has not started has no name.
     guard member.name.isEmpty else { return }
     let command = StartCommand(
       name: name(of: member), peerURLs: member.peerURLs, clientURLs: old?.clientURLs ?? [], members: members,
       id: member.id,
-      given: invocation.arguments.dropFirst().map(\.text), clientAuthority: invocation.clientAuthority)
+      given: invocation.arguments.dropFirst().map(\.text), clientAuthority: invocation.clientAuthority,
+      isWitness: isWitness)
     Output.line("\nStart it on its machine:\n\n\(command.text)\n")
     for line in command.advice { Output.line(line) }
     Output.flush()

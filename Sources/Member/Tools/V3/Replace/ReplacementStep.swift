@@ -8,9 +8,11 @@ enum ReplacementStep: Equatable {
   /// The member is still there.
   case remove(ClusterMember)
   /// It is gone, and the new one is not added yet.
-  case add(name: String, peerURLs: [String])
+  case add(name: String, peerURLs: [String], isWitness: Bool = false)
   /// The new one is a learner.
   case promote(ClusterMember)
+  /// The new one is a witness that has not started. It needs no data, so it is never a learner.
+  case start(ClusterMember)
   /// The new one votes.
   case finished(ClusterMember)
 
@@ -18,16 +20,21 @@ enum ReplacementStep: Equatable {
   ///   - wanted: the name or the id of the member, as the caller has given it.
   ///   - peerURLs: those of `--peer-urls`; empty without it.
   ///   - old: the member that an earlier run has begun to replace. The cluster forgets it with its removal.
+  ///   - isWitness: `--witness`, for a member of which neither the list nor `old` says so.
   static func next(
-    _ wanted: String, peerURLs: [String], _ members: [ClusterMember], old: MemberRecord?
+    _ wanted: String, peerURLs: [String], _ members: [ClusterMember], old: MemberRecord?,
+    isWitness: Bool = false
   ) throws(Failure) -> ReplacementStep {
     if let old {
       let removal: ReplacementStep? = members.first { $0.id == old.id.rawValue }.map { .remove($0) }
-      let step = removal ?? successor(old.name, at: peerURLs.isEmpty ? old.peerURLs : peerURLs, members)
+      let step =
+        removal
+        ?? successor(
+          old.name, at: peerURLs.isEmpty ? old.peerURLs : peerURLs, members, isWitness: old.isWitness)
       if old.name == wanted || old.id.rawValue == id(wanted) { return step }
       switch step {
       case .remove, .finished: break
-      case .add, .promote:
+      case .add, .promote, .start:
         throw Failure(
           .error,
           "the replacement of \(old.shownName) is not finished: run `etcdctl member replace \(old.shownName)` first"
@@ -39,11 +46,13 @@ enum ReplacementStep: Equatable {
       let ids = found.map { hex16($0.id) }.joined(separator: ", ")
       throw Failure(.error, "\(found.count) members are called \(wanted): give the id of one, \(ids)")
     }
-    if let member = found.first { return member.isLearner ? .promote(member) : .remove(member) }
-    if !peerURLs.isEmpty { return successor(wanted, at: peerURLs, members) }
-    // A learner has no name until it has started.
-    let unnamed = members.filter { $0.isLearner && $0.name.isEmpty }
-    if unnamed.count == 1 { return .promote(unnamed[0]) }
+    if let member = found.first { return pending(member, isWitness: isWitness) ?? .remove(member) }
+    if !peerURLs.isEmpty { return successor(wanted, at: peerURLs, members, isWitness: isWitness) }
+    // A new member has no name until it has started.
+    let unnamed: [ReplacementStep] = members.filter(\.name.isEmpty).compactMap {
+      pending($0, isWitness: isWitness)
+    }
+    if unnamed.count == 1 { return unnamed[0] }
     let names = members.map(\.title).joined(separator: ", ")
     throw Failure(
       .error,
@@ -52,12 +61,18 @@ enum ReplacementStep: Equatable {
   }
 
   /// The step once the old member is gone.
-  private static func successor(_ name: String, at urls: [String], _ members: [ClusterMember])
+  private static func successor(_ name: String, at urls: [String], _ members: [ClusterMember], isWitness: Bool)
     -> ReplacementStep
   {
     let member: ClusterMember? = members.first { !Set($0.peerURLs).isDisjoint(with: urls) }
-    guard let member else { return .add(name: name, peerURLs: urls) }
-    return member.isLearner ? .promote(member) : .finished(member)
+    guard let member else { return .add(name: name, peerURLs: urls, isWitness: isWitness) }
+    return pending(member, isWitness: isWitness) ?? .finished(member)
+  }
+
+  /// The step that a new member waits for; nil if it votes.
+  private static func pending(_ member: ClusterMember, isWitness: Bool) -> ReplacementStep? {
+    if member.isLearner { return .promote(member) }
+    return member.name.isEmpty && (isWitness || member.isWitness) ? .start(member) : nil
   }
 
   private static func id(_ text: String) -> UInt64? {
@@ -76,13 +91,14 @@ struct RemovalCheck {
   struct Voter {
     var name: String
     var isHealthy: Bool
+    var isWitness: Bool = false
   }
 
   /// The reason why the removal must not happen; nil if it may.
   static func obstacle(toRemoving target: Voter, others: [Voter]) -> String? {
-    if others.isEmpty {
+    if others.allSatisfy(\.isWitness) {
       return
-        "\(target.name) is the only voting member, and its data would be lost. If it is lost already, restore a snapshot"
+        "\(target.name) is the only voting member\(others.isEmpty ? "" : " beside the witness"), and its data would be lost. If it is lost already, restore a snapshot"
     }
     let missing = others.filter { !$0.isHealthy }.map(\.name)
     let healthy = others.count - missing.count

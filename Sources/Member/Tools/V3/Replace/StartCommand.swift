@@ -16,6 +16,7 @@ struct StartCommand {
   var given: [String] = []
   /// The file of the authority for clients' certificates, mostly that of the servers too. Nil: clients need no certificate.
   var clientAuthority: String?
+  var isWitness: Bool = false
 
   /// A flag with its value; nil for a switch.
   private typealias Setting = (flag: String, value: String?)
@@ -36,13 +37,18 @@ struct StartCommand {
     }
     if clientURLs.isEmpty, !known.contains("listen-client-urls") {
       advice.append(
-        "--listen-client-urls, --advertise-client-urls: these are a guess; name the addresses for clients.")
+        isWitness
+          ? "--listen-client-urls: this is a guess; a witness serves only its status, health and metrics there."
+          : "--listen-client-urls, --advertise-client-urls: these are a guess; name the addresses for clients.")
     }
     if settings.contains(where: { $0.value?.hasPrefix("/PATH/") == true && !known.contains($0.flag) }) {
       advice.append(
         "/PATH/...: name the member's certificate, its key and the authority, as on the other members.")
     }
-    advice.append("Other settings, as in the configuration of the other members.")
+    advice.append(
+      isWitness
+        ? "--heartbeat-interval, --election-timeout: as on the other members."
+        : "Other settings, as in the configuration of the other members.")
     return advice
   }
 
@@ -56,6 +62,10 @@ struct StartCommand {
       ("advertise-client-urls", clients.joined(separator: ",")),
       ("initial-cluster", cluster), ("initial-cluster-state", "existing"),
     ]
+    if isWitness {
+      settings.removeAll { $0.flag == "advertise-client-urls" }
+      settings.insert(("witness", nil), at: 0)
+    }
     if peerURLs.contains(where: { $0.hasPrefix("https:") }),
       known.isDisjoint(with: ["peer-auto-tls", "peer-cert-file"])
     {

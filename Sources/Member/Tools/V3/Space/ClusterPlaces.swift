@@ -2,6 +2,7 @@ import Base
 import CLI
 import Client
 import Config
+import Diagnosis
 import Wire
 
 /// Finds an endpoint for each member of the cluster: one of `--endpoints`, or one that the member advertises.
@@ -11,6 +12,12 @@ enum ClusterPlaces {
     /// Nil: no reply, for the reason in `problem`.
     var response: (endpoint: String, status: StatusResponse)?
     var problem = ""
+    /// Of a member without client URLs: what it has told another member.
+    var facts: MemberFacts?
+    /// It runs, and is not known to lack a leader.
+    var isHealthy: Bool {
+      response.map { $0.status.leader != 0 } ?? facts.map { $0.term == 0 || $0.leader != .none } ?? false
+    }
     var endpoint: String { response?.endpoint ?? member.clientURLs.first ?? "" }
     var isLeader: Bool { response.map { $0.status.leader == member.id } ?? false }
   }
@@ -29,7 +36,19 @@ enum ClusterPlaces {
       if place.response == nil { try findEndpoint(for: &place, invocation) }
       places.append(place)
     }
+    let endpoints: [String] = places.compactMap(\.response?.endpoint)
+    for index in places.indices where places[index].member.mayBeWitness {
+      let row: ClusterFacts.Member = try ClusterVisit(invocation).visit(
+        places[index].member, through: endpoints)
+      (places[index].member.isWitness, places[index].facts) = (row.isWitness, row.facts)
+    }
     return places.sorted { $0.member.id < $1.member.id }
+  }
+
+  /// Members of Go etcd and of earlier releases do not know the rule, and would add it.
+  static func refuseSecondWitness(among places: [Place]) throws(Failure) {
+    guard let other: ClusterMember = places.first(where: \.member.isWitness)?.member else { return }
+    throw Failure(.error, "\(other.title) is the witness of this cluster, and a cluster has only one")
   }
 
   private static func findEndpoint(for place: inout Place, _ invocation: Invocation) throws(Failure) {
@@ -86,6 +105,11 @@ enum ClusterPlaces {
     }
     return nil
   }
+}
+
+extension ClusterMember {
+  /// Members of Go etcd list a witness as a voter with a name and without client URLs, as they do a founder that has never started.
+  var mayBeWitness: Bool { !name.isEmpty && clientURLs.isEmpty && !isLearner }
 }
 
 extension StatusResponse {

@@ -42,7 +42,7 @@ private func show(_ invocation: Invocation) throws(Failure) {
   let printer = try invocation.printer()
   // Reject an unsupported output format before the keys are read.
   try printer.require(.simple, .json, .table)
-  let places = try ClusterPlaces.find(invocation)
+  let places = try ClusterPlaces.find(invocation).filter { !$0.member.isWitness }
   var report = SpaceReport(members: try members(invocation, places))
   if invocation.flags.bool("no-keys") {
     report.keysProblem = "--no-keys"
