@@ -65,14 +65,17 @@ import Wire
     let bench = try PeerBench()
     try bench.two.state.stateMachine.membership.apply(ConfChange(type: .removeNode, nodeID: 1))
     bench.one.network.linkPeers()
-    #expect(bench.wait { bench.one.network.input.verdict == .removed })
+    #expect(bench.wait { if case .removed = bench.one.network.input.verdict { true } else { false } })
   }
 
   @Test func `a replica stops at once when its leader names entries that it has lost`() throws {
     let bench = try PeerBench()
     try #require(bench.link())
     bench.one.network.send([heartbeat(commit: 100)])
-    #expect(bench.wait { bench.two.network.input.verdict == .lostData })
+    #expect(
+      bench.wait {
+        if case .lostData(let damage, _) = bench.two.network.input.verdict { damage.isLogLost } else { false }
+      })
     #expect(bench.two.replica.isStopped)
   }
 
