@@ -23,7 +23,10 @@ extension Bootstrap {
     if !isForced, let known: Damage = repairFiles.damage ?? suspicion.map({ Damage($0) }) {
       damage = known
     } else {
-      do { return try open() } catch  where Self.meansLostData(error) { damage = Damage("\(error)") }
+      do {
+        try verifyStore()
+        return try open()
+      } catch  where Self.meansLostData(error) { damage = Damage("\(error)") }
     }
     guard let cluster: RepairFiles.Cluster = repairFiles.cluster, !isForced else {
       throw BootstrapError.refused("\(damage.reason). \(repairAdvice())")
@@ -34,6 +37,15 @@ extension Bootstrap {
         "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(repairAdvice())")
     }
     return try open()
+  }
+
+  /// Only where a repair can follow: any other member serves what it can still read.
+  private func verifyStore() throws(BackendError) {
+    guard !isForced, repairFiles.cluster != nil else { return }
+    do throws(BackendError) { try engine.verify(path: storePath) } catch {
+      // `open` reports the rest, such as a second process.
+      if case .damaged = error { throw error }
+    }
   }
 
   /// Returns the reason why no member could help.

@@ -9,6 +9,10 @@ extension Limits {
     package static let replyTimeout: TimeSpan = .seconds(2)
     /// The check of log and store pauses this many times as long as it took, so it uses a hundredth of a processor at most.
     package static let checkPauseFactor: Int64 = 100
+    /// Attempts of that check to read the store's meta pages between two commits. Then it waits for the next compaction.
+    package static let metaReads: Int = 10
+    /// Pause between two such attempts: about a commit's sync.
+    package static let metaReadPause: TimeSpan = .milliseconds(5)
     /// A damaged member looks for a healthy one for this long: enough for an election. Then it ends with advice, and its next start tries again.
     package static let patience: TimeSpan = .seconds(10)
     /// Pause between two such attempts.

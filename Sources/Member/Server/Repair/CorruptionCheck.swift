@@ -95,14 +95,18 @@ final class CorruptionCheck {
     switch Agreement(of: status.id, hashes, voters: releases.dataVoters) {
     case .unanimous: break
     case .outvoted(let majority) where majority.contains(where: releases.repairs):
-      repair.begin(
-        Damage("this member differs from the majority in its keys at revision \(revision)", sources: majority))
+      beginRepair(from: majority, at: revision)
     case .othersDiffer(let members) where members.allSatisfy(releases.repairs) && status.isLeader:
       let page: PeerPage = PeerPage(
         "/members/compare?revision=\(revision)", timeout: Limits.Repair.replyTimeout)
       for member in members { transport.fetch(page, from: member) { _ in } }
     default: if status.isLeader { proposer.raiseCorruptAlarm() }
     }
+  }
+
+  private func beginRepair(from majority: [MemberID], at revision: Int64) {
+    repair.begin(
+      Damage("this member differs from the majority in its keys at revision \(revision)", sources: majority))
   }
 
   /// `/members/compare?revision=N` of the peer port: the leader has found this member in the minority. It makes sure by itself.
@@ -145,7 +149,7 @@ final class CorruptionCheck {
   }
 
   /// With `--experimental-initial-corrupt-check`: hashes the whole store before clients are served, and compares the hash with
-  /// those of the other members that reply. A row that cannot be read ends the member, even in a cluster of one.
+  /// those of the other members that reply. A difference ends the member, unless a majority shows who must repair itself.
   /// As etcd 3.4: etcdserver/corrupt.go, CheckInitialHashKV.
   func checkAtStart(_ remoteCluster: RemoteClusterClient) throws(RPCStatus) {
     guard checksAtStart else { return }
@@ -154,6 +158,7 @@ final class CorruptionCheck {
       "\(status.id.hex) starting initial corruption check with timeout \(GoDuration.text(proposer.requestTimeout))..."
     )
     let hash = try HashComputation(store: stateMachine.store, revision: 0).finish()
+    var told: [MemberID: UInt64] = [status.id: UInt64(hash.hash)]
     for other in proposer.releases.members where other.id != status.id && !other.isWitness {
       for url in other.peerEndpoints {
         guard
@@ -163,10 +168,18 @@ final class CorruptionCheck {
           log(.warning, "cannot check the hash of peer(\(url.text)) at revision \(hash.hashRevision)")
           continue
         }
-        guard found.differs(from: hash) else { break }
-        log(.error, difference(hash, found, other.id))
-        throw .unmapped("\(status.id.hex) found data inconsistency with peers")
+        if found.differs(from: hash) { log(.error, difference(hash, found, other.id)) }
+        if found.compactRevision == hash.compactRevision { told[other.id] = UInt64(found.hash) }
+        break
       }
+    }
+    let releases: ClusterReleases = proposer.releases
+    switch Agreement(of: status.id, told, voters: releases.dataVoters) {
+    case .unanimous: break
+    case .outvoted(let majority) where majority.contains(where: releases.repairs):
+      return beginRepair(from: majority, at: hash.hashRevision)
+    case .othersDiffer(let members) where members.allSatisfy(releases.repairs): return
+    default: throw .unmapped("\(status.id.hex) found data inconsistency with peers")
     }
     log(
       .info, "\(status.id.hex) succeeded on initial corruption checking: no corruption",

@@ -6,12 +6,14 @@ import Peers
 import Replica
 import Storage
 
-/// After a compaction, reads on a thread what no digest covers: the log that the next start needs, and the store's own index.
+/// After a compaction, reads on a thread what no digest covers: the log and the snapshot that the next start needs, and the store's own index.
 final class DiskCheck {
+  private static let ofLog: String = "the log is damaged: "
+
   private let driver: ReplicaDriver
   private let repair: SelfRepair
   private let longWork: LongWork
-  private let logDirectory: String
+  private let directory: DataDirectory
   private let loop: EventLoop
   private let log: Log
   /// Set at each compaction.
@@ -23,7 +25,7 @@ final class DiskCheck {
     self.driver = driver
     self.repair = repair
     longWork = member.longWork
-    logDirectory = member.settings.directory.wal
+    directory = member.settings.directory
     loop = member.loop
     log = member.log
   }
@@ -37,13 +39,13 @@ final class DiskCheck {
       began = loop.clock
       // Damage in the store ends the process, which helps only a member that can repair itself.
       let view: (any FrozenView)? = repair.isPossible ? driver.frozenView() : nil
-      return { [logDirectory, index = driver.replica.snapshotIndex] in
+      return { [wal = directory.wal, snap = directory.snap, index = driver.replica.snapshotIndex] in
         view?.verify()
-        guard
-          case .damaged(let damage, let path, let offset)? = WAL.damage(
-            SystemDisk(), in: logDirectory, from: index)
-        else { return [] }
-        return "the log is damaged: \(damage.rawValue) at offset \(offset) of \(path)".bytes
+        if case .damaged(let damage, let path, let offset)? = WAL.damage(SystemDisk(), in: wal, from: index) {
+          return "\(Self.ofLog)\(damage.rawValue) at offset \(offset) of \(path)".bytes
+        }
+        let damage: SnapError? = SnapStore(SystemDisk(), directory: snap).damage(at: index)
+        return damage.map { "the snapshot is damaged: \($0)".bytes } ?? []
       }
     } _: { [unowned self] damage in
       pausedUntil = loop.clock + (loop.clock - began) * Limits.Repair.checkPauseFactor
@@ -53,10 +55,11 @@ final class DiskCheck {
 
   /// The running member has everything in memory and in its store, so it needs no other member.
   private func mendLog(_ reason: String) {
+    let place: String = reason.hasPrefix(Self.ofLog) ? directory.wal : directory.snap
     log(
       .error,
-      "\(reason). Nothing is lost: a new file and a snapshot replace it. Distrust the disk of \(logDirectory)")
+      "\(reason). Nothing is lost: a new file and a snapshot replace it. Distrust the disk of \(place)")
     driver.replica.supersedeLog(now: loop.now)
-    repair.noteRepair(reason, in: logDirectory, wallNanoseconds: loop.wallNanoseconds)
+    repair.noteRepair(reason, in: place, wallNanoseconds: loop.wallNanoseconds)
   }
 }

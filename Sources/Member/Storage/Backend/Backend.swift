@@ -99,7 +99,7 @@ package protocol FrozenView: AnyObject, Sendable {
   /// Visits the pairs of the bucket in key order, beginning behind `after` (nil: with the first), until `visit`
   /// returns false. Keys of `.key` are in etcd's format of 17 or 18 bytes.
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor)
-  /// Reports by `damaged` if a search would miss a pair that a scan finds.
+  /// Reports by `damaged` what `StoreEngine.verify` would find in the store's newest commit.
   func verify()
 }
 

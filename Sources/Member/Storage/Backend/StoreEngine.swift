@@ -19,6 +19,8 @@ package protocol StoreEngine: Sendable {
 
   /// True if there is a store of this engine at `path`.
   func hasStore(at path: String) throws(BackendError) -> Bool
+  /// Throws `damaged` if a store of this engine has damage that its own structure shows. Reads all of it.
+  func verify(path: String) throws(BackendError)
   /// Rewrites a store of this engine densely. A crash leaves the old store or the new one.
   func defragment(path: String) throws(BackendError)
   /// Reads a copy of a store, which may be damaged. Nil if the file has another format.
@@ -36,6 +38,9 @@ package protocol StagedStore: AnyObject, Sendable {
 }
 
 extension StoreEngine {
+  /// Without a structure on disk there is nothing to verify.
+  package func verify(path: String) throws(BackendError) {}
+
   /// As `stage`, but waits on a full disk: once the log has a snapshot, its store must follow. `waits` hears of each
   /// failed attempt.
   package func stageWhenThereIsSpace(

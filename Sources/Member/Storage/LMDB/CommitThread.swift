@@ -138,6 +138,7 @@ private final class CommitWorker {
   private func commit(_ batch: Batch, after transaction: Int) throws(BackendError) {
     let start = cshim_monotonic_now()
     if environment.lastTransaction == transaction {
+      try environment.checkEnd()
       let isLarge: Bool = batch.operations > Limits.Store.largeBatchRows && !environment.skipsSync
       let synced: SyncedWrites? = isLarge ? SyncedWrites(environment) : nil
       defer { withExtendedLifetime(synced) {} }

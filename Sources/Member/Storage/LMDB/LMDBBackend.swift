@@ -64,7 +64,7 @@ final class LMDBBackend: DurableStore {
   // MARK: Writes
 
   func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
-    invariant(revision > lastRevision, "row \(revision) appended after \(lastRevision)")
+    if revision <= lastRevision { damaged("row \(revision) appended after \(lastRevision)") }
     lastRevision = revision
     running.appendRow(revision, isTombstone: isTombstone, record: record)
   }
@@ -181,6 +181,7 @@ final class LMDBBackend: DurableStore {
 
   func frozenView() -> any FrozenView {
     do throws(BackendError) { return try LMDBView(reader.environment) } catch {
+      if case .damaged(_, let rule) = error { damaged(rule) }
       broken("no frozen view of the store: \(error)")
     }
   }

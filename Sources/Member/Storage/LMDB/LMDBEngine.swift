@@ -22,6 +22,20 @@ struct LMDBEngine: StoreEngine {
     try StoreFile.magic(of: path) == LMDBMeta.magic
   }
 
+  func verify(path: String) throws(BackendError) {
+    guard try hasStore(at: path) else { return }
+    let lock: Int32 = try lockFile(at: path)
+    defer { close(lock) }
+    let file: BoltFile = try BoltFile(path: path)
+    // `open` refuses the store of a later release. Where only the first meta page claims that, it is damaged.
+    let isLater: Bool = (try? LMDBImage.checkVersion(file.bytes, path)) == nil
+    if isLater, LMDBMeta.newestFirst(in: file.bytes).count != 1 { return }
+    do throws(BoltError) { try LMDBAudit.check(file: file.bytes) } catch {
+      throw .damaged(path: path, rule: error.description)
+    }
+    withExtendedLifetime(file) {}
+  }
+
   func defragment(path: String) throws(BackendError) {
     let view: LMDBView = try LMDBView(LMDBEnvironment(path: path, unsafeNoSync: false))
     try LMDBFile.replace(with: LMDBFile.copy(view, path: path, unsafeNoSync: false, unless: AtomicFlag()))

@@ -14,10 +14,14 @@ final class LMDBEnvironment: @unchecked Sendable {
   let tables: [MDB_dbi]
   /// Pairs whose keys are too long for LMDB. See `LongKey`.
   let longTable: MDB_dbi
+  /// The version of the format, and the `LMDBSeal`.
+  let formatTable: MDB_dbi
   /// An exclusive flock on the file while it is open. LMDB itself would let a second process write.
   private let lock: Int32
 
   private let flags: Int32
+  /// As `sizes` saw it last; 0 before that.
+  private let lastPage: Atomic<Int> = Atomic(0)
   /// Serves readers once this environment has failed.
   private let standby: Mutex<LMDBEnvironment?> = Mutex(nil)
 
@@ -41,7 +45,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       throw error
     }
     do throws(BackendError) {
-      (tables, longTable) = try Self.openTables(handle, path, flags: flags & MDB_RDONLY)
+      (tables, longTable, formatTable) = try Self.openTables(handle, path, flags: flags & MDB_RDONLY)
     } catch {
       mdb_env_close(handle)
       close(lock)
@@ -111,10 +115,45 @@ final class LMDBEnvironment: @unchecked Sendable {
   }
 
   /// Grows with each commit that the file shows.
-  var lastTransaction: Int {
+  var lastTransaction: Int { info.me_last_txnid }
+
+  private var info: MDB_envinfo {
     var info: MDB_envinfo = MDB_envinfo()
     mdb_env_info(handle, &info)
-    return info.me_last_txnid
+    return info
+  }
+
+  /// Call it before a commit. LMDB would write behind a damaged end, and the store would seem to be over its quota.
+  func checkEnd() throws(BackendError) {
+    let known: Int = lastPage.load(ordering: .relaxed)
+    guard known == 0 || known == info.me_last_pgno else {
+      throw .damaged(path: path, rule: "its meta page has changed since the last commit")
+    }
+  }
+
+  /// A reader of the newest commit, with its meta page and the size of the file. Nil if commits keep overtaking it.
+  func newestCommit() throws(BoltError) -> (LMDBReader, LMDBMeta, fileBytes: Int)? {
+    var head: Bytes = Bytes(repeating: 0, count: 2 * LMDBMeta.largestPageBytes)
+    var status: stat = stat()
+    var former: Bytes = []
+    for _ in 0..<Limits.Repair.metaReads {
+      guard let reader: LMDBReader = try? LMDBReader(self), pread(lock, &head, head.count, 0) > 0,
+        fstat(lock, &status) == 0
+      else { return nil }
+      do throws(BoltError) {
+        let meta: LMDBMeta = try head.withUnsafeBufferPointer { bytes throws(BoltError) in
+          try LMDBAudit.newestMeta(in: UnsafeRawBufferPointer(bytes))
+        }
+        // The reader begins only at a commit whose meta page is complete.
+        if meta.transaction == mdb_txn_id(reader.handle) { return (reader, meta, status.st_size) }
+      } catch {
+        // A page that is being written looks damaged only once.
+        if head == former { throw error }
+      }
+      former = head
+      usleep(UInt32(Limits.Repair.metaReadPause.milliseconds) * 1_000)
+    }
+    return nil
   }
 
   func sync() throws(BackendError) { try check(mdb_env_sync(handle, 1), "sync", path) }
@@ -160,7 +199,7 @@ final class LMDBEnvironment: @unchecked Sendable {
 
   /// Opens the tables. Creates them in a new file.
   private static func openTables(_ handle: OpaquePointer, _ path: String, flags: Int32)
-    throws(BackendError) -> ([MDB_dbi], MDB_dbi)
+    throws(BackendError) -> (buckets: [MDB_dbi], long: MDB_dbi, format: MDB_dbi)
   {
     var begun: OpaquePointer?
     try check(mdb_txn_begin(handle, nil, UInt32(flags), &begun), "open", path)
@@ -169,13 +208,14 @@ final class LMDBEnvironment: @unchecked Sendable {
     defer { if !isCommitted { mdb_txn_abort(transaction) } }
 
     // First: a later release may have other tables.
-    try checkFormat(transaction, try openFormat(transaction, path), path)
+    let formatTable: MDB_dbi = try openFormat(transaction, path)
+    try checkFormat(transaction, formatTable, path)
     var tables: [MDB_dbi] = []
     for bucket in Bucket.allCases { tables.append(try openTable(transaction, bucket.name, path)) }
     let longTable = try openTable(transaction, LongKey.table, path)
     isCommitted = true  // a failed commit ends the transaction as well
     try check(mdb_txn_commit(transaction), "open", path)
-    return (tables, longTable)
+    return (tables, longTable, formatTable)
   }
 
   private static func openTable(_ transaction: OpaquePointer, _ name: String, _ path: String)
@@ -232,13 +272,15 @@ final class LMDBEnvironment: @unchecked Sendable {
     for table in [0, 1] + tables + [longTable] {
       var statistics = MDB_stat()
       try check(mdb_stat(transaction.handle, table, &statistics), "stat", path)
-      pages += statistics.ms_branch_pages + statistics.ms_leaf_pages + statistics.ms_overflow_pages
+      pages &+= statistics.ms_branch_pages &+ statistics.ms_leaf_pages &+ statistics.ms_overflow_pages
       pageBytes = Int(statistics.ms_psize)
     }
-    var info = MDB_envinfo()
-    try check(mdb_env_info(handle, &info), "stat", path)
-    return StoreSizes(
-      allocatedBytes: Int64((info.me_last_pgno + 1) * pageBytes), inUseBytes: Int64(pages * pageBytes))
+    let last: Int = info.me_last_pgno
+    guard last < Int(Int32.max) << 8, pages > 0, pages - 1 <= last else {
+      throw .damaged(path: path, rule: "its tables count more pages than it has")
+    }
+    lastPage.store(last, ordering: .relaxed)
+    return StoreSizes(allocatedBytes: Int64((last + 1) * pageBytes), inUseBytes: Int64(pages * pageBytes))
   }
 }
 
@@ -252,7 +294,9 @@ extension BackendError {
   /// LMDB returns error numbers of the system, and negative ones of its own.
   static func lmdb(call: String, path: String, code: Int32) -> BackendError {
     if code > 0 { return .failed(call: call, path: path, code: code) }
-    if [MDB_CORRUPTED, MDB_PAGE_NOTFOUND, MDB_CURSOR_FULL, MDB_INCOMPATIBLE].contains(code) {
+    if [MDB_CORRUPTED, MDB_PAGE_NOTFOUND, MDB_CURSOR_FULL, MDB_INCOMPATIBLE, MDB_PAGE_FULL, MDB_MAP_RESIZED]
+      .contains(code)
+    {
       return .damaged(path: path, rule: lmdbText(of: code))
     }
     return .engine(call: call, path: path, reason: lmdbText(of: code), isOutOfSpace: code == MDB_MAP_FULL)

@@ -127,7 +127,7 @@ final class LMDBImage: StoreImage {
   }
 
   /// True if the record names the revision of its row, or is a tombstone.
-  private static func isRow(_ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) -> Bool {
+  static func isRow(_ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) -> Bool {
     guard let (revision, _) = RevisionKey.decode(key) else { return false }
     var fields = FieldReader(record)
     while let field = fields.next() {

@@ -23,6 +23,7 @@ struct LMDBPages {
 
 /// A tree: its root, and the counts of its content.
 struct LMDBTable {
+  var flags: UInt16
   var depth: UInt16
   var branchPages: UInt64
   var leafPages: UInt64
@@ -32,10 +33,14 @@ struct LMDBTable {
   var root: UInt64
 
   static let bytes = 48
+  /// The flags that change how LMDB orders and finds pairs. Only the tree of free pages has one, `numberedFlag`.
+  static let orderFlags: UInt16 = 0x7F
+  static let numberedFlag: UInt16 = 8
 
   /// Nil if the bytes are too few, or the tree is too deep.
   init?(_ bytes: UnsafeRawBufferPointer) {
     guard bytes.count >= Self.bytes else { return nil }
+    flags = bytes.u16(4)
     depth = bytes.u16(6)
     branchPages = bytes.u64(8)
     leafPages = bytes.u64(16)
@@ -51,9 +56,15 @@ struct LMDBMeta {
   var pageBytes: Int
   /// The tree with the names of the tables.
   var tables: LMDBTable
+  /// The tree with the lists of free pages.
+  var free: LMDBTable
+  var lastPage: UInt64
   var transaction: UInt64
+  /// Even transactions are on the first page, odd ones on the second. A new file has none on both.
+  var isInItsPlace: Bool
 
   static let magic: UInt32 = 0xBEEF_C0DE
+  static let largestPageBytes: Int = 32_768
   private static let version: UInt32 = 1
   private static let bytes = 136
 
@@ -64,12 +75,17 @@ struct LMDBMeta {
     else { return nil }
     // The table of free pages has the page size in its flags.
     let size = Int(bytes.u32(start + 24))
-    guard size >= 512, size <= 32_768, size & (size - 1) == 0 else { return nil }
+    guard size >= 512, size <= Self.largestPageBytes, size & (size - 1) == 0 else { return nil }
     let table = UnsafeRawBufferPointer(rebasing: bytes[(start + 72)..<(start + 72 + LMDBTable.bytes)])
-    guard let tables = LMDBTable(table) else { return nil }
+    guard let tables = LMDBTable(table),
+      let free: LMDBTable = LMDBTable(UnsafeRawBufferPointer(rebasing: bytes[(start + 24)...]))
+    else { return nil }
     pageBytes = size
     self.tables = tables
+    self.free = free
+    lastPage = bytes.u64(start + 120)
     transaction = bytes.u64(start + 128)
+    isInItsPlace = transaction == 0 || (transaction % 2 == 0) == (offset == 0)
   }
 
   /// The file was written by an LMDB whose format this one cannot read.
@@ -88,7 +104,7 @@ struct LMDBMeta {
 }
 
 /// A branch or a leaf.
-private struct LMDBNode {
+struct LMDBNode {
   let page: UnsafeRawBufferPointer
   let number: UInt64
   let isLeaf: Bool
@@ -132,6 +148,40 @@ private struct LMDBNode {
       flags: isLeaf ? flags : 0, key: UnsafeRawBufferPointer(rebasing: page[(offset + 8)..<end]),
       number: number,
       valueOffset: end)
+  }
+
+  /// The bytes that the element takes in the page.
+  func size(of element: Element) -> Int {
+    let value: Int = !isLeaf ? 0 : element.flags & LMDBPages.largeFlag != 0 ? 8 : Int(element.number)
+    return (8 + element.key.count + value + 1) & ~1
+  }
+
+  /// True if LMDB may write to a copy of the page: it has no other flags, and its free space is where the elements are not.
+  func hasHeader(usedBytes: Int) -> Bool {
+    let (lower, upper): (Int, Int) = (Int(page.u16(12)), Int(page.u16(14)))
+    return page.u16(10) & ~LMDBPages.kinds == 0 && count > 0 && lower % 2 == 0 && lower <= upper
+      && upper == page.count - usedBytes
+  }
+
+  /// A value of a leaf, and the pages that it has for itself.
+  func value(of element: Element, _ pages: LMDBPages) throws(BoltError) -> (
+    bytes: UnsafeRawBufferPointer, pages: Range<UInt64>
+  ) {
+    let count = Int(element.number)
+    guard element.flags & LMDBPages.largeFlag != 0 else {
+      guard count <= page.count - element.valueOffset else { throw outside }
+      return (UnsafeRawBufferPointer(rebasing: page[element.valueOffset..<element.valueOffset + count]), 0..<0)
+    }
+    guard element.valueOffset + 8 <= page.count else { throw outside }
+    let first = page.u64(element.valueOffset)
+    guard first >= 2, first < UInt64(pages.count) else { throw BoltError(page: first, "outside the file") }
+    let start = Int(first) * pages.pageBytes
+    let span = Int(pages.bytes.u32(start + 12))
+    guard pages.bytes.u64(start) == first, pages.bytes.u16(start + 10) == LMDBPages.overflow,
+      span <= pages.count - Int(first), count <= span * pages.pageBytes - LMDBPages.headerBytes
+    else { throw BoltError(page: first, "not the pages of a large value") }
+    let value = start + LMDBPages.headerBytes
+    return (UnsafeRawBufferPointer(rebasing: pages.bytes[value..<value + count]), first..<first + UInt64(span))
   }
 
   var outside: BoltError { BoltError(page: number, "an element outside the page") }
@@ -179,7 +229,9 @@ struct LMDBWalk {
       if node.isLeaf {
         if isBehind(element.key, after) { continue }
         entries += 1
-        if try !visit(element.flags, element.key, try value(of: element, in: node)) { return false }
+        let (value, own): (UnsafeRawBufferPointer, Range<UInt64>) = try node.value(of: element, pages)
+        overflows += UInt64(own.count)
+        if try !visit(element.flags, element.key, value) { return false }
       } else {
         if place + 1 < node.count, isBehind(try node.element(place + 1).key, after) { continue }
         if try !descend(element.number, level: level + 1, after: after, visit) { return false }
@@ -191,26 +243,5 @@ struct LMDBWalk {
   private func isBehind(_ key: UnsafeRawBufferPointer, _ after: Bytes?) -> Bool {
     guard let after else { return false }
     return after.withUnsafeBytes { compareBytes(key, $0) } <= 0
-  }
-
-  private mutating func value(
-    of element: LMDBNode.Element, in node: LMDBNode
-  ) throws(BoltError) -> UnsafeRawBufferPointer {
-    let count = Int(element.number)
-    guard element.flags & LMDBPages.largeFlag != 0 else {
-      guard count <= node.page.count - element.valueOffset else { throw node.outside }
-      return UnsafeRawBufferPointer(rebasing: node.page[element.valueOffset..<element.valueOffset + count])
-    }
-    guard element.valueOffset + 8 <= node.page.count else { throw node.outside }
-    let first = node.page.u64(element.valueOffset)
-    guard first >= 2, first < UInt64(pages.count) else { throw BoltError(page: first, "outside the file") }
-    let start = Int(first) * pages.pageBytes
-    let span = Int(pages.bytes.u32(start + 12))
-    guard pages.bytes.u64(start) == first, pages.bytes.u16(start + 10) & LMDBPages.kinds == LMDBPages.overflow,
-      span <= pages.count - Int(first), count <= span * pages.pageBytes - LMDBPages.headerBytes
-    else { throw BoltError(page: first, "not the pages of a large value") }
-    overflows += UInt64(span)
-    let value = start + LMDBPages.headerBytes
-    return UnsafeRawBufferPointer(rebasing: pages.bytes[value..<value + count])
   }
 }

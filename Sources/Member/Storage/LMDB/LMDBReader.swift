@@ -186,26 +186,17 @@ final class LMDBReader {
     return pairs
   }
 
-  /// A wrong key in a branch hides the first or the last pair of a leaf from searches. So this searches for those.
-  fileprivate func verify() {
-    for table in environment.tables {
-      var former: MDB_val?
-      scanTable(table, after: nil) { bytes, _ in
-        let key: MDB_val = MDB_val(bytes)
-        defer { former = key }
-        // Pages are aligned, and have 4 KiB or more.
-        guard let former, Int(bitPattern: former.mv_data) >> 12 != Int(bitPattern: key.mv_data) >> 12 else {
-          return true
-        }
-        for var sought in [former, key] {
-          var value: MDB_val = MDB_val()
-          if mdb_get(handle, table, &sought, &value) != 0 {
-            damaged("its index misses the row \(hex(sought.bytes))")
-          }
-        }
-        return true
-      }
+  /// The pages of the file, as LMDB has mapped them. A second map would count twice as resident memory.
+  func pages(of pageBytes: Int, fileBytes: Int) -> LMDBPages {
+    guard let version: UnsafeRawPointer = value(environment.formatTable, "version".bytes)?.baseAddress else {
+      damaged("it has no version")
     }
+    // LMDB does not tell the address of its map, but each page begins with its number.
+    let page: UnsafeRawPointer = version - Int(bitPattern: version) % pageBytes
+    let number: Int = page.load(as: Int.self)
+    guard (2..<fileBytes / pageBytes).contains(number) else { damaged("a page has the number \(number)") }
+    return LMDBPages(
+      bytes: UnsafeRawBufferPointer(start: page - number * pageBytes, count: fileBytes), pageBytes: pageBytes)
   }
 
   private func scanTable(_ table: MDB_dbi, after: Bytes?, _ visit: PairVisitor) {
@@ -257,7 +248,14 @@ final class LMDBView: FrozenView, @unchecked Sendable {
   init(_ environment: LMDBEnvironment) throws(BackendError) { reader = try LMDBReader(environment) }
 
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) { reader.scan(bucket, after: after, visit) }
-  func verify() { reader.verify() }
+
+  func verify() {
+    do throws(BoltError) {
+      guard let (reader, meta, fileBytes) = try reader.environment.newestCommit() else { return }
+      defer { withExtendedLifetime(reader) {} }
+      try LMDBAudit.check(reader.pages(of: meta.pageBytes, fileBytes: fileBytes), meta)
+    } catch { damaged(error.description) }
+  }
 }
 
 extension Revision {

@@ -9,15 +9,47 @@ struct LMDBWriter: ~Copyable {
   private let handle: OpaquePointer
   private let rows: OpaquePointer
   private var isOpen = true
+  /// What the writes so far add to the sum of the `LMDBSeal`.
+  private var change: UInt64 = 0
 
   init(_ environment: LMDBEnvironment) throws(BackendError) {
     self.environment = environment
     (handle, rows) = try environment.begin(0, "write")
   }
 
+  /// From the seal of the last commit. If that has none, from all pairs.
+  private func sum() throws(BackendError) -> UInt64 {
+    if let seal: LMDBSeal = try value(environment.formatTable, LMDBSeal.key).flatMap(LMDBSeal.init),
+      seal.transaction == mdb_txn_id(handle) - 1
+    {
+      return seal.sum &+ change
+    }
+    var sum: UInt64 = 0
+    for table in environment.tables + [environment.longTable] where table != environment.table(.key) {
+      var cursor: OpaquePointer?
+      try checkWrite(mdb_cursor_open(handle, table, &cursor))
+      defer { mdb_cursor_close(cursor) }
+      var (key, value): (MDB_val, MDB_val) = (MDB_val(), MDB_val())
+      while mdb_cursor_get(cursor, &key, &value, MDB_NEXT) == 0 {
+        sum &+= LMDBSeal.term(key.bytes, value.bytes)
+      }
+    }
+    return sum
+  }
+
+  private func value(_ table: MDB_dbi, _ key: Bytes) throws(BackendError) -> UnsafeRawBufferPointer? {
+    var value: MDB_val = MDB_val()
+    let code: Int32 = key.withValue { mdb_get(handle, table, &$0, &value) }
+    if code == MDB_NOTFOUND { return nil }
+    try checkWrite(code)
+    return value.bytes
+  }
+
   deinit { if isOpen { mdb_txn_abort(handle) } }
 
   consuming func commit() throws(BackendError) {
+    let seal: LMDBSeal = LMDBSeal(transaction: UInt64(mdb_txn_id(handle)), sum: try sum())
+    try store(environment.formatTable, LMDBSeal.key, seal.bytes)
     isOpen = false
     // A cursor of a write transaction must be closed before the transaction ends.
     mdb_cursor_close(rows)
@@ -60,33 +92,47 @@ struct LMDBWriter: ~Copyable {
     if code != MDB_NOTFOUND { try checkWrite(code) }
   }
 
-  func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) throws(BackendError) {
+  mutating func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) throws(BackendError) {
     if LongKey.isLong(key) {
       return try put(environment.longTable, LongKey.name(bucket, key), LongKey.pack(key, value))
     }
     try put(environment.table(bucket), key, value)
   }
 
-  private func put(_ table: MDB_dbi, _ key: Bytes, _ value: Bytes) throws(BackendError) {
+  private mutating func put(_ table: MDB_dbi, _ key: Bytes, _ value: Bytes) throws(BackendError) {
+    try subtract(table, key)
+    change &+= key.withUnsafeBytes { key in value.withUnsafeBytes { LMDBSeal.term(key, $0) } }
+    try store(table, key, value)
+  }
+
+  /// Takes a pair out of the sum. A damaged one leaves the sum wrong, so it is still found.
+  private mutating func subtract(_ table: MDB_dbi, _ key: Bytes) throws(BackendError) {
+    guard let old: UnsafeRawBufferPointer = try value(table, key) else { return }
+    change &-= key.withUnsafeBytes { LMDBSeal.term($0, old) }
+  }
+
+  private func store(_ table: MDB_dbi, _ key: Bytes, _ value: Bytes) throws(BackendError) {
     let code = key.withValue { k in value.withValue { v in mdb_put(handle, table, &k, &v, 0) } }
     try checkWrite(code)
   }
 
-  func delete(_ bucket: Bucket, _ key: Bytes) throws(BackendError) {
+  mutating func delete(_ bucket: Bucket, _ key: Bytes) throws(BackendError) {
     let isLong = LongKey.isLong(key)
     let table = isLong ? environment.longTable : environment.table(bucket)
-    let code = (isLong ? LongKey.name(bucket, key) : key).withValue { mdb_del(handle, table, &$0, nil) }
+    let name: Bytes = isLong ? LongKey.name(bucket, key) : key
+    try subtract(table, name)
+    let code = name.withValue { mdb_del(handle, table, &$0, nil) }
     if code != MDB_NOTFOUND { try checkWrite(code) }
   }
 
   /// Writes a whole batch in a transaction of its own.
   static func commit(_ batch: Batch, to environment: LMDBEnvironment) throws(BackendError) {
-    let writer: LMDBWriter = try LMDBWriter(environment)
+    var writer: LMDBWriter = try LMDBWriter(environment)
     try writer.write(batch)
     try writer.commit()
   }
 
-  private func write(_ batch: Batch) throws(BackendError) {
+  private mutating func write(_ batch: Batch) throws(BackendError) {
     for row in batch.deletions { try deleteRow(row.revision, isTombstone: row.isTombstone) }
     for row in batch.rows where !batch.hides(row.revision) {
       try append(row.revision, isTombstone: row.isTombstone, row.record)
@@ -102,7 +148,7 @@ struct LMDBWriter: ~Copyable {
   }
 
   /// Adds a pair to a bucket that is filled in ascending order.
-  func load(_ bucket: Bucket, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer)
+  mutating func load(_ bucket: Bucket, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer)
     throws(BackendError)
   {
     if bucket != .key { return try put(bucket, Bytes(key), Bytes(value)) }

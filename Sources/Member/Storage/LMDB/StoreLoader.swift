@@ -39,7 +39,7 @@ struct StoreLoader {
   private func loadSlice(
     _ bucket: Bucket, after: Bytes?, _ scan: (_ after: Bytes?, PairVisitor) throws(BackendError) -> Void
   ) throws(BackendError) -> Bytes? {
-    let writer = try LMDBWriter(environment)
+    var writer: LMDBWriter = try LMDBWriter(environment)
     var count = 0
     var bytes: Int = 0
     var last: Bytes?

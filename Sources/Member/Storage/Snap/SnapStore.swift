@@ -67,6 +67,15 @@ package struct SnapStore {
     }
   }
 
+  /// The damage of the snapshot file at `index`. Nil if it has none, or is not written yet.
+  package func damage(at index: UInt64) -> SnapError? {
+    guard let name: SnapName = try? names().first(where: { $0.index == index }) else { return nil }
+    do throws(SnapError) { _ = try load(name) } catch {
+      guard case .disk = error else { return error }
+    }
+    return nil
+  }
+
   /// Reads one file and checks it.
   package func load(_ name: SnapName) throws(SnapError) -> RaftSnapshot {
     let path: String = self.path(name.text)

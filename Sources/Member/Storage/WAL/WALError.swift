@@ -35,8 +35,7 @@ package enum WALError: Error, Equatable, Sendable, CustomStringConvertible {
     case .fileNotFound(let directory): "wal: file not found (in \(directory))"
     case .exists(let directory): "wal: \(directory) already holds a log"
     case .damaged(let damage, let path, let offset):
-      "\(damage.rawValue) at offset \(offset) of \(path): this member's log is damaged and cannot be repaired "
-        + "without losing acknowledged writes"
+      "\(damage.rawValue) at offset \(offset) of \(path): this member's log is damaged, and may lack acknowledged writes"
     case .recordTooLarge(let bytes):
       "wal: max entry size limit exceeded: a record of \(bytes) bytes cannot be read back"
     case .unusable: "wal: unusable after a failed write; the member must be started again"
