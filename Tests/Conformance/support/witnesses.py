@@ -38,17 +38,20 @@ def files_of(member):
 class Switch(Relay):
     """A relay in front of a member's peer port. It loses all traffic to and from the members that are cut off."""
 
+    # Connections whose first request has these bytes, in lower case, are lost too.
+    lost_request = None
+
     def __init__(self, member):
-        self.member, self.first_bytes = member, {}
+        self.member, self.first_bytes, self.broken = member, {}, set()
         hidden = free_port()
         member.flags += ["--listen-peer-urls", "http://127.0.0.1:%d" % hidden]
         super().__init__(member.peer, hidden)
-        self.broken = set()
 
     def swallows(self, piece, connection, is_reply):
         # Members name their peer URL in each request for a stream or with a message.
         head = self.first_bytes.setdefault(connection, piece[:1000].lower())
-        if any(lost is self.member or b"x-peerurls: " + lost.peer_url.encode() in head for lost in list(self.member.cluster.cut_off)):
+        is_cut = any(lost is self.member or b"x-peerurls: " + lost.peer_url.encode() in head for lost in list(self.member.cluster.cut_off))
+        if is_cut or self.lost_request and self.lost_request in head:
             self.broken.add(connection)
         elif connection in self.broken:
             # TCP never delivers a stream with a hole.
