@@ -37,7 +37,7 @@ private final class DriverBench {
     driver = ReplicaDriver(
       start, settings, wake: wake, longWork: LongWork(Completions(wake)), metrics: Metrics(), loop: loop,
       log: .silent)
-    requests = OwnRequests(driver.replica, ClusterReleases(own: driver.id, start.stateMachine), loop: loop)
+    requests = OwnRequests(driver.replica, loop: loop)
     watch = wake.watch(on: loop) { [unowned self] in driver.receiveReports(handle) }
     wait { driver.isLeader && !driver.replica.isBusy }
   }
