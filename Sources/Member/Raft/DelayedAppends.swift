@@ -36,11 +36,14 @@ package struct DelayedAppends {
   }
 
   /// Returns the appends that have waited long enough. Once a tick is enough for the committed ones, and they share one sync.
-  package mutating func tick() -> [RaftMessage] {
+  ///
+  /// - Parameter hearsLeader: only a leader that still runs can need the witness. The last entries of a lost one may have reached no other
+  ///   member, and with them the witness would vote for nobody.
+  package mutating func tick(hearsLeader: Bool = true) -> [RaftMessage] {
     ticks += 1
     var count: Int = waiting.prefix { $0.message.lastIndex <= committed }.count
     let patience: Int = passed == nil ? electionTicks : Limits.Witness.trialTicks
-    if count < waiting.count, ticks - waiting[count].since >= patience {
+    if hearsLeader, count < waiting.count, ticks - waiting[count].since >= patience {
       count = waiting.count
       passed = waiting.reduce(passed ?? 0) { max($0, $1.message.lastIndex) }
       passesUntil = ticks + Limits.Witness.electionsBetweenTrials * electionTicks

@@ -71,6 +71,9 @@ extension Node {
     }
   }
 
+  /// On a follower: a message of the leader has come since the last heartbeat was due.
+  package var hearsLeader: Bool { lead != 0 && electionElapsed <= config.heartbeatTicks }
+
   /// The leader is lost, and only this member can follow it. No vote can split, so its timeout needs no random part.
   var isOnlySuccessor: Bool {
     witness != 0 && lead != 0 && tracker.membership.voters.ids.allSatisfy { [id, lead, witness].contains($0) }

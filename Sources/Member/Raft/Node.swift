@@ -50,7 +50,9 @@ package struct Node {
   var reads = PendingReads()
 
   /// The voter that keeps no data, or 0. The owner sets it. See `Node+Witness`.
-  package var witness: UInt64 = 0
+  package var witness: UInt64 = 0 {
+    didSet { if witness != oldValue { reliesOnWitness = false } }
+  }
   /// This leader commits with the witness in place of a member with data.
   package internal(set) var reliesOnWitness: Bool = false
   /// The last term whose election a leader asked for, as far as this member has seen.

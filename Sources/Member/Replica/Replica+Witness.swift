@@ -31,7 +31,8 @@ extension Replica {
 
   /// As `captureState`, for the snapshot of another member. A witness gets index, term and members, at once.
   package func captureState(for receiver: MemberID, _ done: @escaping (CapturedState) -> Void) {
-    guard releases.role(of: receiver) == .witness else { return captureState(done) }
+    // While a snapshot is installed, the log no longer has the applied entry. The witness then drops the keys itself.
+    guard releases.role(of: receiver) == .witness, !snapshots.isInstalling else { return captureState(done) }
     let snapshot: RaftSnapshot = RaftSnapshot(
       data: stateMachine.membership.treeForWitness, metadata: appliedPlace)
     done(CapturedState(snapshot: snapshot, view: EmptyStore().frozenView()))
@@ -48,15 +49,19 @@ extension Replica {
     }
     guard message.type == .app else { return message }
     message.entries = message.entries.map(\.forWitness)
-    // Appends of a new term pass Raft's checks first, so that a stranger cannot hold up the leader's.
-    guard message.term == node.term, message.isValid,
-      releases.told[MemberID(message.from)]?.level ?? .none < .second
-    else { return message }
+    guard message.isValid, releases.told[MemberID(message.from)]?.level ?? .none < .second else {
+      return message
+    }
+    // An append of a new term passes Raft's checks first, so that a stranger cannot hold up the leader's. The leader sends its entries again.
+    guard message.term == node.term else {
+      message.entries.removeAll { [commit = message.commit] in $0.index > commit }
+      return message
+    }
     return waiters.appends?.delay(message) == true ? nil : message
   }
 
   func releaseDelayedAppends() {
-    for message in waiters.appends?.tick() ?? [] where !isStalled {
+    for message in waiters.appends?.tick(hearsLeader: node.hearsLeader) ?? [] where !isStalled {
       do throws(RaftError) { try node.step(message) } catch {
         log(.debug, "an append of \(MemberID(message.from).hex) was refused: \(error)")
       }

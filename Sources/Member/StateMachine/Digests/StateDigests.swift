@@ -1,4 +1,5 @@
 import Base
+import Storage
 import V2Tree
 import Wire
 
@@ -61,7 +62,10 @@ package final class StateDigests {
 
   /// Call it after each entry for which `isCompaction` is true.
   package func applied(_ entry: Entry, _ result: ApplyResult) {
-    guard entry.index > replayedThrough, state.membership.count > 1 else { return }
+    // The store in a snapshot of etcd 3.4 may be ahead of the entries too.
+    guard entry.index > replayedThrough, entry.index >= state.backend.consistentIndex,
+      state.membership.count > 1
+    else { return }
     let store: Store = state.store
     let digest: StateDigest = StateDigest(
       index: entry.index, compactRevision: store.compactRevision,
