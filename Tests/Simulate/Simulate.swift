@@ -16,12 +16,12 @@ import Glibc
       execv("/proc/self/exe", CommandLine.unsafeArgv)
     }
     let arguments = Arguments()
-    Witness.install(arguments)
+    SeedReporter.install(arguments)
     var summary = Summary()
     let began = seconds()
     for seed in arguments.seeds {
       if let limit = arguments.seconds, seconds() - began >= limit { break }
-      Witness.seed = seed
+      SeedReporter.seed = seed
       let scene = arguments.playsScenes ? Scene.allCases[Int(seed % UInt64(Scene.allCases.count))] : nil
       let run = SimulatedRun(
         seed: seed, scene: scene, proxies: arguments.proxies, minutes: arguments.minutes,
@@ -95,7 +95,7 @@ struct Arguments {
 }
 
 /// Prints how to see a run again when the process dies in it.
-enum Witness {
+enum SeedReporter {
   nonisolated(unsafe) static var seed: UInt64 = 0
   nonisolated(unsafe) private static var options = ""
 
@@ -103,7 +103,9 @@ enum Witness {
     options = "--minutes \(arguments.minutes)"
     if arguments.playsScenes { options += " --scenes" }
     if arguments.proxies > 0 { options += " --proxies \(arguments.proxies)" }
-    for number in [SIGABRT, SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE] { signal(number) { Witness.tell($0) } }
+    for number in [SIGABRT, SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE] {
+      signal(number) { SeedReporter.tell($0) }
+    }
   }
 
   private static func tell(_ number: Int32) {

@@ -57,6 +57,8 @@ extension World {
       host.diskSlowness = 1
       host.diskFailure = nil
       resume(host)
+      // The scene has ended before a compaction showed the difference.
+      if host.isOdd { stop(host, for: Damage()) }
     }
     for host in hosts where host.processes > 0 { start(host) }
   }
@@ -85,8 +87,9 @@ extension World {
     return clients.allSatisfy { $0.healed >= 3 } && membership.allSatisfy { isUp($0) }
   }
 
+  /// A repair may wait for a commit on a stuck disk, so it has time until the cluster has settled.
   private func isUp(_ record: MemberRecord) -> Bool {
-    hosts.contains { $0.record.id == record.id && $0.isRunning }
+    hosts.contains { $0.record.id == record.id && ($0.isRunning || $0.repair != nil) }
   }
 
   func stopClients() { for client in clients { client.isStopped = true } }
@@ -109,7 +112,7 @@ extension World {
   func compareMembers() {
     for proxy in proxies { proxy.compare() }
     var stores: Set<UInt32> = []
-    for host in belonging {
+    for host in belonging where !host.isWitness {
       guard let member = host.member else { continue }
       member.stateMachine.store.finishDeletions()
       hash(member, at: 0)

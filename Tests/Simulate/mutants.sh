@@ -4,11 +4,11 @@
 # rare ones, then on up to SEEDS seeds. Mistakes of the mirror (mirror-…) are looked for with proxies. Without any mistake, nothing may
 # be found.
 #
-#   mutants.sh [name…]    SEEDS=1-300 SCENES=1-96 MINUTES=2 SCRATCH=…
+#   mutants.sh [name…]    SEEDS=1-300 SCENES=1-168 MINUTES=2 SCRATCH=…
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seeds=${SEEDS:-1-300}
-scenes=${SCENES:-1-96}
+scenes=${SCENES:-1-168}
 minutes=${MINUTES:-2}
 scratch=$(realpath -m "${SCRATCH:-.build-mutants}")
 mutations=Tests/Simulate/Mutations

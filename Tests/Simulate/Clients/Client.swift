@@ -39,7 +39,7 @@ final class Client {
   }
 
   private func choose() {
-    let candidates = world.hosts.filter { !$0.isRetired }.map(\.place)
+    let candidates = world.dataHosts.filter { !$0.isRetired }.map(\.place)
     if let other = world.pick(candidates) { host = other }
   }
 

@@ -83,7 +83,7 @@ final class Watcher: WatchClient {
       (server, host) = (proxy.watches, nil)
       return proxy.now
     }
-    let hosts = world.hosts.filter { $0.isRunning && !world.network.isCutFromClients($0.place) }
+    let hosts = world.dataHosts.filter { $0.isRunning && !world.network.isCutFromClients($0.place) }
     guard let target = world.pick(hosts), let member = target.member else { return nil }
     (server, host) = (member.watches, target.place)
     return member.now

@@ -8,6 +8,7 @@ import Wire
 final class Host {
   let place: Int
   let record: MemberRecord
+  let role: MemberRole
   /// The members it was founded with; nil where it joins a cluster that exists.
   let founders: [MemberRecord]?
   let disk = DiskContent(directories: Host.directories)
@@ -17,6 +18,13 @@ final class Host {
   var backend = MemoryStore(commits: .onDemand)
   var member: SimulatedMember?
   var processes: UInt32 = 0
+  /// What the other members told, as in the file of releases.
+  var told: [MemberID: MemberRelease] = [:]
+  /// As in the file `damage`: the next process repairs the data instead of serving it.
+  var damage: Damage?
+  var repair: Repair?
+  /// On a witness: the newest end of a log that was sent to it, whether that has arrived or not.
+  var offered: LogEnd = LogEnd(term: 0, index: 0)
 
   /// Not to be started again: removed from the cluster, or not yet part of it.
   var isRetired = false
@@ -39,14 +47,18 @@ final class Host {
 
   static let directories = ["/data"]
 
-  init(place: Int, record: MemberRecord, founders: [MemberRecord]?) {
+  init(place: Int, record: MemberRecord, role: MemberRole, founders: [MemberRecord]?) {
     self.place = place
     self.record = record
+    self.role = role
     self.founders = founders
     clockBase = Int64(place) * 3_600_000_000_000
   }
 
   var name: String { record.name }
+  var isWitness: Bool { role == .witness }
+  /// Its store has the row that `Scene.oddMember` plants.
+  var isOdd: Bool { (member?.backend ?? backend).get(.authRoles, Damage.oddRole) != nil }
   var isUp: Bool { member != nil }
   var isRunning: Bool { member != nil && pausedUntil == nil }
 
@@ -86,5 +98,24 @@ struct Promise {
 
   mutating func spoke(term newTerm: UInt64) {
     if newTerm > term { self = Promise(term: newTerm) }
+  }
+}
+
+/// The last entry of a log, in the order by which members vote.
+struct LogEnd: Comparable {
+  var term: UInt64
+  var index: UInt64
+
+  static func < (a: LogEnd, b: LogEnd) -> Bool { (a.term, a.index) < (b.term, b.index) }
+}
+
+extension LogEnd {
+  /// Zero for a message without entries or snapshot.
+  init(_ message: RaftMessage) {
+    if message.type == .app, let last: Entry = message.entries.last {
+      self.init(term: last.term, index: last.index)
+    } else {
+      self.init(term: message.snapshot.metadata.term, index: message.snapshot.metadata.index)
+    }
   }
 }

@@ -10,6 +10,7 @@ import Wire
 
 extension SimulatedMember {
   func post(_ task: DiskTask) {
+    if host.isWitness { RoleChecker.checkKeepsNoKeys(task, of: name) }
     queuedTasks.append(task)
     beginDiskWork()
   }

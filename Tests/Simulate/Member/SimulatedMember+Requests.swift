@@ -32,7 +32,7 @@ private final class RangeCaller: ReplicaCaller {
 }
 
 /// Runs a closure whether the proposal was applied or failed.
-private final class OwnCaller: ReplicaCaller {
+final class OwnCaller: ReplicaCaller {
   private let done: (Bool) -> Void
   init(_ done: @escaping (Bool) -> Void) { self.done = done }
   func applied(_ result: ApplyResult) { done(true) }
@@ -42,6 +42,7 @@ private final class OwnCaller: ReplicaCaller {
 
 extension SimulatedMember {
   func begin(_ number: Int) {
+    expect(!host.isWitness, "a client asks the witness \(name)")
     do throws(RPCStatus) { try begin(number, world.operations[number].request) } catch {
       world.answer(number, .failed(error), by: name)
     }
@@ -154,7 +155,7 @@ extension SimulatedMember {
     if !isPublished, !isPublishing {
       isPublishing = true
       let record = MemberRecord(
-        id: id, peerURLs: [], name: host.name, clientURLs: ["http://\(host.name):2379"])
+        id: id, peerURLs: [], name: host.name, clientURLs: host.isWitness ? [] : ["http://\(host.name):2379"])
       put(path: MembershipPath.attributes(id), record.attributesJSON) { [unowned self] isDone in
         isPublishing = false
         isPublished = isDone
@@ -164,6 +165,12 @@ extension SimulatedMember {
       isSettingVersion = true
       put(path: MembershipPath.version, etcdAPIVersion + ".0") { [unowned self] _ in isSettingVersion = false }
     }
+  }
+
+  /// Gives the v2 tree keys of clients, which the digests cover and a witness must not keep.
+  func writeV2KeyIfDue() {
+    guard ticks % 100 == 0, isLeader, !world.isHealing, world.director == nil else { return }
+    put(path: "/1/k\(world.random.below(3))", "\(name) at \(ticks)") { _ in }
   }
 
   private func put(path: String, _ value: String, _ done: @escaping (Bool) -> Void) {

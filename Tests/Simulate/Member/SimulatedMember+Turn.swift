@@ -38,8 +38,9 @@ extension SimulatedMember {
     var stored = backend.consistentIndex
     while let entry = replica.applyNext(now: now) {
       world.watch.applied(entry.entry, by: id.rawValue)
-      world.truth.applying(entry.entry, at: world.now)
-      if entry.entry.index > stored {
+      if !host.isWitness { world.truth.applying(entry.entry, at: world.now) }
+      if entry.entry.isCompaction { comparison.applied(entry) }
+      if entry.entry.index > stored, !host.isWitness {
         world.truth.applied(entry.entry, revision: stateMachine.store.currentRevision, by: name)
       }
       stored = backend.consistentIndex
@@ -67,11 +68,15 @@ extension SimulatedMember {
 
   private func handle(_ event: ReplicaEvent) {
     switch event {
-    case .becameLeader: world.count(.leaderElected)
+    case .becameLeader:
+      expect(!host.isWitness, "the witness \(name) leads")
+      world.count(.leaderElected)
     case .leaderChanged: break
     case .leaseExpired(_, let requestID):
       world.truth.editLeases { $0.proposed(requestID, at: world.now, by: name) }
     case .encodeTree(let image, let done): delay(below: 20_000_000) { done(image.json) }
+    case .installSnapshot(let snapshot) where host.isWitness:
+      install(snapshot, with: stateMachine.backend)
     case .installSnapshot(let snapshot):
       delay(below: 300_000_000) { [unowned self] in install(snapshot) }
     }
@@ -80,7 +85,7 @@ extension SimulatedMember {
   // MARK: Helper threads
 
   /// Most helper threads are done at once, some take longer.
-  private func delay(below span: Int, _ work: @escaping () -> Void) {
+  func delay(below span: Int, _ work: @escaping () -> Void) {
     if world.random.below(3) > 0 { return work() }
     let time = Int64(world.random.below(span))
     delayed.append((world.now + time, work))
@@ -105,14 +110,18 @@ extension SimulatedMember {
       "\(name): the store of \(backend.consistentIndex) gives way to an older one")
     backend.load(store)
     isCommitScheduled = false
-    do {
-      try replica.install(
-        snapshot, LoadedSnapshot(backend: backend, options: stateMachine.lessor.options))
-    } catch { finding("\(name): the snapshot's tree cannot be read: \(error)") }
+    install(snapshot, with: backend)
+    comparison.hashes.noticeSnapshot()
     let expected = world.truth.revision(afterIndex: backend.consistentIndex)
     expect(
       stateMachine.store.currentRevision == expected,
       "\(name) is at \(stateMachine.store.currentRevision) after the snapshot at \(index), not \(expected)")
+  }
+
+  private func install(_ snapshot: RaftSnapshot, with backend: any Backend) {
+    do {
+      try replica.install(snapshot, LoadedSnapshot(backend: backend, options: stateMachine.lessor.options))
+    } catch { finding("\(name): the snapshot's tree cannot be read: \(error)") }
     world.count(.snapshotInstalled)
   }
 
@@ -120,9 +129,10 @@ extension SimulatedMember {
 
   private func send(_ message: RaftMessage) {
     remember(message)
+    if message.type == .app, message.to == node.witness { roleChecker.sent(toWitness: message, by: self) }
     guard message.type == .snap else { return world.send(message, from: host, store: nil) }
     replica.sendingSnapshot()
-    replica.captureState { [unowned self] captured in
+    replica.captureState(for: MemberID(message.to)) { [unowned self] captured in
       var message = message
       message.snapshot = captured.snapshot
       world.send(message, from: host, store: captured.view)
@@ -149,8 +159,15 @@ extension SimulatedMember {
   }
 
   func receive(_ message: RaftMessage, store: (any FrozenView)?) {
-    if message.type == .snap, let store { host.receivedStores[message.snapshot.metadata.index] = store }
-    do throws(RaftError) { try replica.receive(message, now: now) } catch {
+    if message.type == .snap, !host.isWitness, let store {
+      host.receivedStores[message.snapshot.metadata.index] = store
+    }
+    let match: UInt64? = world.plan.hasWitness ? RoleChecker.match(of: message.from, at: self) : nil
+    let wasLeader: Bool = isLeader
+    do throws(RaftError) {
+      try replica.receive(message, now: now)
+      roleChecker.received(message, by: self, wasLeader: wasLeader, formerMatch: match)
+    } catch {
       invariant(error != .logCutShort, "\(id.hex): \(error)")
     }
     wake()
@@ -195,6 +212,7 @@ extension SimulatedMember {
 
   private func compactSlice() {
     guard stateMachine.store.isCompacting else { return }
+    if comparison.hashes.step() { return scheduleTurn(after: 1_000_000) }
     let rows = 1 + world.random.below(40)
     switch stateMachine.store.compactSlice(batchRows: rows) {
     case .idle, .waitingForBackend, .waitingForReaders: return

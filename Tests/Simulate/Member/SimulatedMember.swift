@@ -16,6 +16,7 @@ final class SimulatedMember {
   unowned let host: Host
   let process: UInt32
   let replica: Replica
+  /// A witness leaves it unused.
   let backend: MemoryStore
 
   /// Its own removal was applied, or others told it of it.
@@ -41,6 +42,10 @@ final class SimulatedMember {
   var isPublished = false
   var isSettingVersion = false
   private(set) var watches: WatchStreams!
+  private(set) var comparison: DigestComparison!
+  var roleChecker: RoleChecker = RoleChecker()
+  /// One bit for each host that has told this process its release.
+  private var met: UInt64 = 0
 
   init(
     _ start: ReplicaStart, _ disk: MemoryDisk, _ wal: WAL, _ snapshots: SnapStore, _ backend: MemoryStore,
@@ -55,6 +60,7 @@ final class SimulatedMember {
     var options = ReplicaOptions(
       electionTimeout: election, heartbeatInterval: TimeSpan(nanoseconds: World.tickNanoseconds),
       snapshotCount: world.plan.snapshotCount, maxRequestBytes: 1 << 20)
+    options.role = host.role
     options.catchUpEntries = world.plan.catchUpEntries
     // No simulated log reaches the usual bound.
     if world.seed % 5 == 0 { options.keptLogBytes = 4096 }
@@ -70,6 +76,7 @@ final class SimulatedMember {
     logWriter = LogWriter(
       wal: wal, snapshots: snapshots, disk: disk, log: .silent, waitForSpace: { true },
       report: { [unowned self] in reports.append($0) })
+    comparison = DigestComparison(self)
   }
 
   var id: MemberID { replica.id }
@@ -81,6 +88,17 @@ final class SimulatedMember {
 
   private func isLinked(to other: MemberID) -> Bool {
     world.hosts.contains { $0.record.id == other && $0.isRunning && !world.network.isCut(host.place, $0.place) }
+  }
+
+  /// A member tells its release and role before its first message. Go members ignore both.
+  func meet(_ other: Host) {
+    guard met & 1 << other.place == 0 else { return }
+    met |= 1 << other.place
+    let version: SemanticVersion = .v37
+    let release: MemberRelease =
+      world.plan.hasGoMembers
+      ? MemberRelease(version) : MemberRelease(version, level: .current, role: other.role)
+    if replica.note(release, of: other.record.id) { host.told = replica.releases.told }
   }
 
   func header() -> ResponseHeader {
@@ -104,9 +122,13 @@ final class SimulatedMember {
 
   func tick() {
     ticks += 1
+    let transferee: UInt64 = node.transferee
     replica.tick(now: now)
+    roleChecker.ticked(self, formerTransferee: transferee)
     publishIfDue()
+    writeV2KeyIfDue()
     turn()
+    if ticks % 5 == 0 { comparison.step() }
   }
 
   /// The process ends where it stands. Its threads may have come to any point of their work.

@@ -92,13 +92,13 @@ struct Starter {
     snapshot: RaftSnapshot?
   ) throws -> SimulatedMember {
     let index = snapshot?.metadata.index ?? 0
-    let backend = host.backend
+    let backend: any DurableStore = host.isWitness ? EmptyStore(consistentIndex: index) : host.backend
     if backend.consistentIndex < index {
       // The process ended between the snapshot's note in the log and the store's replacement.
       guard let store = host.receivedStores[index] else {
         finding("\(host.name): the store ends at \(backend.consistentIndex), the snapshot at \(index)")
       }
-      backend.load(store)
+      host.backend.load(store)
       world.count(.storeFromSnapshotFile)
     }
     expect(
@@ -114,20 +114,21 @@ struct Starter {
     options.lessor = LessorOptions(minimumTTL: World.minimumTTL)
     options.watchProgressInterval = .seconds(10)
     let stateMachine = StateMachine(backend: backend, v2: v2, membership: membership, options: options)
-    let expected = world.truth.revision(afterIndex: backend.consistentIndex)
+    let expected: Int64 = host.isWitness ? 1 : world.truth.revision(afterIndex: backend.consistentIndex)
     expect(
       stateMachine.store.currentRevision == expected,
       "\(host.name) starts at revision \(stateMachine.store.currentRevision) with the store of entry "
         + "\(backend.consistentIndex), which made \(expected)")
     let milliseconds = world.wall(host) / 1_000_000
-    let start = ReplicaStart(
+    var start = ReplicaStart(
       node: node, entries: raftLog, stateMachine: stateMachine,
       confState: snapshot?.metadata.confState ?? ConfState(), snapshotIndex: index,
       requestIDs: RequestIDs(member: host.record.id, unixMilliseconds: milliseconds))
-    return SimulatedMember(start, disk, wal, snapshots, backend, world: world, host: host)
+    start.told = host.told
+    return SimulatedMember(start, disk, wal, snapshots, host.backend, world: world, host: host)
   }
 
-  private var options: WALOptions {
+  var options: WALOptions {
     var options = WALOptions()
     options.segmentBytes = world.plan.segmentBytes
     return options
@@ -137,6 +138,7 @@ struct Starter {
     var config = Node.Config(id: host.record.id.rawValue, random: SeededRandom(seed: world.random.next()))
     config.electionTicks = World.electionTicks
     config.preVotes = world.plan.preVotes
+    config.candidacy = host.role.candidacy
     config.applied = applied
     config.maxInflightMessages = world.plan.inflights
     config.maxMessageBytes = world.plan.messageBytes

@@ -45,7 +45,7 @@ extension SimulatedProxy {
   /// what the proxy has shown.
   private func loseHistory() {
     guard mirror.state == .following, let leader = world.leader,
-      let late = world.pick(world.hosts.filter { $0.isRunning && $0 !== leader })
+      let late = world.pick(world.dataHosts.filter { $0.isRunning && $0 !== leader })
     else { return }
     world.count(.historyLost)
     world.say("\(name) loses its history, \(late.name) is behind")
@@ -77,14 +77,15 @@ extension SimulatedProxy {
   /// Any member, also one that is down or removed. When all is to be well again, the proxy is connected to the members that run, as a
   /// real one is.
   func someMember() -> Int {
-    let running = world.isHealing ? world.hosts.filter(\.isUp).map(\.place) : []
-    return world.pick(running) ?? below(world.hosts.count)
+    let running = world.isHealing ? world.dataHosts.filter(\.isUp).map(\.place) : []
+    return world.pick(running) ?? world.dataHosts[below(world.dataHosts.count)].place
   }
 
   /// The member for a new watch stream.
   func watchedMember() -> Int {
     let place = someMember()
-    return place == unwatched ? (place + 1) % world.hosts.count : place
+    guard place == unwatched else { return place }
+    return world.dataHosts.first { $0.place > place }?.place ?? 0
   }
 
   // MARK: Requests of the scenes, whose replies nobody waits for

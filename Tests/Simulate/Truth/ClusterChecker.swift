@@ -11,6 +11,8 @@ struct ClusterChecker {
   private var committed: [UInt64: Entry] = [:]
   private var marks: [UInt64: (term: UInt64, commit: UInt64)] = [:]
   private(set) var highestCommitted: UInt64 = 0
+  /// Their entries have no data, and are compared by index, term and type.
+  var witnesses: Set<UInt64> = []
 
   /// Checks all running nodes.
   /// - Parameter thoroughly: also compares whole logs, which is slow.
@@ -30,10 +32,19 @@ struct ClusterChecker {
   /// Records a committed entry when the state machine gets it.
   mutating func applied(_ entry: Entry, by id: UInt64) {
     if let known = committed[entry.index] {
-      invariant(known == entry, "\(hex(id)) applies another entry at \(entry.index)")
+      invariant(
+        agree(known, entry, hasData: !witnesses.contains(id)),
+        "\(hex(id)) applies another entry at \(entry.index)")
     } else {
+      // Every founder commits the first entries by itself.
+      invariant(
+        entry.term == 1 || !witnesses.contains(id), "only the witness \(hex(id)) has committed \(entry.index)")
       committed[entry.index] = entry
     }
+  }
+
+  private func agree(_ a: Entry?, _ b: Entry?, hasData: Bool) -> Bool {
+    hasData ? a == b : a?.index == b?.index && a?.term == b?.term && a?.type == b?.type
   }
 
   private mutating func checkProgress(_ node: Node) {
@@ -74,6 +85,7 @@ struct ClusterChecker {
   private func checkLogMatching(_ nodes: [Node]) {
     for (i, a) in nodes.enumerated() {
       for b in nodes[(i + 1)...] {
+        let hasData: Bool = !witnesses.contains(a.id) && !witnesses.contains(b.id)
         var index = min(a.log.lastIndex, b.log.lastIndex)
         let first = max(a.log.firstIndex, b.log.firstIndex)
         while index >= first && a.log.term(at: index) != b.log.term(at: index) { index -= 1 }
@@ -82,7 +94,9 @@ struct ClusterChecker {
             a.log.entries(index..<index + 1, maxBytes: .max)?.first,
             b.log.entries(index..<index + 1, maxBytes: .max)?.first
           )
-          invariant(own == other, "\(hex(a.id)) and \(hex(b.id)) differ at \(index) and agree above it")
+          invariant(
+            agree(own, other, hasData: hasData),
+            "\(hex(a.id)) and \(hex(b.id)) differ at \(index) and agree above it")
           index -= 1
         }
       }

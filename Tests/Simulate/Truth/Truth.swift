@@ -28,6 +28,7 @@ final class Truth {
   /// Changes of members, by index: whether they were accepted.
   private var verdicts: [UInt64: Bool] = [:]
   private var hashes: [HashPlace: UInt32] = [:]
+  private var digests: [UInt64: [StateDigest.Part: UInt64]] = [:]
   private(set) var leases = LeaseTruth()
   private(set) var writesChecked = 0
   private(set) var readsChecked = 0
@@ -148,6 +149,17 @@ final class Truth {
     } else {
       hashes[place] = hash.hash
     }
+  }
+
+  /// A difference between undamaged members would be a false alarm. Returns true if there was another digest to compare with.
+  func digested(_ digest: StateDigest, by name: String) -> Bool {
+    let known: [StateDigest.Part: UInt64] = digests[digest.index] ?? [:]
+    for (part, hash) in digest.parts {
+      expect(
+        known[part] ?? hash == hash, "\(name) has another digest of its \(part.rawValue) at \(digest.index)")
+    }
+    digests[digest.index] = known.merging(digest.parts) { first, _ in first }
+    return !known.isEmpty
   }
 
   func editLeases(_ body: (inout LeaseTruth) -> Void) { body(&leases) }

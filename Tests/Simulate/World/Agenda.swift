@@ -57,6 +57,7 @@ enum Event {
   case commitDone(host: Int, process: UInt32)
   case seal(host: Int, process: UInt32)
   case kill(host: Int, process: UInt32)
+  case repair(host: Int, process: UInt32)
   case message(Int)
   case request(Int)
   case reply(Int)

@@ -25,13 +25,26 @@ enum Scene: String, CaseIterable {
   /// A leader with a slow disk loses power while its last entry is durable at one follower only. Those who never had it elect
   /// the next leader.
   case slowLeaderDisk
+  /// Of two members with data and a witness, either one with data is lost while both keep up, perhaps after a short silence. The other
+  /// one must lead, with every acknowledged write.
+  case lostMachine
+  /// The same, after the leader has relied on the witness and the other member has caught up again.
+  case returningMember
+  /// The leader commits with the witness, and is lost. The other member lacks those entries, and asks the witness for its vote.
+  case staleMember
+  /// The witness loses power while it writes an entry that the leader needs it for.
+  case slowWitnessDisk
+  /// One member has a role that no entry has made. It must notice that at the next compactions, and fetch the state of the majority.
+  case oddMember
+  /// A member loses its log, and reaches only one that lacks entries which it has acknowledged.
+  case lostLog
 
   /// The scene is the only fault.
   func arrange(_ plan: inout Plan) {
     plan.members = 3
     plan.faults = []
     (plan.loss, plan.doubling) = (0, 0)
-    plan.changesMembers = false
+    (plan.changesMembers, plan.hasWitness, plan.hasPriorities) = (false, false, false)
     switch self {
     case .oldTerm: plan.messageBytes = 1
     case .longTail: (plan.snapshotCount, plan.catchUpEntries) = (20, 0)
@@ -40,29 +53,34 @@ enum Scene: String, CaseIterable {
     case .lostReadIndex, .slowLeaderDisk: (plan.snapshotCount, plan.catchUpEntries) = (600, 100)
     case .lastVoter: (plan.members, plan.clients, plan.pace) = (2, 1, 10_000_000_000)
     case .savedSnapshot: (plan.snapshotCount, plan.segmentBytes, plan.keptFiles) = (20, 4 * 1024, 1)
+    case .lostMachine, .returningMember, .staleMember, .slowWitnessDisk: plan.hasWitness = true
+    case .oddMember, .lostLog: (plan.snapshotCount, plan.catchUpEntries) = (600, 100)
     }
   }
 }
 
 /// Plays a scene again and again. It looks at the cluster after every turn of a member, so that it can act between two messages.
 final class Director {
-  private unowned let world: World
-  private let scene: Scene
-  private var act = 0
-  private var since: Int64 = 0
+  unowned let world: World
+  let scene: Scene
+  private(set) var act = 0
+  private(set) var since: Int64 = 0
   private var isActing = false
   /// The leader of the first act, and where its log was when it was cut off.
-  private var first: Host?
-  private var start: UInt64 = 0
-  private var term: UInt64 = 0
-  private var second: Host?
-  private var tail: UInt64 = 0
+  var first: Host?
+  var start: UInt64 = 0
+  var term: UInt64 = 0
+  var second: Host?
+  var tail: UInt64 = 0
+  var proposedAt: Int64 = 0
+  /// How long the present act takes.
+  var span: Int64 = 0
   private var kills = 0
   private var reads: [Int] = []
   private(set) var played = 0
 
   private static let patience: Int64 = 15_000_000_000
-  private static let millisecond: Int64 = 1_000_000
+  static let millisecond: Int64 = 1_000_000
   /// A read that asks the new leader at once takes a few messages. One that waits for the next repetition takes up to 600 ms.
   private static let readIndexTime: Int64 = 250 * millisecond
 
@@ -86,6 +104,11 @@ final class Director {
     case .lastVoter: lastVoter()
     case .savedSnapshot: savedSnapshot()
     case .slowLeaderDisk: slowLeaderDisk()
+    case .lostMachine, .returningMember: lostMachine()
+    case .staleMember: staleMember()
+    case .slowWitnessDisk: slowWitnessDisk()
+    case .oddMember: oddMember()
+    case .lostLog: lostLog()
     }
   }
 
@@ -319,7 +342,7 @@ final class Director {
   // MARK: What they are made of
 
   /// The leader of a cluster in which all is well, remembered with its log's end.
-  private func readyLeader() -> Host? {
+  func readyLeader() -> Host? {
     guard world.now - since > Int64(1 + world.random.below(2_000)) * Self.millisecond,
       present.allSatisfy(\.isRunning), let leader = world.leader, let member = leader.member,
       present.allSatisfy({ $0.member?.node.lead == member.id.rawValue }),
@@ -346,41 +369,41 @@ final class Director {
     host.member?.currentTasks.contains { if case .purge = $0 { true } else { false } } ?? false
   }
 
-  private var third: Host? { world.hosts.first { $0 !== first && $0 !== second && $0 !== newLeader() } }
+  var third: Host? { world.hosts.first { $0 !== first && $0 !== second && $0 !== newLeader() } }
 
   /// Entries that mean nothing, as a new leader's first one.
-  private func propose(_ count: Int, at host: Host) {
+  func propose(_ count: Int, at host: Host) {
     guard let member = host.member else { return }
     for _ in 0..<count { try? member.replica.propose([], id: 0, by: nil, isOwn: true, now: member.now) }
     member.wake()
   }
 
-  private func cut(_ one: Host, _ other: Host, by count: Int) {
+  func cut(_ one: Host, _ other: Host, by count: Int) {
     world.network.cut(one.place, other.place, by: count)
     world.network.cut(other.place, one.place, by: count)
   }
 
-  private func isolate(_ host: Host, by count: Int) {
+  func isolate(_ host: Host, by count: Int) {
     for other in world.hosts where other !== host { cut(host, other, by: count) }
   }
 
-  private func next(_ what: String) {
+  func next(_ what: String) {
     world.say("scene \(scene) \(act): \(what)")
     act += 1
     since = world.now
   }
 
   /// All links are well again; the next one begins when the cluster is.
-  private func over(isPlayed: Bool) {
+  func over(isPlayed: Bool) {
     world.say("scene \(scene) is over\(isPlayed ? "" : ", unfinished")")
     if isPlayed { played += 1 }
     world.network.heal()
-    first?.diskSlowness = 1
+    for host in world.hosts { host.diskSlowness = 1 }
     act = -1
     since = world.now
   }
 
-  private func settle() {
+  func settle() {
     if world.now - since > 2_000 * Self.millisecond { act = 0 }
   }
 }

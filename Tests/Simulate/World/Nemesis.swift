@@ -129,6 +129,9 @@ final class Nemesis {
     case .bitRot:
       guard let host = some else { return false }
       return BitRot(world: world, host: host).strike()
+    case .logLost, .storeLost:
+      guard let host: Host = below(3) == 0 ? world.leader : some, world.canSpare(host) else { return false }
+      if fault == .logLost { world.loseLog(of: host) } else { world.stop(host, for: Damage()) }
     case .fastClock, .slowClock:
       guard let host = some else { return false }
       let share = Double(1 + below(10)) / 1000

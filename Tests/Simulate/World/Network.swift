@@ -70,6 +70,7 @@ extension World {
       return lost(message, from: host.place, host.member?.process ?? 0)
     }
     if message.type == .snap { count(.snapshotSent) }
+    if target.isWitness { target.offered = max(target.offered, LogEnd(message)) }
     if network.isCut(host.place, target.place) || random.below(1000) < network.loss {
       return lost(message, from: host.place, member.process)
     }
@@ -118,6 +119,7 @@ extension World {
       }
       return lost(flight.message, from: flight.from, flight.process)
     }
+    member.meet(hosts[flight.from])
     member.receive(overWire(flight.message), store: flight.store)
     if flight.message.type == .snap, let sender = hosts[flight.from].member, sender.process == flight.process {
       sender.replica.reportSnapshot(MemberID(flight.message.to), isSent: true, now: sender.now)

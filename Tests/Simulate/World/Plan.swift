@@ -25,6 +25,13 @@ struct Plan {
   var catchUpEntries: UInt64
   var keptFiles: Int
   var changesMembers: Bool
+  /// The last founder is a witness, and the operator may add others.
+  var hasWitness: Bool
+  var hasPriorities: Bool
+  private let prefersGoMembers: Bool
+
+  /// The members with data behave as Go's: they do not know the witness, tell no protocol level and repair nobody.
+  var hasGoMembers: Bool { prefersGoMembers && hasWitness && !changesMembers }
 
   init(_ random: inout SeededRandom) {
     members = [1, 3, 3, 3, 3, 5][random.below(6)]
@@ -48,6 +55,10 @@ struct Plan {
     catchUpEntries = UInt64([0, 10, 100][random.below(3)])
     keptFiles = 1 + random.below(4)
     changesMembers = random.below(3) == 0
+    // A third of all clusters, since a sixth has one member.
+    hasWitness = members > 1 && random.below(5) < 2
+    hasPriorities = random.below(4) == 0
+    prefersGoMembers = random.below(3) == 0
   }
 }
 
@@ -60,11 +71,11 @@ enum Fault: Int, CaseIterable {
   // Processes.
   case kill, killLeader, powerCut, powerCutLeader, powerCutAll, killInWrite, pause, pauseLeader, restartLoop
   // Disks.
-  case slowDisk, stuckDisk, ioError, noSpace, ioErrorAtStart, bitRot
+  case slowDisk, stuckDisk, ioError, noSpace, ioErrorAtStart, bitRot, logLost, storeLost
   // Clocks.
   case fastClock, slowClock, wallForward, wallBack
   // Members.
-  case addLearner, promoteLearner, addVoter, removeMember, removeLeader, moveLeader
+  case addLearner, promoteLearner, addVoter, removeMember, removeLeader, moveLeader, addWitness, removeWitness
   // Clients.
   case clientTimeout, clientFailover, watchCancelled, watchBroken, slowWatcher, compaction, expiredLease
 
@@ -72,6 +83,7 @@ enum Fault: Int, CaseIterable {
   case messageLost, messageDoubled, snapshotSent, snapshotLost, snapshotInstalled, snapshotSaved, tornEnd
   case deletionSliced, killedInDeletion, snapshotInDeletion
   case storeFromSnapshotFile, stoppedByDisk, startRefused, leaderElected, watchCompacted, toldOfRemoval
+  case witnessReliedOn, handedOver, digestCompared, logReplaced, storeReplaced, crashedInRepair
   // Of proxies.
   case proxyKilled, proxyCut, proxyDelayed, historyLost
   case mirrorLoaded, mirrorDiscarded, mirroredRead, oldRead, readPassedOn, mirroredWatch

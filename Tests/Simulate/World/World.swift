@@ -49,7 +49,7 @@ final class World {
     let records = (0..<plan.members).map { World.record($0) }
     clusterID = MemberRecord.clusterID(of: records.map(\.id))
     for (place, record) in records.enumerated() {
-      hosts.append(Host(place: place, record: record, founders: records))
+      addHost(record, founders: records, isWitness: plan.hasWitness && place == records.count - 1)
     }
     admin = Admin(self)
     nemesis = Nemesis(self)
@@ -63,6 +63,16 @@ final class World {
     MemberRecord(
       name: "m\(place)", peerURLs: ["http://10.0.0.\(place + 1):2380"], clusterToken: "simulation")
   }
+
+  func addHost(_ record: MemberRecord, founders: [MemberRecord]?, isWitness: Bool) {
+    var role: MemberRole = isWitness ? .witness : .usual
+    if !isWitness, plan.hasPriorities, !plan.hasGoMembers { role = .data(priority: random.below(4)) }
+    hosts.append(Host(place: hosts.count, record: record, role: role, founders: founders))
+    if isWitness { watch.witnesses.insert(record.id.rawValue) }
+  }
+
+  /// The hosts that clients, watchers and proxies know.
+  var dataHosts: [Host] { hosts.filter { !$0.isWitness } }
 
   // MARK: Running
 
@@ -111,7 +121,7 @@ final class World {
       guard let member = member(host, process, event) else { return }
       agenda.add(event, at: now + hosts[host].span(World.tickNanoseconds))
       member.tick()
-      if member.ticks % 10 == 0 { minds(removalOf: hosts[host], member) }
+      if member.ticks % 10 == 0, hosts[host].isUp { minds(removalOf: hosts[host], member) }
     case .turn(let host, let process):
       if let member = member(host, process, event) { member.turn() }
     case .diskDone(let host, let process):
@@ -124,6 +134,7 @@ final class World {
       if member(host, process, event) != nil {
         kill(hosts[host], losesPower: random.below(2) == 0, downFor: 100_000_000)
       }
+    case .repair(let host, let process): if hosts[host].processes == process { hosts[host].repair?.step() }
     case .message(let slot): arrive(slot, event)
     case .request(let number): requestArrives(number, event)
     case .reply(let number): clients[operations[number].client].replied(number)
@@ -150,7 +161,8 @@ final class World {
   // MARK: Processes
 
   func start(_ host: Host) {
-    guard host.member == nil, !host.isRetired else { return }
+    guard host.member == nil, host.repair == nil, !host.isRetired else { return }
+    if let damage: Damage = host.damage { return Repair(world: self, host: host, damage).begin() }
     do {
       let member = try Starter(world: self, host: host).start()
       host.member = member
@@ -249,7 +261,7 @@ final class World {
   /// Now and then a member hashes its keys at a revision of its choice.
   private func audit() {
     agenda.add(.audit, at: now + Int64(500_000_000 + random.below(6_000_000_000)))
-    guard let host = pick(hosts.filter(\.isRunning)), let member = host.member else { return }
+    guard let host = pick(dataHosts.filter(\.isRunning)), let member = host.member else { return }
     let newest = member.stateMachine.store.currentRevision
     let revision = max(1, newest - Int64(random.below(random.below(3) == 0 ? 200 : 4)))
     hash(member, at: revision)
@@ -271,8 +283,11 @@ final class World {
   /// The cluster in a few lines.
   var state: String {
     hosts.map { host in
-      guard let node = host.member?.node else { return "\(host.name): \(host.isRetired ? "gone" : "down")" }
-      return "\(host.name) \(String(node.id, radix: 16)): \(node.role) term \(node.hardState.term) lead "
+      guard let node = host.member?.node else {
+        return "\(host.name): \(host.isRetired ? "gone" : host.damage == nil ? "down" : "damaged")"
+      }
+      return
+        "\(host.name) \(host.role) \(String(node.id, radix: 16)): \(node.role) term \(node.hardState.term) lead "
         + "\(String(node.lead, radix: 16)) last \(node.log.lastIndex) stable \(node.stableIndex) "
         + "committed \(node.log.committed) applied \(node.appliedIndex) \(node.membership.described)"
         + node.progress.map { "\n    \(String($0.id, radix: 16)): \($0)" }.joined()
