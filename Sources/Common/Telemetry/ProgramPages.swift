@@ -17,7 +17,8 @@ package enum ProgramPages {
     }
   }
 
-  private static func release() {
+  /// Releases the program's pages and the free heap now.
+  package static func release() {
     cshim_trim_heap()
     cshim_release_program_pages()
   }

@@ -10,6 +10,7 @@ func announceStart(_ settings: Settings, isUsed: Bool, _ log: Log) {
   case .capnslog: announceInLines(settings, isUsed: isUsed, log)
   case .zap: announceInFields(settings, isUsed: isUsed, log)
   }
+  if settings.isWitness { log(.info, "this member is a witness: it votes, stores no keys and never leads") }
 }
 
 /// Logs the addresses that are served. Capnslog's format has no such line. As etcd 3.4: embed/etcd.go, StartEtcd.
@@ -51,7 +52,7 @@ private func announceInLines(_ settings: Settings, isUsed: Bool, _ log: Log) {
   log(.info, "name = \(settings.name)")
   if settings.forceNewCluster { log(.info, "force new cluster") }
   log(.info, "data dir = \(settings.dataDirectory)")
-  log(.info, "member dir = \(settings.dataDirectory)/member")
+  log(.info, "member dir = \(settings.shownMemberDirectory)")
   if !settings.walDirectory.isEmpty { log(.info, "dedicated WAL dir = \(settings.walDirectory)") }
   log(.info, "heartbeat = \(Int(settings.heartbeatInterval.milliseconds))ms")
   log(.info, "election = \(Int(settings.tickedElectionTimeout.milliseconds))ms")
@@ -73,7 +74,7 @@ private func announceInFields(_ settings: Settings, isUsed: Bool, _ log: Log) {
     LogField("member-initialized", isUsed),
     LogField("name", settings.name), LogField("data-dir", settings.dataDirectory),
     LogField("wal-dir", settings.walDirectory), LogField("wal-dir-dedicated", settings.walDirectory),
-    LogField("member-dir", settings.dataDirectory + "/member"),
+    LogField("member-dir", settings.shownMemberDirectory),
     LogField("force-new-cluster", settings.forceNewCluster),
     LogField("heartbeat-interval", settings.heartbeatInterval),
     LogField("election-timeout", settings.tickedElectionTimeout),
@@ -111,6 +112,8 @@ private func texts(_ name: String, _ urls: [EndpointURL]) -> LogField {
 }
 
 extension Settings {
+  fileprivate var shownMemberDirectory: String { dataDirectory + (isWitness ? "/witness" : "/member") }
+
   /// `--election-timeout` in whole ticks.
   fileprivate var tickedElectionTimeout: TimeSpan { heartbeatInterval * Int64(electionTicks) }
 

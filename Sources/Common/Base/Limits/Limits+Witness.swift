@@ -7,6 +7,8 @@ extension Limits {
     package static let snapshotCount: Int = 20_000
     /// Files of the log and raft snapshots that it keeps. The older one serves if the newer snapshot is damaged.
     package static let keptFiles: Int = 2
+    /// How often it removes old files and releases memory. Most of its memory is code that an election or a new link has touched once.
+    package static let cleanUpInterval: TimeSpan = .seconds(1)
     /// Appends that wait for their commit: several times the window of Go's leaders.
     package static let delayedAppends: Int = 4_096
     /// While a leader of Go's needs the witness, appends wait for this many ticks, to see whether it still does. Writes wait as long.

@@ -76,7 +76,8 @@ final class Housekeeping {
     }
     every(Limits.V2.expiryInterval) { [treeExpiry] in treeExpiry.step() }
     every(.seconds(1)) { [unowned self] in everySecond() }
-    every(.seconds(settings.isWitness ? 1 : 30)) { [unowned self] in purge() }
+    every(settings.isWitness ? Limits.Witness.cleanUpInterval : .seconds(30)) { [unowned self] in purge() }
+    if settings.isWitness { every(Limits.Witness.cleanUpInterval, ProgramPages.release) }
     purge()
   }
 
