@@ -30,6 +30,8 @@ import Wire
     let lines = page {
       $0.id = MemberID(0xa)
       $0.isLeader = true
+      $0.reliesOnWitness = true
+      $0.repairs = 2
       $0.counters.leaderChanges = 3
       $0.store.puts = 7
       $0.counters.walSync.observe(TimeSpan.milliseconds(3))
@@ -41,6 +43,7 @@ import Wire
     }
     for line in [
       "etcd_server_id{server_id=\"a\"} 1", "etcd_server_is_leader 1", "etcd_server_has_leader 0",
+      "etcd_server_is_witness 0", "etcd_server_relies_on_witness 1", "etcd_server_repairs_total 2",
       "etcd_server_leader_changes_seen_total 3", "etcd_mvcc_put_total 7", "etcd_debugging_mvcc_put_total 7",
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"0.002\"} 0",
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"0.004\"} 1",

@@ -47,6 +47,26 @@ import Wire
     #expect(throws: Failure.self) { try next(all + [Self.member(4, name: "m2")]) }
   }
 
+  @Test func `a witness is added again as one, and only has to start`() throws {
+    let others: [ClusterMember] = [all[0], all[2]]
+    var old: MemberRecord = self.old
+    old.isWitness = true
+    var new: ClusterMember = Self.member(2, id: 9, name: "")
+    #expect(try next(others, old: old) == .add(name: "m2", peerURLs: old.peerURLs, isWitness: true))
+    #expect(try next(others + [new], old: old) == .start(new), "as a Go member lists it")
+    new.isWitness = true
+    #expect(try next(others + [new]) == .start(new), "without the note")
+    new.name = "m2"
+    #expect(try next(others + [new], old: old) == .finished(new))
+    #expect(try next(others + [new]) == .remove(new))
+  }
+
+  @Test func `a witness starts with its flag, and advertises no client URL`() {
+    var command: StartCommand = self.command(clientURLs: [])
+    command.isWitness = true
+    #expect(command.text.contains("  --witness ") && !command.text.contains("--advertise-client-urls"))
+  }
+
   @Test func `a second replacement waits for the end of the first`() {
     #expect(throws: Failure.self) { try next([all[0], all[2]], "m3", old: old) }
     #expect(throws: Never.self) { try next([all[0], Self.member(2, id: 9), all[2]], "m3", old: old) }

@@ -3,17 +3,19 @@ import Base
 extension ClusterFacts {
   /// What is wrong, worst first. Empty: all is well.
   package func findings() -> [Finding] {
-    // It says why there is no leader, although a quorum replies.
-    let blocked: Finding? = blockedElection()
-    var found: [Finding] = blocked.map { [$0] } ?? quorum()
-    found += [reliance(), uselessWitness()].compactMap(\.self)
-    found += members.flatMap(reachability) + unknownEndpoints() + (blocked == nil ? leadership() : [])
+    // A blocked election explains the missing leader, and the silent client port of a member that waits for one.
+    var found: [Finding] = blockedElection().map { [$0] } ?? availability()
     found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
     found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
     found += members.compactMap(repair) + [difference()].compactMap(\.self)
     found += versions() + settings() + failedChecks()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)
+  }
+
+  private func availability() -> [Finding] {
+    let witnessing: [Finding] = [reliance(), uselessWitness()].compactMap(\.self)
+    return quorum() + witnessing + members.flatMap(reachability) + unknownEndpoints() + leadership()
   }
 
   /// A check without a result must not pass for a good one.

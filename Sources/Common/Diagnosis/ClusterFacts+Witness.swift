@@ -51,6 +51,8 @@ extension ClusterFacts {
       let best: Member = present.max(by: { $0.facts?.committedIndex ?? 0 < $1.facts?.committedIndex ?? 0 })
     else { return nil }
     let missing: [Member] = dataVoters.filter { $0.facts == nil }
+    // A member that is known to run needs its connections mended. A forced cluster beside it would split the cluster.
+    guard missing.allSatisfy({ LinkObstacle(reason: $0.error) == nil }) else { return nil }
     let names: String = Self.list(missing.map(\.title))
     let last: UInt64 = acknowledged.lastIndex ?? acknowledged.committedIndex
     let lost: UInt64 = last - min(last, best.facts?.committedIndex ?? 0)
@@ -58,7 +60,7 @@ extension ClusterFacts {
       .problem, .witness,
       "no leader: the newest writes are only on \(names), so the witness \(witness.title) does not vote for "
         + "\(Self.list(present.map(\.title))). Nothing can be written",
-      remedy: Finding.Step("bring back \(names): then nothing is lost"),
+      remedy: Finding.Step("to lose nothing, bring back \(names)", run: "systemctl start etcd"),
       Finding.Step(
         "only if that data is lost for ever, restart \(best.title) with --force-new-cluster, and add the others anew. "
           + "That loses up to \(Self.count(Int(clamping: lost), "acknowledged write"))"))

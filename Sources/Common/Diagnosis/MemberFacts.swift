@@ -35,6 +35,7 @@ package struct MemberFacts: Hashable, Sendable {
   package var repair: RepairFacts?
   /// What differed between the members at the last comparison, where nobody can mend it. Nil if nothing did.
   package var difference: String?
+  package var isAuthEnabled: Bool?
   package var residentBytes: Int64?
   package var certificates: [CertificateFacts] = []
 
@@ -109,7 +110,7 @@ extension MemberFacts: JSONRecord {
       JSONField("isWitness", \.isWitness), JSONField("leaderPriority", \.leaderPriority),
       JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("repair", \.repair),
       JSONField("difference", \.difference), JSONField("lastTerm", \.lastTerm),
-      JSONField("lastIndex", \.lastIndex),
+      JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
     ]
   }
 }

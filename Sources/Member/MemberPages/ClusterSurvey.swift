@@ -34,6 +34,8 @@ final class ClusterSurvey {
     return true
   }
 
+  var isWitness: Bool { member.status.isWitness }
+
   private var records: [MemberRecord] { member.proposer.releases.members }
 
   private func begin() {
@@ -112,7 +114,8 @@ final class ClusterSurvey {
     var facts = ClusterFacts()
     // Members may have come or gone meanwhile. Only those that are there now are reported.
     facts.members = records.compactMap { found[$0.id] }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
-    facts.etcdctl.endpoints = member.settings.advertiseClientURLs.map(\.text)
+    facts.etcdctl.endpoints =
+      isWitness ? records.flatMap(\.clientURLs) : member.settings.advertiseClientURLs.map(\.text)
     for done in exchange(&waiting, with: []) { done(facts) }
   }
 }

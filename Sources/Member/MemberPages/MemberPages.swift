@@ -78,8 +78,6 @@ package struct MemberPages {
       }
       table.root = refusal
       table["/v2/"] = refusal
-      // A witness knows no users, so it would show to everybody what the others show only to root.
-      table["/diagnosis/cluster"] = refusal
     } else {
       console?.install(in: &table)
     }

@@ -82,6 +82,7 @@ extension Member {
     facts.store = driver.isWitness ? nil : storeFacts
     facts.disk = diskFacts
     facts.alarms = stateMachine.alarms.active().map { AlarmFacts($0.kindName, of: MemberID($0.memberID)) }
+    facts.isAuthEnabled = stateMachine.auth.isEnabled
     facts.residentBytes = Int64(ProcessFacts.memory.resident)
     facts.certificates = certificates.own
     facts.clock = TimeSpan(nanoseconds: loop.wallNanoseconds)

@@ -93,7 +93,8 @@ final class ClusterVisit {
     let places = records.map(place)
     try readPages(of: &cluster.members, places)
     try askOthers(about: &cluster.members, places)
-    for index in records.indices where records[index].mayBeWitness {
+    let hasWitness: Bool = records.contains(where: \.isWitness)
+    for index in records.indices where hasWitness || records[index].mayBeWitness {
       try askPeerPort(of: &cluster.members[index])
     }
     avoidWitness(in: &cluster)
@@ -257,13 +258,14 @@ final class ClusterVisit {
     return member
   }
 
-  /// The only way to a witness if the other members are Go's, or tell this user nothing.
+  /// The only way to a witness if the other members are Go's or tell this user nothing, and likewise from a witness to them.
   private func askPeerPort(of member: inout ClusterFacts.Member) throws(Failure) {
     for url in member.peerURLs where member.facts == nil && !hasSurvey {
       switch try fetch("/diagnosis", [url])[url]?.json.read({ MemberFacts(json: $0) }) {
       case .answered(let facts) where facts.id == member.id: (member.facts, member.error) = (facts, "")
       // It runs, and wants the certificate of a peer.
-      case .noAnswer(let reason) where LinkObstacle(reason: reason) == .certificate:
+      case .noAnswer(let reason)
+      where member.clientURLs.isEmpty && LinkObstacle(reason: reason) == .certificate:
         (member.facts, member.error) = (MemberFacts(), "")
       case .noAnswer(let reason) where member.isWitness: member.error = reason
       default: break
