@@ -181,6 +181,14 @@ strict-reconfig-check: true
 # Also --max-learners.
 experimental-max-learners: 1
 
+# Vote, but store no keys and never lead. Two members and a witness survive the loss of any one.
+# Not in 3.4.
+witness: false
+
+# The leader hands over to a healthy member with a higher priority. 0: lead only while no other
+# member can. Not in 3.4.
+leader-priority: 1
+
 # Ask whether an election could be won before calling it, so that a returning member disturbs
 # nobody. Off in 3.4.
 pre-vote: true
