@@ -31,7 +31,7 @@ import Wire
     bench.one.network.send([heartbeat()])
     #expect(bench.wait { bench.two.replica.node.lead == 1 })
     #expect(bench.two.replica.node.term == 5 && bench.memory.connectionCount == connections)
-    #expect(bench.one.state.releases.told[MemberID(2)]?.level == .current)
+    #expect(bench.one.replica.releases.told[MemberID(2)]?.level == .current)
   }
 
   @Test func `without a stream a message is posted`() throws {
