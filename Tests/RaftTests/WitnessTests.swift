@@ -103,6 +103,22 @@ import Wire
     }
   }
 
+  @Test mutating func `a leader does not rely on a witness that was removed`() throws {
+    _ = try pass(11, answering: [3])
+    leader.witness = 0
+    #expect(!leader.reliesOnWitness)
+  }
+
+  @Test func `a member with priority 0 campaigns although another one raises the term again and again`() throws
+  {
+    var node: Node = makeNode(2, terms: [1, 1]) { $0.candidacy = .last }
+    for term in 2...5 as ClosedRange<UInt64> {
+      try node.step(RaftMessage(type: .vote, to: 2, from: 1, term: 10 * term, logTerm: 1, index: 1))
+      for _ in 0..<19 { node.tick() }
+    }
+    #expect(node.role != .follower)
+  }
+
   @Test func `a member with priority 0 campaigns after the others have had their turn`() throws {
     var node = makeNode(2) { $0.candidacy = .last }
     #expect((30..<40).contains(try ticksUntilCampaign(&node)))
@@ -144,6 +160,12 @@ import Wire
     let waits = receive(2, commit: 1)
     let released = [pass(1), pass(1)]
     #expect(waits && released == [[], [2]])
+  }
+
+  @Test mutating func `the last appends of a silent leader wait on`() {
+    _ = receive(1, commit: 0)
+    let released: [RaftMessage] = (0..<30).flatMap { _ in appends.tick(hearsLeader: false) }
+    #expect(released.isEmpty)
   }
 
   @Test mutating func `a new term drops the appends of the old leader`() {

@@ -19,6 +19,9 @@ package struct DelayedAppends {
 
   package init(electionTicks: Int) { self.electionTicks = electionTicks }
 
+  /// The leader of this term commits with the witness, as far as the witness knows.
+  package func isNeeded(in term: UInt64) -> Bool { passed != nil && term == self.term }
+
   /// Keeps an append for later. False if it may be handled now.
   package mutating func delay(_ message: RaftMessage) -> Bool {
     if message.term < term { return false }

@@ -18,9 +18,11 @@ extension Node {
 
   mutating func tickElection() {
     electionElapsed += 1
-    guard electionElapsed >= electionTimeout || electionElapsed > config.electionTicks && isOnlySuccessor else {
-      return
-    }
+    leaderlessTicks += 1
+    // The campaigns of others must not prolong this wait: it may be that none of them can win.
+    let yields: Bool = config.candidacy == .last && leaderlessTicks < electionTimeout + 2 * config.electionTicks
+    let isDue: Bool = electionElapsed >= electionTimeout && !yields
+    guard isDue || electionElapsed > config.electionTicks && isOnlySuccessor else { return }
     if config.candidacy == .never { lead = 0 }
     if isPromotable {
       electionElapsed = 0
@@ -31,7 +33,6 @@ extension Node {
   mutating func drawElectionTimeout() {
     isLeaderGone = false
     electionTimeout = config.electionTicks + random.below(config.electionTicks)
-    if config.candidacy == .last { electionTimeout += 2 * config.electionTicks }
   }
 
   /// The leader's process has ended: its links broke and it accepts no new ones. So this member need not wait for its
@@ -114,6 +115,8 @@ extension Node {
     let isTaken = append([Entry()])
     invariant(isTaken, "a new leader's empty entry was refused")
     logger(.info, "\(hexID) became leader at term \(term)")
+    // Among more voters, silence says little yet: followers do not talk to each other.
+    if tracker.membership.voters.ids.count <= 3 { findLaggards() }
   }
 
   private mutating func reset(term: UInt64) {

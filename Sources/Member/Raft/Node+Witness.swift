@@ -13,6 +13,11 @@ extension Node {
     for place in tracker.members.indices where tracker.members[place].id != id {
       tracker.members[place].silentTicks += 1
     }
+    findLaggards()
+  }
+
+  /// Gives each silent member a goal to catch up with.
+  mutating func findLaggards() {
     guard role == .leader, witness != 0 else { return }
     for place in tracker.members.indices {
       let progress: Progress = tracker.members[place]

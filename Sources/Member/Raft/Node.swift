@@ -20,7 +20,7 @@ package struct Node {
   package internal(set) var role = Role.follower
   /// The leader's id, 0 while none is known.
   package internal(set) var lead: UInt64 = 0 {
-    didSet { if lead != 0 { fruitlessCampaigns = 0 } }
+    didSet { if lead != 0 { (fruitlessCampaigns, leaderlessTicks) = (0, 0) } }
   }
   /// Elections that this member began since it last knew a leader.
   var fruitlessCampaigns = 0
@@ -30,6 +30,8 @@ package struct Node {
   // Time, in ticks.
   /// Ticks since the last election timeout (leader, candidate) or since a message from the leader (follower).
   var electionElapsed = 0
+  /// Ticks since a message from a leader. Unlike `electionElapsed`, a new term does not reset it.
+  var leaderlessTicks: Int = 0
   var heartbeatElapsed = 0
   /// Drawn anew at each change of role: `electionTicks` up to twice that, less one.
   var electionTimeout = 0

@@ -86,8 +86,8 @@ extension Replica {
   /// request timeout. The next leader's first entry is applied, and with it everything that the lost leader wrote to the log.
   /// Without a next leader they fail after an election timeout.
   func newLeaderHasCommitted(now: Instant) {
-    // A lost leader that still runs may forward them late.
-    let mayPassOn = isLinked(MemberID(leadership.lostLeader))
+    // A lost leader that still runs may forward them late. It is silent if the witness stands in for it.
+    let mayPassOn = isLinked(MemberID(leadership.lostLeader)) && !node.reliesOnWitness
     proposals.hastenOrphans(to: mayPassOn ? now + options.heartbeatInterval : now)
     failOrphans(now: now)
   }

@@ -8,6 +8,8 @@ import Wire
 
 extension Replica {
   package var isWitness: Bool { options.role == .witness }
+  /// On a witness: a leader of Go's relies on it. A leader of ours tells that itself.
+  package var isReliedOn: Bool { waiters.appends?.isNeeded(in: node.term) == true }
 
   /// Notes the release and role that a member tells. Returns true if that is news.
   package func note(_ release: MemberRelease, of member: MemberID) -> Bool {
