@@ -65,6 +65,10 @@ struct Starter {
     checkPromise(contents.state, raftLog)
     var state = contents.state
     state.commit = max(state.commit, position.index)
+    // Everything in the store was committed. Scenes do without this help: it would hide what the log has forgotten.
+    if world.director == nil, host.backend.consistentIndex <= raftLog.lastIndex {
+      state.commit = max(state.commit, host.backend.consistentIndex)
+    }
     var node = Node(
       config(applied: position.index), store: raftLog, hardState: state, confState: position.confState)
     if snapshot == nil, contents.entries.isEmpty { bootstrap(&node) }

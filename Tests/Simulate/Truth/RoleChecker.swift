@@ -34,7 +34,11 @@ struct RoleChecker {
       (transferredAt, term, lagging) = (member.now, member.node.term, [])
     }
     guard member.world.plan.hasWitness, message.type != .prop else { return }
-    guard wasLeader else { return heardAt[message.from] = member.ticks }
+    guard wasLeader else {
+      heardAt[message.from] = member.ticks
+      if member.isLeader { checkReliance(member) }
+      return
+    }
     guard message.term == member.node.term, let formerMatch,
       let match: UInt64 = Self.match(of: message.from, at: member)
     else { return }
