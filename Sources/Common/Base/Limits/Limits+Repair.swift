@@ -5,6 +5,8 @@ extension Limits {
     package static let digests: Int = 100
     /// Rounds in which a member asks for the others' digests, a second apart. A larger store takes longer to hash than that, but on all members.
     package static let rounds: Int = 30
+    /// Replaced rows that the hash of a compaction notes, in 2 MB. With more, it searches the index for each old row.
+    package static let replacedRows: Int = 90_000
     /// Wait for another member's digest.
     package static let replyTimeout: TimeSpan = .seconds(2)
     /// The check of log and store pauses this many times as long as it took, so it uses a hundredth of a processor at most.

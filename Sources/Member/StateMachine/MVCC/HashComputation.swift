@@ -30,6 +30,11 @@ package final class HashComputation {
   /// True if any key exists at the revision. Nil while unknown. If none exists, no row is skipped.
   private var keepsAny: Bool?
   private var searched: Bytes = []
+  /// The rows up to `compactRevision` that later ones up to `revision` replace. With it, old rows need no search in the index, which is
+  /// most of a hash's time. Nil unless all other old rows are known to be kept, and if there are too many.
+  private var replaced: Set<Revision>?
+  /// Where the search for those goes on. Nil at its end.
+  private var nextReplacing: Revision?
 
   /// Errors: the revision is compacted (or the compacted one itself) or in the future. 0 means the current revision.
   /// A negative revision has the hash of an empty store.
@@ -57,6 +62,9 @@ package final class HashComputation {
     self.compactRevision = compactRevision
     precedesCompaction = true
     crc.update(Bucket.key.name.bytes)
+    if store.cleanRevision == compactRevision, !store.isCopy {
+      (replaced, nextReplacing) = ([], Revision(main: compactRevision + 1))
+    }
   }
 
   /// Hashes about `budgetRows` more rows. Nil while there are more. Errors: a compaction or an installed snapshot
@@ -65,7 +73,7 @@ package final class HashComputation {
     try noticeCompaction()
     if store.completeRevision < revision { return nil }
     guard let keepsAny = searchKept(budget: budgetRows) else { return nil }
-    guard feed(budgetRows, keepsAny: keepsAny) else { return nil }
+    guard findReplaced(budget: budgetRows), feed(budgetRows, keepsAny: keepsAny) else { return nil }
     return KVHash(
       hash: crc.value, hashRevision: revision, currentRevision: store.currentRevision,
       compactRevision: compactRevision)
@@ -108,6 +116,25 @@ package final class HashComputation {
     return keepsAny
   }
 
+  /// True if `replaced` was complete before this call.
+  private func findReplaced(budget: Int) -> Bool {
+    guard let from: Revision = nextReplacing.take() else { return true }
+    var left: Int = budget
+    store.backend.scanRows(from: from, through: Revision(main: revision, sub: .max)) { row, _, record in
+      if left <= 0 {
+        nextReplacing = row
+        return false
+      }
+      left -= 1
+      if let old: KeyState = store.index.state(StoredRecord(record).summary.key, at: compactRevision) {
+        replaced?.insert(old.modified)
+      }
+      return true
+    }
+    if replaced?.count ?? 0 > Limits.Repair.replacedRows { (replaced, nextReplacing) = (nil, nil) }
+    return false
+  }
+
   /// True if all rows are hashed. Each kilobyte counts as a row.
   private func feed(_ budget: Int, keepsAny: Bool) -> Bool {
     var left = budget
@@ -135,7 +162,9 @@ package final class HashComputation {
     _ row: Revision, isTombstone: Bool, _ record: UnsafeRawBufferPointer, keepsAny: Bool
   ) -> Bool {
     if row.main > compactRevision { return true }
-    if keepsAny {
+    if keepsAny, let replaced {
+      if isTombstone || replaced.contains(row) { return false }
+    } else if keepsAny {
       let kept = store.index.state(StoredRecord(record).summary.key, at: revision)
       if kept?.modified != row { return false }
     }

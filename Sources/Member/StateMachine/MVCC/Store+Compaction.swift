@@ -96,6 +96,7 @@ extension Store {
   private func finishCompaction(_ revision: Int64) -> CompactionProgress {
     backend.put(.meta, CompactionKey.finished, RevisionKey.encode(Revision(main: revision), isTombstone: false))
     compaction.cursor = nil
+    cleanRevision = revision
     return .finished(revision)
   }
 }

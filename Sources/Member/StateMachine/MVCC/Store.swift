@@ -34,6 +34,8 @@ package final class Store {
   var ignoresPins = false
   /// Rows that only readers below this revision need may be gone: the compaction there has started.
   var removedBelow: Int64 = -1
+  /// The last compaction that this process ran to its end. A store from elsewhere may have rows that its compaction left behind.
+  var cleanRevision: Int64?
 
   /// A deletion of more keys is deferred: see `Store+Deletion`. Only an owner that calls `continueDeletions` may lower it.
   package var deletionSlice: Int = .max
@@ -59,6 +61,7 @@ package final class Store {
     swap(&leasedKeys, &other.leasedKeys)
     swap(&waitingRows, &other.waitingRows)
     isDeleting = false
+    cleanRevision = nil
     compaction = other.compaction
     copiedRevision = other.copiedRevision
     currentRevision = other.currentRevision
