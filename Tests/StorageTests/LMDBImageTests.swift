@@ -96,6 +96,72 @@ struct LMDBImageTests {
     #expect(whole < before.count / 4096 / 3)
   }
 
+  private func passesAudit(_ bytes: Bytes) -> Bool {
+    bytes.withUnsafeBytes { (try? LMDBAudit.check(file: $0)) != nil }
+  }
+
+  @Test func `a store passes its audit after each commit, and after a defragmentation`() throws {
+    let folder: TemporaryFolder = TemporaryFolder()
+    let store: LMDBBackend = try filled(folder.file("db"))
+    var random: SeededRandom = SeededRandom(seed: 3)
+    for main in 602...800 as ClosedRange<Int64> {
+      store.appendRow(Revision(main: main), isTombstone: false, record: row(main, random.below(9_000)))
+      store.deleteRow(Revision(main: Int64(random.below(600))), isTombstone: false)
+      let name: Bytes = Bytes(repeating: UInt8(random.below(4)), count: random.below(2) == 0 ? 8 : 2_000)
+      if random.below(3) == 0 {
+        store.delete(.authUsers, name)
+      } else {
+        store.put(.authUsers, name, Bytes(repeating: 1, count: random.below(9_000)))
+      }
+      guard main % 10 == 0 else { continue }
+      store.commitAndWait()
+      #expect(passesAudit(try folder.read("db")), "at revision \(main)")
+      store.frozenView().verify()
+    }
+    store.close()
+    try defaultStoreEngine.defragment(path: folder.file("db"))
+    #expect(passesAudit(try folder.read("db")))
+  }
+
+  @Test func `a changed byte fails the audit, unless it changes only values of rows or nothing`() throws {
+    let folder: TemporaryFolder = TemporaryFolder()
+    try filled(folder.file("db")).close()
+    let whole: Bytes = try folder.read("db")
+    var expected: [String: [[Bytes]]] = try pairs(LMDBImage(BoltFile(copying: whole)))
+    let rows: Int? = expected.removeValue(forKey: "key")?.count
+    var random: SeededRandom = SeededRandom(seed: 7)
+    var refusals: Int = 0
+    for _ in 0..<100 {
+      var bytes: Bytes = whole
+      let place: Int = 4096 * (2 + random.below(bytes.count / 4096 - 2)) + random.below(24)
+      bytes[place] ^= 1 << random.below(8)
+      guard passesAudit(bytes) else {
+        refusals += 1
+        continue
+      }
+      var found: [String: [[Bytes]]] = try pairs(LMDBImage(BoltFile(copying: bytes)))
+      #expect(found.removeValue(forKey: "key")?.count == rows, "byte \(place)")
+      #expect(found == expected, "byte \(place)")
+    }
+    #expect(refusals > 0)
+  }
+
+  @Test func `the seal shows a changed user, also after that user was written again`() throws {
+    let folder: TemporaryFolder = TemporaryFolder()
+    let store: LMDBBackend = try filled(folder.file("db"))
+    store.put(.authUsers, "ann".bytes, Bytes(repeating: 0xA7, count: 16))
+    store.close()
+    var bytes: Bytes = try folder.read("db")
+    #expect(passesAudit(bytes))
+    let place: Int = try #require(bytes.indices.first { bytes[$0...].starts(with: [0xA7, 0xA7, 0xA7, 0xA7]) })
+    bytes[place] = 0
+    #expect(!passesAudit(bytes))
+    let damaged: LMDBBackend = try openStore(folder.write(bytes, "damaged"))
+    damaged.put(.authUsers, "ann".bytes, [1])
+    damaged.close()
+    #expect(!passesAudit(try folder.read("damaged")))
+  }
+
   @Test func `no changed byte and no length makes the reader trap or turn in circles`() throws {
     let folder = TemporaryFolder()
     try filled(folder.file("db")).close()

@@ -9,7 +9,7 @@ static const char *next_path;
 static char *const *next_arguments, *const *next_environment;
 
 void cshim_restart(const char *path, char *const *arguments, char *const *environment) {
-  // LMDB keeps its file open across exec. It is among the first that a member opens.
+  // The store's engine keeps its file open across exec. It is among the first that a member opens.
   for (int descriptor = 3; descriptor < 4096; descriptor++) fcntl(descriptor, F_SETFD, FD_CLOEXEC);
   sigset_t none;
   sigemptyset(&none);

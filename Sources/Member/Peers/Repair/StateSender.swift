@@ -43,7 +43,9 @@ final class StateSender {
     if network.replica.isWitness { return "it is a witness" }
     if state.membership[request.member] == nil { return "it does not know member \(request.member.hex)" }
     // A member that repairs itself has no links. This also keeps the state from strangers while all members run.
-    if network.transport.activeSince(request.member) != nil { return "member \(request.member.hex) is running" }
+    if request.member == network.replica.id || network.transport.activeSince(request.member) != nil {
+      return "member \(request.member.hex) is running"
+    }
     if state.alarms.isActive(.corrupt) {
       return "the cluster has the alarm CORRUPT, so no copy is known to be right"
     }

@@ -249,7 +249,10 @@ final class LMDBBackend: DurableStore {
     case .reopened(let environment): replaceEnvironment(with: environment)
     case .failed(.damaged(_, let rule)): damaged(rule)
     // After a failed commit the state of the file is unknown until it is opened again, so the process stops.
-    case .failed(let error): broken("the store could not be made durable: \(error)\(error.remedy)")
+    case .failed(let error):
+      // A damaged list of free pages, for example, makes LMDB write far outside the file.
+      if onDamage != nil { (try? LMDBView(reader.environment))?.verify() }
+      broken("the store could not be made durable: \(error)\(error.remedy)")
     }
   }
 

@@ -22,7 +22,7 @@ final class LMDBImage: StoreImage {
     var problem = BoltError(page: 0, "neither meta page is valid")
     for meta in LMDBMeta.newestFirst(in: bytes) {
       let pages = LMDBPages(bytes: bytes, pageBytes: meta.pageBytes)
-      do throws(BoltError) { return (pages, try checkedTables(pages, meta.tables)) } catch { problem = error }
+      do throws(BoltError) { return (pages, try checkedTables(pages, meta)) } catch { problem = error }
     }
     throw problem
   }
@@ -94,11 +94,21 @@ final class LMDBImage: StoreImage {
 
   /// The tables by name, each checked once.
   private static func checkedTables(
-    _ pages: LMDBPages, _ main: LMDBTable
+    _ pages: LMDBPages, _ meta: LMDBMeta
   ) throws(BoltError) -> [Bytes: LMDBTable] {
-    let tables = try tables(pages, main)
+    let tables = try tables(pages, meta.tables)
     guard let format = tables["format".bytes] else { throw BoltError(page: 0, "not a store of this program") }
     _ = try version(pages, format)
+    // A later commit may have written its tables to the very page that the meta page names.
+    var walk: LMDBWalk = LMDBWalk(pages, format)
+    try walk.run(after: nil) { (_, key, value) throws(BoltError) in
+      if key.elementsEqual(LMDBSeal.key), let seal: LMDBSeal = LMDBSeal(value),
+        seal.transaction > meta.transaction
+      {
+        throw BoltError(page: meta.tables.root, "of a later commit")
+      }
+      return true
+    }
     for (name, table) in tables { try check(pages, table, isRows: name == Bucket.key.name.bytes) }
     return tables
   }
