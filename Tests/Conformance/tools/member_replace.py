@@ -84,7 +84,7 @@ def dead():
 
 
 def damaged():
-    """The member's own log names the command, with the addresses of the others."""
+    """Where it cannot repair itself, the member's own log names the command, with the addresses of the others."""
     cluster, member = settled([OURS] * 3)
     member.stop()
     wal = os.path.join(member.data, "member", "wal")
@@ -94,6 +94,8 @@ def damaged():
         byte = f.read(1)[0]
         f.seek(3000)
         f.write(bytes([byte ^ 4]))
+    # As beside members of Go's or of an earlier release: it knows no peer that would send its state.
+    os.remove(os.path.join(member.data, "member", "peers"))
     member.start(wait=False)
     score.equal("a damaged log: the member ends", member.process.wait(20), 1)
     command = re.search(r"`etcdctl --endpoints=(\S+) member replace %s`" % member.name, member.tail(5))
