@@ -117,3 +117,31 @@ private func goldenStore() throws -> TestStore {
   #expect(try (0..<3).allSatisfy { _ in try hash.step(budgetRows: 200) == nil })
   #expect(try hash.finish().hash == test.hash())
 }
+
+@Test(arguments: 1...5 as ClosedRange<UInt64>)
+func `the hash before a compaction is the same with and without a search for each old row`(seed: UInt64) throws
+{
+  let test: TestStore = TestStore()
+  var random: SeededRandom = SeededRandom(seed: seed)
+  for _ in 0..<40 {
+    for _ in 0..<(3 + random.below(20)) {
+      let key: String = "k\(random.below(12))"
+      switch random.below(20) {
+      case 0: test.delete("", [0])
+      case 1..<6: test.delete(key)
+      default: test.put(key, "v")
+      }
+    }
+    let former: Int64 = test.store.compactRevision
+    let revision: Int64 = test.store.currentRevision - Int64(random.below(3))
+    guard revision > max(former, 0) else { continue }
+    let expected: KVHash = try HashComputation(store: test.store, revision: revision).finish()
+    try test.store.compact(at: revision)
+    let computation: HashComputation = HashComputation(
+      store: test.store, beforeCompactionAt: revision, compactRevision: former)
+    var found: KVHash?
+    while found == nil { found = try computation.step(budgetRows: 3) }
+    #expect(found == expected)
+    test.store.finishCompactions()
+  }
+}

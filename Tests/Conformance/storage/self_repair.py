@@ -644,7 +644,10 @@ def long(score):
                 member.kill()
                 member.start()
             if not is_stopped:
-                code, stopped = member.stop(), len(log_of(member))
+                member.process.terminate()
+                score.check(told[0] + ": SIGTERM ends it", until(lambda: not member.is_up()), log_of(member)[start:][-3000:])
+                member.kill()
+                code, stopped = member.process.returncode, len(log_of(member))
                 member.start()
                 score.check(told[0] + ": it starts again", until(is_sound) and member.is_up())
                 # Its last commit may meet the damage.
