@@ -21,7 +21,7 @@ import time
 
 from support import bulk, fronts, pki
 from support.clusters import ClusterMember, put_many
-from support.lib import (GO, NEWER, NEWERCTL, OURS, Client, Score, grpc_options, message, need, need_newer, pb, run, scratch, until)
+from support.lib import GO, NEWER, NEWERCTL, OURCTL, OURS, OURUTL, Client, Score, grpc_options, message, need, need_newer, pb, resident, run, scratch, until
 from support.proxies import Proxy, ask
 from support.witnesses import REFUSAL, WitnessCluster, facts, files_of, log_of, post
 
@@ -86,6 +86,8 @@ class Writers:
     def __init__(self, cluster):
         self.prefix = b"load/%d/" % next(self.numbers)
         self.acknowledged, self.ending = [], threading.Event()
+        # Go members lose proposals without a reply. The gap is to be the cluster's, not the caller's timeout.
+        self.timeout = 3 if all(member.is_ours for member in cluster.members) else 0.5
         self.replies = [(member, []) for member in cluster.up() * 2]
         self.threads = [threading.Thread(target=self.write, args=(number, *each), daemon=True) for number, each in enumerate(self.replies)]
         for thread in self.threads:
@@ -96,7 +98,7 @@ class Writers:
         with contextlib.closing(Client(member.endpoint)) as client:
             for count in itertools.takewhile(lambda _: not self.ending.is_set(), itertools.count()):
                 key = self.prefix + b"%d/%d" % (number, count)
-                if client.attempt("KV/Put", key=key, value=SECRET, timeout=3)[0] == "ok":
+                if client.attempt("KV/Put", key=key, value=SECRET, timeout=self.timeout)[0] == "ok":
                     self.acknowledged.append(key)
                     times.append(time.time())
                 time.sleep(0.004)
@@ -320,6 +322,26 @@ def two_witnesses(score):
     score.check("writes go on", put(member), cluster.tails())
 
 
+def restored(score):
+    """A cluster is restored from a snapshot. Its witness needs none, and starts with an empty directory."""
+    cluster, copy = WitnessCluster(), scratch("snapshot")
+    cluster.leader().call("KV/Put", key=SECRET, value=SECRET)
+    code, _, err = run([OURCTL, "--endpoints", cluster.leader().endpoint, "snapshot", "save", copy])
+    assert code == 0, err
+    for member in cluster.everyone:
+        wipe(member)
+    for member in cluster.members:
+        code, _, err = run([OURUTL, "snapshot", "restore", copy, "--name", member.name, "--data-dir", member.data, "--initial-cluster", cluster.initial,
+                            "--initial-advertise-peer-urls", member.peer_url, "--initial-cluster-token", "conformance"])
+        assert code == 0, err
+        member.start(wait=False)
+    for member in cluster.members:
+        member.wait_ready()
+    cluster.witness.start()
+    survives(score, "the leader is killed", cluster, [cluster.settle()])
+    score.equal("the key is back", cluster.leader().call("KV/Range", key=SECRET).count, 1)
+
+
 def two_places(score):
     """Two members in each of two places, and the witness in a third. A whole place is lost."""
     cluster = WitnessCluster([OURS] * 4)
@@ -348,6 +370,8 @@ def secured(score):
     leader.call("Auth/UserGrantRole", user="root", role="root")
     leader.call("Auth/AuthEnable")
     score.equal("the witness signs nobody in", Client(witness.endpoint).attempt("Auth/Authenticate", name="root", password=user), ("error", 14, REFUSAL))
+    cluster_page = [ask(each.client, "GET", "/diagnosis/cluster").status for each in (leader, witness)]
+    score.equal("it does not show what the others show only to root", cluster_page, [401, 403])
     witness.kill()
     witness.start()
     survivor = other(cluster, leader)
@@ -499,21 +523,19 @@ def processor_seconds(member):
 def measured(name, cluster, leader):
     """The witness's peak memory and disk in MB and its share of a core in percent, while the leader is asked for 10,000 puts a second."""
     need("/usr/bin/h2load", "h2load")
-    witness, disk = cluster.witness, 0
+    witness, memory, disk = cluster.witness, 0, 0
     put(leader)
     revision, used, began = leader.status().header.revision, processor_seconds(witness), time.time()
     load = subprocess.Popen(["h2load", "-c", "20", "-m", "50", "--rps", "510", "-D", "60" if LONG else "10",
                              *grpc_options(message("PutRequest")(key=bulk.key(1), value=bytes(256))), leader.url + "/etcdserverpb.KV/Put"],
                             stdout=subprocess.DEVNULL)
     while load.poll() is None:
-        disk = max(disk, allocated(witness))
+        memory, disk = max(memory, resident(witness.process.pid) * 2**20 / 1e6), max(disk, allocated(witness) / 1e6)
         time.sleep(0.05)
     seconds = time.time() - began
     share, rate = (processor_seconds(witness) - used) / seconds * 100, (leader.status().header.revision - revision) / seconds
-    with open("/proc/%d/status" % witness.process.pid) as status:
-        memory = int(re.search(r"VmHWM:\s*(\d+)", status.read())[1]) * 1024 / 1e6
-    print("costs: %s, %.0f writes a second: %.1f MB of memory, %.1f MB of disk, %.1f %% of a core" % (name, rate, memory, disk / 1e6, share), flush=True)
-    return rate, memory, disk / 1e6, share
+    print("costs: %s, %.0f writes a second: %.1f MB of memory, %.1f MB of disk, %.1f %% of a core" % (name, rate, memory, disk, share), flush=True)
+    return rate, memory, disk, share
 
 
 def with_a_million_keys(binary):
@@ -553,7 +575,7 @@ def main():
     pb()
     measuring = {case.__name__: case for case in (losses, costs, costs_relied_on, costs_beside_go, takeovers)}
     names = [name for name in sys.argv[1:] if name != "long"]
-    Score("witness").run([changes, beside_go, beside_34, quiet, two_places, joining, starts, secured, clients, two_witnesses, no_keys],
+    Score("witness").run([changes, beside_go, beside_34, quiet, two_places, joining, restored, starts, secured, clients, two_witnesses, no_keys],
                          names or list(measuring) * LONG, measuring)
 
 
