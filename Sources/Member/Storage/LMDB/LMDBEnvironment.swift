@@ -294,9 +294,12 @@ extension BackendError {
   /// LMDB returns error numbers of the system, and negative ones of its own.
   static func lmdb(call: String, path: String, code: Int32) -> BackendError {
     if code > 0 { return .failed(call: call, path: path, code: code) }
-    if [MDB_CORRUPTED, MDB_PAGE_NOTFOUND, MDB_CURSOR_FULL, MDB_INCOMPATIBLE, MDB_PAGE_FULL, MDB_MAP_RESIZED]
-      .contains(code)
-    {
+    // The last three follow when LMDB does not find a table: it does not report that itself.
+    let ofDamage: [Int32] = [
+      MDB_CORRUPTED, MDB_PAGE_NOTFOUND, MDB_CURSOR_FULL, MDB_INCOMPATIBLE, MDB_PAGE_FULL, MDB_MAP_RESIZED,
+      MDB_BAD_TXN, MDB_BAD_DBI, MDB_NOTFOUND,
+    ]
+    if ofDamage.contains(code) {
       return .damaged(path: path, rule: lmdbText(of: code))
     }
     return .engine(call: call, path: path, reason: lmdbText(of: code), isOutOfSpace: code == MDB_MAP_FULL)
