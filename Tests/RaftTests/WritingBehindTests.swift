@@ -249,4 +249,9 @@ import Wire
     let ready19 = node.ready()
     #expect(ready19?.readStates == [ReadState(index: 7, context: "a".bytes)])
   }
+
+  @Test func `a member whose state was lost behind the entries of a new term starts in that term`() {
+    let node: Node = makeNode(terms: [1, 2], term: 1, vote: 2)
+    #expect(node.hardState == HardState(term: 2))
+  }
 }

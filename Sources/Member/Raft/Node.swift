@@ -88,6 +88,8 @@ package struct Node {
     log.applied(through: config.applied)
     becomeFollower(term: term, lead: 0)
     writes.begin(softState: softState, hardState: self.hardState)
+    // A crash may keep the first entries of a term, and lose the state that is written behind them. No vote has left in that term.
+    if hardState != HardState(), log.lastTerm > term { becomeFollower(term: log.lastTerm, lead: 0) }
     logger(
       .info,
       "newRaft \(hexID) [peers: [\(tracker.membership.voters.ids.map { $0.hex }.joined(separator: ","))], "
