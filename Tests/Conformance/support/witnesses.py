@@ -1,6 +1,7 @@
 """Clusters with a witness."""
 import json
 import os
+import time
 import urllib.error
 import urllib.request
 
@@ -36,13 +37,13 @@ def files_of(member):
 
 
 class Switch(Relay):
-    """A relay in front of a member's peer port. It loses all traffic to and from the members that are cut off."""
+    """A relay in front of a member's peer port. Traffic to and from a member that is cut off waits until it is back, as TCP's does."""
 
-    # Connections whose first request has these bytes, in lower case, are lost too.
+    # Connections whose first request has these bytes, in lower case, lose everything.
     lost_request = None
 
     def __init__(self, member):
-        self.member, self.first_bytes, self.broken = member, {}, set()
+        self.member, self.first_bytes = member, {}
         hidden = free_port()
         member.flags += ["--listen-peer-urls", "http://127.0.0.1:%d" % hidden]
         super().__init__(member.peer, hidden)
@@ -50,13 +51,9 @@ class Switch(Relay):
     def swallows(self, piece, connection, is_reply):
         # Members name their peer URL in each request for a stream or with a message.
         head = self.first_bytes.setdefault(connection, piece[:1000].lower())
-        is_cut = any(lost is self.member or b"x-peerurls: " + lost.peer_url.encode() in head for lost in list(self.member.cluster.cut_off))
-        if is_cut or self.lost_request and self.lost_request in head:
-            self.broken.add(connection)
-        elif connection in self.broken:
-            # TCP never delivers a stream with a hole.
-            raise OSError("the connection has lost bytes")
-        return connection in self.broken
+        while any(lost is self.member or b"x-peerurls: " + lost.peer_url.encode() in head for lost in list(self.member.cluster.cut_off)):
+            time.sleep(0.02)
+        return self.lost_request and self.lost_request in head
 
 
 class WitnessCluster(Cluster):
