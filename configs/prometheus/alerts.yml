@@ -181,8 +181,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/alerts.md#etcdleaderreliesonwitness
-          summary: "{{ $labels.instance }} commits with the witness in place of a member with data."
-          description: New writes have fewer copies; with two members, only this one has them. `etcdctl doctor` names the missing member.
+          summary: "The leader of {{ $labels.job }} commits with the witness in place of a member with data."
+          description: New writes have fewer copies; with two members, only the leader has them. `etcdctl doctor` names the missing member.
 
       - alert: etcdMemberRepairedItself
         expr: increase(etcd_server_repairs_total{job=~".*etcd.*"}[1d]) > 0

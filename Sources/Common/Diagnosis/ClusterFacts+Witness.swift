@@ -24,9 +24,11 @@ extension ClusterFacts {
       let facts: MemberFacts = leader.facts, facts.leader == leader.id
     else { return nil }
     let absent: [Member] = dataVoters.filter { $0.facts.map { $0.term > 0 && $0.leader == .none } ?? true }
-    // A leader of Go's does not tell it.
+    // A leader of Go's does not tell it, and the witness notices it only with a write.
     let mustRely: Bool = facts.protocolLevel == nil && dataVoters.count - absent.count < quorumSize
-    guard facts.reliesOnWitness || mustRely, witness.facts != nil else { return nil }
+    guard let told: Bool = witness.facts?.reliesOnWitness, told || facts.reliesOnWitness || mustRely else {
+      return nil
+    }
     let late: [Member] = dataVoters.filter { $0.id != leader.id }
       .sorted { $0.facts?.appliedIndex ?? 0 < $1.facts?.appliedIndex ?? 0 }
     let missing: [Member] = absent.isEmpty ? Array(late.prefix(dataVoters.count - quorumSize + 1)) : absent

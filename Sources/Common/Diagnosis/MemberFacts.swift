@@ -23,7 +23,7 @@ package struct MemberFacts: Hashable, Sendable {
   package var isWitness: Bool = false
   /// Nil for a witness.
   package var leaderPriority: Int64?
-  /// This leader commits with the witness in place of a member with data.
+  /// This leader commits with the witness in place of a member with data. On the witness: a leader of Go's does.
   package var reliesOnWitness: Bool = false
   /// Within the last hour, or since the start of the process if that is later.
   package var leaderChanges: Int64?

@@ -78,6 +78,8 @@ package struct MemberPages {
       }
       table.root = refusal
       table["/v2/"] = refusal
+      // Only root may change the log level, and a witness knows no users.
+      table["/config/local/log"] = refusal
     } else {
       console?.install(in: &table)
     }

@@ -28,7 +28,7 @@ extension Member {
     snapshot.isLeader = driver.isLeader
     snapshot.isLearner = driver.isLearner
     snapshot.isWitness = driver.isWitness
-    snapshot.reliesOnWitness = driver.replica.node.reliesOnWitness
+    snapshot.reliesOnWitness = reliesOnWitness
     snapshot.repairs = UInt64(clamping: checks.repair.last?.count ?? 0)
     snapshot.committedIndex = driver.committedIndex
     snapshot.appliedIndex = driver.appliedIndex
@@ -76,7 +76,7 @@ extension Member {
     facts.isLearner = driver.isLearner
     facts.isWitness = driver.isWitness
     facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)
-    facts.reliesOnWitness = driver.replica.node.reliesOnWitness
+    facts.reliesOnWitness = reliesOnWitness
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
     facts.leaderChanges = Int64(costs.activity.leaderChanges)
     facts.store = driver.isWitness ? nil : storeFacts
@@ -90,6 +90,9 @@ extension Member {
     facts.settings = commonSettings
     return facts
   }
+
+  /// A leader of Go's cannot tell it, so the witness does.
+  private var reliesOnWitness: Bool { driver.replica.node.reliesOnWitness || driver.replica.isReliedOn }
 
   private var storeFacts: StoreFacts {
     var facts = StoreFacts()

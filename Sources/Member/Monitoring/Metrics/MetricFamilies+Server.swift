@@ -96,7 +96,7 @@ extension MetricFamily {
       "etcd_server_is_witness", "Whether or not this member is a witness. 1 if is, 0 otherwise.", \.isWitness),
     .gauge(
       "etcd_server_relies_on_witness",
-      "Whether or not this leader commits with the witness in place of a member with data. 1 if it does, 0 otherwise.",
+      "1 on a leader that commits with the witness in place of a member with data, or on the witness if that leader runs Go etcd.",
       \.reliesOnWitness),
     .counter(
       "etcd_server_repairs_total",
