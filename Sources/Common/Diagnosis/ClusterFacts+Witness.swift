@@ -56,6 +56,7 @@ extension ClusterFacts {
     // A member that is known to run needs its connections mended. A forced cluster beside it would split the cluster.
     guard missing.allSatisfy({ LinkObstacle(reason: $0.error) == nil }) else { return nil }
     let names: String = Self.list(missing.map(\.title))
+    let others: String = Self.list(replies.map(\.member).filter { $0.id != best.id }.map(\.title))
     let last: UInt64 = acknowledged.lastIndex ?? acknowledged.committedIndex
     let lost: UInt64 = last - min(last, best.facts?.committedIndex ?? 0)
     return Finding(
@@ -64,7 +65,7 @@ extension ClusterFacts {
         + "\(Self.list(present.map(\.title))). Nothing can be written",
       remedy: Finding.Step("to lose nothing, bring back \(names)", run: "systemctl start etcd"),
       Finding.Step(
-        "only if that data is lost for ever, restart \(best.title) with --force-new-cluster, and add the others anew. "
+        "only if that data is lost for ever, stop \(others), restart \(best.title) with --force-new-cluster, and add the others anew. "
           + "That loses up to \(Self.count(Int(clamping: lost), "acknowledged write"))"))
   }
 

@@ -204,7 +204,10 @@ private final class MemberReplacement {
       case .success(let reply): return reply
       case .failure(let failure) where failure.means(isDone): return nil
       case .failure(let failure):
-        let isPassing = failure.status.code == .unavailable || failure.isPastDeadline
+        // The member asked may not have applied the removal of the old witness yet. And a member that is added within the same
+        // second as its predecessor gets that one's ID, which is removed.
+        let isEarly: Bool = failure.status.message.contains("is the witness") || failure.means(.memberNotFound)
+        let isPassing = isEarly || failure.status.code == .unavailable || failure.isPastDeadline
         if interruption.isRaised { throw LearnerWait.interrupted }
         guard isPassing, invocation.loop.now < limit else {
           throw Failure(.error, "cannot \(what): \(failure.explained)\nThe same command goes on from here")
