@@ -169,6 +169,11 @@ import Wire
     #expect(ready13?.committed.map(\.index) == [1, 2])
     #expect(node.confState.voters == [1, 2])
   }
+
+  @Test func `a member whose state was lost behind the entries of a new term starts in that term`() {
+    let node: Node = makeNode(terms: [1, 2], term: 1, vote: 2)
+    #expect(node.hardState == HardState(term: 2))
+  }
 }
 
 @Suite struct ReadTests {
@@ -248,10 +253,5 @@ import Wire
       RaftMessage(type: .readIndexResp, to: 1, from: 2, term: 1, index: 7, entries: sent[0].entries))
     let ready19 = node.ready()
     #expect(ready19?.readStates == [ReadState(index: 7, context: "a".bytes)])
-  }
-
-  @Test func `a member whose state was lost behind the entries of a new term starts in that term`() {
-    let node: Node = makeNode(terms: [1, 2], term: 1, vote: 2)
-    #expect(node.hardState == HardState(term: 2))
   }
 }

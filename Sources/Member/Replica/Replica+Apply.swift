@@ -67,9 +67,12 @@ extension Replica {
 
   // MARK: Leases
 
+  /// Not during a transfer: the proposal would wait, and go to a later leader that may have renewed the lease.
+  var judgesLeases: Bool { isLeader && node.transferee == 0 }
+
   /// Only a leader revokes expired leases, and only through the log.
   func expireLeases(now: Instant) {
-    guard isLeader else { return }
+    guard judgesLeases else { return }
     for lease in stateMachine.lessor.expiring(now: now, keyCount: stateMachine.store.keyCount(of:)) {
       let requestID = requestIDs.next()
       let revocation = LeaseRevocation(lease, stateMachine.lessor)
@@ -97,7 +100,7 @@ extension Replica {
   }
 
   func checkpointLeases(now: Instant) {
-    guard isLeader else { return }
+    guard judgesLeases else { return }
     let points = stateMachine.lessor.dueCheckpoints(now: now)
     guard !points.isEmpty else { return }
     checkpoint(points.map { LeaseCheckpoint(id: $0.id.rawValue, remainingTTL: $0.remainingTTL) }, now: now)

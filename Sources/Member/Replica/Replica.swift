@@ -136,7 +136,7 @@ package final class Replica {
   /// Whether there is work for another turn at once.
   package var hasWork: Bool {
     node.hasReady || reads.hasGathered && !reads.isRequested && node.lead != 0 || canCapture
-      || canProposeWaitingChange || stateMachine.lessor.hasExpiring && isLeader
+      || canProposeWaitingChange || stateMachine.lessor.hasExpiring && judgesLeases
   }
 
   /// Callers that wait for a proposal or a read.
