@@ -21,7 +21,7 @@ from support import bulk, damage, logfiles
 from support.clusters import Cluster, certificates, put_many
 from support.damage import PAGE, Store, flip, flip_text, snap_directory, store_path, wal_directory
 from support.lib import NEWER, OURS, Score, Server, grpc_options, message, need, need_newer, run, scratch, thread_times, until
-from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, fill, is_healthy, key, repair_of, v2_put, value
+from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, fill, is_healthy, key, prepare, repair_of, v2_put, value
 from support.witnesses import WitnessCluster, facts, log_of, post
 
 need(OURS, "our etcd")
@@ -256,7 +256,7 @@ def alarms(cluster):
 
 
 def no_majority(score, name, cluster, damaged):
-    fill(cluster.leader())
+    prepare(cluster)
     for member in cluster.members[:damaged]:
         member.stop()
         in_value(member)
@@ -423,9 +423,8 @@ def kills(score):
 
 def no_source(score):
     cluster = three()
-    fill(cluster.leader())
+    prepare(cluster)
     member, *others = cluster.members
-    cluster.is_equal()
     for each in cluster.members:
         each.stop()
     in_value(member)
@@ -559,6 +558,8 @@ def quiet(score):
         for member in cluster.members:
             score.equal(member.name + " suspects nothing", [line for line in log_of(member).splitlines() if SUSPICION.search(line)], [])
             score.equal(member.name + " tells the doctor nothing", (repair_of(member), facts(member).get("difference")), ({"count": 0}, None))
+        # There is no hash at the compacted revision itself.
+        member.call("KV/Put", key=b"last")
         score.check("equal hashes", cluster.is_equal())
 
 
@@ -583,7 +584,7 @@ def cost(score):
         leader = cluster.leader()
         bulk.put_keys(leader, range(1_000_000), b"v" * 100)
         leader.call("KV/Compact", revision=leader.status().header.revision, physical=True, timeout=120)
-        cluster.is_equal()
+        until(lambda: all("finished scheduled compaction" in log_of(member) for member in cluster.members), 60)
 
         def used():
             ticks = 0

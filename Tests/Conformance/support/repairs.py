@@ -1,5 +1,6 @@
 """A cluster under load whose members are damaged one after another, and what must hold after each repair."""
 import contextlib
+import glob
 import json
 import re
 import threading
@@ -49,6 +50,19 @@ def fill(member):
     client.close()
 
 
+def prepare(cluster):
+    """Fills the cluster. Returns when each member has all of that in its store's file, and knows whom to ask for a repair."""
+    def is_stored(member):
+        with damage.frozen(member):
+            store = damage.Store(member)
+        return any(b"gardener" in store.content[place:place + length] for *_, place, length in store.pairs("authUsers"))
+    fill(cluster.leader())
+    for member in [member for member in cluster.members if member.is_ours]:
+        assert until(lambda: is_stored(member)), member.tail()
+    for member in [member for member in getattr(cluster, "everyone", cluster.members) if member.is_ours]:
+        assert until(lambda: glob.glob(member.data + "/*/peers")), member.tail()
+
+
 def repair_of(member):
     """What the doctor is told of the last repair; None while the member does not reply."""
     try:
@@ -91,7 +105,7 @@ class Trials:
         self.score, self.cluster = score, cluster
 
     def __enter__(self):
-        fill(self.cluster.leader())
+        prepare(self.cluster)
         self.load = Load(self.cluster, pause=0.02)
         self.compact()
         self.load.resumes()
