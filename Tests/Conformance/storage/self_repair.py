@@ -484,6 +484,8 @@ def requests(score):
     score.check("the source is unharmed", until(lambda: is_healthy(source)) and not SUSPICION.search(log_of(source)), source.tail())
     running.process.send_signal(signal.SIGSEGV)
     score.equal("SIGSEGV from outside ends a member", running.process.wait(20), -signal.SIGSEGV)
+    source.process.send_signal(signal.SIGABRT)
+    score.equal("and so does SIGABRT", source.process.wait(20), -signal.SIGABRT)
 
 
 def descriptors(score):
@@ -547,7 +549,7 @@ def quiet(score):
             member.start()
             member.call("Maintenance/Defragment")
             compared()
-        score.check("a follower got a snapshot", cluster.members[1].metric("etcd_network_snapshot_receive_success") > 0)
+        score.check("a follower got a snapshot", "applying snapshot" in log_of(cluster.members[1]))
         trials.load.stop()
         member = cluster.members[0]
         start = len(log_of(member))

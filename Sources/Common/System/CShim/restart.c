@@ -32,6 +32,13 @@ static void on_fault(int number, siginfo_t *info, void *context) {
   cshim_restart(next_path, next_arguments, next_environment);
 }
 
+// malloc aborts when the store's engine, misled by a damaged page, has written outside its memory.
+static void on_abort(int number, siginfo_t *info, void *context) {
+  (void)context;
+  if (info->si_pid == getpid()) cshim_restart(next_path, next_arguments, next_environment);
+  raise(number);
+}
+
 void cshim_restart_after_fault(const char *path, char *const *arguments, char *const *environment) {
   next_path = path;
   next_arguments = arguments;
@@ -39,4 +46,6 @@ void cshim_restart_after_fault(const char *path, char *const *arguments, char *c
   struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_RESETHAND | SA_ONSTACK};
   sigaction(SIGSEGV, &action, NULL);
   sigaction(SIGBUS, &action, NULL);
+  action.sa_sigaction = on_abort;
+  sigaction(SIGABRT, &action, NULL);
 }

@@ -39,8 +39,7 @@ enum Restart {
   static func never() {
     isStopping.raise()
     guard Base.onDamage != nil else { return }
-    signal(SIGSEGV, SIG_DFL)
-    signal(SIGBUS, SIG_DFL)
+    for fault in [SIGSEGV, SIGBUS, SIGABRT] { signal(fault, SIG_DFL) }
   }
 
   /// Returns only if the program cannot be started, was too often, or is to stop.

@@ -66,6 +66,7 @@ struct LMDBAudit {
     let names: [String] = Bucket.allCases.map(\.name) + [LongKey.table, LMDBSeal.table]
     var sum: UInt64 = 0
     var seal: LMDBSeal?
+    var hasVersion: Bool = meta.transaction == 0
     // The first commit of a store makes all tables.
     for name in names where meta.transaction > 0 {
       guard let table: LMDBTable = tables[name.bytes] else { throw BoltError(page: 0, "no table \(name)") }
@@ -79,9 +80,12 @@ struct LMDBAudit {
           sum &+= LMDBSeal.term(key, value)
         } else if key.elementsEqual(LMDBSeal.key) {
           seal = LMDBSeal(value)
+        } else if key.elementsEqual("version".utf8) {
+          hasVersion = true
         }
       }
     }
+    guard hasVersion else { throw BoltError(page: 0, "the store has no version") }
     if let seal, seal.transaction == meta.transaction, seal.sum != sum {
       throw BoltError(page: 0, "a wrong checksum of leases, users, members, alarms and indexes")
     }
