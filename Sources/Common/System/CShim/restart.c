@@ -17,33 +17,39 @@ void cshim_restart(const char *path, char *const *arguments, char *const *enviro
   execve(path, arguments, environment);
 }
 
-// The handler is reset, so a process that returns from here repeats its fault and ends.
+// As if there were no handler.
+static void end_by(int number) {
+  signal(number, SIG_DFL);
+  kill(getpid(), number);
+}
+
+// It stays installed: several threads may meet the same damage at once. The first execve ends the others.
 static void on_fault(int number, siginfo_t *info, void *context) {
   (void)context;
   // Sent by another process: no fault.
   if (info->si_code <= 0) {
-    raise(number);
+    end_by(number);
     return;
   }
-  // The fault may be a bug, so a copy of the process ends by it. Not fork(), which takes locks.
+  // The fault may be a bug, so a copy of the process repeats it and ends by it. Not fork(), which takes locks.
   long copy = syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0);
-  if (copy == 0) return;
   if (copy > 0) waitpid(copy, NULL, 0);
-  cshim_restart(next_path, next_arguments, next_environment);
+  if (copy != 0) cshim_restart(next_path, next_arguments, next_environment);
+  signal(number, SIG_DFL);
 }
 
 // malloc aborts when the store's engine, misled by a damaged page, has written outside its memory.
 static void on_abort(int number, siginfo_t *info, void *context) {
   (void)context;
   if (info->si_pid == getpid()) cshim_restart(next_path, next_arguments, next_environment);
-  raise(number);
+  end_by(number);
 }
 
 void cshim_restart_after_fault(const char *path, char *const *arguments, char *const *environment) {
   next_path = path;
   next_arguments = arguments;
   next_environment = environment;
-  struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_RESETHAND | SA_ONSTACK};
+  struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | SA_ONSTACK};
   sigaction(SIGSEGV, &action, NULL);
   sigaction(SIGBUS, &action, NULL);
   action.sa_sigaction = on_abort;
