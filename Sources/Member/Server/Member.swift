@@ -132,7 +132,6 @@ final class Member {
     guard self.exit == nil else { return }
     self.exit = exit
     if case .removed = exit { logRemoval() }
-    if exit == .damaged { Restart.prepare() }
     driver.replica.stop(.stopped)
     // No graceful exit, which would serve on. A successor that has the whole log still saves the others an election timeout.
     if exit == .damaged, driver.isLeader, members.passLeadership(), driver.replica.advance(now: loop.now) {

@@ -78,10 +78,8 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     logFailedStart(error, settings, main)
     return .ended(.code(1))
   }
-  let signals = ProgramSignals(loop, accessLog, main) { signal, _ in
-    if signal != "upgrade" { Restart.never() }
-    member.exitGracefully(signal: signal)
-  }
+  let signals = ProgramSignals(loop, accessLog, main) { signal, _ in member.exitGracefully(signal: signal) }
+  Restart.unlessStopped()
   member.run(wake)
   accessLog?.close()
   if settings.logFormat == .zap {

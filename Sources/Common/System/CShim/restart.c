@@ -7,20 +7,44 @@
 
 static const char *next_path;
 static char *const *next_arguments, *const *next_environment;
+static volatile sig_atomic_t stop_signal;
+static void (*loop_handler)(int);
+
+// As if there were no handler.
+static void end_by(int number) {
+  signal(number, SIG_DFL);
+  kill(getpid(), number);
+}
+
+// The loop learns of a signal only in its next turn, which a restart would take from it.
+static void on_stop(int number) {
+  stop_signal = number;
+  loop_handler(number);
+}
+
+void cshim_restart_unless_stopped(void) {
+  struct sigaction action;
+  sigaction(SIGTERM, NULL, &action);
+  if (action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) return;
+  loop_handler = action.sa_handler;
+  action.sa_handler = on_stop;
+  sigaction(SIGTERM, &action, NULL);
+  sigaction(SIGINT, &action, NULL);
+}
 
 void cshim_restart(const char *path, char *const *arguments, char *const *environment) {
+  signal(SIGTERM, SIG_DFL);
+  signal(SIGINT, SIG_DFL);
+  if (stop_signal != 0) {
+    end_by(stop_signal);
+    return;
+  }
   // The store's engine keeps its file open across exec. It is among the first that a member opens.
   for (int descriptor = 3; descriptor < 4096; descriptor++) fcntl(descriptor, F_SETFD, FD_CLOEXEC);
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
   execve(path, arguments, environment);
-}
-
-// As if there were no handler.
-static void end_by(int number) {
-  signal(number, SIG_DFL);
-  kill(getpid(), number);
 }
 
 // It stays installed: several threads may meet the same damage at once. The first execve ends the others.

@@ -11,7 +11,6 @@ enum Restart {
   private static let countName: String = "MEMBER_REPAIRS"
   /// Read early: later the link may name a file that an upgrade has removed.
   private static let program: String? = realpath("/proc/self/exe", nil).map { String(cString: $0) }
-  private static let isStopping: AtomicFlag = AtomicFlag()
   private static var count: Int { ProcessEnvironment[countName].flatMap { Int($0) } ?? 0 }
 
   /// Why the program was started again; nil after an ordinary start. Call it once, before the first thread starts.
@@ -29,22 +28,12 @@ enum Restart {
       environment(reason: "a memory fault ended the member, as a damaged page of the store can cause"))
   }
 
-  /// The loop ends for a restart, and would not see these signals any more. So they end the process at once.
-  static func prepare() {
-    signal(SIGTERM, SIG_DFL)
-    signal(SIGINT, SIG_DFL)
-  }
-
-  /// The member was told to stop. Damage that it meets on its way out must not start it again: its next start finds that.
-  static func never() {
-    isStopping.raise()
-    guard Base.onDamage != nil else { return }
-    for fault in [SIGSEGV, SIGBUS, SIGABRT] { signal(fault, SIG_DFL) }
-  }
+  /// A member that was told to stop does not start again: its next start finds the damage. Call it once the loop handles signals.
+  static func unlessStopped() { cshim_restart_unless_stopped() }
 
   /// Returns only if the program cannot be started, was too often, or is to stop.
   static func now(because reason: String) {
-    guard let program, !isStopping.isRaised, count < Limits.Repair.restarts else { return }
+    guard let program, count < Limits.Repair.restarts else { return }
     cshim_restart(program, list(ProcessArguments.words), environment(reason: reason))
   }
 

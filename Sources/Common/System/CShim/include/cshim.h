@@ -59,7 +59,9 @@ int cshim_find_place(uint64_t address, struct cshim_place *place);
 
 /// Replaces this process with a program, without its descriptors and blocked signals. Returns only if that fails.
 void cshim_restart(const char *path, char *const *arguments, char *const *environment);
-/// Does that after SIGSEGV or SIGBUS, and leaves a core file first. The pointers must stay valid.
+/// After SIGTERM or SIGINT, the process ends by that signal instead. Call it once the event loop handles these two.
+void cshim_restart_unless_stopped(void);
+/// Restarts after SIGSEGV or SIGBUS, and leaves a core file first. The pointers must stay valid.
 void cshim_restart_after_fault(const char *path, char *const *arguments, char *const *environment);
 
 /// The files of the console, which are part of the program: their names, media types and bytes.
