@@ -31,7 +31,7 @@ SECONDS_A_PROCESS = 600
 # Each case of these is a process of its own. Longest first, so that none is left alone at the end.
 SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records", "peer_links", "member_replace", "followers", "doctor", "etcdctl_v2",
          "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
-         "grpc_upstream", "http_transport", "upgrades", "recovery"]
+         "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.
@@ -54,13 +54,15 @@ LONG = ["crashes 200", "failing_disks again_and_again", "backups bucket", "conso
 LONG += ["kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]
+LONG += ["self_repair quiet five large", "self_repair rows no_source check_flags kills", "self_repair meta_pages superseded learner witness go_leader secure descriptors"]
+LONG += ["leader_priority once_a_minute", "witness takeovers quiet joining beside_go"]
 # These have bounds, but they mostly wait, and keep them with a wide margin on a busy machine.
 LONG += ["recovery paused", "recovery five filled majority wiped", "console cost"]
 LONG += ["etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages @3.5", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
 LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling"] + SHORT_MATRIX
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "grpc_proxy profiles", "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas",
-         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory"]
+         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs"]
 
 
 class Job:
