@@ -37,6 +37,8 @@ extension SimulatedMember {
       if case .failed(let reason) = report {
         expect(disk.hasFailed || disk.isDead, "\(name): the log cannot be written: \(reason)")
         world.count(.stoppedByDisk)
+        // The thread ends at a failure.
+        queuedTasks = []
         return world.kill(host, losesPower: world.random.below(2) == 0)
       }
       handle(report)
