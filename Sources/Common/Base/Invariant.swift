@@ -15,8 +15,8 @@ package func invariant(
 package func broken(_ rule: String, file: StaticString = #fileID, line: UInt = #line) -> Never {
   var text = "invariant broken: \(rule) (\(file):\(line))\n"
   text.withUTF8 { _ = write(2, $0.baseAddress, $0.count) }
-  // A member takes other aborts for damage, and repairs itself.
-  signal(SIGABRT, SIG_DFL)
+  // A member that can repair itself takes other aborts for damage.
+  if onDamage != nil { signal(SIGABRT, SIG_DFL) }
   abort()
 }
 
