@@ -78,9 +78,20 @@ extension Bootstrap {
   /// As etcd 3.4: etcdserver/cluster_util.go, isMemberBootstrapped.
   private func refuseSecondBootstrap(_ own: MemberRecord, _ cluster: InitialCluster) throws {
     guard let found = remoteCluster.members(from: otherURLs(cluster), timeout: settings.peerDialTimeout),
-      let known = found.members.first(where: { $0.id == own.id }), known.isWitness || !known.clientURLs.isEmpty
+      let known = found.members.first(where: { $0.id == own.id }),
+      known.isWitness || !known.clientURLs.isEmpty
+        || settings.isWitness && hasHeardFromAll(found.members, but: own)
     else { return }
     throw lostData("member \(own.id.hex) has already been bootstrapped")
+  }
+
+  /// Go members keep no sign of a witness. But a cluster agrees on a version only when every member has told its own.
+  private func hasHeardFromAll(_ members: [MemberRecord], but own: MemberRecord) -> Bool {
+    settings.initialClusterVersion.isEmpty
+      && remoteCluster.clusterVersions(
+        of: members.filter { $0.id != own.id }, timeout: settings.peerDialTimeout
+      )
+      .contains { $0 > ClusterVersionPolicy.oldest }
   }
 
   /// Joins a running cluster that this member was added to. The list of members comes from the others.

@@ -1,5 +1,6 @@
 import Base
 import Monitoring
+import Raft
 import Replica
 import StateMachine
 import Wire
@@ -12,6 +13,7 @@ final class EntryGuard {
   private let log: Log
   private var proposalPace: NoticePace = NoticePace()
   private var snapshotPace: NoticePace = NoticePace()
+  private var witnessPace: NoticePace = NoticePace()
 
   init(_ releases: ClusterReleases, _ replica: Replica, log: Log) {
     self.releases = releases
@@ -32,10 +34,31 @@ final class EntryGuard {
   /// Whether a message may be sent. If not, Raft has got the report of its loss.
   func admits(_ message: RaftMessage, now: Instant) -> Bool {
     switch message.type {
+    case .app where message.to == replica.node.witness, .snap where message.to == replica.node.witness:
+      admitsToWitness(message, now: now)
     case .app: admitsAppend(message.entries, to: MemberID(message.to))
     case .snap: admitsSnapshot(to: MemberID(message.to), now: now)
     default: true
     }
+  }
+
+  /// A member that was added as a witness may run a release that knows none. It would take the emptied entries for data, and could lead.
+  private func admitsToWitness(_ message: RaftMessage, now: Instant) -> Bool {
+    let receiver: MemberID = MemberID(message.to)
+    let told: MemberRole? = releases.told[receiver]?.role
+    if told == .witness { return true }
+    if witnessPace.isDue(told != nil, now: now) {
+      log(
+        .error,
+        "member \(receiver.hex) was added as a witness, but runs Go etcd or an earlier release: it gets no entries. Replace it"
+      )
+    }
+    if message.type == .snap {
+      replica.reportSnapshot(receiver, isSent: false, hasBegun: false, now: now)
+    } else {
+      replica.reportUnreachable(receiver)
+    }
+    return false
   }
 
   private func admitsAppend(_ entries: [Entry], to receiver: MemberID) -> Bool {

@@ -436,6 +436,25 @@ def beside_34(score):
     score.equal("no key or value is in the witness's directory", files_with_secrets(cluster.witness), [])
 
 
+def mistaken(score):
+    """Members of Go's know no witness: neither that one has run before, nor how to be one."""
+    need(GO, "Go etcd")
+    cluster = WitnessCluster([GO, GO])
+    until(lambda: '"etcdcluster":"3.4' in cluster.members[0].get("/version"))
+    cluster.witness.kill()
+    shutil.rmtree(cluster.witness.data)
+    refused(score, "a wiped witness beside Go members", cluster.witness, "has already been bootstrapped")
+    cluster.kill()
+
+    cluster = WitnessCluster(witness=False, flags=["--initial-cluster-version", "3.4"])
+    impostor = cluster.add_witness(start=False)
+    cluster.witness = ClusterMember(cluster, "w", GO, state="existing", initial=impostor.initial)
+    cluster.witness.peer, cluster.flags = impostor.peer, []
+    cluster.witness.start(wait=False)
+    score.check("the leader says that Go etcd is no witness", until(lambda: "it gets no entries" in log_of(cluster.leader())), cluster.tails())
+    score.check("it gets none", "added member" not in log_of(cluster.witness), cluster.witness.tail())
+
+
 def side_by_side(work, jobs):
     with concurrent.futures.ThreadPoolExecutor(len(jobs)) as pool:
         return list(pool.map(work, jobs))
@@ -575,7 +594,8 @@ def main():
     pb()
     measuring = {case.__name__: case for case in (losses, costs, costs_relied_on, costs_beside_go, takeovers)}
     names = [name for name in sys.argv[1:] if name != "long"]
-    Score("witness").run([changes, beside_go, beside_34, quiet, two_places, joining, restored, starts, secured, clients, two_witnesses, no_keys],
+    Score("witness").run([changes, beside_go, beside_34, quiet, two_places, joining, restored, starts, secured, clients, two_witnesses, no_keys,
+                          mistaken],
                          names or list(measuring) * LONG, measuring)
 
 
