@@ -54,7 +54,7 @@ LONG = ["crashes 200", "failing_disks again_and_again", "backups bucket", "conso
 LONG += ["kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]
-LONG += ["self_repair quiet five large", "self_repair rows no_source check_flags kills", "self_repair meta_pages superseded learner witness go_leader secure descriptors"]
+LONG += ["self_repair quiet five large", "self_repair doubtful together", "self_repair rows no_source check_flags kills", "self_repair meta_pages superseded learner witness go_leader secure descriptors"]
 LONG += ["leader_priority once_a_minute", "witness takeovers quiet joining beside_go"]
 # These have bounds, but they mostly wait, and keep them with a wide margin on a busy machine.
 LONG += ["recovery paused", "recovery five filled majority wiped", "console cost"]

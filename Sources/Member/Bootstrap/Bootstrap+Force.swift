@@ -60,12 +60,12 @@ extension Bootstrap {
   }
 
   /// This start makes a one-member cluster, so this copy is the truth, whatever its damage.
-  var isForced: Bool { settings.forceNewCluster && (try? disk.exists(mark)) == false }
+  package var isForced: Bool { settings.forceNewCluster && (try? disk.exists(mark)) == false }
 
   /// This file exists once the flag has been applied here. Backups and restored snapshots do not have it.
   private var mark: String { directory.member + "/forced-new-cluster" }
 
-  private func warnOfIgnoredFlag(_ others: [MemberRecord]) {
+  func warnOfIgnoredFlag(_ others: [MemberRecord]) {
     let advice =
       others.isEmpty
       ? ""

@@ -28,11 +28,15 @@ extension Bootstrap {
         return try open()
       } catch  where Self.meansLostData(error) { damage = Damage("\(error)") }
     }
-    guard let cluster: RepairFiles.Cluster = repairFiles.cluster, !isForced else {
+    // A log that is missing altogether may be on a disk that is not mounted. A repair notes the loss before it moves a log.
+    guard let cluster: RepairFiles.Cluster = repairFiles.cluster, !isForced,
+      damage.isLogLost || WAL.exists(disk, in: directory.wal)
+    else {
       throw BootstrapError.refused("\(damage.reason). \(repairAdvice())")
     }
     log(.error, "\(damage.reason). This member serves nobody until it has fetched the state of a healthy one")
     if let obstacle: String = try repair(damage, cluster) {
+      if settings.forceNewCluster { warnOfIgnoredFlag(cluster.members.filter { $0.id != cluster.own }) }
       throw BootstrapError.refused(
         "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(repairAdvice())")
     }
@@ -53,7 +57,7 @@ extension Bootstrap {
     let lock: any DiskLock = try directory.lock(disk)
     defer { lock.close() }
     let state: HardState? = damage.isLogLost ? nil : try logRepair.intactState()
-    let deadline: Instant = Instant(nanoseconds: cshim_monotonic_now()) + Limits.Repair.patience
+    var deadline: Instant = clock + Limits.Repair.patience
     while true {
       var obstacles: [String] = []
       let members: [MemberRecord] = presentMembers(of: cluster)
@@ -63,18 +67,26 @@ extension Bootstrap {
       for source in majority.isEmpty ? sources : majority {
         switch try fetch(from: source, cluster, members, log: state) {
         case .success(let snapshot):
+          if majority.isEmpty, let doubt: String = doubt(about: source, among: sources) {
+            obstacles.append("\(source.shownName): \(doubt)")
+            try disk.remove(downloadPath)
+            continue
+          }
           try adopt(snapshot, from: source, damage, cluster, keepsLog: state != nil)
           return nil
-        case .failure(let obstacle): obstacles.append("\(source.shownName): \(obstacle)")
+        case .failure(let obstacle):
+          obstacles.append("\(source.shownName): \(obstacle)")
+          if "\(obstacle)" == StateRequest.busy { deadline = clock + Limits.Repair.patience }
         }
       }
-      if Instant(nanoseconds: cshim_monotonic_now()) > deadline {
+      if clock > deadline {
         return obstacles.isEmpty ? "no other member has the data" : obstacles.joined(separator: "; ")
       }
       usleep(UInt32(Limits.Repair.retryInterval.milliseconds) * 1_000)
     }
   }
 
+  private var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
   private var snapshots: SnapStore { SnapStore(disk, directory: directory.snap, log: log.named("snap")) }
   private var logRepair: LogRepair { LogRepair(disk, wal: directory.wal, snapshots, options: walOptions) }
   private var downloadPath: String { snapshots.databasePartPath(index: 0) }
@@ -121,6 +133,31 @@ extension Bootstrap {
       try disk.remove(downloadPath)
     }
     return .failure(.refused(obstacle))
+  }
+
+  /// A source may have damage that no compaction has found yet. Its copy here would give it a majority, so the others must not contradict it.
+  private func doubt(about source: MemberRecord, among members: [MemberRecord]) -> String? {
+    func hash(of member: MemberRecord, at revision: Int64) -> PeerHash? {
+      for url in member.peerEndpoints {
+        let outcome: CallOutcome<PeerHash> = remoteCluster.hash(
+          from: url, revision: revision, timeout: Limits.Repair.hashTimeout,
+          dialTimeout: settings.peerDialTimeout)
+        if case .answered(let found) = outcome { return found }
+      }
+      return nil
+    }
+    guard members.count > 1, let own: PeerHash = hash(of: source, at: 0) else { return nil }
+    var hashes: [MemberID: UInt64] = [source.id: UInt64(own.hash)]
+    for other in members where other.id != source.id {
+      guard let found: PeerHash = hash(of: other, at: own.revision),
+        found.compactRevision == own.compactRevision
+      else { continue }
+      hashes[other.id] = UInt64(found.hash)
+    }
+    switch Agreement(of: source.id, hashes, voters: Array(hashes.keys)) {
+    case .unanimous, .othersDiffer: return nil
+    default: return "its keys differ from those of another member, and no majority agrees with it"
+    }
   }
 
   private func fault(of snapshot: RaftSnapshot) -> String? {

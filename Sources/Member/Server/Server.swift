@@ -56,7 +56,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     bootstrap.tokens = tokens.kind
     bootstrap.hashPassword = { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) }
     bootstrap.onCommitted = { wake.signal() }
-    if bootstrap.repairFiles.cluster != nil, !settings.forceNewCluster { Restart.onDamage() }
+    if bootstrap.repairFiles.cluster != nil, !bootstrap.isForced { Restart.onDamage() }
     member = Member(
       try bootstrap.openOrRepair(suspicion: suspicion), settings, tokens, tls, seed: seed, wake: wake,
       loop: loop,

@@ -272,6 +272,43 @@ def two_against_two(score):
     no_majority(score, "two against two", Cluster([OURS] * 4, FLAGS), 2)
 
 
+def doubtful(score):
+    """No repair where it could do harm: from a member that another one contradicts, or on a disk that is not mounted."""
+    cluster = three()
+    prepare(cluster)
+    odd, broken, unmounted = cluster.members
+    unmounted.stop()
+    os.rename(wal_directory(unmounted), unmounted.data + "/elsewhere")
+    os.mkdir(wal_directory(unmounted))
+    unmounted.start(wait=False)
+    ended_with_advice(score, "an empty mount point", unmounted)
+    score.equal("nothing is written there", os.listdir(wal_directory(unmounted)), [])
+    os.rename(unmounted.data + "/elsewhere", wal_directory(unmounted))
+    unmounted.start()
+
+    odd.stop()
+    in_value(odd)
+    odd.start()
+    broken.stop()
+    garbage(broken)
+    broken.start(wait=False)
+    ended_with_advice(score, "the sources differ", broken, "its keys differ from those of another member")
+
+
+def together(score):
+    """Two members wait for the same source, and get its state one after the other."""
+    cluster = three(SNAPSHOTS + bulk.FLAGS)
+    prepare(cluster)
+    enlarge(cluster, 100)
+    for member in cluster.members[1:]:
+        member.kill()
+        garbage(member)
+    for member in cluster.members[1:]:
+        member.start(wait=False)
+    score.check("both are repaired", until(lambda: all(is_healthy(member) for member in cluster.members), 60), cluster.tails())
+    score.equal("each transfer is sent once", log_of(cluster.members[0]).count("sending the state"), 2)
+
+
 def witness(score):
     with Trials(score, WitnessCluster(flags=SNAPSHOTS)) as trials:
         cluster = trials.cluster
@@ -665,5 +702,6 @@ def long(score):
 
 
 Score("self_repair").run(
-    [values, rows, tables, pages, meta_pages, files, logs, superseded, snapshots, old_copy, five, learner, two_against_two, witness, alone, go_leader,
+    [values, rows, tables, pages, meta_pages, files, logs, superseded, snapshots, old_copy, five, learner, two_against_two, doubtful, together, witness,
+     alone, go_leader,
      check_flags, secure, large, kills, no_source, requests, descriptors, quiet], also={"releases": releases, "cost": cost, "long": long})

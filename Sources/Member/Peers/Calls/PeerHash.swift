@@ -6,6 +6,8 @@ import StateMachine
 package struct PeerHash {
   package var hash: UInt32
   package var compactRevision: Int64
+  /// The revision that was hashed. 0 where the member does not tell it.
+  package var revision: Int64
 
   /// The request for the hash at a revision.
   package static func page(revision: Int64, timeout: TimeSpan) -> PeerPage {
@@ -19,6 +21,7 @@ package struct PeerHash {
     else { return nil }
     self.hash = hash
     compactRevision = json["compact_revision"]?.int64 ?? 0
+    revision = json["hash_revision"]?.int64 ?? 0
   }
 
   /// Only hashes with the same compact revision can be compared.

@@ -63,8 +63,11 @@ package struct RemoteClusterClient {
   }
 
   /// The hash of a member's keys at a revision.
-  package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> CallOutcome<PeerHash> {
-    fetch(PeerHash.page(revision: revision, timeout: timeout), at: url).outcome.read(PeerHash.init)
+  package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan, dialTimeout: TimeSpan? = nil)
+    -> CallOutcome<PeerHash>
+  {
+    fetch(PeerHash.page(revision: revision, timeout: timeout), at: url, dialTimeout: dialTimeout).outcome.read(
+      PeerHash.init)
   }
 
   /// A member's term. Members of Go's tell none.
@@ -101,9 +104,11 @@ package struct RemoteClusterClient {
     }
   }
 
-  private func fetch(_ page: PeerPage, at url: EndpointURL) -> PeerTransport.Reply {
+  private func fetch(_ page: PeerPage, at url: EndpointURL, dialTimeout: TimeSpan? = nil) -> PeerTransport.Reply
+  {
     let loop = EventLoop()
-    let dialer = PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: page.timeout)
+    let dialer = PeerCall.Dialer(
+      loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: dialTimeout ?? page.timeout)
     var result: PeerTransport.Reply?
     let fetch = PeerFetch(dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit) {
       result = $0

@@ -287,7 +287,7 @@ package final class PeerPortHandler: ExchangeHandler {
       case .success(let hash):
         let text =
           "{\"header\":{\"revision\":\(hash.currentRevision)},"
-          + "\"hash\":\(hash.hash),\"compact_revision\":\(hash.compactRevision)}\n"
+          + "\"hash\":\(hash.hash),\"compact_revision\":\(hash.compactRevision),\"hash_revision\":\(hash.hashRevision)}\n"
         reply(exchange, json: text.bytes)
       case .failure(let error): refuse(exchange, 400, error.message)
       }

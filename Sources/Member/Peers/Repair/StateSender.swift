@@ -17,6 +17,8 @@ final class StateSender {
   /// The snapshot, until the store is measured.
   private var head: Bytes?
   private var isWorking: Bool = false
+  /// Until the reply is complete.
+  private var receiver: MemberID?
 
   init(_ exchange: Exchange, _ network: PeerNetwork) {
     self.exchange = exchange
@@ -25,8 +27,13 @@ final class StateSender {
 
   func begin(_ request: StateRequest) {
     if let reason: String = refusal(of: request) { return refuse(reason) }
-    network.stateSender?.exchange.reset(.cancel)
-    network.stateSender = self
+    if let earlier: StateSender = network.stateSender, let other: MemberID = earlier.receiver {
+      guard other == request.member else { return refuse(StateRequest.busy) }
+      // The member has given that request up.
+      earlier.cancel()
+      earlier.exchange.reset(.cancel)
+    }
+    (network.stateSender, receiver) = (self, request.member)
     guard request.needsBarrier else { return capture(for: request.member) }
     network.member.proposer.proposeOwn(LostLog.barrier) { [weak self] result in
       if case .failed(let status) = result {
@@ -54,12 +61,13 @@ final class StateSender {
   }
 
   private func refuse(_ reason: String) {
+    receiver = nil
     PlainText.reply(exchange, 503, reason + "\n", network.transport.identity.clusterHeader)
   }
 
   private func capture(for member: MemberID) {
     network.replica.captureState(for: member) { [weak self] captured in
-      guard let self else { return }
+      guard let self, receiver != nil else { return }
       network.log(
         .notice,
         "sending the state at index \(captured.snapshot.metadata.index) to member \(member.hex), which repairs itself"
@@ -75,7 +83,7 @@ final class StateSender {
     guard !isWorking, let writer else { return }
     do throws(BoltError) { guard try step(writer) else { return } } catch {
       network.log(.error, "the state cannot be sent: \(error)")
-      self.writer = nil
+      cancel()
       return exchange.reset(.internalError)
     }
     isWorking = true
@@ -96,7 +104,7 @@ final class StateSender {
     for _ in 0..<Limits.Snapshot.peerChunksPerTurn {
       guard exchange.canSend else { return false }
       guard let chunk: Bytes = try writer.nextChunk() else {
-        self.writer = nil
+        cancel()
         exchange.finish()
         return false
       }
@@ -105,8 +113,8 @@ final class StateSender {
     return true
   }
 
-  /// The receiver has gone. Frees the view of the store.
-  func cancel() { writer = nil }
+  /// Sends nothing more, and frees the view of the store.
+  func cancel() { (writer, receiver) = (nil, nil) }
 }
 
 /// What a member that repairs itself asks for.
@@ -118,6 +126,8 @@ package struct StateRequest {
   let needsBarrier: Bool
 
   static let path: String = "/members/state"
+  /// The refusal that is worth waiting for.
+  package static let busy: String = "it sends its state to another member"
 
   /// - Parameter log: the state of the member's log; nil if that is lost.
   package init(of member: MemberID, log: HardState?) {

@@ -5,6 +5,7 @@ import Interfaces
 import Peers
 import Replica
 import Storage
+import Synchronization
 
 /// After a compaction, reads on a thread what no digest covers: the log and the snapshot that the next start needs, and the store's own index.
 final class DiskCheck {
@@ -24,7 +25,8 @@ final class DiskCheck {
   init(_ member: MemberContext, _ driver: ReplicaDriver, _ repair: SelfRepair) {
     self.driver = driver
     self.repair = repair
-    longWork = member.longWork
+    // Not the member's: clients wait for that.
+    longWork = LongWork(member.completions)
     directory = member.settings.directory
     loop = member.loop
     log = member.log
@@ -38,9 +40,10 @@ final class DiskCheck {
     longWork.begin { [unowned self] in
       began = loop.clock
       // Damage in the store ends the process, which helps only a member that can repair itself.
-      let view: (any FrozenView)? = repair.isPossible ? driver.frozenView() : nil
+      let view: Mutex<(any FrozenView)?> = Mutex(repair.isPossible ? driver.frozenView() : nil)
       return { [wal = directory.wal, snap = directory.snap, index = driver.replica.snapshotIndex] in
-        view?.verify()
+        // Let go at once: while a view is open, the store reuses no page.
+        view.withLock { $0.take() }?.verify()
         if case .damaged(let damage, let path, let offset)? = WAL.damage(SystemDisk(), in: wal, from: index) {
           return "\(Self.ofLog)\(damage.rawValue) at offset \(offset) of \(path)".bytes
         }
