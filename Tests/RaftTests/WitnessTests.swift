@@ -99,8 +99,20 @@ import Wire
     for seed in 1...20 as ClosedRange<UInt64> {
       var node = makeNode(2) { $0.random = SeededRandom(seed: seed) }
       node.witness = 3
-      #expect((10...11).contains(try ticksUntilCampaign(&node)))
+      #expect(try ticksUntilCampaign(&node) == 11)
     }
+  }
+
+  @Test func `it repeats its pre-vote once, in case the witness still counted on the leader`() throws {
+    var node = makeNode(2) { $0.preVotes = true }
+    node.witness = 3
+    _ = try ticksUntilCampaign(&node)
+    _ = node.takeMessages()
+    let sent = (0..<3).map { _ in
+      node.tick()
+      return node.takeMessages().count { $0.type == .preVote && $0.to == 3 }
+    }
+    #expect(sent == [1, 0, 0])
   }
 
   @Test mutating func `a leader does not rely on a witness that was removed`() throws {

@@ -21,13 +21,16 @@ extension Node {
     leaderlessTicks += 1
     // The campaigns of others must not prolong this wait: it may be that none of them can win.
     let yields: Bool = config.candidacy == .last && leaderlessTicks < electionTimeout + 2 * config.electionTicks
-    let isDue: Bool = electionElapsed >= electionTimeout && !yields
-    guard isDue || electionElapsed > config.electionTicks && isOnlySuccessor else { return }
+    // The witness ignores a campaign for one election timeout after the leader's last message.
+    let succeeds: Bool = electionElapsed >= config.electionTicks && isOnlySuccessor
+    guard succeeds ? electionElapsed > config.electionTicks : electionElapsed >= electionTimeout && !yields
+    else { return }
     if config.candidacy == .never { lead = 0 }
-    if isPromotable {
-      electionElapsed = 0
-      hup()
-    }
+    guard isPromotable else { return }
+    electionElapsed = 0
+    hup()
+    // The witness's ticks may be late. A second pre-vote disturbs nobody.
+    if succeeds, role == .preCandidate { electionElapsed = electionTimeout - 1 }
   }
 
   mutating func drawElectionTimeout() {
