@@ -4,10 +4,10 @@
 # rare ones, then on up to SEEDS seeds. Mistakes of the mirror (mirror-…) are looked for with proxies. Without any mistake, nothing may
 # be found.
 #
-#   mutants.sh [name…]    SEEDS=1-300 SCENES=1-168 MINUTES=2 SCRATCH=…
+#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-168 MINUTES=2 SCRATCH=…
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-seeds=${SEEDS:-1-300}
+seeds=${SEEDS:-1-600}
 scenes=${SCENES:-1-168}
 minutes=${MINUTES:-2}
 scratch=$(realpath -m "${SCRATCH:-.build-mutants}")
