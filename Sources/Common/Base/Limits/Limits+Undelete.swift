@@ -1,0 +1,28 @@
+extension Limits {
+  /// `etcdctl undelete`.
+  package enum Undelete {
+    /// Keys and bytes of one transaction: below the defaults of `--max-txn-ops` and `--max-request-bytes`. A refused one is halved.
+    package static let batchKeys: Int = 128
+    package static let batchBytes: Int = 1024 * 1024
+    /// A transaction without a known outcome is repeated for this long, with these pauses: enough for several elections.
+    package static let retryTime: TimeSpan = .seconds(30)
+    package static let retryInterval: TimeSpan = .milliseconds(250)
+    /// The command stops after so many refused keys. Each costs two requests, and the others would be refused too.
+    package static let refusedKeys: Int = 1_000
+    /// The plan stays in memory up to this size. A larger one goes to a file.
+    package static let planBytes: Int = 4 * 1024 * 1024
+    /// Keys of each kind that the plan lists for a person: all kinds fit on a screen. `--dry-run` lists all.
+    package static let listedKeys: Int = 10
+    /// Leases whose state is remembered. With more, they are looked up again.
+    package static let knownLeases: Int = 100_000
+    /// Revisions that the search for the newest deletion reads first, and the factor by which each further step reads more. Most deletions
+    /// are recent, and Go's members send only 10,000 revisions a second.
+    package static let searchedRevisions: Int64 = 5_000
+    package static let searchGrowth: Int64 = 4
+    /// Between two requests for the progress of that search. Go's members serve watchers that are behind every 100 ms.
+    package static let progressInterval: TimeSpan = .milliseconds(250)
+    /// Wait for a backup that lacks the newest revisions, and the time between two looks: a member closes a file every ten seconds.
+    package static let backupTime: TimeSpan = .seconds(15)
+    package static let backupInterval: TimeSpan = .seconds(1)
+  }
+}
