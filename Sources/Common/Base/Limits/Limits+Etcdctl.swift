@@ -25,6 +25,8 @@ extension Limits {
     package static let doctorTime = TimeSpan.seconds(3)
     /// Time to hash the keys of a member: some GB.
     package static let doctorHashTime = TimeSpan.seconds(60)
+    /// Pause between two rounds of `doctor --watch`. A round costs each member a few connections.
+    package static let doctorInterval: TimeSpan = .seconds(1)
     /// Keys that `space` reads. It reports the rest as not counted.
     package static let spaceKeys: Int64 = 2_000_000
     /// Up to this many keys, `space` reads all values. Of more, it reads those of every 16th page.
