@@ -21,6 +21,8 @@ extension Limits {
     package static let prefixWindow = TimeSpan.seconds(600)
     /// A window younger than this says little; the one before is shown instead.
     package static let shortestPrefixWindow = TimeSpan.seconds(30)
+    /// The console's load "now" is that of one to two such times: a flood shows within seconds.
+    package static let presentLoad: TimeSpan = .seconds(3)
     /// One point of the console's plots: short enough to see a pause, long enough to cost nothing.
     package static let activityStep = TimeSpan.seconds(5)
     /// One hour, in some 50 KB: what happened before somebody looked.
@@ -33,6 +35,23 @@ extension Limits {
     package static let sampledRowsPerTurn = 25
     /// The estimate is used for this long, however many people look at the console.
     package static let estimateAge = TimeSpan.seconds(30)
+    /// Leases whose last client a member remembers, in some 600 KB. At this number it keeps only those of locks, and half as many at most.
+    package static let leaseClients: Int = 4_096
+    /// Bytes kept of the addresses that proxies name for a client: two of IPv6.
+    package static let forwardedAddressBytes: Int = 96
+    /// Leases that one request for their clients may name: the address stays below 4 KB.
+    package static let askedLeases: Int = 200
+    /// Keys with a lease that one search for locks looks at: some 20 ms in all.
+    package static let leasedKeys: Int = 200_000
+    /// Of them in one turn of the loop, and of one lease: as much as a small range.
+    package static let leasedKeysPerTurn: Int = 2_000
+    /// Holders and waiters after which that search ends. They are sorted in one turn.
+    package static let foundLockKeys: Int = 10_000
+    /// Locks in a reply to the console, and their holders and waiters together: a page that can be read.
+    package static let shownLocks: Int = 50
+    package static let shownLockKeys: Int = 400
+    /// Deleted keys of a folder that are looked at to tell when it last had a key: a millisecond.
+    package static let deletedKeys: Int = 20_000
     /// Requests for the figures of all members that are under way at a time. The console has two of them.
     package static let clusterPages = 16
     /// Time for another member to tell its figures.
