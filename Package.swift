@@ -116,7 +116,7 @@ let package = Package(
       uses: [
         "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "Watchers", "StateMachine",
       ]),
-    module("Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage"]),
+    module("Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage", "V2Tree", "CShim"]),
     module(
       "Monitoring", "Member/Monitoring",
       uses: [

@@ -122,9 +122,13 @@ backup-s3-endpoint:
 # Region of the bucket; empty takes $AWS_REGION, or us-east-1.
 backup-s3-region:
 
-# File with the keys, as AWS's tools write it; empty takes $AWS_ACCESS_KEY_ID and
-# $AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials.
+# File with the keys or a credential_process, as AWS's tools write it; empty takes
+# $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials and ~/.aws/config.
 backup-s3-credentials-file:
+
+# Where requests name the bucket: path, virtual (in the host name), or auto: path unless the store
+# refuses it.
+backup-s3-addressing: 'auto'
 
 # ---- Clustering ----
 

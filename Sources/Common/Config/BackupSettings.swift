@@ -12,10 +12,16 @@ package struct BackupSettings: Hashable, Sendable {
   package var endpoint = ""
   package var region = ""
   package var credentialsFile = ""
+  /// Where a request names the bucket: `auto`, `path` or `virtual`.
+  package var addressing: String = "auto"
 
   /// What is wrong with the settings; nil if nothing is.
   var fault: String? {
+    if !["auto", "path", "virtual"].contains(addressing) {
+      return "--backup-s3-addressing must be auto, path or virtual (set to \(goQuoted(addressing)))"
+    }
     if target.isEmpty {
+      if addressing != "auto" { return "--backup-s3-addressing belongs to --backup-dir" }
       return endpoint.isEmpty && region.isEmpty && credentialsFile.isEmpty
         ? nil
         : "--backup-s3-endpoint, --backup-s3-region and --backup-s3-credentials-file belong to --backup-dir"

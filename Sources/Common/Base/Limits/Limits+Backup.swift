@@ -29,14 +29,32 @@ extension Limits {
     package static let replyBytes = 4 * 1024 * 1024
     /// An object store that transfers nothing for so long is given up.
     package static let stallTime = TimeSpan.seconds(30)
-    /// Requests to an object store that is overloaded or does not answer, before the whole file is tried again later.
+    /// Requests to an object store that does not answer, before the whole file is tried again later.
     package static let attempts = 3
+    /// The same if it replies that it is overloaded. A snapshot's parts would all be sent again, so it gets more time: six seconds.
+    package static let busyAttempts: Int = 6
+    /// The pause before the second attempt. Each later one is twice as long, as AWS's tools do it.
+    package static let firstPause: TimeSpan = .milliseconds(200)
+    /// The longest pause that a store may ask for by `Retry-After`: by then the next file of entries waits.
+    package static let longestPause: TimeSpan = .seconds(10)
+    /// Pauses, and waits for `credential_process`, notice the member's stop within this time.
+    package static let stopCheckTime: TimeSpan = .milliseconds(20)
+    /// Files of entries are merged up to this size. A restore reads a whole file of each member to find a moment.
+    package static let mergedBytes: Int64 = 64 * 1024 * 1024
+    /// Between two warnings that old files cannot be removed or merged. A locked bucket refuses that after every snapshot.
+    package static let cleanupNoticeTime: TimeSpan = .seconds(24 * 60 * 60)
+    /// Members apply an entry within this time of each other. A larger difference in their backups comes from a wrong clock.
+    package static let clockSlack: TimeSpan = .seconds(10)
     /// A restored store continues so far behind the restored revision that no client sees a revision twice: a week at 1,500 writes a
     /// second, as etcd's operations guide recommends.
     package static let skippedRevisions: Int64 = 1_000_000_000
     /// Entries that a restore applies between two commits of its store.
     package static let restoredEntries = 10_000
-    /// A file with keys has a few lines.
+    /// A file with keys has a few lines, and so has the output of `credential_process`.
     package static let credentialsBytes = 64 * 1024
+    /// `credential_process` is killed after this time: no backup is copied while it runs.
+    package static let credentialsTime: TimeSpan = .seconds(30)
+    /// Temporary keys are renewed so long before they expire. This leaves time for more attempts, and for clocks that differ.
+    package static let renewalTime: TimeSpan = .seconds(5 * 60)
   }
 }

@@ -113,7 +113,11 @@ extension MemberFlag {
       "Region of the bucket; empty takes $AWS_REGION, or us-east-1."),
     MemberFlag(
       "backup-s3-credentials-file", .text(\.backup.credentialsFile), "", .backup,
-      "File with the keys, as AWS's tools write it; empty takes $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials."
+      "File with the keys or a credential_process, as AWS's tools write it; empty takes $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials and ~/.aws/config."
+    ),
+    MemberFlag(
+      "backup-s3-addressing", .text(\.backup.addressing), "auto", .backup,
+      "Where requests name the bucket: path, virtual (in the host name), or auto: path unless the store refuses it."
     ),
   ]
 

@@ -33,3 +33,10 @@ package struct Digest256: ~Copyable {
     return digest.finish()
   }
 }
+
+/// The checksum that object stores want, not a protection. Nil where OpenSSL is set to refuse MD5.
+package func md5(of bytes: Bytes) -> Bytes? {
+  var digest: Bytes = Bytes(repeating: 0, count: 16)
+  defer { ERR_clear_error() }
+  return EVP_Digest(bytes, bytes.count, &digest, nil, EVP_md5(), nil) == 1 ? digest : nil
+}

@@ -64,6 +64,10 @@ void cshim_restart_unless_stopped(void);
 /// Restarts after SIGSEGV or SIGBUS, and leaves a core file first. The pointers must stay valid.
 void cshim_restart_after_fault(const char *path, char *const *arguments, char *const *environment);
 
+/// Starts a program of the PATH without this process's descriptors and signal settings. `output` reads its standard output and does
+/// not block. It gets a process group of its own and no input, unless it `has_terminal`. Returns 0, or the number of the error.
+int cshim_spawn(char *const *arguments, int has_terminal, int shows_errors, pid_t *child, int *output);
+
 /// The files of the console, which are part of the program: their names, media types and bytes.
 struct cshim_file { const char *name; const char *type; const uint8_t *bytes; size_t count; };
 size_t cshim_console_count(void);
