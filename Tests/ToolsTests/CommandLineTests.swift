@@ -58,7 +58,7 @@ import Wire
   ])
   func `wrong flags are named as the original names them`(_ words: [String], _ expected: String) {
     let outcome = CommandLineParser.parse(words.map { Argument($0) }, root: CommandTable.root)
-    guard case .misused(_, let text) = outcome else { return #expect(Bool(false), "\(outcome)") }
+    guard case .misused(_, let text, _) = outcome else { return #expect(Bool(false), "\(outcome)") }
     #expect(text == expected)
   }
 

@@ -10,7 +10,7 @@ struct UtilityTests {
   }
 
   @Test func `a command without its required flags names all that are missing`() {
-    guard case .misused(_, let text) = outcome("backup", "--wal-dir", "w") else {
+    guard case .misused(_, let text, _) = outcome("backup", "--wal-dir", "w") else {
       Issue.record("a backup of nothing")
       return
     }

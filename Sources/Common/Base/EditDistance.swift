@@ -14,12 +14,22 @@ package func editDistance(_ a: String, _ b: String) -> Int {
   return row[b.count]
 }
 
-/// The most similar name, for "did you mean" messages; nil if none is similar.
-package func likelyMeant(_ word: String, _ names: [String]) -> String? {
+/// " (did you mean NAME?)" for the end of an error, or nothing if no name is similar to the unknown word.
+///
+/// - Parameter prefix: is printed before the name.
+package func didYouMean(_ word: String, _ names: [String], prefix: String = "") -> String {
+  likelyMeant(word, names).map { " (did you mean \(prefix)\($0)?)" } ?? ""
+}
+
+/// The name that differs from the word by a typing mistake, or else the shortest one that contains the word. Case does not count, and `_`
+/// is the same as `-`.
+private func likelyMeant(_ word: String, _ names: [String]) -> String? {
   // Names are short: do not spend time on longer words.
-  guard word.utf8.count <= 100 else { return nil }
-  let near = names.map { (name: $0, distance: editDistance(word, $0)) }.min {
-    ($0.distance, $0.name) < ($1.distance, $1.name)
-  }
-  return near.flatMap { (1...2).contains($0.distance) ? $0.name : nil }
+  guard word.utf8.count <= 100, !names.contains(word) else { return nil }
+  func plain(_ text: String) -> String { String(text.lowercased().map { $0 == "_" ? "-" : $0 }) }
+  let typed: String = plain(word)
+  let ranked: [(distance: Int, name: String)] = names.map { (editDistance(typed, plain($0)), $0) }.sorted(by: <)
+  // Two changes turn any very short word into some name.
+  if let nearest = ranked.first, nearest.distance <= min(2, typed.count / 2) { return nearest.name }
+  return ranked.first { "-\(plain($0.name))-".contains("-\(typed)-") }?.name
 }

@@ -10,6 +10,10 @@ struct ConfigFile {
   private(set) var notes: [ConfigNote] = []
 
   private typealias Pair = (key: String, value: JSONValue)
+  /// The keys that hold a map.
+  private static let sections: [String] = [
+    "client-transport-security", "peer-transport-security", "discovery-config", "socket-options",
+  ]
 
   /// Overrides the defaults by the file. After a failure, `settings` has the values that precede the mistake.
   mutating func decode(_ bytes: Bytes) throws(ConfigFailure) {
@@ -58,7 +62,9 @@ struct ConfigFile {
     case .some(let flag):
       guard let (section, inner) = flag.file.tlsKey else { fallthrough }
       warn("key \(goQuoted(pair.key)) in the configuration file is ignored; write \(inner) under \(section)")
-    case .none: warn("unknown key \(goQuoted(pair.key)) in the configuration file is ignored")
+    case .none:
+      let keys: [String] = MemberFlag.all.filter { $0.file == .top || $0.file == .proxy }.flatMap(\.names)
+      warnUnknown(pair.key, among: keys + Self.sections)
     }
   }
 
@@ -68,7 +74,9 @@ struct ConfigFile {
     {
       let inner = key.lowercased()
       guard let flag = MemberFlag.all.first(where: { $0.file.tlsKey ?? ("", "") == (section, inner) }) else {
-        warn("unknown key \(goQuoted(key)) under \(section) in the configuration file is ignored")
+        let keys: [String] = MemberFlag.all.compactMap(\.file.tlsKey).filter { $0.section == section }.map(
+          \.name)
+        warnUnknown(key, under: section, among: keys)
         continue
       }
       try store(value, in: flag, "securityConfig", path: "\(section).\(inner)")
@@ -88,9 +96,14 @@ struct ConfigFile {
       } else if flags.keys.contains(where: { $0.hasPrefix(inner + ".") }) {
         try readSection(value, path: path, type, flags, under: inner + ".")
       } else {
-        warn("unknown key \(goQuoted(inner)) under \(path) in the configuration file is ignored")
+        warnUnknown(inner, under: path, among: Array(flags.keys))
       }
     }
+  }
+
+  private mutating func warnUnknown(_ key: String, under section: String? = nil, among keys: [String]) {
+    let place: String = section.map { " under \($0)" } ?? ""
+    warn("unknown key \(goQuoted(key))\(place) in the configuration file is ignored\(didYouMean(key, keys))")
   }
 
   private mutating func warn(_ text: String) {

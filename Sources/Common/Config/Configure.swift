@@ -31,15 +31,24 @@ struct ConfigReader {
 
   mutating func outcome(_ words: [Argument]) -> ConfigOutcome {
     let operands: [Argument]
-    do throws(FlagParser<Settings>.Stop) { operands = try readArguments(words) } catch {
+    var parser: FlagParser<Settings> = FlagParser(MemberFlag.all.map(\.flag), .go)
+    do throws(FlagParser<Settings>.Stop) { operands = try readArguments(words, &parser) } catch {
       switch error {
       case .help:
         return .exit(code: 0, standardOutput: Help.flags, standardError: plainNotes + Help.usage + "\n")
       case .malformed(let text):
-        return .exit(code: 2, standardOutput: "", standardError: plainNotes + text + "\n" + Help.usage + "\n")
+        // Scripts read the first line, and people the last.
+        return .exit(
+          code: 2, standardOutput: "",
+          standardError: "\(plainNotes)\(text)\n\(Help.usage)\n\(text)\(parser.suggestion)\n")
       }
     }
-    if let operand = operands.first { return refusal(.verifying("'\(operand.text)' is not a valid flag")) }
+    if let word = operands.first?.text {
+      let commands: [String] = [
+        GatewaySettings.command.name, GRPCProxySettings.command.name, "discovery-token",
+      ]
+      return refusal(.verifying("'\(word)' is not a valid flag\(didYouMean(word, commands))"))
+    }
     if settings.printsVersion {
       return .exit(code: 0, standardOutput: Help.version, standardError: plainNotes)
     }
@@ -56,8 +65,9 @@ struct ConfigReader {
     return .exit(code: failure == unknownLevel ? 2 : 1, standardOutput: "", standardError: text)
   }
 
-  private mutating func readArguments(_ words: [Argument]) throws(FlagParser<Settings>.Stop) -> [Argument] {
-    var parser = FlagParser(MemberFlag.all.map(\.flag), .go)
+  private mutating func readArguments(
+    _ words: [Argument], _ parser: inout FlagParser<Settings>
+  ) throws(FlagParser<Settings>.Stop) -> [Argument] {
     defer {
       for (name, text) in parser.given {
         settings.origins[name] = .flag
@@ -132,7 +142,9 @@ struct ConfigReader {
     try flag.flag.set(text, on: &settings)
     settings.origins[flag.name] = .environment(variable)
     if let warning = flag.warning(text) { notes.append(warning) }
-    note(.info, "pkg/flags", "recognized and used environment variable \(variable)=\(text)")
+    // The mirror's user comes with a password.
+    let shown: String = flag.name == "proxy-mirror-user" ? text.prefix { $0 != ":" } + ":***" : text
+    note(.info, "pkg/flags", "recognized and used environment variable \(variable)=\(shown)")
   }
 
   private mutating func verifyEnvironment(_ used: Set<String>) throws(ConfigFailure) {
@@ -147,7 +159,7 @@ struct ConfigReader {
         )
       }
       if name.hasPrefix("ETCD_"), !Self.otherVariables.contains(name) {
-        let meant = likelyMeant(name, Self.variables).map { " (did you mean \($0)?)" } ?? ""
+        let meant: String = didYouMean(name, Self.variables)
         note(.warning, "pkg/flags", "unrecognized environment variable \(entry)\(meant)")
       }
     }

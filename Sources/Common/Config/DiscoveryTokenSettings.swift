@@ -32,7 +32,7 @@ package struct DiscoveryTokenSettings: Hashable, Sendable {
     } catch {
       switch error {
       case .help: return .exit(code: 0, standardOutput: usage, standardError: "")
-      case .malformed(let text): return refusal(text)
+      case .malformed(let text): return refusal(text, parser.suggestion)
       }
     }
     if let mistake = settings.normalize() { return refusal(mistake) }
@@ -54,7 +54,7 @@ package struct DiscoveryTokenSettings: Hashable, Sendable {
     return nil
   }
 
-  private static func refusal(_ text: String) -> ConfigOutcome {
-    .exit(code: 2, standardOutput: "", standardError: text + "\n" + usage)
+  private static func refusal(_ text: String, _ suggestion: String = "") -> ConfigOutcome {
+    .exit(code: 2, standardOutput: "", standardError: "\(text)\n\(usage)\n\(text)\(suggestion)\n")
   }
 }

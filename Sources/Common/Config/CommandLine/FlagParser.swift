@@ -1,3 +1,5 @@
+import Base
+
 /// Splits a command line into flags and operands, and stores the values of the flags.
 ///
 /// As Go: flag/flag.go, parseOne; spf13/pflag: flag.go, parseArgs.
@@ -14,6 +16,8 @@ package struct FlagParser<Target: Sendable> {
   private let dialect: FlagDialect
   /// Flags in the order in which they were set. After `parse` throws: those before the mistake.
   package private(set) var given: [(name: String, text: String)] = []
+  /// After `parse` throws: " (did you mean --NAME?)" if an unknown flag resembles a known one. Empty otherwise.
+  package private(set) var suggestion: String = ""
 
   package init(_ flags: [Flag<Target>], _ dialect: FlagDialect) {
     self.flags = flags
@@ -39,6 +43,10 @@ package struct FlagParser<Target: Sendable> {
     return operands + rest
   }
 
+  private var longNames: [String] {
+    flags.map(\.name) + flags.compactMap(\.shorthand).filter { $0.count > 1 } + ["help"]
+  }
+
   /// `--x v` or `--x=v`.
   private mutating func parseFlag(
     _ word: String, _ rest: inout ArraySlice<Argument>, _ target: inout Target
@@ -49,6 +57,7 @@ package struct FlagParser<Target: Sendable> {
     guard !name.isEmpty, !name.hasPrefix("-") else { throw .malformed("bad flag syntax: \(word)") }
     guard let flag = flags.first(where: { $0.name == name || dialect == .go && $0.shorthand == name }) else {
       if name == "help" || dialect == .go && name == "h" { throw .help }
+      suggestion = didYouMean(name, longNames, prefix: "--")
       throw .malformed(dialect.unknown(name))
     }
     var value = parts.count == 2 ? parts[1] : nil
@@ -65,6 +74,8 @@ package struct FlagParser<Target: Sendable> {
     while let letter = letters.popFirst() {
       guard let flag = flags.first(where: { $0.shorthand == String(letter) }) else {
         if letter == "h" { throw .help }
+        // A long flag may lack its second dash.
+        suggestion = didYouMean(String(word.prefix { $0 != "=" }), longNames.map { "--" + $0 })
         throw .malformed("unknown shorthand flag: '\(letter)' in \(word)")
       }
       if letters.first == "=", letters.count > 1 {

@@ -1,3 +1,5 @@
+import Base
+
 /// `etcd gateway` or `etcd grpc-proxy`: a command whose only subcommand is `start`. Reads no environment variables and
 /// no configuration file.
 ///
@@ -23,14 +25,18 @@ struct ProxyCommand<Target: Sendable>: Sendable {
       case .help:
         return .exit(
           code: 0, standardOutput: words.contains("start") ? help : overview, standardError: "")
-      case .malformed(let text): return malformed(text)
+      case .malformed(let text): return malformed(text, parser.suggestion)
       }
     }
     guard operands.first == "start" else {
       if operands.isEmpty, let flag = parser.given.first {
         return malformed("unknown flag: --\(flag.name) (it belongs to `etcd \(name) start`)")
       }
-      return .exit(code: 0, standardOutput: overview, standardError: "")
+      // As in cobra, an unknown subcommand is no error.
+      let meant: String = operands.first.map { didYouMean($0.text, ["start"]) } ?? ""
+      return .exit(
+        code: 0, standardOutput: overview,
+        standardError: meant.isEmpty ? "" : "unknown command \(goQuoted(operands[0].text))\(meant)\n")
     }
     if let conflict = verify(target) {
       return .exit(code: 1, standardOutput: "", standardError: conflict + "\n")
@@ -38,8 +44,9 @@ struct ProxyCommand<Target: Sendable>: Sendable {
     return start(target)
   }
 
-  private func malformed(_ text: String) -> ConfigOutcome {
-    .exit(code: 1, standardOutput: "", standardError: "Error: \(text)\n\(usage)")
+  /// As in etcd 3.4, the error comes before the usage and after it.
+  private func malformed(_ text: String, _ suggestion: String = "") -> ConfigOutcome {
+    .exit(code: 1, standardOutput: "", standardError: "Error: \(text)\n\(usage)\n\(text)\(suggestion)\n")
   }
 
   private var usage: String {

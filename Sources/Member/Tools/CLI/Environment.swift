@@ -32,7 +32,7 @@ package enum Environment {
           LogLines.plain("W", "ignored invalid value \(goQuoted(value)) for \(name): \(error.reason)")
         }
       } else if !known.contains(name) {
-        let meant = likelyMeant(name, Array(byVariable.keys)).map { " (did you mean \($0)?)" } ?? ""
+        let meant: String = didYouMean(name, Array(byVariable.keys))
         LogLines.plain("W", "unrecognized environment variable \(name)=\(value)\(meant)")
       }
     }

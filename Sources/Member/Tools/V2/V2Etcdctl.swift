@@ -18,11 +18,11 @@ package struct V2Etcdctl {
     defer { Output.flush() }
     var global = FlagValues(V2CommandTable.globalFlags)
     var rest: ArraySlice<Argument>
+    var parser: V2FlagParser = V2FlagParser(V2CommandTable.globalFlags, .go)
     do throws(V2FlagParser.Stop) {
-      var parser = V2FlagParser(V2CommandTable.globalFlags, .go)
       rest = try parser.parse(words, into: &global)[...]
     } catch {
-      return misused("Incorrect Usage. ", error, V2Help.program())
+      return misused("Incorrect Usage. ", error, parser.suggestion, V2Help.program())
     }
     if global.bool("help") { return show(V2Help.program()) }
     if global.bool("version") { return show("etcdctl version: \(etcdVersion)\nAPI version: 2\n") }
@@ -45,12 +45,12 @@ package struct V2Etcdctl {
     if isHelp { return show(V2Help.page(of: command, path, isTopic: true)) }
     var flags = FlagValues(command.allFlags)
     var rest: ArraySlice<Argument>
+    var parser: V2FlagParser = V2FlagParser(command.allFlags, .go)
     do throws(V2FlagParser.Stop) {
-      var parser = V2FlagParser(command.allFlags, .go)
       let words = command.subcommands.isEmpty ? command.reordered(words) : Array(words)
       rest = try parser.parse(words, into: &flags)[...]
     } catch {
-      return misused("Incorrect Usage: ", error, V2Help.page(of: command, path))
+      return misused("Incorrect Usage: ", error, parser.suggestion, V2Help.page(of: command, path))
     }
     if flags.bool("help") { return show(V2Help.page(of: command, path)) }
     if !command.subcommands.isEmpty {
@@ -72,10 +72,11 @@ private func show(_ page: String) -> Int32 {
   return 0
 }
 
-private func misused(_ start: String, _ stop: V2FlagParser.Stop, _ page: String) -> Int32 {
+private func misused(_ start: String, _ stop: V2FlagParser.Stop, _ suggestion: String, _ page: String) -> Int32
+{
   guard case .malformed(let reason) = stop else { return show(page) }
   Output.line("\(start)\(reason)\n")
   Output.write(page)
-  Output.errorLine(reason)
+  Output.errorLine(reason + suggestion)
   return 1
 }

@@ -9,8 +9,8 @@ package enum CommandLineParser {
     case help(CommandPath)
     /// Unknown command. The text is cobra's.
     case unknown(String)
-    /// Bad flag. Holds the command whose usage to print, and cobra's text.
-    case misused(CommandPath, String)
+    /// Bad flag. Holds the command whose usage to print, cobra's text, and the parser's suggestion.
+    case misused(CommandPath, String, suggestion: String = "")
   }
 
   package static func parse(_ words: [Argument], root: Command) -> Outcome {
@@ -25,7 +25,7 @@ package enum CommandLineParser {
     var parser = FlagParser(path.allFlags, .pflag)
     do throws(FlagParser<FlagValues>.Stop) { arguments = try parser.parse(rest, into: &values) } catch {
       guard case .malformed(let text) = error else { return .help(path) }
-      return .misused(path, text)
+      return .misused(path, text, suggestion: parser.suggestion)
     }
     if values.bool("help") || path.command.run == nil { return .help(path) }
     let missing = path.command.requiredFlags.filter { !values.isChanged($0) }

@@ -26,12 +26,12 @@ package enum CommandLineRun {
     case .unknown(let text):
       Output.errorLine("Error: \(text)\nRun '\(root.name) --help' for usage.")
       throw Failure(.error, text)
-    case .misused(let path, let text):
+    case .misused(let path, let text, let suggestion):
       // As etcd 3.4, which prints the error twice: once in the parser and once in its caller.
       Output.errorLine("Error: \(text)")
       Output.write(Help.page(for: path))
       Output.errorLine("")
-      throw Failure(.error, text)
+      throw Failure(.error, text + suggestion)
     case .run(let path, let flags, let arguments):
       try path.command.run?(Invocation(path, flags, arguments, words: words))
     }
