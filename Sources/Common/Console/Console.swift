@@ -42,11 +42,12 @@ package struct ConsolePage {
   /// Replies with the page or one of its files. Returns false, without a reply, if the request is for something else.
   package func serve(_ exchange: Exchange) -> Bool {
     // Proxies ask for each request, so most must be told apart without making a text of their path.
-    guard exchange.target.count == 1 || exchange.target.starts(with: Self.folder),
+    guard exchange.target.count == 1 || exchange.target.starts(with: Self.folder) || hidesKeys,
       exchange.method == .get || exchange.method == .head
     else { return false }
     let path = exchange.path
-    if hidesKeys, Self.pagesWithKeys.contains(path) {
+    // Decoded, as members do it.
+    if hidesKeys, Self.pagesWithKeys.contains(RequestTarget(exchange.target)?.text ?? path) {
       PlainText.reply(exchange, 403, "this proxy shows only the keys of its name space\n")
       return true
     }
@@ -72,7 +73,10 @@ package struct ConsolePage {
 
   private static let folder = "/console/".bytes
   /// Pages of members, for proxies to know.
-  private static let pagesWithKeys: Set<String> = ["/console/load", "/console/space"]
+  private static let pagesWithKeys: Set<String> = [
+    "/console/load", "/console/space", "/console/locks", "/console/clients", "/console/deleted",
+    "/diagnosis/events",
+  ]
 
   private static func accepts(_ exchange: Exchange, _ type: String) -> Bool {
     exchange.headers.values("accept").contains { field in

@@ -33,8 +33,8 @@ package final class HTTPServer {
   /// Called with each request when it is over, whatever its outcome, the client's address, and the common name of its certificate.
   /// Set it before `start`.
   package var onRequestEnd: ((Exchange, SocketAddress, _ certificateName: String) -> Void)?
-  /// Called about once a second for each connection with requests since then, and at its end. The client is the common name of its
-  /// certificate, or else its address. Set it before `start`.
+  /// Called about once a second for each connection with requests since then, and at its end. The client is its address and, with a
+  /// certificate, a space and the common name. Set it before `start`.
   package var onActivity: ((_ client: String, _ requests: Int, _ bytes: Int) -> Void)?
 
   /// - Parameters:
@@ -162,7 +162,7 @@ package final class HTTPServer {
   private func reportActivity(of connection: Connection) {
     guard let onActivity, let (requests, bytes) = connection.takeActivity() else { return }
     let name = connection.certificateName
-    onActivity(name.isEmpty ? connection.clientAddress : name, requests, bytes)
+    onActivity(name.isEmpty ? connection.clientAddress : "\(connection.clientAddress) \(name)", requests, bytes)
   }
 
   /// Called when all connections together hold too many bytes. Ends the call or connection that holds most.

@@ -11,6 +11,7 @@ package struct MemberContext {
   package unowned let status: any ReplicaStatus
   package unowned let proposer: any Proposer
   package let metrics: Metrics
+  package let leaseClients: LeaseClients
   package let completions: Completions
   package let longWork: LongWork
   package let loop: EventLoop
@@ -26,6 +27,7 @@ package struct MemberContext {
     self.status = status
     self.proposer = proposer
     self.metrics = metrics
+    leaseClients = LeaseClients(hasLock: stateMachine.store.hasLock)
     completions = longWork.completions
     self.longWork = longWork
     self.loop = loop

@@ -9,13 +9,15 @@ import Peers
 import StateMachine
 import Telemetry
 
-/// The console at `/`, and what it shows besides the replies of the API: `/console/activity`, `/console/load` and `/console/space`.
+/// The console at `/`, and what it shows besides the replies of the API: `/console/activity`, `/console/load`, `/console/space`, and
+/// the pages of `ConsoleKeyPages`.
 ///
 /// While authentication is on, the figures are for root only, as `/diagnosis` is.
 final class ConsolePages {
   private let costs: CostLog
   private let cluster: ClusterPages
   private let space: SpaceEstimates
+  private let keys: ConsoleKeyPages
   private let authorizer: Authorizer
   private let loop: EventLoop
 
@@ -23,6 +25,7 @@ final class ConsolePages {
     self.costs = costs
     cluster = ClusterPages(member, transport)
     space = SpaceEstimates(member.stateMachine.store, loop: member.loop)
+    keys = ConsoleKeyPages(member, authorizer)
     self.authorizer = authorizer
     loop = member.loop
   }
@@ -39,6 +42,13 @@ final class ConsolePages {
       cluster.reply(request.exchange, path: "/console/load", own: load)
     }
     table["/console/space"] = authorizer.rootPage { [self] in space.reply($0.exchange) }
+    table["/console/locks"] = authorizer.rootPage(keys.locks)
+    table["/console/clients"] = authorizer.rootPage { [self] request in
+      let leases: [Int64] = ConsoleKeyPages.leases(of: request)
+      let path: String = "/console/clients?leases=" + leases.map { String($0) }.joined(separator: ",")
+      cluster.reply(request.exchange, path: path, own: keys.clients(of: leases))
+    }
+    table["/console/deleted"] = .get(keys.deleted)
   }
 
   /// The peer port, where other members ask for their consoles.
@@ -47,6 +57,9 @@ final class ConsolePages {
       Self.reply(request.exchange, activity(since: Self.since(request)))
     }
     table["/console/load"] = authorizer.rootPage { [self] in Self.reply($0.exchange, load) }
+    table["/console/clients"] = authorizer.rootPage { [self] request in
+      Self.reply(request.exchange, keys.clients(of: ConsoleKeyPages.leases(of: request)))
+    }
   }
 
   private static func file(_ request: PageRequest) {
@@ -69,19 +82,24 @@ final class ConsolePages {
   }
 
   private var load: Bytes {
-    JSONValue(["prefixes": recent(costs.topPrefixes), "clients": recent(costs.topClients)]).serialized()
+    let (prefixes, clients): (TopPrefixWindows, TopPrefixWindows) = (costs.topPrefixes, costs.topClients)
+    return JSONValue([
+      "prefixes": Self.table(prefixes.recent(now: loop.now)),
+      "clients": Self.table(clients.recent(now: loop.now)),
+      "prefixesNow": Self.table(prefixes.present(now: loop.now)),
+      "clientsNow": Self.table(clients.present(now: loop.now)),
+    ]).serialized()
   }
 
   /// Names are written in Base64, since keys may hold any bytes.
-  private func recent(_ windows: TopPrefixWindows) -> JSONValue {
-    let (span, entries): (TimeSpan, [TopPrefixes.Entry]) = windows.recent(now: loop.now)
-    let rows: [JSONValue] = entries.prefix(Limits.Page.consoleRows).map { entry in
+  private static func table(_ load: TopPrefixWindows.Load) -> JSONValue {
+    let rows: [JSONValue] = load.entries.prefix(Limits.Page.consoleRows).map { entry in
       JSONValue([
         "name": .string(Base64.encode(entry.prefix)), "requests": .integer(entry.row.requests),
         "bytes": .integer(entry.row.bytes), "microseconds": .integer(entry.row.nanoseconds / 1_000),
       ])
     }
-    return JSONValue(["seconds": .integer(max(1, Int64(span.seconds))), "rows": .array(rows)])
+    return JSONValue(["seconds": .integer(max(1, Int64(load.span.seconds + 0.5))), "rows": .array(rows)])
   }
 }
 

@@ -30,6 +30,8 @@ package final class ConnectionPool {
   package private(set) var grpcReplyFields: HeaderList = HeaderList()
   /// When the endpoint left the cluster.
   package private(set) var retiredAt: Instant?
+  /// Why the last request or probe failed; empty if the endpoint has answered since.
+  package internal(set) var lastError: String = ""
   /// The probe under way.
   var healthProbe: HealthProbe?
   private let dialer: UpstreamDialer

@@ -150,13 +150,17 @@ package final class UpstreamMembers {
   func requestFinished(_ id: Director.ID) { director.requestFinished(id) }
 
   func failed(_ id: Director.ID, _ reason: String, in lane: Lane) {
+    pool(id)?.lastError = reason
     // A port may serve calls and no pages. A request for a page must not keep the calls away.
     if dialer.standing != nil, !lane.isHTTP2 { return probeSoon(id) }
     perform(director.failed(id, reason, at: now))
   }
 
   /// An endpoint that had failed has replied to a request.
-  func recovered(_ id: Director.ID) { perform(director.recovered(id, at: now)) }
+  func recovered(_ id: Director.ID) {
+    pool(id)?.lastError = ""
+    perform(director.recovered(id, at: now))
+  }
 
   /// The endpoint ended a connection that was usable.
   private func lost(_ id: Director.ID, _ lane: Lane, _ reason: String) {
@@ -245,6 +249,7 @@ package final class UpstreamMembers {
   }
 
   private func learned(_ found: EndpointHealth, of id: Director.ID) {
+    pool(id)?.lastError = found.health == .healthy ? "" : found.reason
     if let roundTrip = found.roundTrip { director.measured(id, roundTrip) }
     if found.health == .unreachable || found.health == .loop { waiting.lastReason = found.reason }
     perform(director.probed(id, found.health, found.reason, at: now))

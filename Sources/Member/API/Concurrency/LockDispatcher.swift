@@ -2,6 +2,7 @@ import Base
 import Config
 import Event
 import Interfaces
+import Monitoring
 import Services
 import StateMachine
 import Watchers
@@ -36,6 +37,7 @@ final class LockDispatcher {
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
   private let leases: LeaseRenewals
+  private let clients: LeaseClients
   private let store: Store
   private let hub: WatchHub
   private let authorizer: Authorizer
@@ -64,6 +66,7 @@ final class LockDispatcher {
     proposer = member.proposer
     status = member.status
     self.leases = leases
+    clients = member.leaseClients
     store = member.stateMachine.store
     hub = member.stateMachine.hub
     self.authorizer = authorizer
@@ -147,6 +150,10 @@ final class LockDispatcher {
   private func propose(_ txn: TxnRequest, _ lockCall: LockCall) {
     propose(txn, for: lockCall.call) { [self] response, header, failure in
       if let failure { return failed(failure, lockCall) }
+      if !lockCall.call.isFinished {
+        clients.note(
+          LeaseID(lockCall.waiter.lease), by: authorizer.leaseClient(of: lockCall.call), at: loop.now)
+      }
       let createsKey = lockCall.waiter.revision == 0
       perform(
         createsKey

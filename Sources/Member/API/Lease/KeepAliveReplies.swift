@@ -1,4 +1,5 @@
 import Base
+import Monitoring
 import Services
 import Wire
 
@@ -6,12 +7,16 @@ import Wire
 final class KeepAliveReplies {
   /// Strong reference: the call drops its state when it finishes.
   private let call: ServerCall
+  let client: LeaseClients.Client
   /// An index is the ticket of its renewal.
   private var replies: ArraySlice<(reply: LeaseKeepAliveResponse, isReady: Bool)> = []
   /// The client has sent its last keep-alive: the stream ends with the last reply.
   private var isClosing: Bool = false
 
-  init(_ call: ServerCall) { self.call = call }
+  init(_ call: ServerCall, _ client: LeaseClients.Client) {
+    self.call = call
+    self.client = client
+  }
 
   var isEmpty: Bool { replies.isEmpty }
   var isWaiting: Bool { !call.isFinished }

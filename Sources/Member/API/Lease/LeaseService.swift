@@ -2,6 +2,7 @@ import Base
 import Config
 import Event
 import Interfaces
+import Monitoring
 import Services
 import StateMachine
 import Wire
@@ -14,6 +15,7 @@ final class LeaseService: Service {
   private unowned let status: any ReplicaStatus
   private let attempts: LeaderAttempts
   private let renewals: LeaseRenewals
+  private let clients: LeaseClients
   private let stateMachine: StateMachine
   private let authorizer: Authorizer
   private let loop: EventLoop
@@ -30,6 +32,7 @@ final class LeaseService: Service {
     status = member.status
     self.attempts = attempts
     self.renewals = renewals
+    clients = member.leaseClients
     stateMachine = member.stateMachine
     self.authorizer = authorizer
     loop = member.loop
@@ -57,6 +60,9 @@ final class LeaseService: Service {
     if request.id == 0 { request.id = proposer.newLeaseID() }
     // Go's members raise it when they apply the entry. So all rows are alike.
     request.ttl = max(request.ttl, lessor.options.minimumTTL)
+    if !call.isFinished, !lessor.exists(LeaseID(request.id)) {
+      clients.note(LeaseID(request.id), by: authorizer.leaseClient(of: call), at: loop.now)
+    }
     try requests.propose(.leaseGrant(request), for: call)
   }
 
@@ -78,14 +84,15 @@ final class LeaseService: Service {
     }
     // The header comes before the renewal, so that its revision is not newer than what the client may rely on.
     var reply: LeaseKeepAliveResponse = LeaseKeepAliveResponse(header: status.header(), id: request.id)
-    let waiting: KeepAliveReplies? = call.state as? KeepAliveReplies
-    if renewsAtOnce, status.isLeader, status.isAlone, waiting?.isEmpty ?? true {
+    guard !call.isFinished else { return }
+    let replies: KeepAliveReplies =
+      call.state as? KeepAliveReplies ?? KeepAliveReplies(call, authorizer.leaseClient(of: call))
+    call.state = replies
+    clients.note(LeaseID(request.id), by: replies.client, at: loop.now)
+    if renewsAtOnce, status.isLeader, status.isAlone, replies.isEmpty {
       reply.ttl = try proposer.renew(LeaseID(request.id)) ?? 0
       return call.send(reply)
     }
-    guard !call.isFinished else { return }
-    let replies: KeepAliveReplies = waiting ?? KeepAliveReplies(call)
-    call.state = replies
     renewals.add(request.id, for: replies, ticket: replies.add(reply))
   }
 

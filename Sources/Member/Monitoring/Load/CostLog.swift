@@ -11,7 +11,7 @@ import Wire
 package final class CostLog: ReadAccounting {
   package let metrics: Metrics
   package let topPrefixes: TopPrefixWindows
-  /// The busiest clients, by address or certificate. They are counted as prefixes are.
+  /// The busiest clients, by address and certificate. They are counted as prefixes are.
   package let topClients: TopPrefixWindows
   package let activity: ActivityLog
   package private(set) var syncs: RecentSyncs
@@ -43,7 +43,7 @@ package final class CostLog: ReadAccounting {
 
   /// Records what the connection of a client did since its last record.
   package func record(client: String, requests: Int, bytes: Int) {
-    topClients.current.record(client.bytes, requests: UInt64(requests), bytes: bytes, took: .zero)
+    topClients.current.record(client.bytes, isName: true, requests: UInt64(requests), bytes: bytes, took: .zero)
   }
 
   /// Records an applied entry. `took` is the time on the loop, without the write to the log.

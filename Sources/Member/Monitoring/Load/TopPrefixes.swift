@@ -23,6 +23,18 @@ package final class TopPrefixes {
     /// Nanoseconds of the loop, with a microsecond for each request and a nanosecond for each byte.
     package let cost: UInt64
     package let row: Row
+
+    /// Without what an earlier entry of the same prefix had counted, and without inherited cost.
+    func added(since earlier: Entry?) -> Entry {
+      // A prefix that has left the table and come back inherited another cost, and counts from zero.
+      guard let earlier, earlier.row.inherited == row.inherited else {
+        return Entry(prefix: prefix, cost: cost &- row.inherited, row: row)
+      }
+      let added: Row = Row(
+        requests: row.requests &- earlier.row.requests, bytes: row.bytes &- earlier.row.bytes,
+        nanoseconds: row.nanoseconds &- earlier.row.nanoseconds)
+      return Entry(prefix: prefix, cost: cost &- earlier.cost, row: added)
+    }
   }
 
   private static let capacity = Limits.Page.prefixes
@@ -58,9 +70,12 @@ package final class TopPrefixes {
   }
 
   /// Records one request for this key. With `requests` 0 it adds bytes and time to an earlier one.
-  func record(_ key: Bytes, requests: UInt64 = 1, bytes: Int, took: TimeSpan) {
+  ///
+  /// - Parameter isName: it is not cut at a slash.
+  func record(_ key: Bytes, isName: Bool = false, requests: UInt64 = 1, bytes: Int, took: TimeSpan) {
     key.withUnsafeBytes { key in
-      let prefix = UnsafeRawBufferPointer(rebasing: key[..<Key.prefixLength(key)])
+      let length: Int = isName ? min(key.count, Limits.Page.prefixBytes) : Key.prefixLength(key)
+      let prefix = UnsafeRawBufferPointer(rebasing: key[..<length])
       let place = place(of: prefix)
       rows[place].requests &+= requests
       rows[place].bytes &+= UInt64(bytes)

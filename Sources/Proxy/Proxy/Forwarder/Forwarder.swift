@@ -20,6 +20,7 @@ final class Forwarder: ProxyPart {
   let access: AccessControl
   let metricsPage: MetricsPage
   private let console: ConsolePage
+  private let isReadOnly: Bool
   private let log: Log
   /// As etcd's package `proxy/httpproxy`.
   private let proxyLog: Log
@@ -35,6 +36,7 @@ final class Forwarder: ProxyPart {
     headers = ForwardedHeaders(members.via, members.tls)
     metricsPage = MetricsPage(members.loop)
     console = ConsolePage(isOn: hasConsole, hidesKeys: !features.namespace.isEmpty)
+    isReadOnly = features.isReadOnly
     proxyLog = log.named("proxy/httpproxy")
   }
 
@@ -49,6 +51,7 @@ final class Forwarder: ProxyPart {
     if exchange.isPage(Self.configPath) { return sendConfig(exchange) }
     // The proxy has the page itself, so that it can say that no member answers.
     if console.serve(exchange) { return }
+    if hasConsole, exchange.isPage(Self.statePath) { return sendState(exchange) }
     forward(exchange, isStream: isStream(exchange)).start()
   }
 
@@ -110,6 +113,19 @@ final class Forwarder: ProxyPart {
     let urls = JSONValue(strings: members.available.map(\.text))
     let body = JSONValue(["endpoints": urls]).serialized()
     exchange.respond(200, ["content-type": "text/plain; charset=utf-8"], body: body + [0x0A])
+  }
+
+  private static let statePath: Bytes = "/console/proxy".bytes
+
+  /// What the console shows when no member answers, and whether it offers changes.
+  private func sendState(_ exchange: Exchange) {
+    guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
+    let endpoints: [JSONValue] = members.pools.map {
+      JSONValue(["name": .string($0.memberName), "url": .string($0.url.text), "error": .string($0.lastError)])
+    }
+    let state: JSONValue = JSONValue(["isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints)])
+    exchange.respond(
+      200, ["content-type": "application/json", "cache-control": "no-store"], body: state.serialized())
   }
 
   // MARK: Failures

@@ -1,0 +1,19 @@
+import Event
+import HTTP
+import Monitoring
+import Services
+import StateMachine
+import Transport
+
+extension Authorizer {
+  /// The sender of a call that has not finished, as the console names it.
+  func leaseClient(of call: ServerCall) -> LeaseClients.Client {
+    let exchange: Exchange = call.exchange
+    let connection: Connection? = exchange.connection?.owner as? Connection
+    let user: String? = (try? credential(of: call))?.user
+    return LeaseClients.Client(
+      name: user ?? exchange.connection?.certificateName ?? "",
+      address: connection.map { $0.socket.peer.port == 0 ? "" : $0.socket.peer.description } ?? "",
+      forwardedFor: exchange.headers["x-forwarded-for"] ?? (exchange.headers.contains("via") ? "" : nil))
+  }
+}
