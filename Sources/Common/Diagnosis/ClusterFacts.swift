@@ -13,6 +13,8 @@ package struct ClusterFacts: Hashable, Sendable {
   package var hasProvenQuorum: Bool = false
   /// What cannot be checked on this cluster or by this way, with the reason. Nothing is wrong with that.
   package var omissions: [String] = []
+  /// The newest events, oldest first.
+  package var events: [ClusterEvent] = []
 
   package init() {}
 
@@ -81,8 +83,10 @@ extension ClusterFacts.KeyHash: JSONRecord {
 }
 
 extension ClusterFacts {
-  /// `{"members":[…],"findings":[…],"omissions":[…]}`
+  /// `{"members":[…],"findings":[…],"omissions":[…],"events":[…]}`
   package var json: JSONValue {
-    JSONValue(["members": members.json, "findings": findings().json, "omissions": omissions.json])
+    JSONValue([
+      "members": members.json, "findings": findings().json, "omissions": omissions.json, "events": events.json,
+    ])
   }
 }
