@@ -11,6 +11,8 @@ package struct PeerPage {
   let body: Request.Body
   let timeout: TimeSpan
   let limit: Int
+  /// False: over a new connection, which shows whether the certificates are still accepted.
+  package var reusesConnection: Bool = true
 
   package init(
     _ path: String, headers: HeaderList = HeaderList(), body: Request.Body = .none, timeout: TimeSpan,
@@ -36,7 +38,8 @@ extension PeerTransport {
     }
     lastFetch += 1
     fetches[lastFetch] = PeerFetch(
-      dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit, isRepeatable: true
+      dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit,
+      isRepeatable: page.reusesConnection
     ) { [unowned self, lastFetch] reply in
       withExtendedLifetime(fetches.removeValue(forKey: lastFetch)) { done(reply) }
     }
