@@ -23,8 +23,8 @@ final class Handshake: SocketDelegate, Listed {
     case onThread(PendingHandshake)
     /// The thread will close the connection. Until then it counts, because it has a descriptor.
     case closing
-    /// The client's names are being looked up.
-    case lookingUpNames
+    /// The socket is back from the thread. The client's address is being checked, perhaps by looking up names.
+    case checkingAddress
     case over
   }
 
@@ -82,6 +82,7 @@ final class Handshake: SocketDelegate, Listed {
     }
     socket = Socket(socket.loop, result.descriptor, peer: socket.peer, isNew: false)
     guard let session = result.session else { return finish(nil, first: result.first) }
+    stage = .checkingAddress
     checkClientAddress(session)
   }
 
@@ -98,7 +99,6 @@ final class Handshake: SocketDelegate, Listed {
     case .accepted: finish(session)
     case .refused(let reason): reject(TLSError(reason), session)
     case .lookUp(let wanted):
-      stage = .lookingUpNames
       names.names(of: socket.peer, satisfy: peer.accepts) { [weak self] isAccepted in
         if isAccepted { self?.finish(session) } else { self?.lookUp(wanted[...], peer, names, session) }
       }
@@ -164,7 +164,7 @@ extension Handshake: EvictableConnection {
     switch stage {
     case .awaitingProxyHeader: EvictionRank(unfinishedSince: acceptedAt, now)
     case .onThread(let pending): pending.evictionRank(at: now)
-    case .lookingUpNames, .closing, .over: nil
+    case .checkingAddress, .closing, .over: nil
     }
   }
 
