@@ -133,12 +133,14 @@ extension Channel: OutgoingConnectionOwner {
 
 extension ConnectionFailure {
   /// As grpc-go: internal/transport/http2_client.go, newHTTP2Client.
-  package func grpcText(authority: String, wasReady: Bool) -> String {
+  ///
+  /// - Parameter tlsFailure: a longer text for an error of TLS.
+  package func grpcText(authority: String, wasReady: Bool, tlsFailure: String? = nil) -> String {
     let text =
       switch self {
       case .missingPort: "Error while dialing dial tcp: address \(authority): missing port in address"
       case .unknownHost, .notConnected: "Error while dialing \(self)"
-      case .tls(let error): "authentication handshake failed: \(error)"
+      case .tls(let error): "authentication handshake failed: \(tlsFailure ?? error.description)"
       case .expectsTLS, .notHTTP2: "the server speaks no HTTP/2 without TLS"
       case .lost where wasReady, .finished, .closed: ""
       case .lost(0): "EOF"

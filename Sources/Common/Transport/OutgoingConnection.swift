@@ -54,6 +54,8 @@ package final class OutgoingConnection {
   package private(set) var isReady = false
   /// When bytes last arrived, or the connection came about.
   package private(set) var lastReceived: Instant
+  /// Why the connection has ended. It is set before the open calls fail.
+  package private(set) var failure: ConnectionFailure?
 
   private unowned let loop: EventLoop
   private let settings: Settings
@@ -69,7 +71,6 @@ package final class OutgoingConnection {
   private var session: TLSSession?
   private var link: ThreadLink?
   private var http: ClientConnection?
-  private var isClosed = false
   private var isFlushPosted = false
   /// The server has sent bytes of HTTP.
   private var didReceive = false
@@ -112,6 +113,7 @@ package final class OutgoingConnection {
 
   /// The socket is connected; TLS or HTTP may still be to come.
   package var isConnected: Bool { socket != nil }
+  private var isClosed: Bool { failure != nil }
   package var isSecure: Bool { tls != nil }
   /// The server has replied in TLS.
   package private(set) var isEncrypted = false
@@ -199,7 +201,7 @@ package final class OutgoingConnection {
 
   private func end(_ failure: ConnectionFailure) {
     guard !isClosed else { return }
-    isClosed = true
+    self.failure = failure
     isReady = false
     connector?.cancel()
     connector = nil

@@ -57,7 +57,8 @@ package final class PeerCall {
   package private(set) var isRefused = false
   /// The connection ended before a reply, or its certificate is not good. Over TLS the cause is mostly a certificate, which no
   /// further attempt mends.
-  package private(set) var isRejected = false
+  package var isRejected: Bool { rejection != nil }
+  private(set) var rejection: ConnectionFailure?
   private var hasReply = false
   /// The call may use an idle connection, and leaves its own to later calls.
   private let reusesConnection: Bool
@@ -173,7 +174,7 @@ extension PeerCall: OutgoingConnectionOwner {
     isRefused = failure.isRefused
     switch failure {
     case .finished: return end(nil)
-    case .tls, .lost, .writeFailed: isRejected = connection.isSecure && !hasReply
+    case .tls, .lost, .writeFailed: rejection = connection.isSecure && !hasReply ? failure : nil
     default: break
     }
     end(failure.description)

@@ -47,7 +47,7 @@ package final class PeerFetch: PeerCallOwner {
   }
 
   package func peerCallEnded(_ call: PeerCall, failure: String?) {
-    if let failure { return finish(.failure(PeerFetchFailure(text: failure))) }
+    if let failure { return finish(.failure(PeerFetchFailure(text: failure, rejection: call.rejection))) }
     guard let reply else { return finish(.failure(PeerFetchFailure(text: "EOF"))) }
     finish(.success(reply))
   }
@@ -58,7 +58,14 @@ package final class PeerFetch: PeerCallOwner {
 /// The reason why a fetch from another member failed.
 package struct PeerFetchFailure: Error, CustomStringConvertible {
   package var text: String
-  package init(text: String) { self.text = text }
+  /// How a connection with TLS ended before a reply; nil after any other failure.
+  package var rejection: ConnectionFailure?
+
+  package init(text: String, rejection: ConnectionFailure? = nil) {
+    self.text = text
+    self.rejection = rejection
+  }
+
   package var description: String { text }
 }
 

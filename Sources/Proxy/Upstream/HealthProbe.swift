@@ -103,7 +103,7 @@ package final class HealthProbe: UpstreamWaiter {
     case (.call(let downstream), .success(let body)): judge(call, body, downstream)
     // A reset is a reply too.
     case (.call, .failure(.reset)): finish(.healthy)
-    case (_, .failure): finish(.unreachable, "the connection was lost before a reply came")
+    case (_, .failure): finish(.unreachable, connection?.tlsFailure ?? CallFailure.connectionLost.text)
     case _ where call.status == 508 && dialer.via.isIn(call.headers): finish(.loop, ViaMark.refusal)
     case (.version, _): finish(.unhealthy, "no answer to GET /health in time")
     case (.health, .success(let body)):

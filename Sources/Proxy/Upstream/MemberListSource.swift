@@ -58,7 +58,11 @@ final class MemberListSource {
           throw ProxyFailure("GET /members was answered with status \(reply.status)")
         }
         done(.success(try MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"])))
-      } catch { self?.ask(peers.dropFirst(), dialer, reasons: reasons + ["\(peer.text): \(error)"], done) }
+      } catch {
+        guard let self else { return }
+        let reason: String = (error as? PeerFetchFailure)?.rejection.map(tls.reason(forPeer:)) ?? "\(error)"
+        ask(peers.dropFirst(), dialer, reasons: reasons + ["\(peer.text): \(reason)"], done)
+      }
     }
   }
 

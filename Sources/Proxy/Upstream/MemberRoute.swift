@@ -149,7 +149,7 @@ package final class MemberRoute: UpstreamWaiter {
     case .reset: fail(failure.text, isBlamed: false, isReplayable: isWhole && onlyReads, isFinal: true)
     case .malformed: fail(failure.text, isBlamed: true, isReplayable: isReplayable)
     case .notProcessed, .connectionLost, .cancelled:
-      fail(failure.text, isBlamed: !before.wasUsed, isReplayable: isReplayable)
+      fail(connection?.tlsFailure ?? failure.text, isBlamed: !before.wasUsed, isReplayable: isReplayable)
     }
   }
 

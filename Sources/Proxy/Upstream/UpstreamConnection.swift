@@ -58,6 +58,12 @@ package final class UpstreamConnection: Listed, CallConnection {
 
   /// The time that a packet takes to the endpoint and back; nil if it is not known.
   var roundTrip: TimeSpan? { connection?.roundTrip }
+  /// The error of TLS that ended the connection, with its cause. In TLS 1.3 a client learns only after the handshake that its certificate
+  /// is refused, so calls may be open by then.
+  var tlsFailure: String? {
+    guard case .tls(let error)? = connection?.failure else { return nil }
+    return dialer.tls.explained(error, lane.isHTTP2 ? .back2 : .back1)
+  }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }
   var lastReceived: Instant { connection?.lastReceived ?? lastChange }
   var hasCalls: Bool { connection?.callCount ?? 0 > 0 }
@@ -143,7 +149,8 @@ extension UpstreamConnection: OutgoingConnectionOwner {
     isClosed = true
     let reason: String =
       dialer.keeps(lane)
-      ? failure.grpcText(authority: pool.url.authority, wasReady: isReady) : failure.description
+      ? failure.grpcText(authority: pool.url.authority, wasReady: isReady, tlsFailure: tlsFailure)
+      : tlsFailure ?? failure.description
     let isLost: Bool = if case .lost = failure { true } else { dialer.keeps(lane) }
     pool.connectionClosed(self, reason, isLost: isLost)
   }

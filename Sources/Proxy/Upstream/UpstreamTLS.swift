@@ -90,6 +90,24 @@ package final class UpstreamTLS {
     return context
   }
 
+  /// The error with its cause, as far as the proxy knows it.
+  func explained(_ error: TLSError, _ side: Side) -> String {
+    guard error.cause == .certificateRefused, made[side]?.lacksClientUsage == true else {
+      return error.explained
+    }
+    return
+      "\(error): the proxy's certificate is not made for clients: it needs the extended key usage clientAuth"
+  }
+
+  /// Why a peer port with TLS ended the connection before its reply.
+  func reason(forPeer rejection: ConnectionFailure) -> String {
+    if case .tls(let error) = rejection { return explained(error, .peers) }
+    // A peer port checks the address after the handshake, so it sends no alert.
+    return
+      "it closed the connection without a reply, as a peer port does if --peer-cert-file is not valid for the proxy's "
+      + "address, or has a name that the member does not allow; its log says why"
+  }
+
   private static func namesFiles(_ settings: TLSSettings) -> Bool {
     !settings.isEmpty || !settings.trustedCAFile.isEmpty
   }

@@ -21,8 +21,8 @@ final class MirrorHost {
   weak var watches: MirroredWatches?
   private var wasClusterAway = false
   private var wasFollowing: Bool = false
-  /// The watch stream broke, and no other one is open.
-  private var isInterrupted = false
+  /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
+  private var logged: (isInterrupted: Bool, refusal: RPCStatus?) = (false, nil)
   private(set) var isClosed = false
   private let loop: EventLoop
   /// For calls that may outlive the host. Weak references to it would slow each read.
@@ -212,11 +212,26 @@ final class MirrorHost {
     if isClosed { return }
     switch result {
     case .success(var reply):
+      if logged.refusal.take() != nil { log(.info, "the mirror may read the keys again") }
       namespace.out(&reply)
       mirror.receive(reply, for: number, now: loop.now)
-    case .failure(let failure): mirror.callFailed(failure.status, number: number, now: loop.now)
+    case .failure(let failure):
+      noteRefusal(failure)
+      mirror.callFailed(failure.status, number: number, now: loop.now)
     }
     performEffects()
+  }
+
+  /// Clients notice nothing when the mirror lacks rights, so the log says it, once.
+  private func noteRefusal(_ failure: RPCFailure) {
+    guard [.userEmpty, .authFailed, .permissionDenied].contains(where: failure.means),
+      failure.status != logged.refusal
+    else { return }
+    logged.refusal = failure.status
+    log(
+      .warning,
+      "the mirror may not read the keys, so members answer everything: \(failure). With authentication, --mirror-user "
+        + "(etcd --proxy: --proxy-mirror-user) must be NAME:PASSWORD of a user who may read all mirrored keys")
   }
 
   // MARK: The watch stream
@@ -239,8 +254,8 @@ final class MirrorHost {
   private func received(_ message: UnsafeRawBufferPointer, _ number: UInt64) {
     guard var reply = try? WatchResponse(decoding: message) else { return }
     namespace.out(&reply)
-    if isInterrupted, reply.created, !reply.canceled { log(.info, "the mirror gets changes again") }
-    isInterrupted = isInterrupted && !reply.created
+    if logged.isInterrupted, reply.created, !reply.canceled { log(.info, "the mirror gets changes again") }
+    logged.isInterrupted = logged.isInterrupted && !reply.created
     mirror.receive(reply, from: number, now: loop.now)
   }
 
@@ -248,8 +263,8 @@ final class MirrorHost {
     guard stream?.number == number else { return }
     stream = nil
     // Log each outage once, not each attempt.
-    if let failure, !isInterrupted { log(.warning, "the mirror gets no changes: \(failure)") }
-    isInterrupted = true
+    if let failure, !logged.isInterrupted { log(.warning, "the mirror gets no changes: \(failure)") }
+    logged.isInterrupted = true
     mirror.watchEnded(stream: number, now: loop.now)
   }
 
