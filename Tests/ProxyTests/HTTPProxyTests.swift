@@ -133,6 +133,7 @@ import Wire
       return #expect(Bool(false), "a write passed")
     }
     #expect(refusal.status.message == ReadOnlyRules.refusal)
+    #expect(refusal.hint == "write through a proxy with the same settings that is not readonly")
     #expect(setup.send("POST", "/v3/kv/range", #"{"key":"Yw=="}"#).contains(#""revision":"5""#))
     #expect(setup.send("POST", "/v3/kv/put", #"{"key":"Yw=="}"#).contains(ReadOnlyRules.refusal))
     #expect(setup.members.flatMap(\.keys).sorted() == ["n/a", "n/b", "n/c"])

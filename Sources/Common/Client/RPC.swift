@@ -168,7 +168,10 @@ extension RPC: CallHandler {
     if fault.code == 0 { return end(nil) }
     // The member may notice our deadline before we do, and end the call with the same status.
     let isLate = options.deadline.map { client.now >= $0 } ?? false
-    end(RPCFailure(RPCStatus(fault), isPastDeadline: isLate))
+    var failure: RPCFailure = RPCFailure(RPCStatus(fault), isPastDeadline: isLate)
+    let hint: String? = call.trailers[RPCFailure.hintField] ?? call.headers[RPCFailure.hintField]
+    failure.hint = hint.map { String(utf8: PercentEncoding.lenientlyDecoded($0.bytes)) }
+    end(failure)
   }
 
   package func callFailed(_ call: Call, _ failure: CallFailure) {

@@ -7,6 +7,9 @@ package struct RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
   package var isPastDeadline: Bool
   /// The failures of the endpoints, if the call found no connection.
   package var unusable: [EndpointFailure]
+  /// The server's advice for people, from the trailer `hintField`; nil without one.
+  package var hint: String?
+  package static let hintField: String = "x-etcd-hint"
 
   package init(_ status: RPCStatus, isPastDeadline: Bool = false, unusable: [EndpointFailure] = []) {
     self.status = status

@@ -7,8 +7,10 @@ import TLS
 extension RPCFailure {
   /// The error, followed by the reason for each endpoint that could not be used.
   package var explained: String { description + causes }
-  /// One line for each endpoint that could not be used, each after a newline.
-  package var causes: String { unusable.map { "\n  \($0.advice)" }.joined() }
+  /// One line for each endpoint that could not be used, and the server's hint, each after a newline.
+  package var causes: String {
+    (unusable.map(\.advice) + (hint.map { [$0] } ?? [])).map { "\n  " + $0 }.joined()
+  }
 }
 
 extension EndpointFailure {

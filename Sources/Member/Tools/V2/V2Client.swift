@@ -98,10 +98,13 @@ final class V2Client {
       case .success(let reply):
         isConnection = false
         hasReply = true
+        // A readonly proxy says where to write.
+        let advice: String? = reply.status == 501 ? (try? Self.json(of: reply))?["message"]?.string : nil
         reasons.append(
           reply.status == 500 || reply.status == 503
             ? "client: etcd member \(member.text) has no leader"
-            : "client: etcd member \(member.text) returns server error [\(reasonPhrase(reply.status))]")
+            : "client: etcd member \(member.text) returns server error [\(reasonPhrase(reply.status))]"
+              + (advice.map { ": " + $0 } ?? ""))
       case .failure(let failure):
         // As etcd 3.4: only failures to connect or to read count as connection errors.
         isConnection = isConnection && (failure.text.hasPrefix("dial ") || failure.text.hasPrefix("read"))

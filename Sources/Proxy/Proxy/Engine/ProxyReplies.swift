@@ -21,6 +21,23 @@ enum ProxyReplies {
     if exchange.isGRPC { return exchange.fail(status) }
     exchange.respond(status.code.httpStatus, ["content-type": "application/json"], body: status.gatewayBody)
   }
+
+  /// The same with advice for people. It has a field of its own, because programs compare the message.
+  static func fault(_ exchange: Exchange, _ status: RPCStatus, hint: String) {
+    guard exchange.isGRPC else {
+      let body: JSONValue = JSONValue([
+        "error": .string(status.message), "message": .string(status.message),
+        "code": .integer(status.code.rawValue), "hint": .string(hint),
+      ])
+      return exchange.respond(
+        status.code.httpStatus, ["content-type": "application/json"], body: body.serialized())
+    }
+    var fields: HeaderList = ["grpc-status": String(status.code.rawValue)]
+    for (name, text) in [("grpc-message", status.message), (RPCFailure.hintField, hint)] {
+      fields.add(name, String(utf8: PercentEncoding.grpcMessage(text)))
+    }
+    exchange.endGRPC(fields)
+  }
 }
 
 extension ViaMark {

@@ -1,4 +1,5 @@
 import Base
+import Config
 import Downstream
 import HTTP
 import Telemetry
@@ -8,7 +9,9 @@ import Wire
 /// Lets only requests pass that read. `ReadOnlyRules` knows them; transactions are read whole and checked.
 final class ReadOnlyGate: ProxyPart {
   private let guarded: ProxyPart
-  private let via: ViaMark
+  private let members: UpstreamMembers
+  /// The proxy has a name space or owns keys, so a write straight to a member would miss its key or its owner.
+  private let changesWrites: Bool
   private let access: AccessControl
   /// `/debug/pprof/` is the proxy's own page, and costs no member anything.
   private let servesProfiles: Bool
@@ -20,7 +23,9 @@ final class ReadOnlyGate: ProxyPart {
   /// - Parameter guarded: the next part.
   init(_ guarded: ProxyPart, _ parts: ProxyEngine.Parts, log: Log) {
     self.guarded = guarded
-    via = parts.forwarder.members.via
+    members = parts.forwarder.members
+    changesWrites =
+      parts.calls.map { !$0.features.namespace.isEmpty || !$0.features.leasingPrefix.isEmpty } ?? false
     access = parts.forwarder.access
     servesProfiles = parts.profiles != nil
     messageLimit = parts.messageLimit
@@ -38,14 +43,14 @@ final class ReadOnlyGate: ProxyPart {
   /// the JSON gateway are POSTs and pass too. The proxy itself answers OPTIONS.
   override func requestBegan(_ exchange: Exchange) {
     // The proxy's own probe must learn that it came back, and not that it was refused.
-    if via.isIn(exchange.headers) { return via.refuse(exchange) }
+    if members.via.isIn(exchange.headers) { return members.via.refuse(exchange) }
     if exchange.isGRPC { return decide(ReadOnlyRules.verdict(call: exchange.path), exchange) }
     if exchange.method == .options || StatusPages.isMetrics(exchange) || isReadingPage(exchange) {
       return guarded.requestBegan(exchange)
     }
     guard exchange.method == .post, let verdict = ReadOnlyRules.verdict(gateway: exchange.path) else {
       refusedCount += 1
-      return exchange.respond(501)
+      return ProxyReplies.message(exchange, 501, "\(ReadOnlyRules.refusal); \(hint)")
     }
     if verdict == .pass || access.admits(exchange, log) { decide(verdict, exchange) }
   }
@@ -76,6 +81,14 @@ final class ReadOnlyGate: ProxyPart {
 
   private func refuse(_ exchange: Exchange) {
     refusedCount += 1
-    ProxyReplies.fault(exchange, RPCStatus(.permissionDenied, ReadOnlyRules.refusal))
+    ProxyReplies.fault(exchange, RPCStatus(.permissionDenied, ReadOnlyRules.refusal), hint: hint)
+  }
+
+  /// Says where to write. The URLs are fit for `--endpoints`.
+  private var hint: String {
+    if changesWrites { return "write through a proxy with the same settings that is not readonly" }
+    let available: [EndpointURL] = members.available
+    let urls: [String] = (available.isEmpty ? members.pools.map(\.url) : available).map(\.text)
+    return "write to a member" + (urls.isEmpty ? "" : ": " + urls.joined(separator: ","))
   }
 }
