@@ -54,7 +54,24 @@ import Testing
     let end = try ending(words)
     #expect(end.code == 2)
     #expect(end.errors.hasPrefix(sentence + "\nUsage:\n"))
+    #expect(end.errors.hasSuffix("\n\(sentence)\n"))
     #expect(end.output.isEmpty)
+  }
+
+  @Test(arguments: [
+    ("--data-dri x", "flag provided but not defined: -data-dri (did you mean --data-dir?)"),
+    ("--INITIAL_CLUSTER_TOKEN=x", "-INITIAL_CLUSTER_TOKEN (did you mean --initial-cluster-token?)"),
+    ("--mirror all", "-mirror (did you mean --proxy-mirror?)"),
+    ("grpc-prox start", "'grpc-prox' is not a valid flag (did you mean grpc-proxy?). See 'etcd --help'."),
+    ("grpc-proxy start --endpoint x", "unknown flag: --endpoint (did you mean --endpoints?)"),
+    ("gateway start --listen x", "unknown flag: --listen (did you mean --listen-addr?)"),
+    ("gateway start -endpoints=x", "'e' in -endpoints=x (did you mean --endpoints?)"),
+    ("gateway start --x", "unknown flag: --x"),
+    ("gateway strat", "unknown command \"strat\" (did you mean start?)"),
+    ("discovery-token --siez 3", "-siez (did you mean --size?)"),
+  ])
+  func `the last line names what a misspelt word may mean`(line: String, last: String) throws {
+    #expect(try ending(line.split(separator: " ").map(String.init)).errors.hasSuffix(last + "\n"))
   }
 
   @Test func `a stray word ends with code 1`() throws {

@@ -137,6 +137,15 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
       said.contains("unknown key \"bar\" under client-transport-security in the configuration file is ignored"))
   }
 
+  @Test func `the warning about a misspelt key names the right one`() throws {
+    let said: [String] = try notes(
+      ["--config-file", "f"],
+      file: "data_dir: d\npeer-transport-securty: {}\nclient-transport-security:\n  certfile: c\n")
+    for key in ["data-dir", "peer-transport-security", "cert-file"] {
+      #expect(said.contains { $0.hasSuffix("is ignored (did you mean \(key)?)") })
+    }
+  }
+
   @Test func `both TLS maps reach their files`() throws {
     let read = try settings(
       ["--config-file", "f"],
