@@ -2,13 +2,28 @@
 //
 // A backup consists of snapshots, as `etcdctl snapshot save` makes them, and of the entries between them, with the times at which
 // they were applied. `BackupChain` knows what belongs together, `BackupSpool` writes the entries to the member's own disk,
-// `BackupUploader` takes them and the snapshots to a `BackupTarget`: a directory or a bucket.
+// `BackupUploader` takes them and the snapshots to a `BackupTarget`: a directory or a bucket. `BackupCleaner` removes and merges old
+// files there, and `BackupReader` reads them for a restore.
 //
-// It may import Base, Platform, Wire, Storage and Fetch. It has no threads of its own and reads no clock: `Server` runs it on two
-// threads, and passes the time.
+// It may import Base, Platform, Wire, Storage, V2Tree and Fetch. It has no threads of its own: `Server` runs it on three threads, and
+// passes the time. Only the keys for a bucket read a clock.
+
+import Base
+import Glibc
+import Platform
 
 /// Why a backup could not be written or read. The text says what to do.
 package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible {
   package var description: String
   package init(_ description: String) { self.description = description }
+
+  static let stopped: BackupError = BackupError("the member stops")
+}
+
+/// Sleeps, unless the member stops.
+func pause(_ time: TimeSpan, stop: AtomicFlag?) throws(BackupError) {
+  for _ in stride(from: 0, to: time.nanoseconds, by: Int(Limits.Backup.stopCheckTime.nanoseconds)) {
+    if stop?.isRaised == true { throw .stopped }
+    usleep(UInt32(Limits.Backup.stopCheckTime.nanoseconds / 1_000))
+  }
 }

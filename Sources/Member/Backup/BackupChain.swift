@@ -7,16 +7,21 @@ package struct BackupChain: Sendable {
   package var path: String
   /// Ascending by index.
   package private(set) var snapshots: [BackupFile]
-  package private(set) var entries: [BackupFile]
+  package private(set) var entries: [BackupFile] = []
+  /// Parts of a merged file that are not removed yet. They are not in `entries`.
+  private(set) var superseded: [BackupFile] = []
 
   package init(path: String, _ files: [BackupFile]) {
     self.path = path
     snapshots = files.filter(\.isSnapshot).sorted { ($0.last, $0.through) < ($1.last, $1.through) }
-    entries = files.filter { !$0.isSnapshot }.sorted { ($0.first, $0.last) < ($1.first, $1.last) }
+    // A merged file comes before its parts.
+    for file in files.filter({ !$0.isSnapshot }).sorted(by: { ($0.first, $1.last) < ($1.first, $0.last) }) {
+      if entries.last?.contains(file) == true { superseded.append(file) } else { entries.append(file) }
+    }
   }
 
   package var isEmpty: Bool { snapshots.isEmpty && entries.isEmpty }
-  package var files: [BackupFile] { snapshots + entries }
+  package var files: [BackupFile] { snapshots + entries + superseded }
   package var through: BackupTime? { files.map(\.through).max() }
 
   /// Mostly the newest one: then nothing is sorted, since a chain may have tens of thousands of files.
@@ -26,8 +31,7 @@ package struct BackupChain: Sendable {
   }
 
   package mutating func remove(_ removed: Set<BackupFile>) {
-    snapshots.removeAll { removed.contains($0) }
-    entries.removeAll { removed.contains($0) }
+    self = BackupChain(path: path, files.filter { !removed.contains($0) })
   }
 
   /// The folder of a member: no other member has the same, and no part of it is special in a path or a URL.
@@ -92,6 +96,34 @@ package struct BackupChain: Sendable {
   /// The files that no moment from `oldest` on needs. The newest snapshot that is not younger stays, with everything behind it.
   package func unneeded(since oldest: BackupTime) -> [BackupFile] {
     guard let base = snapshots.last(where: { $0.through <= oldest }) else { return [] }
-    return snapshots.filter { $0.last < base.last } + entries.filter { $0.last <= base.last }
+    return snapshots.filter { $0.last < base.last } + (superseded + entries).filter { $0.last <= base.last }
+  }
+
+  // MARK: Merging
+
+  /// Groups of files that can each become one file. A group ends at a snapshot, so that retention can remove it as a whole and nothing is
+  /// written a third time. It also ends where the member was not part of the cluster, since a name cannot tell that.
+  ///
+  /// - Parameter size: in bytes. Nil for a file that must stay as it is.
+  func mergeable(size: (BackupFile) -> Int64?) -> [[BackupFile]] {
+    var groups: [[BackupFile]] = []
+    var later: ArraySlice<BackupFile> = snapshots[...]
+    var room: Int64 = 0
+    for file in entries {
+      later = later.drop { $0.last < file.last }
+      if later.isEmpty { break }
+      guard let bytes: Int64 = size(file), (0...Limits.Backup.mergedBytes).contains(bytes) else { continue }
+      if let previous: BackupFile = groups.last?.last, previous.last == file.first &- 1,
+        previous.through == file.from,
+        bytes <= room, snapshots[..<later.startIndex].last?.last ?? 0 < previous.last
+      {
+        groups[groups.count - 1].append(file)
+        room -= bytes
+      } else {
+        groups.append([file])
+        room = Limits.Backup.mergedBytes - bytes
+      }
+    }
+    return groups.filter { $0.count > 1 }
   }
 }

@@ -3,10 +3,14 @@ import Wire
 
 extension BackupFile {
   /// Reads a file of entries. Throws `WALError` or `BackupError` if a byte changed, or if an entry is missing that the name promises.
-  package func checkLog(_ source: any DiskFile) throws {
+  ///
+  /// - Parameter receive: gets each record.
+  package func checkLog(_ source: any DiskFile, _ receive: (AppliedLogReader.Record) -> Void = { _ in }) throws
+  {
     let reader = AppliedLogReader(source)
     var expected = first
     while let record = try reader.next() {
+      receive(record)
       guard case .entry(let entry) = record else { continue }
       guard entry.index == expected else { throw BackupError("entry \(expected) is missing") }
       expected += 1

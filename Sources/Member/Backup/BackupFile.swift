@@ -31,6 +31,14 @@ package struct BackupFile: Hashable, Sendable {
       isSnapshot: false)
   }
 
+  func covers(_ time: Int64) -> Bool { from.nanoseconds <= time && time <= through.nanoseconds }
+
+  /// This file has all entries and moments of the other one, as a merged file has those of its parts.
+  func contains(_ other: BackupFile) -> Bool {
+    !isSnapshot && !other.isSnapshot && first <= other.first && other.last <= last && from <= other.from
+      && other.through <= through
+  }
+
   package var name: String {
     if isSnapshot { return "\(hex16(last)).r\(revision).\(through.name).db" }
     return "\(hex16(first))-\(hex16(last)).r\(revision).\(from.name).\(through.name).log"

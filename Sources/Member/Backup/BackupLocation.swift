@@ -1,17 +1,23 @@
+import Base
 import Platform
 
 /// A directory, or `s3://BUCKET/PREFIX`.
-package enum BackupLocation: Hashable, Sendable {
+package enum BackupLocation: Sendable {
   case directory(String)
   case bucket(S3Location)
 
   /// - Parameters:
   ///   - endpoint: URL of the object store. Empty: that of `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`, or Amazon's.
   ///   - region: empty: that of `AWS_REGION` or `AWS_DEFAULT_REGION`, or `us-east-1`.
-  ///   - credentialsFile: empty: that of `AWS_SHARED_CREDENTIALS_FILE`, or `~/.aws/credentials`.
+  ///   - credentialsFile: empty: that of `AWS_SHARED_CREDENTIALS_FILE`, or `~/.aws/credentials` and `~/.aws/config`.
+  ///   - addressing: `auto`, `path` or `virtual`. Empty: `auto`.
   package init(
-    _ text: String, endpoint: String = "", region: String = "", credentialsFile: String = ""
+    _ text: String, endpoint: String = "", region: String = "", credentialsFile: String = "",
+    addressing: String = ""
   ) throws(BackupError) {
+    guard let style: S3Location.Addressing = addressing.isEmpty ? .auto : .init(rawValue: addressing) else {
+      throw BackupError("--s3-addressing must be auto, path or virtual (set to \(goQuoted(addressing)))")
+    }
     guard let scheme = text.firstRange(of: "://") else {
       if text.isEmpty { throw BackupError("a directory or s3://BUCKET/PREFIX is expected") }
       self = .directory(text)
@@ -25,14 +31,19 @@ package enum BackupLocation: Hashable, Sendable {
     self = .bucket(
       S3Location(
         bucket: String(bucket), prefix: parts.dropFirst().map(String.init), endpoint: endpoint, region: region,
-        credentialsFile: credentialsFile))
+        addressing: style, keys: S3KeySource(file: credentialsFile)))
   }
 
-  /// - Parameter stop: ends a transfer that is under way.
-  package func open(stop: AtomicFlag = AtomicFlag()) throws(BackupError) -> any BackupTarget {
+  /// - Parameter stop: ends a transfer that is under way. Nil in a tool.
+  package func open(stop: AtomicFlag? = nil) throws(BackupError) -> any BackupTarget {
     switch self {
     case .directory(let path): DirectoryTarget(path)
     case .bucket(let location): try S3Target(location, stop: stop)
     }
+  }
+
+  /// Call it after `stop` was raised: waits until a `credential_process` is gone, so that it does not outlive the member.
+  package func close() {
+    if case .bucket(let location) = self { location.keys.forget() }
   }
 }

@@ -1,18 +1,69 @@
 import Base
+import Platform
+import Storage
 
 /// Where backups are kept: a directory or a bucket. Calls block their thread. Paths are relative to the target, with `/` between
 /// their parts.
 package protocol BackupTarget: AnyObject {
   /// For log lines and errors.
   var text: String { get }
-  /// All files below a folder. An empty folder name lists everything. A missing folder has no files.
-  func list(_ folder: String) throws(BackupError) -> [BackupObject]
+  /// All files below a folder. An empty folder name lists everything. A missing folder has no files. Files that are written or removed
+  /// meanwhile may be left out.
+  func scan(_ folder: String) throws(BackupError) -> [BackupObject]
   /// Writes a file as a whole: it appears once it is complete and durable, or not at all. `next` returns the content in pieces, and nil
   /// at its end.
   func write(_ path: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError)
   /// Passes the content on in pieces, as the target has it and not as a cache remembers it.
   func read(_ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void) throws(BackupError)
   func remove(_ path: String) throws(BackupError)
+}
+
+extension BackupTarget {
+  /// As `scan`, for a reader that runs beside the members. A scan during a merge may miss both the merged file and its parts, which would
+  /// look like a gap. The next scan has the merged file.
+  package func list(_ folder: String) throws(BackupError) -> [BackupObject] {
+    Array(Set(try scan(folder) + scan(folder)))
+  }
+
+  /// Writes a file and compares what the target returns. Returns its size.
+  func writeChecked(
+    _ path: String, stop: AtomicFlag, _ next: () throws(BackupError) -> Bytes?
+  ) throws(BackupError) -> UInt64 {
+    let written: Digest256 = Digest256()
+    var count: UInt64 = 0
+    try write(path) { () throws(BackupError) in
+      if stop.isRaised { throw .stopped }
+      guard let piece: Bytes = try next() else { return nil }
+      piece.withUnsafeBytes { written.update($0) }
+      count += UInt64(piece.count)
+      return piece
+    }
+    let found: Digest256 = Digest256()
+    try read(path) { piece throws(BackupError) in
+      if stop.isRaised { throw .stopped }
+      found.update(piece)
+    }
+    if written.finish() == found.finish() { return count }
+    let outcome: String = (try? remove(path)) == nil ? "cannot be removed" : "is removed again"
+    throw BackupError("\(text)/\(path) was not what had been written, and \(outcome)")
+  }
+
+  /// Copies a file to the local disk. `received` gets the bytes so far.
+  func copy(_ path: String, to local: String, on disk: any Disk, _ received: (Int64) throws -> Void = { _ in })
+    throws
+  {
+    let copy: any DiskFile = try disk.open(local, .create)
+    defer { copy.close() }
+    try copy.truncate(to: 0)
+    var offset: Int = 0
+    try read(path) { piece throws(BackupError) in
+      do {
+        try copy.write(piece, at: offset)
+        offset += piece.count
+        try received(Int64(offset))
+      } catch { throw BackupError("\(error)") }
+    }
+  }
 }
 
 package struct BackupObject: Hashable, Sendable {

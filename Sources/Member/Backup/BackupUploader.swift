@@ -13,21 +13,11 @@ package struct BackupProgress: Hashable, Sendable {
   package init() {}
 }
 
-/// Copies a member's entries and snapshots to the target, reads each file back, and removes those that are too old. Blocks its thread.
+/// Copies a member's entries and snapshots to the target, and reads each file back. Blocks its thread.
 package final class BackupUploader {
-  package struct Options: Sendable {
-    /// Between two snapshots.
-    package var interval: TimeSpan
-    /// How long every moment can be restored. Zero: for ever.
-    package var retention: TimeSpan
-    package init(interval: TimeSpan, retention: TimeSpan) {
-      self.interval = interval
-      self.retention = retention
-    }
-  }
-
   private let target: any BackupTarget
-  private let options: Options
+  /// Between two snapshots.
+  private let interval: TimeSpan
   private let disk: any Disk
   /// Where the closed files of `BackupSpool` are.
   private let spool: String
@@ -45,17 +35,20 @@ package final class BackupUploader {
   ///   - folder: of `BackupChain.folder`.
   ///   - stop: ends a transfer that is under way.
   package init(
-    _ target: any BackupTarget, _ options: Options, _ disk: any Disk, spool: String, folder: String, log: Log,
+    _ target: any BackupTarget, interval: TimeSpan, _ disk: any Disk, spool: String, folder: String, log: Log,
     stop: AtomicFlag
   ) {
     self.target = target
-    self.options = options
+    self.interval = interval
     self.disk = disk
     self.spool = spool
     self.folder = folder
     self.log = log
     self.stop = stop
   }
+
+  /// The chain that it writes; nil until the target has answered.
+  package var path: String? { chain?.path }
 
   // MARK: Entries
 
@@ -85,7 +78,7 @@ package final class BackupUploader {
     let source = try onDisk(disk.open(spool + "/" + file.name, .read))
     defer { source.close() }
     var offset = 0
-    try save("\(folder)/\(file.name)") { () throws(BackupError) in
+    bytes += try target.writeChecked("\(folder)/\(file.name)", stop: stop) { () throws(BackupError) in
       var piece = Bytes(repeating: 0, count: Limits.Backup.pieceBytes)
       let count = try piece.withUnsafeMutableBufferPointer { buffer throws(BackupError) in
         try onDisk(source.read(into: UnsafeMutableRawBufferPointer(buffer), at: offset))
@@ -102,13 +95,13 @@ package final class BackupUploader {
     var progress = BackupProgress()
     if let end { (progress.last, progress.through) = (end.last, end.through) }
     progress.bytes = bytes
-    progress.needsSnapshot = chain.needsSnapshot(now: now, interval: options.interval)
+    progress.needsSnapshot = chain.needsSnapshot(now: now, interval: interval)
     return progress
   }
 
   // MARK: Snapshots
 
-  /// Writes a snapshot, then removes what is no longer needed.
+  /// Writes a snapshot.
   ///
   /// - Parameters:
   ///   - file: its index is that of `view`.
@@ -120,7 +113,7 @@ package final class BackupUploader {
       var chain = try knownChain(now: now)
       let writer = SnapshotWriter(ExportSource(view, v2: v2))
       var isAtEnd = false
-      try save("\(chain.path)/\(file.name)") { () throws(BackupError) in
+      bytes += try target.writeChecked("\(chain.path)/\(file.name)", stop: stop) { () throws(BackupError) in
         if isAtEnd { return nil }
         do throws(BoltError) {
           if let piece = try writer.nextChunk(bytes: Limits.Backup.pieceBytes) { return piece }
@@ -129,7 +122,8 @@ package final class BackupUploader {
         return writer.digest()
       }
       chain.add(file)
-      let kept = try tidied(chain.path, now: now) ?? chain
+      // Files were merged or removed since the last snapshot.
+      let kept: BackupChain = try listed().first { $0.path == chain.path } ?? chain
       self.chain = kept
       return progress(kept, now: now)
     } catch {
@@ -138,32 +132,10 @@ package final class BackupUploader {
     }
   }
 
-  /// Removes what no kept moment needs. Returns this chain as the target has it: others may have removed files, too.
-  private func tidied(_ own: String, now: BackupTime) throws(BackupError) -> BackupChain? {
-    var kept: BackupChain?
-    let oldest = options.retention > .zero ? now - options.retention : BackupTime(milliseconds: .min)
-    for var chain in try listed() {
-      let isOwn = chain.path == own
-      // The others are of earlier data directories of this member. Other members have folders of their own.
-      let isOver = !isOwn && chain.through ?? now < oldest
-      let unneeded = isOver ? chain.files : isOwn ? chain.unneeded(since: oldest) : []
-      for file in unneeded {
-        if stop.isRaised { throw BackupError("the member stops") }
-        try target.remove("\(chain.path)/\(file.name)")
-      }
-      chain.remove(Set(unneeded))
-      if !unneeded.isEmpty {
-        log(.info, "removed \(unneeded.count) old files of backups from \(target.text)/\(chain.path)")
-      }
-      if isOwn { kept = chain }
-    }
-    return kept
-  }
-
   // MARK: The target
 
   private func listed() throws(BackupError) -> [BackupChain] {
-    BackupChain.chains(of: try target.list(folder).map(\.path))
+    BackupChain.chains(of: try target.scan(folder).map(\.path))
   }
 
   private func knownChain(now: BackupTime) throws(BackupError) -> BackupChain {
@@ -193,29 +165,6 @@ package final class BackupUploader {
     let names = try onDisk(disk.names(in: spool))
     let renamed = names.last { $0.hasPrefix(Self.renamePrefix) }
     return renamed.map { String($0.dropFirst(Self.renamePrefix.count)) } ?? lastPart(of: spool)
-  }
-
-  /// Writes a file and compares what the target returns.
-  private func save(_ path: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError) {
-    let written = Digest256()
-    var count = 0
-    try target.write(path) { () throws(BackupError) in
-      if stop.isRaised { throw BackupError("the member stops") }
-      guard let piece = try next() else { return nil }
-      piece.withUnsafeBytes { written.update($0) }
-      count += piece.count
-      return piece
-    }
-    let found = Digest256()
-    try target.read(path) { piece throws(BackupError) in
-      if stop.isRaised { throw BackupError("the member stops") }
-      found.update(piece)
-    }
-    guard written.finish() == found.finish() else {
-      try target.remove(path)
-      throw BackupError("\(target.text)/\(path) was not what had been written, and is removed again")
-    }
-    bytes += UInt64(count)
   }
 
   private func onDisk<Value>(_ body: @autoclosure () throws(DiskError) -> Value) throws(BackupError) -> Value {

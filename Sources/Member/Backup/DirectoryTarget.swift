@@ -15,7 +15,7 @@ package final class DirectoryTarget: BackupTarget {
     text = path
   }
 
-  package func list(_ folder: String) throws(BackupError) -> [BackupObject] {
+  package func scan(_ folder: String) throws(BackupError) -> [BackupObject] {
     try checkRoot()
     var found: [BackupObject] = []
     let folder: String = folder.split(separator: "/").joined(separator: "/")

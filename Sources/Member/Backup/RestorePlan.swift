@@ -20,8 +20,10 @@ package struct RestorePlan: Sendable {
   /// Files of other members that may hold the moment. A follower applies entries a little later than the leader, so these may show that more
   /// entries belong to it.
   package private(set) var witnesses: [String] = []
+  /// The newest entry that one of them had applied by the moment; 0 without one. `BackupReader.plan` sets it.
+  package internal(set) var witnessed: UInt64 = 0
   /// Other folders whose clock or log index contradicts the choice, in words.
-  package private(set) var disagreements: [String] = []
+  package internal(set) var disagreements: [String] = []
   /// The first time in the chain.
   private var began: BackupTime
 
@@ -137,8 +139,4 @@ package struct RestorePlan: Sendable {
     case .newest: return BackupError("the backups have no snapshot yet")
     }
   }
-}
-
-extension BackupFile {
-  fileprivate func covers(_ time: Int64) -> Bool { from.nanoseconds <= time && time <= through.nanoseconds }
 }

@@ -1,89 +1,60 @@
 import Base
-import Glibc
+import Platform
 
 /// A place in an object store. What is empty comes from the variables that AWS's own tools read.
-package struct S3Location: Hashable, Sendable {
+package struct S3Location: Sendable {
+  /// Where a request names the bucket.
+  enum Addressing: String {
+    /// In the path, unless the store refuses that.
+    case auto
+    case path
+    /// In the host name.
+    case virtual
+  }
+
   var bucket: String
   var prefix: [String]
   var endpoint: String
   var region: String
-  var credentialsFile: String
+  var addressing: Addressing
+  let keys: S3KeySource
 
   var text: String { (["s3:/", bucket] + prefix).joined(separator: "/") }
 
-  var resolvedRegion: String {
-    first(of: [region, variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")]) ?? "us-east-1"
-  }
+  var resolvedRegion: String { setting(region, or: "AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1" }
 
-  /// Without a slash at its end.
+  /// With a scheme, and without a slash at its end.
   var resolvedEndpoint: String {
-    var url =
-      first(of: [endpoint, variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL")])
+    var url: String =
+      setting(endpoint, or: "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
       ?? "https://s3.\(resolvedRegion).amazonaws.com"
     if !url.contains("://") { url = "https://" + url }
     while url.hasSuffix("/") { url.removeLast() }
     return url
   }
-}
 
-/// Keys for an object store: from the environment, or from a file as AWS's tools write it. Never from flags, which every user of the
-/// machine can read.
-struct S3Credentials: Equatable {
-  var accessKey: String
-  var secretKey: String
-  /// Of temporary keys.
-  var sessionToken = ""
-
-  /// Read for each transfer, so that changed keys need no restart.
-  static func find(_ file: String) throws(BackupError) -> S3Credentials {
-    let keys = (variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"))
-    if file.isEmpty, !keys.0.isEmpty, !keys.1.isEmpty {
-      return S3Credentials(accessKey: keys.0, secretKey: keys.1, sessionToken: variable("AWS_SESSION_TOKEN"))
-    }
-    let home = variable("HOME")
-    let path =
-      first(of: [file, variable("AWS_SHARED_CREDENTIALS_FILE")])
-      ?? (home.isEmpty ? "" : home + "/.aws/credentials")
-    let profile = first(of: [variable("AWS_PROFILE")]) ?? "default"
-    guard let text = read(path) else {
+  /// The URL of a file, or of the bucket if `path` is empty.
+  func url(of path: String, isVirtual: Bool) throws(BackupError) -> String {
+    let parts: [String] = path.isEmpty ? [] : prefix + path.split(separator: "/").map(String.init)
+    let key: String = parts.map { "/" + PercentEncoding.component($0.utf8) }.joined()
+    guard isVirtual else { return "\(resolvedEndpoint)/\(PercentEncoding.component(bucket.utf8))\(key)" }
+    let authority: Substring = resolvedEndpoint.split(separator: "/").dropFirst().first ?? ""
+    if authority.hasPrefix("[") || authority.contains("@") || isAddress(String(authority.prefix { $0 != ":" }))
+    {
       throw BackupError(
-        "no keys for the object store: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write them to "
-          + (path.isEmpty ? "the file that AWS_SHARED_CREDENTIALS_FILE names" : path))
+        "\(text): a virtual host needs an endpoint with a host name, not \(resolvedEndpoint); "
+          + "give the store's name, or address the bucket by path")
     }
-    guard let found = S3Credentials(parsing: text, profile: profile) else {
-      throw BackupError("\(path) has no aws_access_key_id and aws_secret_access_key under [\(profile)]")
+    // Any other character could send the request to another host.
+    guard bucket.utf8.allSatisfy({ $0.isAlphanumeric || ".-".utf8.contains($0) }) else {
+      throw BackupError("\(text): this bucket's name cannot be part of a host name; address it by path")
     }
-    return found
+    return resolvedEndpoint.replacing("://", with: "://\(bucket).", maxReplacements: 1)
+      + (key.isEmpty ? "/" : key)
   }
 }
 
-extension S3Credentials {
-  /// Nil if the profile is missing or has no keys.
-  init?(parsing text: String, profile: String) {
-    var values: [Substring: String] = [:]
-    var isOurs = false
-    for line in text.split(whereSeparator: \.isNewline) {
-      let line = line.filter { !$0.isWhitespace }
-      if line.hasPrefix("[") {
-        isOurs = line == "[\(profile)]"
-      } else if isOurs, let mark = line.firstIndex(of: "=") {
-        values[Substring(line[..<mark])] = String(line[line.index(after: mark)...])
-      }
-    }
-    guard let key = values["aws_access_key_id"], let secret = values["aws_secret_access_key"] else {
-      return nil
-    }
-    self.init(accessKey: key, secretKey: secret, sessionToken: values["aws_session_token"] ?? "")
-  }
-
-  private static func read(_ path: String) -> String? {
-    guard !path.isEmpty, let file = fopen(path, "re") else { return nil }
-    defer { fclose(file) }
-    var bytes = Bytes(repeating: 0, count: Limits.Backup.credentialsBytes)
-    let count = bytes.withUnsafeMutableBytes { fread($0.baseAddress, 1, $0.count, file) }
-    return String(utf8: bytes[..<count])
-  }
+/// `given`, or the first of these environment variables that is not empty.
+func setting(_ given: String = "", or variables: String...) -> String? {
+  ([given] + variables.compactMap { ProcessEnvironment[$0] }).first { !$0.isEmpty }
 }
-
-private func variable(_ name: String) -> String { getenv(name).map { String(cString: $0) } ?? "" }
-private func first(of texts: [String]) -> String? { texts.first { !$0.isEmpty } }

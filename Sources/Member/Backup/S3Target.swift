@@ -1,6 +1,5 @@
 import Base
 import Fetch
-import Glibc
 import Platform
 import Storage
 
@@ -8,9 +7,12 @@ import Storage
 package final class S3Target: BackupTarget {
   private let location: S3Location
   private let client: WebClient
-  private let stop: AtomicFlag
+  private let stop: AtomicFlag?
+  /// Requests name the bucket in the host name.
+  private var isVirtual: Bool
 
-  init(_ location: S3Location, stop: AtomicFlag) throws(BackupError) {
+  init(_ location: S3Location, stop: AtomicFlag?) throws(BackupError) {
+    isVirtual = location.addressing == .virtual
     self.location = location
     self.stop = stop
     do throws(WebClient.Missing) { client = try WebClient(proxy: nil) } catch {
@@ -22,7 +24,7 @@ package final class S3Target: BackupTarget {
 
   // MARK: Files
 
-  package func list(_ folder: String) throws(BackupError) -> [BackupObject] {
+  package func scan(_ folder: String) throws(BackupError) -> [BackupObject] {
     let root = location.prefix.map { $0 + "/" }.joined()
     let folder = folder.split(separator: "/").map { $0 + "/" }.joined()
     var found: [BackupObject] = []
@@ -114,9 +116,7 @@ package final class S3Target: BackupTarget {
       "<Part><PartNumber>\(number + 1)</PartNumber><ETag>\(tag)</ETag></Part>"
     }
     let list = "<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>"
-    let reply = String(utf8: try send("POST", upload.path, "uploadId=\(upload.id)", body: list.bytes).body)
-    // The store begins its reply before it knows whether it succeeds.
-    if reply.contains("<Error>") { throw refusal(200, reply) }
+    _ = try send("POST", upload.path, "uploadId=\(upload.id)", body: list.bytes)
   }
 
   // MARK: Requests
@@ -126,7 +126,6 @@ package final class S3Target: BackupTarget {
     _ method: String, _ path: String, _ query: String = "", body: Bytes? = nil,
     receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
   ) throws(BackupError) -> WebReply {
-    let request = try signed(method, path, query, body)
     var hasReceived = false
     let sink = receive.map { receive in
       { (piece: UnsafeRawBufferPointer) in
@@ -134,38 +133,60 @@ package final class S3Target: BackupTarget {
         return receive(piece)
       }
     }
-    var attempt = 1
+    var hasRenewed: Bool = false
+    var attempt: Int = 1
     while true {
-      let failure: BackupError
-      switch client.send(request, receive: sink) {
-      case .success(let reply) where (200..<300).contains(reply.status): return reply
+      var wait: TimeSpan = Limits.Backup.firstPause * (1 << (attempt - 1))
+      switch client.send(try signed(method, path, query, body), receive: sink) {
       case .success(let reply):
-        failure = refusal(reply.status, String(utf8: reply.body))
-        if reply.status < 500 { throw failure }
-      case .failure(.unreachable(let reason)): failure = BackupError(reason)
+        guard let refusal: S3Refusal = S3Refusal(reply, method: method) else { return reply }
+        if refusal.wantsVirtualHost, location.addressing == .auto, !isVirtual {
+          isVirtual = true
+          continue
+        }
+        if refusal.wantsOtherKeys, !hasRenewed, location.keys.forget() {
+          hasRenewed = true
+          continue
+        }
+        guard refusal.isTemporary, attempt < Limits.Backup.busyAttempts else {
+          throw BackupError("\(text): \(refusal.text)")
+        }
+        wait = max(wait, refusal.wait)
+      case .failure(.unreachable(let reason)):
+        if hasReceived || attempt >= Limits.Backup.attempts { throw BackupError(reason + hostHint) }
       case .failure(.cancelled): throw BackupError("the transfer was ended")
       }
-      if hasReceived || attempt == Limits.Backup.attempts || stop.isRaised { throw failure }
-      usleep(UInt32(attempt) * 200_000)
+      // Up to a quarter more, so that members that were refused together do not return together.
+      try pause(wait + TimeSpan(nanoseconds: .random(in: 0...wait.nanoseconds / 4)), stop: stop)
       attempt += 1
     }
+  }
+
+  private var hostHint: String {
+    guard isVirtual, location.bucket.contains("."), location.resolvedEndpoint.hasPrefix("https:") else {
+      return ""
+    }
+    return
+      " (a store's certificate rarely covers a bucket with dots as a host name: address it by path, or use a bucket without dots)"
   }
 
   private func signed(
     _ method: String, _ path: String, _ query: String, _ body: Bytes?
   ) throws(BackupError) -> WebRequest {
-    let parts =
-      [location.bucket] + (path.isEmpty ? [] : location.prefix + path.split(separator: "/").map(String.init))
-    let url = location.resolvedEndpoint + parts.map { "/" + PercentEncoding.component($0.utf8) }.joined()
+    let url: String = try location.url(of: path, isVirtual: isVirtual)
     var request = WebRequest(
       method, query.isEmpty ? url : "\(url)?\(query)", replyBytes: Limits.Backup.replyBytes)
-    let credentials = try S3Credentials.find(location.credentialsFile)
+    let credentials: S3Credentials = try location.keys.current(stop: stop)
     let digest = (body ?? []).withUnsafeBytes { Digest256.of($0) }
     request.headers = ["x-amz-content-sha256: \(hex(digest))"]
     if !credentials.sessionToken.isEmpty {
       request.headers.append("x-amz-security-token: \(credentials.sessionToken)")
     }
     if body != nil { request.headers.append("Content-Type: application/octet-stream") }
+    // Object Lock requires a checksum. This one is accepted everywhere; several stores refuse the newer `x-amz-checksum-` headers.
+    if method == "PUT", let checksum: Bytes = md5(of: body ?? []) {
+      request.headers.append("Content-MD5: \(Base64.encode(checksum))")
+    }
     request.body = body
     request.stallTimeout = Limits.Backup.stallTime
     request.signature = AWSSignature(
@@ -173,10 +194,46 @@ package final class S3Target: BackupTarget {
       secretKey: credentials.secretKey)
     return request
   }
+}
 
-  private func refusal(_ status: Int, _ body: String) -> BackupError {
-    let reasons = ["Code", "Message"].compactMap { XMLText.value($0, in: body) }
-    return BackupError("\(text): " + (reasons.isEmpty ? "status \(status)" : reasons.joined(separator: ": ")))
+/// An error in the reply of an object store.
+struct S3Refusal {
+  private let status: Int
+  private let code: String
+  /// For people.
+  let text: String
+  /// The pause that the store asks for.
+  let wait: TimeSpan
+
+  /// Nil if the request succeeded.
+  init?(_ reply: WebReply, method: String) {
+    let isSuccess: Bool = (200..<300).contains(reply.status)
+    // At the end of an upload in parts, the store begins its reply before it knows whether it succeeds.
+    if isSuccess, method != "POST" || !String(utf8: reply.body).contains("<Error>") { return nil }
+    let body: String = String(utf8: reply.body)
+    status = reply.status
+    code = XMLText.value("Code", in: body) ?? ""
+    let reasons: [String] = ["Code", "Message"].compactMap { XMLText.value($0, in: body) }
+    text = reasons.isEmpty ? "status \(status)" : reasons.joined(separator: ": ")
+    wait = min(.seconds(reply.headers["retry-after"].flatMap { Int64($0) } ?? 0), Limits.Backup.longestPause)
+  }
+
+  var isTemporary: Bool {
+    status >= 500 || status == 408 || status == 429
+      || ["RequestTimeout", "SlowDown", "InternalError", "ServiceUnavailable", "BadDigest"].contains(code)
+  }
+
+  /// The codes of Alibaba and Tencent, and the words of others. Not any refusal: a store that ignores the host name would take the first
+  /// part of the key for the bucket.
+  var wantsVirtualHost: Bool {
+    ["SecondLevelDomainForbidden", "PathStyleDomainForbidden", "InvalidPathAccess"].contains(code)
+      || ["virtualhost", "virtualstyle"].contains { text.lowercased().filter(\.isLetter).contains($0) }
+  }
+
+  var wantsOtherKeys: Bool {
+    ["ExpiredToken", "InvalidToken", "TokenRefreshRequired", "InvalidAccessKeyId", "SignatureDoesNotMatch"]
+      .contains(code)
+      || code.contains("SecurityToken")
   }
 }
 

@@ -7,8 +7,8 @@ import Storage
 import Synchronization
 import Wire
 
-/// The two threads behind `Backups`: one writes applied entries to the member's own disk, the other copies files to the target. So the
-/// entries are safe however slow the target is.
+/// The threads behind `Backups`. One writes applied entries to the member's own disk, so they are safe however slow the target is. One
+/// copies files to the target. One removes and merges old files, which may take minutes and must not delay new ones.
 final class BackupThreads: Sendable {
   enum WriteTask: Sendable {
     case add(BackupBatch)
@@ -23,6 +23,13 @@ final class BackupThreads: Sendable {
     case begin(String)
     case entries
     case snapshot(BackupFile, any FrozenView, V2TreeCopy)
+  }
+
+  private struct CleanTask: Sendable {
+    var spool: String
+    var chain: String
+    /// Old backups are removed only behind a new snapshot.
+    var removesOld: Bool
   }
 
   enum Report: Sendable {
@@ -42,16 +49,20 @@ final class BackupThreads: Sendable {
     var replayedThrough: UInt64
     /// `--bcrypt-cost`.
     var passwordCost: Int
-    var options: BackupUploader.Options
+    /// Between two snapshots.
+    var interval: TimeSpan
+    /// How long every moment can be restored. Zero: for ever.
+    var retention: TimeSpan
     var target: BackupLocation
   }
 
   private let settings: Settings
   private let log: Log
-  /// From either thread. The loop looks ten times a second.
+  /// From the first two threads. The loop looks ten times a second.
   let reports: Mailbox<Report> = Mailbox()
   private let writes = Mailbox<WriteTask>()
   private let copies = Mailbox<CopyTask>()
+  private let cleanups: Mailbox<CleanTask> = Mailbox()
   /// Bytes of entries that are not written yet.
   private let queued = Atomic(0)
   private let stopFlag = AtomicFlag()
@@ -65,6 +76,7 @@ final class BackupThreads: Sendable {
   /// Returns the thread that writes. It ends after `stop`.
   func start() -> Thread {
     _ = Thread(name: "etcd-upload") { [self] in copyAll() }
+    _ = Thread(name: "etcd-cleanup", givesWay: true) { [self] in cleanAll() }
     return Thread(name: "etcd-backup") { [self] in writeAll() }
   }
 
@@ -93,6 +105,8 @@ final class BackupThreads: Sendable {
     let end = cshim_monotonic_now() + (isReachable ? Limits.Backup.stopTime.nanoseconds : 0)
     while !isCopied.isRaised, cshim_monotonic_now() < end { usleep(5_000) }
     stopFlag.raise()
+    cleanups.close()
+    settings.target.close()
   }
 
   // MARK: The thread of the spool
@@ -134,21 +148,31 @@ final class BackupThreads: Sendable {
   private func copyAll() {
     defer { isCopied.raise() }
     var uploader: BackupUploader?
+    var directory: String = ""
+    var hasCleaned: Bool = false
     while let tasks = copies.waitForAll() {
       var hasEntries = false
+      var hasSnapshot: Bool = false
       for task in tasks {
         switch task {
-        case .begin(let spool): uploader = opened(spool)
+        case .begin(let spool): (uploader, directory) = (opened(spool), spool)
         case .entries: hasEntries = true
         case .snapshot(let file, let view, let v2):
           copyEntries(with: uploader)
           perform(.snapshot, uploader) { (uploader) throws(BackupError) in
-            .savedSnapshot(try uploader.save(file, view, v2: v2, now: now))
+            let progress: BackupProgress = try uploader.save(file, view, v2: v2, now: now)
+            hasSnapshot = true
+            return .savedSnapshot(progress)
           }
         }
       }
       // One pass takes everything, however many requests there are for it.
       if hasEntries { copyEntries(with: uploader) }
+      // Also once after the start: the last process may have ended in the middle of a merge.
+      if hasSnapshot || !hasCleaned, let chain: String = uploader?.path {
+        cleanups.post(CleanTask(spool: directory, chain: chain, removesOld: hasSnapshot))
+        hasCleaned = true
+      }
     }
   }
 
@@ -161,7 +185,7 @@ final class BackupThreads: Sendable {
   private func opened(_ spool: String) -> BackupUploader? {
     do throws(BackupError) {
       return BackupUploader(
-        try settings.target.open(stop: stopFlag), settings.options, SystemDisk(), spool: spool,
+        try settings.target.open(stop: stopFlag), interval: settings.interval, SystemDisk(), spool: spool,
         folder: settings.folder, log: log, stop: stopFlag)
     } catch {
       reports.post(.failed(error, .copying))
@@ -174,5 +198,21 @@ final class BackupThreads: Sendable {
   ) {
     guard let uploader, !stopFlag.isRaised else { return }
     do throws(BackupError) { reports.post(try body(uploader)) } catch { reports.post(.failed(error, work)) }
+  }
+
+  // MARK: The thread of old files
+
+  private func cleanAll() {
+    var cleaner: BackupCleaner?
+    // The newest request does the work of the others too.
+    while let task: CleanTask = cleanups.waitForAll()?.last, !stopFlag.isRaised {
+      // The uploader has opened the same target, and would have reported an error.
+      if cleaner == nil, let target: any BackupTarget = try? settings.target.open(stop: stopFlag) {
+        cleaner = BackupCleaner(
+          target, SystemDisk(), spool: task.spool, metadata: settings.metadata, log: log, stop: stopFlag)
+      }
+      let oldest: BackupTime? = task.removesOld && settings.retention > .zero ? now - settings.retention : nil
+      cleaner?.clean(task.chain, keepingSince: oldest, now: now)
+    }
   }
 }

@@ -41,7 +41,8 @@ final class Backups {
     let location: BackupLocation
     do throws(BackupError) {
       location = try BackupLocation(
-        wanted.target, endpoint: wanted.endpoint, region: wanted.region, credentialsFile: wanted.credentialsFile
+        wanted.target, endpoint: wanted.endpoint, region: wanted.region,
+        credentialsFile: wanted.credentialsFile, addressing: wanted.addressing
       )
     } catch {
       log(.critical, "no backups are made: \(error)")
@@ -54,7 +55,7 @@ final class Backups {
         folder: BackupChain.folder(cluster: driver.clusterID, member: settings.name),
         metadata: WALMetadata(nodeID: driver.id.rawValue, clusterID: driver.clusterID.rawValue),
         replayedThrough: replayedThrough, passwordCost: settings.bcryptCost,
-        options: .init(interval: wanted.interval, retention: wanted.retention),
+        interval: wanted.interval, retention: wanted.retention,
         target: location),
       log: log)
   }

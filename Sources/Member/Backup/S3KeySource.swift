@@ -1,0 +1,131 @@
+import Base
+import CShim
+import Platform
+import Synchronization
+
+/// Keys for an object store.
+struct S3Credentials: Equatable {
+  var accessKey: String
+  var secretKey: String
+  /// Of temporary keys.
+  var sessionToken: String = ""
+  /// Wall time in nanoseconds; nil if they do not expire.
+  var expiration: Int64?
+}
+
+/// Finds keys where AWS's tools look: in the environment, in their two files, or from the `credential_process` named there. Never in
+/// flags, which every user of the machine can read. The files are read for each request, so changed keys need no restart.
+final class S3KeySource: Sendable {
+  private struct Cached {
+    var command: String
+    var keys: S3Credentials
+    /// Wall time in nanoseconds.
+    var renewal: Int64
+  }
+
+  /// If it is not empty, nothing else is read.
+  private let file: String
+  /// Locked while the process runs, so two threads do not both start it.
+  private let cached: Mutex<Cached?> = Mutex(nil)
+
+  init(file: String) { self.file = file }
+
+  /// - Parameter stop: of the member. Nil in a tool.
+  func current(stop: AtomicFlag?) throws(BackupError) -> S3Credentials {
+    if file.isEmpty, let key: String = setting(or: "AWS_ACCESS_KEY_ID"),
+      let secret: String = setting(or: "AWS_SECRET_ACCESS_KEY")
+    {
+      return S3Credentials(
+        accessKey: key, secretKey: secret, sessionToken: setting(or: "AWS_SESSION_TOKEN") ?? "")
+    }
+    let home: String? = setting(or: "HOME")
+    let shared: String? =
+      setting(file, or: "AWS_SHARED_CREDENTIALS_FILE") ?? home.map { $0 + "/.aws/credentials" }
+    let config: String? =
+      file.isEmpty ? setting(or: "AWS_CONFIG_FILE") ?? home.map { $0 + "/.aws/config" } : nil
+    let name: String = setting(or: "AWS_PROFILE") ?? "default"
+    var reasons: [String] = []
+    for path in [shared, config].compactMap({ $0 }) {
+      let (bytes, failure): (Bytes, String?) = BlockingIO.read(
+        file: path, limit: Limits.Backup.credentialsBytes)
+      let profile: AWSProfile = AWSProfile(name, in: String(utf8: bytes))
+      // As botocore: keys in the credentials file come before a process, keys in the config file after it.
+      if let keys: S3Credentials = profile.keys, path == shared || profile.command == nil { return keys }
+      if let command: String = profile.command {
+        return try keys(of: command, now: cshim_realtime_now()) { () throws(BackupError) in
+          try CredentialProcess(command).run(stop: stop)
+        }
+      }
+      reasons.append(
+        failure
+          ?? "\(path) has no aws_access_key_id and aws_secret_access_key, and no credential_process, under [\(name)]"
+      )
+    }
+    throw BackupError(
+      "no keys for the object store: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write them to "
+        + (reasons.isEmpty
+          ? "the file that AWS_SHARED_CREDENTIALS_FILE names" : "a file (\(reasons.joined(separator: "; ")))"))
+  }
+
+  /// Runs the process only if its last keys expire soon. If it fails, they are used as long as they are valid.
+  func keys(
+    of command: String, now: Int64, run: () throws(BackupError) -> S3Credentials
+  ) throws(BackupError) -> S3Credentials {
+    try cached.withLock { cached throws(BackupError) in
+      if cached?.command != command { cached = nil }
+      if let cached, now < cached.renewal { return cached.keys }
+      let keys: S3Credentials
+      do throws(BackupError) { keys = try run() } catch {
+        guard let old: S3Credentials = cached?.keys, now < old.expiration ?? .max else { throw error }
+        keys = old
+      }
+      var renewal: Int64 = .max
+      if let end: Int64 = keys.expiration {
+        if end <= now {
+          throw BackupError(
+            "credential_process returned keys that have expired: check it, and this machine's clock")
+        }
+        // Near their end, wait half of the rest: a process may fail, or return the same keys again.
+        renewal = max(end - Limits.Backup.renewalTime.nanoseconds, now + (end - now) / 2)
+      }
+      cached = Cached(command: command, keys: keys, renewal: renewal)
+      return keys
+    }
+  }
+
+  /// Drops the keys of the process, after waiting for one that runs. False if there are none.
+  @discardableResult
+  func forget() -> Bool { cached.withLock { $0.take() != nil } }
+}
+
+/// A section of `~/.aws/credentials` or `~/.aws/config`.
+struct AWSProfile {
+  private var values: [String: String] = [:]
+
+  /// Reads `[NAME]` and `[profile NAME]`.
+  init(_ name: String, in text: String) {
+    var isOurs: Bool = false
+    for line in text.split(whereSeparator: \.isNewline).map(Self.trimmed) {
+      if line.hasPrefix("[") {
+        let words: [String]? = CredentialProcess.words(String(line.dropFirst().prefix { $0 != "]" }))
+        isOurs = words == [name] || words == ["profile", name]
+      } else if isOurs, let (key, value): (String, String) = line.cut(at: "=") {
+        values[Self.trimmed(key[...]).lowercased()] = Self.trimmed(value[...])
+      }
+    }
+  }
+
+  var command: String? { values["credential_process"] }
+
+  var keys: S3Credentials? {
+    guard let key: String = values["aws_access_key_id"], let secret: String = values["aws_secret_access_key"]
+    else { return nil }
+    return S3Credentials(accessKey: key, secretKey: secret, sessionToken: values["aws_session_token"] ?? "")
+  }
+
+  private static func trimmed(_ text: Substring) -> String {
+    var rest: Substring = text.drop(while: \.isWhitespace)
+    while rest.last?.isWhitespace == true { rest.removeLast() }
+    return String(rest)
+  }
+}
