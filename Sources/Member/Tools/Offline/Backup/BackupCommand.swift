@@ -3,7 +3,6 @@ import Base
 import CLI
 import Config
 import Event
-import Platform
 import Storage
 
 // backup: what members have written to `--backup-dir`. etcd has no such command.
@@ -26,12 +25,17 @@ extension Command {
     ], isOurs: true)
 
   /// What an object store needs. The keys come from the environment or a file.
-  static let backupFlags: [CommandFlag] = [
+  package static let backupFlags: [CommandFlag] = [
     .text("s3-endpoint", "URL of an S3-compatible store; without it $AWS_ENDPOINT_URL, or Amazon's"),
     .text("s3-region", "Region of the bucket; without it $AWS_REGION, or us-east-1"),
     .text(
       "s3-credentials-file",
-      "File with the keys; without it $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials"),
+      "File with the keys or a credential_process; without it $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, "
+        + "or ~/.aws/credentials and ~/.aws/config"),
+    .text(
+      "s3-addressing",
+      "Where requests name the bucket: path or virtual (in the host name); without it path unless the store refuses it"
+    ),
   ]
 }
 
@@ -40,7 +44,7 @@ extension Invocation {
     try Failure.describing(code: .badArguments) {
       try BackupLocation(
         place, endpoint: flags.text("s3-endpoint"), region: flags.text("s3-region"),
-        credentialsFile: flags.text("s3-credentials-file")
+        credentialsFile: flags.text("s3-credentials-file"), addressing: flags.text("s3-addressing")
       ).open()
     }
   }
@@ -71,10 +75,9 @@ private func list(_ invocation: Invocation) throws(Failure) {
 
 private func verify(_ invocation: Invocation) throws(Failure) {
   let (target, objects) = try invocation.listedTarget("verify")
-  let temporary: String = ProcessEnvironment["TMPDIR"] ?? ""
-  let directory = "\(temporary.isEmpty ? "/tmp" : temporary)/etcdctl-verify-\(invocation.loop.wallNanoseconds)"
-  let disk = SystemDisk()
-  defer { try? disk.removeTree(directory) }
+  let directory: ScratchDirectory = try Failure.describing { try ScratchDirectory() }
+  defer { withExtendedLifetime(directory) {} }
+  let reader: BackupReader = BackupReader(target)
   var problems = 0
   let progress = Progress(besideOutput: true)
   for chain in BackupChain.chains(of: objects.map(\.path)) {
@@ -82,11 +85,12 @@ private func verify(_ invocation: Invocation) throws(Failure) {
     for (number, file) in files.enumerated() {
       progress.show(at: invocation.loop.clock) { "\(chain.path): \(number + 1) of \(files.count) files" }
       do {
-        try disk.makeDirectories(directory)
-        let local = directory + "/" + file.name
-        try target.save("\(chain.path)/\(file.name)", to: local)
-        try check(local, file)
-        try disk.remove(local)
+        let local: String = directory.path + "/" + file.name
+        guard let found: BackupFile = try reader.fetch(file, in: chain.path, to: local) else { continue }
+        try check(local, found)
+        try SystemDisk().remove(local)
+      } catch is BackupReader.Expired {
+        continue
       } catch {
         progress.clear()
         let fault = (error as? WALError)?.fault ?? "\(error)"

@@ -19,6 +19,9 @@ final class BackupReplay {
   private(set) var appliedCount = 0
   /// The moment is reached.
   private(set) var isFinished = false
+  /// Sees the history before each compaction removes it.
+  var search: DeletionScan?
+  var store: Store { state.store }
 
   /// - Parameters:
   ///   - snapshot: a file with a v2 bucket, which also has the members of the cluster.
@@ -89,7 +92,10 @@ final class BackupReplay {
     _ = state.apply(entry, now: Instant(nanoseconds: 0)) { _ in false }
     last = entry.index
     appliedCount += 1
-    if state.store.isCompacting { state.store.finishCompactions() }
+    if store.isCompacting {
+      search?.advance(in: store)
+      store.finishCompactions()
+    }
     if appliedCount % Limits.Backup.restoredEntries == 0 || backend.pendingBytes >= Limits.Store.batchBytes {
       backend.commitAndWait()
     }
@@ -109,4 +115,7 @@ final class BackupReplay {
     backend.close()
     return revision
   }
+
+  /// Ends a replay that is not finished as a file.
+  func close() { backend.close() }
 }

@@ -5,7 +5,6 @@ import Config
 import Event
 import Storage
 import V2Tree
-import Wire
 
 /// `snapshot restore --from`: makes a snapshot of the wanted moment, and restores that.
 struct MomentRestore {
@@ -31,7 +30,7 @@ struct MomentRestore {
     case (false, false): return .newest
     case (false, true): return .revision(flags.integer("revision"))
     case (true, false):
-      guard let time = V2Time.nanoseconds(flags.text("at")) else {
+      guard let time = unixNanoseconds(of: flags.text("at")) else {
         throw .badArguments(
           "--at \(flags.text("at")): a time such as 2026-12-01T03:00:00Z or 2026-12-01T04:00:00+01:00 is expected"
         )
@@ -54,7 +53,7 @@ struct MomentRestore {
   }
 
   private func makeSnapshot(_ path: String) throws {
-    let plan = try RestorePlan(moment, in: BackupChain.chains(of: try target.list("").map(\.path)))
+    let plan: RestorePlan = try BackupReader(target).plan(moment, scratch: scratch)
     Restore.log(
       "chose backup",
       [
@@ -67,16 +66,9 @@ struct MomentRestore {
         "no member was running at that moment: this is the last state before it",
         [("known-until", plan.known.text)])
     }
-    let source = scratch + "/snapshot.db"
-    let progress = Progress()
-    try fetch(plan.path, plan.snapshot, to: source, progress)
-    let replay = try BackupReplay(source, in: scratch, until: moment, through: lastWitnessed(plan))
-    for (number, file) in plan.entries.enumerated() where !replay.isFinished {
-      progress.show(at: invocation.loop.clock) { "replaying file \(number + 1) of \(plan.entries.count)" }
-      let local = scratch + "/" + file.name
-      try fetch(plan.path, file, to: local, progress)
-      try replay.apply(local, file)
-      try disk.remove(local)
+    let progress: Progress = Progress()
+    let replay: BackupReplay = try BackupReplay.run(plan, until: moment, from: target, in: scratch) { text in
+      progress.show(at: invocation.loop.clock) { text }
     }
     progress.clear()
     let revision = try replay.finish(to: path)
@@ -84,47 +76,7 @@ struct MomentRestore {
       "replayed the log",
       [("entries", "\(replay.appliedCount)"), ("revision", "\(revision)")] + replay.lastTimeField)
   }
-
-  /// The newest entry that another member had applied by the moment; 0 without one.
-  private func lastWitnessed(_ plan: RestorePlan) throws -> UInt64 {
-    guard case .time(let time) = moment else { return 0 }
-    var newest: UInt64 = 0
-    let local = scratch + "/witness.log"
-    for path in plan.witnesses {
-      try target.save(path, to: local)
-      let file = try disk.open(local, .read)
-      defer { file.close() }
-      let reader = AppliedLogReader(file)
-      reading: while let record = try? reader.next() {
-        switch record {
-        case .mark(let mark): if mark.wall > time { break reading }
-        case .entry(let entry): newest = max(newest, entry.index)
-        }
-      }
-    }
-    return newest
-  }
-
-  private func fetch(_ folder: String, _ file: BackupFile, to path: String, _ progress: Progress) throws {
-    try target.save("\(folder)/\(file.name)", to: path) { received in
-      if file.isSnapshot {
-        progress.show(at: invocation.loop.clock) { "\(sizeText(received)) of the snapshot" }
-      }
-    }
-  }
 }
 
-extension BackupTarget {
-  /// Copies a file to the local disk. `received` gets the bytes so far.
-  func save(_ path: String, to local: String, _ received: (Int64) -> Void = { _ in }) throws {
-    let copy = try SystemDisk().open(local, .create)
-    defer { copy.close() }
-    try copy.truncate(to: 0)
-    var offset = 0
-    try read(path) { piece throws(BackupError) in
-      do throws(DiskError) { try copy.write(piece, at: offset) } catch { throw BackupError("\(error)") }
-      offset += piece.count
-      received(Int64(offset))
-    }
-  }
-}
+/// Reads a time of `--at`, such as `2026-12-01T03:00:00Z`.
+package func unixNanoseconds(of time: String) -> Int64? { V2Time.nanoseconds(time) }
