@@ -8,7 +8,7 @@ extension ClusterFacts {
     found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
     found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
     found += members.compactMap(repair) + [difference()].compactMap(\.self)
-    found += versions() + settings() + failedChecks()
+    found += versions() + settings() + failedChecks() + deletions()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)
   }
@@ -69,8 +69,4 @@ extension ClusterFacts {
     return names.dropLast().joined(separator: ", ") + " and " + last
   }
 
-  /// A step on the machine of a member, where `etcdctl` cannot act.
-  static func onMachine(of member: Member, _ text: String = "", run command: String) -> Finding.Step {
-    Finding.Step("on the machine of \(member.title)" + (text.isEmpty ? "" : ", " + text), run: command)
-  }
 }

@@ -4,7 +4,6 @@ import Base
 
 extension ClusterFacts {
   func quorum() -> [Finding] {
-    let voters = members.filter { !$0.isLearner }
     let missing = voters.filter { $0.facts == nil }
     let needed = voters.count / 2 + 1
     let present = voters.count - missing.count
@@ -35,13 +34,22 @@ extension ClusterFacts {
     guard running.isEmpty else {
       return [Finding.Step("mend the connections to \(Self.list(running)), as said below")]
     }
-    let survivor: String = witness == nil ? "one that is left" : "one that has data"
-    return [
-      Finding.Step("start \(Self.list(missing.map(\.title)))"),
-      Finding.Step(
-        "only if the data of too many members is lost for ever, restart \(survivor) with --force-new-cluster, and add the others anew"
-      ),
-    ]
+    let start: Finding.Step = Finding.Step("start \(Self.list(missing.map(\.title)))")
+    let left: [Member] = voters.filter { $0.facts != nil && !$0.isWitness }
+    guard let best: Member = left.max(by: { $0.facts?.committedIndex ?? 0 < $1.facts?.committedIndex ?? 0 })
+    else {
+      return [start]
+    }
+    let others: [String] = replies.filter { $0.member.id != best.id }.map(\.member.title)
+    let force: Finding.Step = Finding.Step(
+      "only if the data of too many members is lost for ever, "
+        + (others.isEmpty ? "" : "stop \(Self.list(others)), ")
+        + "restart \(best.title) with --force-new-cluster, and add the others anew. On the machine of \(best.title)",
+      // Go's etcd would force a new cluster at every start while the setting stays.
+      run:
+        "echo ETCD_FORCE_NEW_CLUSTER=true >> /etc/default/etcd && systemctl restart etcd; sed -i /FORCE_NEW_CLUSTER/d /etc/default/etcd"
+    )
+    return [start, force]
   }
 
   func reachability(of member: Member) -> [Finding] {
@@ -49,15 +57,22 @@ extension ClusterFacts {
       if let obstacle = LinkObstacle(reason: member.error) { return [obstructed(member, obstacle)] }
       return [member.name.isEmpty ? neverStarted(member) : down(member)]
     }
-    return member.unreachable.sorted { $0.key < $1.key }.map { url, reason in
+    let closed: [Finding] = member.unreachable.sorted { $0.key < $1.key }.map { url, reason in
       Finding(
         .problem, .reachability, member: member.title, "its client URL \(url) does not reply: \(reason)",
         remedy: Finding.Step(
           LinkObstacle(reason: reason) == .certificate
-            ? Self.certificateRemedy(member)
+            ? Self.certificateRemedy(member, reason)
             : "open the port, or correct --advertise-client-urls of \(member.title): clients learn this URL from the member list"
         ))
     }
+    guard member.isServing, LinkObstacle(reason: member.error) == .certificate else { return closed }
+    return closed + [
+      Finding(
+        .problem, .reachability, member: member.title,
+        "is cut off as soon as a connection breaks, because its peers cannot open a new one: \(member.error)",
+        remedy: Finding.Step(Self.certificateRemedy(member, member.error)))
+    ]
   }
 
   func unknownEndpoints() -> [Finding] {
@@ -69,19 +84,36 @@ extension ClusterFacts {
   }
 
   private func obstructed(_ member: Member, _ obstacle: LinkObstacle) -> Finding {
-    let remedy: String =
+    let settings: String = "the --initial-cluster-token and --initial-cluster of the others"
+    let step: Finding.Step? =
       switch obstacle {
-      case .certificate: Self.certificateRemedy(member)
+      case .certificate: Finding.Step(Self.certificateRemedy(member, member.error))
+      case .otherCluster where member.clientURLs.isEmpty && !member.isWitness:
+        Finding.Step("give \(member.title) \(settings), move its data directory away, and restart it")
+      // It has taken part before, so the cluster would refuse it with an empty directory.
       case .otherCluster:
-        "give \(member.title) the --initial-cluster-token and --initial-cluster of the others, move its data directory away, and restart it"
+        Finding.Step("stop it, and start it with the data directory that it had in this cluster")
       }
+    let isKnown: Bool = obstacle == .otherCluster && (!member.clientURLs.isEmpty || member.isWitness)
     return Finding(
       .problem, .reachability, member: member.title, "runs, but cannot be talked to: \(member.error)",
-      remedy: Finding.Step(remedy))
+      remedy: step, isKnown ? replacement(of: member, "only if that is lost") : nil)
   }
 
-  private static func certificateRemedy(_ member: Member) -> String {
-    "replace the refused certificate: the caller's after \"remote error\", else that of \(member.title). No restart is needed"
+  private static func certificateRemedy(_ member: Member, _ reason: String) -> String {
+    let url: String? = member.unreachable.first { $0.value == reason }?.key
+    if LinkObstacle.blamesCaller(reason) {
+      return url != nil
+        ? "give etcdctl a certificate that \(member.title) accepts, with --cert and --key"
+        : "replace the peer certificate that \(member.title) refuses: its log says whose and why. No restart is needed"
+    }
+    let (use, flag): (CertificateFacts.Use, String) =
+      url == nil ? (.peer, "--peer-cert-file") : (.server, "--cert-file")
+    let file: String =
+      member.facts?.certificates.first { $0.use == use && !$0.file.isEmpty }?.file ?? "the file of \(flag)"
+    return
+      "on the machine of \(member.title), write a valid certificate for \(url ?? list(member.peerURLs)) to \(file), "
+      + "and its key to the key's file. No restart is needed"
   }
 
   private func down(_ member: Member) -> Finding {
@@ -89,29 +121,23 @@ extension ClusterFacts {
       .problem, .reachability, member: member.title,
       (member.isWitness ? "is the witness and " : "") + "does not reply: \(member.error)",
       remedy: Self.onMachine(of: member, run: "systemctl start etcd"),
-      Finding.Step("only if its data is lost", run: etcdctl("member", "replace", member.name, at: reachable)))
+      Finding.Step("if it does not stay up, `journalctl -u etcd` there says why"),
+      replacement(of: member, "only if its data is lost"))
   }
 
   private func neverStarted(_ member: Member) -> Finding {
-    Finding(
+    let start: String = "start it there\(member.isWitness ? " with --witness" : "")"
+    let removal: String = etcdctl("member", "remove", member.id.hex, at: reachable)
+    return Finding(
       member.isLearner ? .warning : .problem, .reachability, member: member.title,
       "was added with \(Self.list(member.peerURLs)) but has never started"
         + (member.isLearner ? "" : ". It counts for the quorum"),
-      remedy: Finding.Step(
-        "start it there\(member.isWitness ? " with --witness" : ""), or remove it",
-        run: etcdctl("member", "remove", member.id.hex, at: reachable)))
-  }
-
-  /// Endpoints that reply, so that a remedy does not wait for one that is down.
-  var reachable: [String] {
-    let found = replies.flatMap(\.member.reachableURLs)
-    return found.isEmpty ? etcdctl.endpoints : found
+      remedy: withQuorum(start + ", or remove it", run: removal) ?? Finding.Step(start))
   }
 
   // MARK: Leaders
 
   func leadership() -> [Finding] {
-    let voters = members.filter { !$0.isLearner }
     let without = replies.filter { $0.facts.term > 0 && $0.facts.leader == .none }
     // Without a quorum there is no leader, and that finding says enough.
     guard replies.filter({ !$0.member.isLearner }).count > voters.count / 2 else { return [] }
@@ -121,7 +147,8 @@ extension ClusterFacts {
         "has no leader: it can neither write nor read the newest data"
           + (member.error.isEmpty ? "" : ". The others say: \(member.error)"),
         remedy: Finding.Step(
-          (LinkObstacle(reason: member.error) == .certificate ? Self.certificateRemedy(member) + ". Then " : "")
+          (LinkObstacle(reason: member.error) == .certificate
+            ? Self.certificateRemedy(member, member.error) + ". Then " : "")
             + "check that \(member.title) reaches the peer URLs of the others: \(Self.list(members.filter { $0.id != member.id }.flatMap(\.peerURLs)))"
         ))
     }
@@ -132,18 +159,16 @@ extension ClusterFacts {
     guard let (_, facts) = replies.max(by: { ($0.facts.leaderChanges ?? 0) < ($1.facts.leaderChanges ?? 0) }),
       let changes = facts.leaderChanges, changes >= Threshold.leaderChanges
     else { return [] }
-    let slow = replies.filter {
-      !$0.member.isWitness && ($0.facts.disk?.sync99thPercentile ?? .zero) > Threshold.slowSync
-    }
+    let slow: [Member] = members.filter { !$0.isWitness && $0.facts?.disk?.isSlow == true }
     let step =
       slow.isEmpty
       ? "look at the network between the members. If it is slow, raise --heartbeat-interval and --election-timeout on all"
-      : "give \(Self.list(slow.map(\.member.title))) a faster disk: leaders that wait for it lose their followers"
+      : "give \(Self.list(slow.map(\.title))) a faster disk: leaders that wait for it lose their followers"
     return [
       Finding(
         .warning, .leader,
         "the leader changed \(changes) times in the last hour. Writes wait during each election",
-        remedy: Finding.Step(step))
+        remedy: slow.compactMap(handover).first, Finding.Step(step))
     ]
   }
 
@@ -172,6 +197,6 @@ extension ClusterFacts {
     }
     return Finding(
       .note, .learner, member: member.title, "is a learner and level: it does not vote yet",
-      remedy: Finding.Step(run: etcdctl("member", "promote", member.id.hex)))
+      remedy: withQuorum(run: etcdctl("member", "promote", member.id.hex)))
   }
 }

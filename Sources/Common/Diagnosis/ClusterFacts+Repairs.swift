@@ -16,9 +16,7 @@ extension ClusterFacts {
       remedy: Self.onMachine(
         of: member, "distrust the disk of \(repair.directory), and look for its errors",
         run: "journalctl -k -p warning"),
-      Finding.Step(
-        "to move it to another disk or machine",
-        run: etcdctl("member", "replace", "--force", member.title, at: reachable)))
+      replacement(of: member, "to move it to another disk or machine"))
   }
 
   /// All members with data see the same difference, so one text is enough.

@@ -9,29 +9,31 @@ extension ClusterFacts {
     guard let facts = lists.max(by: { $0.appliedIndex < $1.appliedIndex }) else { return [] }
     return facts.alarms.map { alarm in
       let name = alarm.member == .none ? "" : member(alarm.member)?.title ?? alarm.member.hex
-      return alarm.kind == "CORRUPT" ? corrupt(name) : noSpace(name, member(alarm.member))
+      return alarm.kind == "CORRUPT" ? corrupt(name, member(alarm.member)) : noSpace(name, member(alarm.member))
     }
   }
 
   private func noSpace(_ name: String, _ member: Member?) -> Finding {
-    var finding = Finding(.problem, .alarm, member: name, "NOSPACE: writes are refused in the whole cluster")
-    if let disk = member?.facts?.disk, disk.freeBytes < Threshold.diskReserve {
-      finding.remedy.append(Finding.Step("make room on the disk of \(disk.directory)"))
+    var step: Finding.Step? = withQuorum(run: etcdctl("space", "recover"))
+    // A defragmentation is refused on a full disk.
+    if let disk: DiskFacts = member?.facts?.disk, disk.isFull {
+      step = Finding.Step("make room on the disk of \(disk.directory). The alarm then ends by itself")
     }
-    finding.remedy.append(Finding.Step(run: etcdctl("space", "recover")))
-    return finding
+    return Finding(
+      .problem, .alarm, member: name, "NOSPACE: writes are refused in the whole cluster", remedy: step)
   }
 
-  private func corrupt(_ name: String) -> Finding {
-    let replacement: Finding.Step =
+  private func corrupt(_ name: String, _ member: Member?) -> Finding {
+    // The alarm of a removed member only has to be disarmed.
+    let first: Finding.Step? =
       name.isEmpty
       ? Finding.Step(
         "replace the member whose data differs. If none is named here, compare",
         run: etcdctl("endpoint", "hashkv", "--cluster"))
-      : Finding.Step(run: etcdctl("member", "replace", "--force", name))
+      : member.flatMap { replacement(of: $0) }
     return Finding(
       .problem, .alarm, member: name, "CORRUPT: the members do not hold the same data. Requests are refused",
-      remedy: replacement, Finding.Step("then", run: etcdctl("alarm", "disarm")))
+      remedy: first, withQuorum(first == nil ? "" : "then", run: etcdctl("alarm", "disarm")))
   }
 
   // MARK: Hashes
@@ -59,8 +61,7 @@ extension ClusterFacts {
         Finding(
           .problem, .hash, member: member.title,
           "holds other data than the rest of the cluster at revision \(hash.revision)",
-          remedy: Finding.Step(
-            run: etcdctl("member", "replace", "--force", member.title)))
+          remedy: replacement(of: member))
       }
     }
   }
@@ -70,26 +71,32 @@ extension ClusterFacts {
   func space(of member: Member) -> Finding? {
     guard let facts = member.facts, let store = facts.store else { return nil }
     let hasAlarm = replies.contains { $0.facts.alarms.contains(AlarmFacts("NOSPACE", of: member.id)) }
+    // Go's etcd counts the whole file against the quota. Ours counts what is in use.
+    let counted: Int64 = facts.protocolLevel == nil ? store.sizeBytes : store.inUseBytes
     if let quota = store.quotaBytes, quota > 0, !hasAlarm,
-      store.sizeBytes >= quota / 100 * Limits.Store.quotaWarningPercent
+      counted >= quota / 100 * Limits.Store.quotaWarningPercent
     {
-      return nearlyFull(member, store, quota)
+      return nearlyFull(member, counted, quota)
     }
     let free = store.sizeBytes - min(store.sizeBytes, max(0, store.inUseBytes))
     guard free > Threshold.emptyBytes, free > store.sizeBytes / 2 else { return nil }
+    // Learners refuse a defragmentation, and so does a member whose disk has no room for the copy.
+    guard !member.isLearner, let url: String = member.reachableURLs.first,
+      facts.disk.map({ max(0, $0.freeBytes) - Threshold.diskReserve > store.inUseBytes }) ?? true
+    else { return nil }
     return Finding(
       .note, .fragmentation, member: member.title,
       "\(sizeText(free)) of its store's \(sizeText(store.sizeBytes)) are empty",
-      remedy: Finding.Step(run: etcdctl("defrag", at: Array(member.reachableURLs.prefix(1)))))
+      remedy: Finding.Step(run: etcdctl("defrag", at: [url])))
   }
 
-  private func nearlyFull(_ member: Member, _ store: StoreFacts, _ quota: Int64) -> Finding {
-    let percent = Int64(Double(store.sizeBytes) / Double(quota) * 100)
+  private func nearlyFull(_ member: Member, _ bytes: Int64, _ quota: Int64) -> Finding {
+    let percent: Int64 = Int64(min(Double(bytes) / Double(quota) * 100, Double(Int32.max)))
     return Finding(
       .warning, .quota, member: member.title,
       "its store takes \(percent) % of the quota of \(sizeText(quota)). At 100 % writes are refused",
-      remedy: Finding.Step("remove old revisions", run: etcdctl("space", "recover")),
-      Finding.Step("see which keys fill it", run: etcdctl("space")),
+      remedy: withQuorum("remove old revisions", run: etcdctl("space", "recover")),
+      withQuorum("see which keys fill it", run: etcdctl("space")),
       Finding.Step("or raise --quota-backend-bytes on all members"))
   }
 
@@ -102,23 +109,23 @@ extension ClusterFacts {
     // A defragmentation, a received snapshot and a backup each need a copy of the store.
     let copy = member.facts?.store?.inUseBytes ?? 0
     if disk.totalBytes > 0, disk.freeBytes < max(Threshold.freeDisk, copy) {
-      let isFull = disk.freeBytes < Threshold.diskReserve
       found.append(
         Finding(
-          isFull ? .problem : .warning, .disk, member: member.title,
+          disk.isFull ? .problem : .warning, .disk, member: member.title,
           "\(sizeText(disk.freeBytes)) are free on the disk of \(disk.directory)"
-            + (isFull
+            + (disk.isFull
               ? ". It refuses writes"
               : ", and a copy of its store needs \(sizeText(max(Threshold.freeDisk, copy)))"),
-          remedy: Self.clear(disk, of: member)))
+          remedy: disk.isFull ? handover(from: member) : nil, Self.clear(disk, of: member)))
     }
-    if let slow = disk.sync99thPercentile, slow > Threshold.slowSync {
+    if disk.isSlow {
       let usual = disk.syncMedian.map { ", and usually \(Self.text($0))" } ?? ""
       found.append(
         Finding(
           .warning, .disk, member: member.title,
-          "its slowest syncs take \(Self.text(slow))\(usual). Every write waits for them",
-          remedy: Finding.Step("put --wal-dir on a faster disk, or on one that nothing else writes to")))
+          "its slowest syncs take \(Self.text(disk.slowestSyncs))\(usual). Its clients wait for them, and all do while it leads",
+          remedy: handover(from: member),
+          Finding.Step("put --wal-dir on a faster disk, or on one that nothing else writes to")))
     }
     return found
   }

@@ -16,7 +16,7 @@ extension ClusterFacts {
       .warning, .witness,
       "one member with data and a witness survive no failure: writes stop if \(dataVoters[0].title) or \(witness.title) fails",
       remedy: Finding.Step("add a second member with data, as a learner, and promote it"),
-      Finding.Step("or remove the witness", run: removal))
+      withQuorum("or remove the witness", run: removal))
   }
 
   func reliance() -> Finding? {
@@ -79,11 +79,11 @@ extension ClusterFacts {
           "\(sizeText(disk.freeBytes)) are free on the disk of \(disk.directory), and a witness may need "
             + sizeText(Threshold.freeWitnessDisk), remedy: Self.clear(disk, of: member)))
     }
-    if let slow: TimeSpan = disk.sync99thPercentile, slow > Threshold.slowSync {
+    if disk.isSlow {
       found.append(
         Finding(
           .note, .disk, member: member.title,
-          "its slowest syncs take \(Self.text(slow)). Writes wait for them while the leader relies on this witness",
+          "its slowest syncs take \(Self.text(disk.slowestSyncs)). Writes wait for them while the leader relies on this witness",
           remedy: Finding.Step("put its --data-dir on a faster disk")))
     }
     return found

@@ -15,7 +15,7 @@ package struct Finding: Hashable, Sendable {
   /// What it is about. Stable, for programs that read the JSON.
   package enum Subject: String, Hashable, Sendable {
     case quorum, reachability, leader, alarm, clock, certificate, disk, quota, fragmentation, version, hash
-    case settings, learner, lag, unchecked, witness, repair
+    case settings, learner, lag, unchecked, witness, repair, deletion
   }
 
   package var severity = Severity.note
@@ -23,7 +23,7 @@ package struct Finding: Hashable, Sendable {
   /// The member's name; empty if it is about the whole cluster.
   package var member = ""
   package var text = ""
-  /// What to do, step by step.
+  /// What to do, step by step. What helps soonest comes first.
   package var remedy: [Step] = []
 
   /// One step of a remedy.
@@ -44,12 +44,14 @@ package struct Finding: Hashable, Sendable {
   }
 
   package init() {}
-  package init(_ severity: Severity, _ subject: Subject, member: String = "", _ text: String, remedy: Step...) {
+  /// Steps that are nil are left out.
+  package init(_ severity: Severity, _ subject: Subject, member: String = "", _ text: String, remedy: Step?...)
+  {
     self.severity = severity
     self.subject = subject
     self.member = member
     self.text = text
-    self.remedy = remedy
+    self.remedy = remedy.compactMap(\.self)
   }
 
   /// Text and remedy in one line, for the log.

@@ -9,6 +9,9 @@ package enum LinkObstacle: Sendable {
   package static let otherClusterText: String =
     "cluster ID mismatch: it was first started with another --initial-cluster-token or --initial-cluster"
 
+  /// The member has refused the caller's certificate. Otherwise the caller has refused the member's.
+  package static func blamesCaller(_ reason: String) -> Bool { reason.contains("remote error") }
+
   /// Reads the reason of a failure. Reasons come as text from members of every release. Nil for silence.
   package init?(reason: String) {
     if reason.contains("cluster ID mismatch") {

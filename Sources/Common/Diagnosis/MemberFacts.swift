@@ -19,6 +19,7 @@ package struct MemberFacts: Hashable, Sendable {
   package var lastTerm: UInt64?
   package var lastIndex: UInt64?
   package var revision: Int64 = 0
+  package var compactRevision: Int64?
   package var isLearner = false
   package var isWitness: Bool = false
   /// Nil for a witness.
@@ -35,6 +36,8 @@ package struct MemberFacts: Hashable, Sendable {
   package var repair: RepairFacts?
   /// What differed between the members at the last comparison, where nobody can mend it. Nil if nothing did.
   package var difference: String?
+  /// `--backup-dir`. Nil without backups.
+  package var backupTarget: String?
   package var isAuthEnabled: Bool?
   package var residentBytes: Int64?
   package var certificates: [CertificateFacts] = []
@@ -66,7 +69,13 @@ package struct DiskFacts: Hashable, Sendable {
   /// How long the recent syncs of the write-ahead log took. Nil: there were none.
   package var syncMedian: TimeSpan?
   package var sync99thPercentile: TimeSpan?
+  /// Of the last few seconds alone.
+  package var newestSyncMedian: TimeSpan?
   package init() {}
+
+  var slowestSyncs: TimeSpan { max(sync99thPercentile ?? .zero, newestSyncMedian ?? .zero) }
+  var isSlow: Bool { slowestSyncs > Threshold.slowSync }
+  var isFull: Bool { totalBytes > 0 && freeBytes < Threshold.diskReserve }
 }
 
 /// The last time that a member repaired its data.
@@ -111,6 +120,7 @@ extension MemberFacts: JSONRecord {
       JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("repair", \.repair),
       JSONField("difference", \.difference), JSONField("lastTerm", \.lastTerm),
       JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
+      JSONField("compactRevision", \.compactRevision), JSONField("backupTarget", \.backupTarget),
     ]
   }
 }
@@ -130,6 +140,7 @@ extension DiskFacts: JSONRecord {
       JSONField("directory", \.directory), JSONField("freeBytes", \.freeBytes),
       JSONField("totalBytes", \.totalBytes), JSONField("syncMedianSeconds", \.syncMedian),
       JSONField("sync99thPercentileSeconds", \.sync99thPercentile),
+      JSONField("newestSyncMedianSeconds", \.newestSyncMedian),
     ]
   }
 }

@@ -18,6 +18,11 @@ enum Threshold {
   static let freeWitnessDisk: Int64 = 10 * 1_000 * 1_000
   /// A repair stays a finding for a week, so that a weekly look sees it.
   static let recentRepair: TimeSpan = .seconds(7 * 86_400)
+  /// Older events seldom explain what is wrong now. `etcdctl events` has them.
+  static let recentEvent: TimeSpan = .seconds(3_600)
+  /// So many events and deletions leave the findings room on a screen.
+  static let shownEvents: Int = 5
+  static let shownDeletions: Int = 3
   /// Below this a member refuses writes, and continues at twice as much.
   static let diskReserve = 2 * Limits.Store.diskReserveBytes
 }

@@ -54,6 +54,7 @@ extension Member {
     snapshot.certificates = certificates.own
     snapshot.peerCertificates = certificates.others
     snapshot.startedWall = peers.input.appendStats.startedWall
+    snapshot.wall = loop.wallNanoseconds
     return snapshot
   }
 
@@ -73,6 +74,8 @@ extension Member {
     let lastIndex: UInt64 = driver.replica.node.log.lastIndex
     (facts.lastTerm, facts.lastIndex) = (driver.replica.node.log.term(at: lastIndex), lastIndex)
     facts.revision = driver.isWitness ? 0 : stateMachine.store.currentRevision
+    facts.compactRevision = driver.isWitness ? nil : stateMachine.store.compactRevision
+    facts.backupTarget = settings.backup.target.isEmpty ? nil : settings.backup.target
     facts.isLearner = driver.isLearner
     facts.isWitness = driver.isWitness
     facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)

@@ -25,6 +25,9 @@ extension MetricFamily {
     .gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.") {
       Double($0.startedWall / 10_000_000) / 100
     },
+    .gauge("etcd_server_clock_seconds", "Unix time by the clock of this member.") {
+      Double($0.wall / 1_000_000) / 1_000
+    },
     .gauge("os_fd_used", "The number of used file descriptors.", \.openDescriptors),
     .gauge("os_fd_limit", "The file descriptor limit.", \.descriptorLimit),
     .gauge("promhttp_metric_handler_requests_in_flight", "Current number of scrapes being served.") { _ in 1 },

@@ -87,6 +87,7 @@ package struct MetricsSnapshot {
   let descriptorLimit = ProcessFacts.descriptorLimit
   /// Nanoseconds since 1970.
   package var startedWall: Int64 = 0
+  package var wall: Int64 = 0
   /// Memory of the C allocator.
   let heap = cshim_heap()
 

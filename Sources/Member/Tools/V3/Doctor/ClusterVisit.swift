@@ -10,25 +10,52 @@ import Wire
 /// Asks every member over each of its client URLs, all at once, and puts together what they say.
 final class ClusterVisit {
   private let invocation: Invocation
+  private let signer: Client
   /// Empty without a user, or if none can sign in now: without a quorum nobody can.
-  private let token: String
+  private var token: String { signer.token }
+  /// The last sign-in has failed, or a member has refused the token since.
+  private var needsToken: Bool = false
+  /// Why the last sign-in has failed.
+  private(set) var signInFailure: RPCFailure?
   /// What each endpoint said about its member.
   private var statuses: [String: Result<StatusResponse, RPCFailure>] = [:]
   /// A member has told how it reaches the others. That counts for more than how this program reaches their peer ports.
   private var hasSurvey: Bool = false
+  /// The members of the last visit. They are asked too, so that a watch outlives its endpoints.
+  private var known: [ClusterMember] = []
 
   init(_ invocation: Invocation) throws(Failure) {
     self.invocation = invocation
     // A member that is down is a finding, and no reason for a line each.
     invocation.logsFailedAttempts = false
-    let client = try invocation.unsignedClient(for: invocation.endpoints())
-    if let failure = invocation.loop.wait({ client.signIn(deadline: invocation.deadline, $0) }) {
-      Output.errorLine("cannot sign in, so the members say little about themselves: \(failure)")
-    }
-    token = client.token
+    signer = try invocation.unsignedClient(for: invocation.endpoints())
+    signIn(until: invocation.deadline)
+  }
+
+  private func signIn(until deadline: Instant) {
+    signInFailure = invocation.loop.wait { signer.signIn(deadline: deadline, $0) }
+    needsToken = signInFailure != nil
+  }
+
+  /// Why the members say less than they could.
+  var notices: [String] {
+    (signInFailure.map { ["cannot sign in, so the members say little about themselves: \($0)"] } ?? [])
+      + (statuses.values.contains(where: \.isRefusal)
+        ? ["authentication is on: with --user root the members say more about themselves"] : [])
+  }
+
+  /// One more visit. It keeps the token while that is accepted, because a sign-in is a write and hashes the password.
+  func factsAgain() throws(Failure) -> ClusterFacts {
+    let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try facts() }
+    // Nobody can sign in without a leader, and the attempt would lose the old token.
+    let isLeaderless: Bool = (try? result.get()).map { $0.leader == nil } ?? false
+    guard needsToken, !signer.settings.user.isEmpty, !isLeaderless else { return try result.get() }
+    signIn(until: invocation.loop.clock + Limits.Etcdctl.doctorTime)
+    return try needsToken ? result.get() : facts()
   }
 
   func facts() throws(Failure) -> ClusterFacts {
+    (statuses, hasSurvey) = ([:], false)
     var cluster = ClusterFacts()
     cluster.etcdctl = try EtcdctlCall(invocation)
     let given = try invocation.endpoints()
@@ -54,7 +81,7 @@ final class ClusterVisit {
         "\(Self.machine) of \(ClusterFacts.list(originals)): Go's etcd does not tell them")
     }
     if cluster.leader != nil, cluster.members.contains(where: { $0.facts == nil }) {
-      cluster.hasProvenQuorum = try readsLinearizably(given)
+      cluster.hasProvenQuorum = try readsLinearizably(given.filter { statuses[$0]?.reason == nil })
     }
     return cluster
   }
@@ -64,7 +91,7 @@ final class ClusterVisit {
 
   private func visitProxy(_ cluster: inout ClusterFacts, _ proxies: [String]) throws(Failure) {
     switch try survey(at: proxies) {
-    case .answered(let rows): cluster.members = rows
+    case .answered(let survey): (cluster.members, cluster.events) = (survey.members, survey.events)
     case .refused(_, let reason), .noAnswer(let reason), .notUnderstood(let reason):
       throw Failure(
         .error,
@@ -85,20 +112,19 @@ final class ClusterVisit {
   private func visitMembers(_ cluster: inout ClusterFacts, _ records: [ClusterMember], _ given: [String])
     throws(Failure)
   {
+    known = records
     try askStatus(given + records.flatMap(\.clientURLs))
     cluster.members = records.map(row)
     cluster.strangers = strangers(given, records)
-    // A remedy must not wait for an endpoint that is down.
-    cluster.etcdctl.endpoints.removeAll { statuses[$0]?.reason != nil }
     let places = records.map(place)
     try readPages(of: &cluster.members, places)
-    try askOthers(about: &cluster.members, places)
+    try askOthers(about: &cluster, places)
     let hasWitness: Bool = records.contains(where: \.isWitness)
     for index in records.indices where hasWitness || records[index].mayBeWitness {
       try askPeerPort(of: &cluster.members[index])
     }
-    avoidWitness(in: &cluster)
-    if !invocation.flags.bool("no-hash") {
+    chooseEndpoints(for: &cluster, given)
+    if !invocation.flags.bool("no-hash"), !invocation.flags.bool("watch") {
       try readHashes(of: &cluster.members, places, omissions: &cluster.omissions)
     }
   }
@@ -106,26 +132,33 @@ final class ClusterVisit {
   // MARK: Members and their endpoints
 
   /// Any member knows the list, also without a quorum.
-  private func memberList(_ endpoints: [String]) throws(Failure) -> [ClusterMember] {
+  private func memberList(_ given: [String]) throws(Failure) -> [ClusterMember] {
+    let endpoints: [String] = given + known.flatMap(\.clientURLs).filter { !given.contains($0) }
     let replies = try call(EtcdRPC.memberList, MemberListRequest(), endpoints)
-    let lists: [[ClusterMember]] = replies.compactMap { try? $0.get().members }
+    // An endpoint that is silent costs its timeout only once.
+    for case (let endpoint, .failure(let failure)) in zip(endpoints, replies)
+    where failure.isPastDeadline || !failure.unusable.isEmpty { statuses[endpoint] = .failure(failure) }
+    // A member that has lost its data and its settings answers for a cluster of its own.
+    let answers: [MemberListResponse] = replies.compactMap { try? $0.get() }
+    let votes: [Int] = answers.map { answer in
+      answers.count { $0.header?.clusterID == answer.header?.clusterID }
+    }
+    let lists: [[ClusterMember]] = zip(answers, votes).filter { $1 == votes.max() }.map(\.0.members)
     if let list = lists.first(where: { $0.contains { $0.id != 0 } }) ?? lists.first {
       return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     }
     if replies.contains(where: \.isRefusal) {
       throw Failure(.error, "authentication is on: name a user with --user. Only root sees everything")
     }
+    if !known.isEmpty { return known }
     let reasons = zip(endpoints, replies).map { endpoint, reply in "\n  \(endpoint): \(reply.reason ?? "")" }
     throw Failure(.error, "no endpoint replies, so nothing can be said about the cluster" + reasons.joined())
   }
 
   private func askStatus(_ endpoints: [String]) throws(Failure) {
-    let endpoints = Array(Set(endpoints))
+    let endpoints: [String] = Array(Set(endpoints).subtracting(statuses.keys))
     let replies = try call(EtcdRPC.status, StatusRequest(), endpoints)
-    statuses = Dictionary(uniqueKeysWithValues: zip(endpoints, replies))
-    if statuses.values.contains(where: \.isRefusal) {
-      Output.errorLine("authentication is on: with --user root the members say more about themselves")
-    }
+    statuses.merge(zip(endpoints, replies)) { $1 }
   }
 
   /// An endpoint that reaches the member; nil for none. Its own URLs come first.
@@ -208,14 +241,32 @@ final class ClusterVisit {
   }
 
   /// A member that does not reply here may reply to the others. If it does not, or has no leader, they may know why.
-  private func askOthers(about members: inout [ClusterFacts.Member], _ places: [String?]) throws(Failure) {
+  private func askOthers(about cluster: inout ClusterFacts, _ places: [String?]) throws(Failure) {
+    let members: [ClusterFacts.Member] = cluster.members
     let troubled: [Int] = members.indices.filter { members[$0].facts?.leader ?? MemberID.none == MemberID.none }
-    guard !troubled.isEmpty else { return }
-    let sources: [String] = (members.indices.filter { !troubled.contains($0) } + troubled).compactMap {
-      places[$0]
+    let sound: [Int] = members.indices.filter { !troubled.contains($0) }
+    let sources: [String] = (sound + troubled).compactMap { places[$0] }
+    let survey: ClusterFacts = try surveyed(at: sources)
+    cluster.events = survey.events
+    explain(troubled, in: &cluster.members, by: survey.members)
+    // Only another member can tell whether a peer certificate is accepted, so the first needs a second.
+    var rows: [ClusterFacts.Member] = survey.members
+    if hasSurvey, troubled.isEmpty, members.contains(where: { $0.peerURLs.contains { $0.hasPrefix("https:") } })
+    {
+      rows += try surveyed(at: Array(sources.dropFirst())).members
     }
-    let rows: [ClusterFacts.Member] =
-      if case .answered(let rows) = try survey(at: sources) { rows } else { [] }
+    let refused: [ClusterFacts.Member] = rows.filter { LinkObstacle(reason: $0.error) == .certificate }
+    // The member with the bad certificate reports that all others refuse it.
+    let culprits: [ClusterFacts.Member] = refused.filter { !LinkObstacle.blamesCaller($0.error) }
+    for index in sound {
+      cluster.members[index].error =
+        (culprits.isEmpty ? refused : culprits).first { $0.id == members[index].id }?.error ?? ""
+    }
+  }
+
+  private func explain(
+    _ troubled: [Int], in members: inout [ClusterFacts.Member], by rows: [ClusterFacts.Member]
+  ) {
     let askerID: MemberID? = rows.first { $0.roundTrip == .zero }?.id
     let asker: ClusterFacts.Member? = members.first { $0.id == askerID }
     for index in troubled {
@@ -231,12 +282,17 @@ final class ClusterVisit {
     }
   }
 
-  /// All members as the first endpoint that answers sees them.
-  private func survey(at endpoints: [String]) throws(Failure) -> CallOutcome<[ClusterFacts.Member]> {
-    var outcome: CallOutcome<[ClusterFacts.Member]> = .noAnswer("no endpoint replies")
+  /// The members and events as the first endpoint that answers sees them.
+  private func survey(at endpoints: [String]) throws(Failure) -> CallOutcome<ClusterFacts> {
+    var outcome: CallOutcome<ClusterFacts> = .noAnswer("no endpoint replies")
     for endpoint in endpoints {
       guard let page = try fetch("/diagnosis/cluster", [endpoint])[endpoint] else { continue }
-      outcome = page.json.read { $0["members"].flatMap { [ClusterFacts.Member](json: $0) } }
+      outcome = page.json.read { json in
+        guard let members = json["members"].flatMap({ [ClusterFacts.Member](json: $0) }) else { return nil }
+        var survey: ClusterFacts = ClusterFacts()
+        (survey.members, survey.events) = (members, json["events"].flatMap { [ClusterEvent](json: $0) } ?? [])
+        return survey
+      }
       guard case .answered = outcome else { continue }
       hasSurvey = true
       break
@@ -244,13 +300,17 @@ final class ClusterVisit {
     return outcome
   }
 
+  /// Empty if no endpoint tells.
+  private func surveyed(at endpoints: [String]) throws(Failure) -> ClusterFacts {
+    if case .answered(let survey) = try survey(at: endpoints) { survey } else { ClusterFacts() }
+  }
+
   // MARK: The witness
 
   /// What can be learned about a member without client URLs, from the members at `endpoints` or from itself.
   func visit(_ record: ClusterMember, through endpoints: [String]) throws(Failure) -> ClusterFacts.Member {
     var member: ClusterFacts.Member = row(of: record)
-    if case .answered(let rows) = try survey(at: endpoints), let row = rows.first(where: { $0.id == member.id })
-    {
+    if let row: ClusterFacts.Member = try surveyed(at: endpoints).members.first(where: { $0.id == member.id }) {
       (member.facts, member.isWitness) = (row.facts, member.isWitness || row.isWitness)
       return member
     }
@@ -274,14 +334,15 @@ final class ClusterVisit {
     if member.facts?.isWitness == true { member.isWitness = true }
   }
 
-  /// A witness would refuse the commands in remedies.
-  private func avoidWitness(in cluster: inout ClusterFacts) {
-    let witness: UInt64? = cluster.members.first(where: \.isWitness)?.id.rawValue
-    let usable: [String] = cluster.etcdctl.endpoints.filter {
-      (try? statuses[$0]?.get())?.header?.memberID ?? 0 != witness
+  /// The commands in remedies must not go to an endpoint that is down, has no leader, or refuses them as witnesses and learners do.
+  private func chooseEndpoints(for cluster: inout ClusterFacts, _ given: [String]) {
+    let usable: [String] = given.filter { endpoint in
+      guard case .success(let status) = statuses[endpoint] else { return statuses[endpoint]?.reason == nil }
+      return cluster.members.contains {
+        $0.id.rawValue == status.header?.memberID && $0.isServing && !$0.isWitness && !$0.isLearner
+      }
     }
-    guard usable != cluster.etcdctl.endpoints else { return }
-    cluster.etcdctl.endpoints = usable.isEmpty ? cluster.members.flatMap(\.reachableURLs) : usable
+    if usable != given { cluster.etcdctl.endpoints = usable.isEmpty ? cluster.reachable : usable }
   }
 
   private struct Page {
@@ -305,6 +366,7 @@ final class ClusterVisit {
         fetches[target.endpoint] = try PageFetch(
           loop, target.settings, target.endpoint, path, token: token, timeout: Limits.Etcdctl.doctorTime
         ) { page in
+          if case .refused(401, _) = page { self.needsToken = true }
           received(target.endpoint)
           done(page)
         }
@@ -361,6 +423,9 @@ final class ClusterVisit {
     let deadline = invocation.loop.clock + timeout
     return invocation.gather(clients) { client, done in
       client.attempt(unary.method, query.encoded(), RPCOptions(deadline: deadline)) { result in
+        if case .failure(let failure) = result, failure.means(.invalidAuthToken) || failure.means(.userEmpty) {
+          self.needsToken = true
+        }
         done(result.flatMap(Client.decode))
       }
     }

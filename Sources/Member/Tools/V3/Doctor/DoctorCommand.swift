@@ -2,6 +2,7 @@ import Base
 import CLI
 import Config
 import Diagnosis
+import Glibc
 import Platform
 
 // doctor: says what is wrong with the cluster. Etcd has no such command.
@@ -14,12 +15,18 @@ extension Command {
       quorum, alarms, data, clocks, versions and settings that differ, certificates that end soon, disks that are slow or full,
       stores near their quota.
 
-      Below each line is what to do. Commands run as they are printed.
+      Below each line is what to do. Commands run as they are printed. The newest events of the last hour follow.
+
+      With --watch it goes on until Ctrl-C, and does not compare the members' data. A terminal shows one screen that is kept up
+      to date. Into a pipe, or with -w json, it prints a report whenever more than a figure has changed.
 
       The exit code is 1 if there is a problem, and 0 if there are only warnings and notes. Members of Go etcd say less about
       themselves, so less is checked. While authentication is on, only root sees everything.
       """,
-    flags: [.bool("no-hash", "Do not compare the members' data, which reads the whole store of each")],
+    flags: [
+      .bool("no-hash", "Do not compare the members' data, which reads the whole store of each"),
+      .bool("watch", "Keep looking, about once a second"),
+    ],
     isOurs: true, run: examine)
 }
 
@@ -27,31 +34,18 @@ private func examine(_ invocation: Invocation) throws(Failure) {
   try invocation.expectArguments(0, "doctor command accepts no arguments")
   let printer = try invocation.printer()
   try printer.require(.simple, .json)
-  let facts = try ClusterVisit(invocation).facts()
-  try printer.show(json: facts.json.serialized()) { Output.write(facts.report) }
-  if facts.findings().contains(where: { $0.severity == .problem }) { throw .reported }
-}
-
-extension ClusterFacts {
-  /// The report for a person: a line for each finding, its remedy below it, and a line that sums up.
-  var report: String {
-    let findings = findings()
-    var text = ""
-    for finding in findings {
-      let label = finding.severity.rawValue
-      text += label + String(repeating: " ", count: 9 - label.count)
-      text += (finding.member.isEmpty ? "" : finding.member + " ") + finding.text + "\n"
-      for step in finding.remedy { text += "           " + step.line + "\n" }
-    }
-    let counts = Finding.Severity.allCases.compactMap { severity -> String? in
-      let count = findings.count { $0.severity == severity }
-      return count == 0 ? nil : "\(count) \(severity.rawValue)\(count == 1 ? "" : "s")"
-    }
-    let isHealthy = findings.allSatisfy { $0.severity == .note }
-    let result = isHealthy ? ["healthy"] : counts
-    return text + result.joined(separator: ", ") + ": " + summary + "\n"
-      + omissions.map { "not checked: \($0)\n" }.joined()
+  let visit: ClusterVisit = try ClusterVisit(invocation)
+  if invocation.flags.bool("watch") { return try DoctorWatch(invocation, visit, printer).run() }
+  let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try visit.facts() }
+  for notice in visit.notices { Output.errorLine(notice) }
+  let facts: ClusterFacts = try result.get()
+  let findings: [Finding] = facts.findings()
+  // For scripts, a healthy cluster stays one line.
+  let showsEvents: Bool = !findings.isEmpty || isatty(1) == 1
+  try printer.show(json: facts.json.serialized()) {
+    Output.write(DoctorReport(facts).text(showsEvents: showsEvents))
   }
+  if findings.contains(where: { $0.severity == .problem }) { throw .reported }
 }
 
 extension EtcdctlCall {

@@ -1,0 +1,39 @@
+import Base
+
+// What has happened lately.
+
+extension ClusterFacts {
+  /// The newest events of the last hour, oldest first.
+  package var recentEvents: [ClusterEvent] { eventsOfLastHour.suffix(Threshold.shownEvents) }
+
+  private var eventsOfLastHour: [ClusterEvent] {
+    // The members' clocks have dated the events.
+    guard let now: TimeSpan = replies.compactMap(\.facts.clock).min() ?? clock else { return [] }
+    return events.filter { now.seconds - $0.time.seconds < Threshold.recentEvent.seconds }
+  }
+
+  /// Nobody knows whether a deletion was meant, so it is only a note.
+  func deletions() -> [Finding] {
+    let found: [Finding] = eventsOfLastHour.reversed().compactMap { event in
+      guard let revision: Int64 = event.deletion?.revision, let arguments: String = event.undeleteArguments
+      else { return nil }
+      return Finding(.note, .deletion, event.text, remedy: undoing(arguments, revision: revision))
+    }
+    return Array(found.prefix(Threshold.shownDeletions))
+  }
+
+  private func undoing(_ arguments: String, revision: Int64) -> Finding.Step? {
+    guard replies.contains(where: { $0.facts.compactRevision ?? 0 >= revision }) else {
+      return withQuorum("if that was a mistake", run: etcdctl() + " " + arguments)
+    }
+    guard let (member, facts) = replies.first(where: { $0.facts.backupTarget != nil }),
+      let target: String = facts.backupTarget
+    else {
+      return Finding.Step(
+        "the history is compacted. If that was a mistake, give `etcdctl \(arguments)` a backup with --from")
+    }
+    return withQuorum(
+      "if that was a mistake, where the backups of \(member.title) can be read",
+      run: etcdctl("undelete", "--from=" + target) + arguments.drop { $0 != " " })
+  }
+}

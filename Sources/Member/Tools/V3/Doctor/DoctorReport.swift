@@ -1,0 +1,114 @@
+import Base
+import Diagnosis
+
+/// What the doctor tells a person: whole, or as much as fits a screen.
+struct DoctorReport {
+  var facts: ClusterFacts
+  var findings: [Finding]
+
+  init(_ facts: ClusterFacts) {
+    self.facts = facts
+    findings = facts.findings()
+  }
+
+  /// The lines that a small screen keeps longest come first.
+  private enum Part: Comparable {
+    case sum, finding, member, remedy, omission
+    /// Counted from the newest.
+    case event(age: Int)
+  }
+
+  private typealias Line = (part: Part, text: String)
+
+  /// A line for each finding, its remedy below it, the events, and a line that sums up.
+  func text(showsEvents: Bool = true) -> String {
+    let lines: [Line] = findingLines + (showsEvents ? eventLines : []) + [(.sum, sum)] + omissionLines
+    return lines.map { Self.harmless($0.text) + "\n" }.joined()
+  }
+
+  /// The lines for a terminal of this size. Long ones are left to wrap, so that commands can be copied.
+  func screen(time: String, rows: Int, columns: Int) -> [String] {
+    let head: [Line] = ([(.sum, time + "  " + sum)] + memberLines).map { ($0, String($1.prefix(columns))) }
+    let lines: [Line] = (head + findingLines + omissionLines + eventLines).map { ($0, Self.harmless($1)) }
+    let heights: [Int] = lines.map { Self.height(of: $0.text, columns: columns) }
+    if heights.reduce(0, +) <= rows { return lines.map(\.text) }
+    var room: Int = rows - 1
+    var kept: [Int] = []
+    for index in lines.indices.sorted(by: { (lines[$0].part, $0) < (lines[$1].part, $1) }) {
+      room -= heights[index]
+      if room < 0 { break }
+      kept.append(index)
+    }
+    let rest: String = "(\(lines.count - kept.count) more: Ctrl-C prints all)"
+    return kept.sorted().map { lines[$0].text } + [String(rest.prefix(columns))]
+  }
+
+  /// The rows that a line takes at most: a character beyond ASCII may be two columns wide.
+  static func height(of line: String, columns: Int) -> Int {
+    max(1, (line.unicodeScalars.reduce(0) { $0 + ($1.isASCII ? 1 : 2) } + columns - 1) / columns)
+  }
+
+  /// Differs between two reports if more than figures have changed.
+  var state: [String] {
+    let texts: [String] = findings.map { "\($0.severity) \($0.member) " + $0.text.filter { $0.isLetter } }
+    return texts + facts.members.map { "\($0.id.hex) \($0.name) \(role(of: $0))" }
+      + facts.events.suffix(1).map(\.id)
+  }
+
+  // MARK: Lines
+
+  private var sum: String {
+    let merged: [Finding] = Finding.merged(findings)
+    let counts: [String] = Finding.Severity.allCases.compactMap { severity in
+      let count: Int = merged.count { $0.severity == severity }
+      return count == 0 ? nil : "\(count) \(severity.rawValue)\(count == 1 ? "" : "s")"
+    }
+    let result: String =
+      findings.allSatisfy { $0.severity == .note } ? "healthy" : counts.joined(separator: ", ")
+    return result + ": " + (facts.members.isEmpty ? "no member is known" : facts.summary)
+  }
+
+  private var findingLines: [Line] {
+    Finding.merged(findings).flatMap { finding -> [Line] in
+      let isMerged: Bool = !findings.contains(finding)
+      let member: String = finding.member.isEmpty ? "" : finding.member + (isMerged ? ": " : " ")
+      return [(.finding, Self.padded(finding.severity.rawValue, to: 9) + member + finding.text)]
+        + finding.remedy.map { (.remedy, "           " + $0.line) }
+    }
+  }
+
+  private var eventLines: [Line] {
+    facts.recentEvents.reversed().enumerated().reversed().map { (.event(age: $0), "event    " + $1.line) }
+  }
+
+  private var omissionLines: [Line] { facts.omissions.map { (.omission, "not checked: " + $0) } }
+
+  private var memberLines: [Line] {
+    let width: Int = (facts.members.map(\.title.count).max() ?? 0) + 2
+    return facts.members.map { member in
+      var cells: [String] = [member.clientURLs.first ?? member.peerURLs.first ?? ""]
+      if let store: StoreFacts = member.facts?.store { cells.append(sizeText(store.inUseBytes) + " in use") }
+      if let disk: DiskFacts = member.facts?.disk { cells.append(sizeText(disk.freeBytes) + " free") }
+      let start: String = Self.padded(member.title, to: width) + Self.padded(role(of: member), to: 11)
+      return (.member, "  " + start + cells.joined(separator: "  "))
+    }
+  }
+
+  private func role(of member: ClusterFacts.Member) -> String {
+    if member.facts == nil { return "no reply" }
+    if !member.isServing { return "no leader" }
+    return member.isWitness
+      ? "witness" : member.isLearner ? "learner" : member.id == facts.leader ? "leader" : "follower"
+  }
+
+  private static func padded(_ text: String, to width: Int) -> String {
+    text + String(repeating: " ", count: max(0, width - text.count))
+  }
+
+  /// Names and errors come from other programs, and must not steer the terminal.
+  private static func harmless(_ text: String) -> String {
+    String(
+      String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 })
+    )
+  }
+}
