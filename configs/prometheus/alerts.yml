@@ -7,18 +7,24 @@
 groups:
   - name: etcd
     rules:
+      # The second half finds the instance by the ID that peers fail to send to. One that Prometheus has never seen keeps that ID as `To`.
+      # A member without a leader is cut off itself, and its failures blame nobody.
       - alert: etcdMembersDown
         expr: |
-          max by (job) (
-            (1 - up{job=~".*etcd.*"})
-            or
-            (rate(etcd_network_peer_sent_failures_total{job=~".*etcd.*"}[2m]) > bool 0.01)
-          ) > 0
+          max by (job, instance) (up{job=~".*etcd.*"} == bool 0) > 0
+          or
+          max by (job, instance, To) (
+            label_replace(last_over_time(etcd_server_id{job=~".*etcd.*"}[1d]), "To", "$1", "server_id", "(.*)")
+            or on (job, To) max by (job, To) (etcd_network_peer_sent_failures_total{job=~".*etcd.*"} >= bool 0)
+          ) and on (job, To) (
+            rate(etcd_network_peer_sent_failures_total{job=~".*etcd.*"}[2m]) > 0.01
+            unless on (job, instance) etcd_server_has_leader{job=~".*etcd.*"} == 0
+          ) unless on (job, instance) up{job=~".*etcd.*"} == 0
         for: 10m
         labels: {severity: critical}
         annotations:
           runbook_url: docs/alerts.md#etcdmembersdown
-          summary: A member of {{ $labels.job }} is down, or others cannot reach it.
+          summary: "Member {{ or $labels.instance $labels.To }} of {{ $labels.job }} is down, or others cannot reach it."
           description: It does not answer Prometheus, or its peers fail to send to it, for ten minutes.
 
       - alert: etcdInsufficientMembers
@@ -133,10 +139,14 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanize }}B of free disk space."
           description: On a full disk the member stops taking writes. Free some space; no restart is needed.
 
+      # Go's etcd counts the whole file against the quota. This one counts what is in use.
       - alert: etcdDatabaseQuotaLowSpace
         expr: |
-          100 * last_over_time(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"}[5m])
-            / (last_over_time(etcd_server_quota_backend_bytes{job=~".*etcd.*"}[5m]) > 0) > 95
+          100 * (
+            last_over_time(etcd_mvcc_db_total_size_in_bytes{job=~".*etcd.*"}[5m])
+              and on (job, instance) etcd_server_go_version{job=~".*etcd.*",server_go_version!="swift"}
+            or last_over_time(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"}[5m])
+          ) / (last_over_time(etcd_server_quota_backend_bytes{job=~".*etcd.*"}[5m]) > 0) > 95
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -174,6 +184,31 @@ groups:
           runbook_url: docs/alerts.md#etcdalarmraised
           summary: "Alarm {{ $labels.alarm_type }} on {{ $labels.instance }}."
           description: NOSPACE stops writing, CORRUPT stops everything, until `etcdctl alarm disarm`.
+
+      - alert: etcdDiskNearlyFull
+        expr: 100 * etcd_disk_free_bytes{job=~".*etcd.*"} / etcd_disk_size_bytes{job=~".*etcd.*"} < 10
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcddisknearlyfull
+          summary: "Only {{ $value | humanize }} % of the disk of {{ $labels.instance }} are free."
+          description: On a full disk the member stops taking writes. `etcdctl doctor -w json` names the directory.
+
+      # Each clock is compared with the middle one, so that the clock of Prometheus does not count.
+      - alert: etcdClocksDiffer
+        expr: |
+          abs(
+            etcd_server_clock_seconds{job=~".*etcd.*"} - timestamp(etcd_server_clock_seconds{job=~".*etcd.*"})
+            - on (job) group_left quantile by (job) (
+              0.5, etcd_server_clock_seconds{job=~".*etcd.*"} - timestamp(etcd_server_clock_seconds{job=~".*etcd.*"})
+            )
+          ) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdclocksdiffer
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off those of the other members."
+          description: Certificates, tokens and the times of backups and events go by it. Run `timedatectl set-ntp true` there.
 
       - alert: etcdLeaderReliesOnWitness
         expr: etcd_server_relies_on_witness{job=~".*etcd.*"} == 1

@@ -1,0 +1,85 @@
+# For `promtool test rules`: which member the alerts name, and when they stay silent.
+rule_files: [../../../configs/prometheus/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: a stopped member is named once
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'up{job="etcd",instance="m3"}', values: 1 1 0x18}
+      - {series: 'etcd_server_id{job="etcd",instance="m3",server_id="c3"}', values: 1 1 stale}
+      - {series: 'etcd_network_peer_sent_failures_total{job="etcd",instance="m1",To="c3"}', values: 0+600x20}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: etcdMembersDown
+        exp_alerts:
+          - exp_labels: {job: etcd, instance: m3, severity: critical}
+            exp_annotations:
+              runbook_url: docs/alerts.md#etcdmembersdown
+              summary: Member m3 of etcd is down, or others cannot reach it.
+              description: It does not answer Prometheus, or its peers fail to send to it, for ten minutes.
+
+  - name: a member that is cut off is named, and not those that it cannot reach; one that is not scraped has only its ID
+    interval: 1m
+    input_series:
+      - {series: 'etcd_server_id{job="etcd",instance="m1",server_id="a1"}', values: 1x20}
+      - {series: 'etcd_server_id{job="etcd",instance="m3",server_id="c3"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd",instance="m3"}', values: 0x20}
+      - {series: 'etcd_network_peer_sent_failures_total{job="etcd",instance="m1",To="b2"}', values: 7x20}
+      - {series: 'etcd_network_peer_sent_failures_total{job="etcd",instance="m1",To="c3"}', values: 0+600x20}
+      - {series: 'etcd_network_peer_sent_failures_total{job="etcd",instance="m1",To="d4"}', values: 0+600x20}
+      - {series: 'etcd_network_peer_sent_failures_total{job="etcd",instance="m3",To="a1"}', values: 0+60x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (instance, To) (ALERTS{alertname="etcdMembersDown",alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="m3",To="c3"}', value: 1}
+          - {labels: '{To="d4"}', value: 1}
+
+  - name: the clock that differs is named, whatever the clock of Prometheus says
+    interval: 1m
+    input_series:
+      - {series: 'etcd_server_clock_seconds{job="etcd",instance="m1"}', values: 5000+60x20}
+      - {series: 'etcd_server_clock_seconds{job="etcd",instance="m2"}', values: 5000.3+60x20}
+      - {series: 'etcd_server_clock_seconds{job="etcd",instance="m3"}', values: 4400+60x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="etcdClocksDiffer",alertstate="firing"})
+        exp_samples: [{labels: '{instance="m3"}', value: 1}]
+
+  - name: a large disk is nearly full long before its space is low
+    interval: 1m
+    input_series:
+      - {series: 'etcd_disk_size_bytes{job="etcd",instance="m1"}', values: 100000000000x20}
+      - {series: 'etcd_disk_free_bytes{job="etcd",instance="m1"}', values: 50000000000x20}
+      - {series: 'etcd_disk_size_bytes{job="etcd",instance="m2"}', values: 100000000000x20}
+      - {series: 'etcd_disk_free_bytes{job="etcd",instance="m2"}', values: 5000000000x20}
+      - {series: 'etcd_disk_size_bytes{job="etcd",instance="m3"}', values: 2000000000x20}
+      - {series: 'etcd_disk_free_bytes{job="etcd",instance="m3"}', values: 400000000x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdDiskNearlyFull",instance="m2"}', value: 1}
+          - {labels: '{alertname="etcdDiskLowSpace",instance="m3"}', value: 1}
+
+  - name: a large and empty file counts against the quota only in Go's etcd
+    interval: 1m
+    input_series:
+      - {series: 'etcd_server_go_version{job="etcd",instance="empty",server_go_version="swift"}', values: 1x20}
+      - {series: 'etcd_server_quota_backend_bytes{job="etcd",instance="empty"}', values: 100x20}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd",instance="empty"}', values: 120x20}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd",instance="empty"}', values: 10x20}
+      - {series: 'etcd_server_go_version{job="etcd",instance="full",server_go_version="swift"}', values: 1x20}
+      - {series: 'etcd_server_quota_backend_bytes{job="etcd",instance="full"}', values: 100x20}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd",instance="full"}', values: 120x20}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd",instance="full"}', values: 97x20}
+      - {series: 'etcd_server_go_version{job="etcd",instance="go",server_go_version="go1.19"}', values: 1x20}
+      - {series: 'etcd_server_quota_backend_bytes{job="etcd",instance="go"}', values: 100x20}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd",instance="go"}', values: 97x20}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd",instance="go"}', values: 10x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="etcdDatabaseQuotaLowSpace",alertstate="firing"})
+        exp_samples: [{labels: '{instance="full"}', value: 1}, {labels: '{instance="go"}', value: 1}]
