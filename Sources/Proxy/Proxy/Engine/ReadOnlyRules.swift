@@ -56,7 +56,7 @@ package enum ReadOnlyRules {
     "/v2/stats/self", "/v2/stats/leader", "/v2/stats/store", "/v2/auth/enable", "/v2/auth/users",
     "/v2/auth/roles",
     "/v2/config/local/proxy", "/", "/diagnosis",
-    "/diagnosis/cluster",
+    "/diagnosis/cluster", "/diagnosis/events", "/diagnosis/revision",
   ]
   /// Everything below these passes too.
   private static let trees = ["/console/", "/v2/keys/", "/v2/auth/users/", "/v2/auth/roles/"]

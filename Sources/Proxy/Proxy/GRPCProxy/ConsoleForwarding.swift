@@ -21,12 +21,13 @@ final class ConsoleForwarding: ProxyPart {
   private static func isWanted(_ exchange: Exchange) -> Bool {
     if exchange.method == .post { return exchange.target.starts(with: gateway) }
     guard exchange.method == .get || exchange.method == .head else { return false }
-    return exchange.target == root || exchange.target.starts(with: console) || exchange.isPage(diagnosis)
+    return exchange.target == root || exchange.target.starts(with: console)
+      || diagnosis.contains(where: exchange.isPage)
   }
 
   private static let version: Bytes = "/version".bytes
   private static let root = "/".bytes
   private static let gateway = "/v3/".bytes
   private static let console = "/console/".bytes
-  private static let diagnosis = "/diagnosis/cluster".bytes
+  private static let diagnosis: [Bytes] = ["cluster", "events", "revision"].map { "/diagnosis/\($0)".bytes }
 }
