@@ -116,12 +116,13 @@ let package = Package(
       uses: [
         "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "Watchers", "StateMachine",
       ]),
-    module("Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage", "V2Tree", "CShim"]),
+    module(
+      "Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage", "V2Tree", "CShim"]),
     module(
       "Monitoring", "Member/Monitoring",
       uses: [
-        "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "V2Tree",
-        "Watchers", "StateMachine", "Replica", "Services", "CShim",
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "Raft",
+        "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "CShim",
       ]),
     module(
       "Interfaces", "Member/Interfaces",
@@ -199,7 +200,8 @@ let package = Package(
     module(
       "OfflineCommands", "Member/Tools/Offline",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Event", "Storage", "V2Tree", "StateMachine", "Backup", "CLI",
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "Storage", "V2Tree", "StateMachine",
+        "Backup", "CLI",
       ]),
     module(
       "V2Commands", "Member/Tools/V2",

@@ -9,6 +9,7 @@ import Telemetry
 struct DiagnosisPages {
   let authorizer: Authorizer
   let survey: ClusterSurvey
+  let events: EventPages?
 
   func install(in table: inout PageTable) {
     table["/diagnosis"] = authorizer.rootPage { Self.reply($0, survey.facts().json) }
@@ -16,15 +17,26 @@ struct DiagnosisPages {
   }
 
   private func cluster(_ request: PageRequest) {
-    let isAccepted = survey.run { facts in
-      if request.exchange.isClosed { return }
+    // Events name keys, and a proxy with a name space shows only its own.
+    let events: EventPages? = request.exchange.headers.contains("x-etcd-namespace") ? nil : events
+    var found: ClusterFacts?
+    var pending: Int = events == nil ? 1 : 2
+    let finish: () -> Void = {
+      pending -= 1
+      guard pending == 0, !request.exchange.isClosed, var facts: ClusterFacts = found else { return }
       // A witness knows no users. It must not show to everybody what the others show only to root.
       if survey.isWitness, facts.members.contains(where: { $0.facts?.mayNeedRoot == true }) {
         return PlainText.reply(request.exchange, 403, "authentication is on, and a witness knows no users\n")
       }
+      facts.events = events?.newest ?? []
       Self.reply(request, facts.json)
     }
-    if !isAccepted { PlainText.reply(request.exchange, 503, "too many requests\n") }
+    let isAccepted: Bool = survey.run {
+      found = $0
+      finish()
+    }
+    guard isAccepted else { return PlainText.reply(request.exchange, 503, "too many requests\n") }
+    events?.gather(finish)
   }
 
   static func reply(_ request: PageRequest, _ json: JSONValue) {

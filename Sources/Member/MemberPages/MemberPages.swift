@@ -26,13 +26,16 @@ package struct MemberPages {
   private let transport: PeerTransport
   private let authorizer: Authorizer
   private let hashes: HashQueue
+  /// Nil at a witness, which holds no names of keys or users.
+  private let events: EventPages?
   private let facts: () -> MemberFacts
   private let metricsSnapshot: () -> MetricsSnapshot
 
   package init(
     _ member: MemberContext, _ replica: Replica, _ costs: CostLog, _ transport: PeerTransport,
     _ authorizer: Authorizer,
-    _ hashes: HashQueue, facts: @escaping () -> MemberFacts, metricsSnapshot: @escaping () -> MetricsSnapshot
+    _ hashes: HashQueue, _ events: EventLog?, facts: @escaping () -> MemberFacts,
+    metricsSnapshot: @escaping () -> MetricsSnapshot
   ) {
     self.member = member
     self.replica = replica
@@ -40,6 +43,7 @@ package struct MemberPages {
     self.transport = transport
     self.authorizer = authorizer
     self.hashes = hashes
+    self.events = events.map { EventPages($0, member, transport) }
     self.facts = facts
     self.metricsSnapshot = metricsSnapshot
   }
@@ -54,8 +58,9 @@ package struct MemberPages {
     let settings: Settings = member.settings
     var table: PageTable = monitoring
     table["/version"] = .get { version($0) }
-    DiagnosisPages(authorizer: authorizer, survey: ClusterSurvey(member, transport, facts: facts)).install(
-      in: &table)
+    let survey: ClusterSurvey = ClusterSurvey(member, transport, facts: facts)
+    DiagnosisPages(authorizer: authorizer, survey: survey, events: events).install(in: &table)
+    events?.install(in: &table, authorizer)
     let debug: DebugPages = DebugPages(calls: member.metrics.calls, replica: replica, hashes: hashes)
     table["/debug/vars"] = .get { debug.variables($0) }
     table["/config/local/log"] = Route(
@@ -119,6 +124,7 @@ package struct MemberPages {
     table["/raft/probing"] = .any { pages.probing($0) }
     for (path, route) in more { table[path] = route }
     console?.installForPeers(in: &table)
+    events?.installForPeers(in: &table)
     return Pages(table, access: nil, log: log)
   }
 

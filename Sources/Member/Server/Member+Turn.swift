@@ -88,6 +88,7 @@ extension Member {
     }
     backups?.finishedApplying()
     changeLog.finishedApplying()
+    recorder?.finishedApplying()
     housekeeping.finishedApplying()
   }
 
@@ -96,6 +97,7 @@ extension Member {
     if entry.entry.isCompaction { checks.applied(compaction: entry) }
     if let verdict = entry.applied.change, verdict.isAccepted { changed(verdict.change) }
     changeLog.applied(entry.applied, entry.entry)
+    recorder?.applied(entry)
     if case .failed(let status) = entry.applied.result {
       if status == .noSpace { requests.admission.exceededByOthers() }
       if status == .unreadableEntry { log(.error, "an entry of the log is no request and was passed over") }
@@ -129,6 +131,7 @@ extension Member {
     case .snapshotInstalled:
       peers.linkPeers()
       changeLog.installed()
+      recorder?.installed()
       hashes.ofCompactions.noticeSnapshot()
     case .logSpace(let space): housekeeping.space.logSpaceChanged(space)
     case .diskFailed: stop(.failure)

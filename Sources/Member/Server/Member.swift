@@ -26,6 +26,9 @@ final class Member {
   let driver: ReplicaDriver
   let costs: CostLog
   let changeLog: ChangeLog
+  let journal: Journal
+  /// Nil at a witness.
+  let recorder: EventRecorder?
   let peers: PeerNetwork
   let members: Reconfiguration
   let hashes: HashQueue
@@ -61,6 +64,10 @@ final class Member {
     )
     costs = CostLog(metrics, seed: seed, settings: settings, loop: loop, log: log)
     changeLog = ChangeLog(driver.replica, log: log)
+    journal = Journal(start.files.disk, settings.directory)
+    recorder =
+      settings.isWitness
+      ? nil : EventRecorder(journal, driver.replica, name: settings.name, loop: loop, log: log)
     backups = Backups(context, driver, replayedThrough: start.raftLog.lastIndex)
 
     peers = PeerNetwork(context, driver.replica, tls: tls.peers.client)
@@ -89,7 +96,7 @@ final class Member {
       context, driver, hashes, peers.transport,
       replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
-      context, driver, requests, members, services, v2API, checks, ports, peers, costs)
+      context, driver, requests, members, services, v2API, checks, ports, peers, costs, recorder)
   }
 
   var settings: Settings { context.settings }
@@ -98,10 +105,12 @@ final class Member {
   var log: Log { context.log }
 
   /// Binds the ports first, so that an address in use is reported at once. Then starts the links and the timers.
-  func start(_ tls: MemberTLS) throws(ListenError) {
+  ///
+  /// - Parameter isForced: `--force-new-cluster` has taken effect.
+  func start(_ tls: MemberTLS, isForced: Bool) throws(ListenError) {
     changeLog.started()
     let pages: MemberPages = MemberPages(
-      context, driver.replica, costs, peers.transport, requests.authorizer, hashes,
+      context, driver.replica, costs, peers.transport, requests.authorizer, hashes, recorder?.events,
       facts: { [unowned self] in facts },
       metricsSnapshot: { [unowned self] in metricsSnapshot })
     let peerPort: PeerPortHandler = PeerPortHandler(
@@ -109,6 +118,8 @@ final class Member {
     ) { [hashes] in hashes.add(at: $0, $1) }
     try ports.listen(
       services, clientPages: pages.client(v2API), peerPages: peerPort, metricsPages: pages.metrics(), tls)
+    recorder?.started(isForced: isForced)
+    if !settings.isWitness { costs.activity.keep(in: journal, unixSeconds: loop.wallSeconds) }
     peers.linkPeers()
     ports.openToPeers()
     housekeeping.start()
@@ -124,6 +135,9 @@ final class Member {
     housekeeping.stop()
     // Before the data directory is free for the next process, which continues its files.
     backups?.stop()
+    costs.activity.save(now: loop.now)
+    recorder?.stopped(isOrderly: exit != .failure)
+    journal.close()
     driver.close(keepsStore: exit != .failure && exit != .damaged)
   }
 

@@ -56,7 +56,8 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     bootstrap.tokens = tokens.kind
     bootstrap.hashPassword = { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) }
     bootstrap.onCommitted = { wake.signal() }
-    if bootstrap.repairFiles.cluster != nil, !bootstrap.isForced { Restart.onDamage() }
+    let isForced: Bool = bootstrap.isForced
+    if bootstrap.repairFiles.cluster != nil, !isForced { Restart.onDamage() }
     member = Member(
       try bootstrap.openOrRepair(suspicion: suspicion), settings, tokens, tls, seed: seed, wake: wake,
       loop: loop,
@@ -64,7 +65,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     member.ports.clients.onRequestEnd = accessLog?.record
     announceQuota(settings, log.named("etcdserver"))
     if isUsed { try member.checks.corruption.checkAtStart(bootstrap.remoteCluster) }
-    try member.start(tls)
+    try member.start(tls, isForced: isForced)
     announceServing(settings, member: member.driver.id.hex, log.named("embed"))
   } catch BootstrapError.discovery(let failure) {
     // Only etcd 3.6 knows the other kind of token, and it has no such proxy.

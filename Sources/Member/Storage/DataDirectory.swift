@@ -19,6 +19,8 @@ package struct DataDirectory: Sendable {
   }
 
   package var snap: String { member + "/snap" }
+  /// Events, times of revisions and the console's plots.
+  package var journal: String { member + "/journal" }
 
   /// What the directory was used for.
   package enum Use: String, Sendable {

@@ -16,6 +16,10 @@ package final class ActivityLog {
     var syncMedian = 0
     var syncTail = 0
     var leaderChanges = 0
+    /// Seconds since 1970 at its end. Only for the journal.
+    var end: Int64 = 0
+    /// The member did not run.
+    var isMissing: Bool = false
   }
 
   /// Counters since the start of the member.
@@ -32,26 +36,54 @@ package final class ActivityLog {
   private let metrics: Metrics
   private var last = Totals()
   private var lastStep: Instant
+  private var stepsOfRun: Int = 0
+  private var file: JournalFile<Step>?
 
   init(_ metrics: Metrics, now: Instant) {
     self.metrics = metrics
     lastStep = now
   }
 
+  /// Begins with the steps of earlier runs, and saves all further ones.
+  package func keep(in journal: Journal, unixSeconds now: Int64) {
+    let file: JournalFile<Step> = JournalFile(journal, "activity")
+    self.file = file
+    let length: Int64 = Int64(Limits.Page.activityStep.seconds)
+    steps = Array(repeating: Step(isMissing: true), count: Limits.Page.activitySteps)
+    // The newest step is placed by its time, and each older one at least one place before the next.
+    var place: Int = steps.count
+    for step in file.read().reversed() where step.end <= now {
+      place = min(place - 1, steps.count - 1 - Int((now - step.end) / length))
+      if place < 0 { break }
+      steps[place] = step
+    }
+    steps.removeFirst(steps.firstIndex { !$0.isMissing } ?? steps.count)
+  }
+
+  package func save(now: Instant) { file?.save(steps.filter { !$0.isMissing }, now: now) }
+
   /// Call it about once a second.
-  func tick(now: Instant, v2: V2Metrics? = nil) {
+  func tick(now: Instant, unixSeconds: Int64 = 0, v2: V2Metrics? = nil) {
     guard now - lastStep >= Limits.Page.activityStep else { return }
     // Steps stay evenly spaced, unless the member stood still.
     lastStep = max(lastStep + Limits.Page.activityStep, now - Limits.Page.activityStep)
     let totals = totals(v2)
     if steps.count == Limits.Page.activitySteps { steps.removeFirst() }
-    steps.append(Self.step(from: last, to: totals))
+    var step: Step = Self.step(from: last, to: totals)
+    let isIdle: Bool = step == Step()
+    step.end = unixSeconds
+    steps.append(step)
+    stepsOfRun += 1
     last = totals
+    file?.add(step)
+    if !isIdle || file?.unsavedCount == Limits.Events.idleSteps { save(now: now) }
   }
 
-  /// Within the last hour.
+  /// Within the last hour of this run.
   package var leaderChanges: Int {
-    steps.reduce(Int(clamping: metrics.leaderChanges &- last.leaderChanges)) { $0 + $1.leaderChanges }
+    steps.suffix(stepsOfRun).reduce(Int(clamping: metrics.leaderChanges &- last.leaderChanges)) {
+      $0 + $1.leaderChanges
+    }
   }
 
   private func totals(_ v2: V2Metrics?) -> Totals {
@@ -98,15 +130,31 @@ package final class ActivityLog {
     let rows = steps.suffix(Int(clamping: wanted))
     var json = JSONWriter()
     json.raw("{\"step\":\(length),\"end\":\(end)")
-    let columns: [(StaticString, KeyPath<Step, Int>)] = [
-      ("reads", \.reads), ("writes", \.writes), ("others", \.others), ("requestMedian", \.requestMedian),
-      ("requestTail", \.requestTail), ("syncMedian", \.syncMedian), ("syncTail", \.syncTail),
-      ("leaderChanges", \.leaderChanges),
-    ]
-    for (name, column) in columns {
-      json.raw(",\"\(name)\":[\(rows.map { String($0[keyPath: column]) }.joined(separator: ","))]")
+    for (name, column) in Step.columns {
+      let values: [String] = rows.map { $0.isMissing ? "null" : String($0[keyPath: column]) }
+      json.raw(",\"\(name)\":[\(values.joined(separator: ","))]")
     }
     json.raw("}")
     return json.bytes
   }
+}
+
+extension ActivityLog.Step: JournalLine {
+  /// In the order of the journal's lines, after the time. A new column goes to the end.
+  fileprivate static var columns: [(name: StaticString, path: WritableKeyPath<Self, Int>)] {
+    [
+      ("reads", \.reads), ("writes", \.writes), ("others", \.others), ("requestMedian", \.requestMedian),
+      ("requestTail", \.requestTail), ("syncMedian", \.syncMedian), ("syncTail", \.syncTail),
+      ("leaderChanges", \.leaderChanges),
+    ]
+  }
+
+  init?(line: ArraySlice<UInt8>) {
+    let numbers: [Int64] = Self.numbers(in: line)
+    guard let end: Int64 = numbers.first else { return nil }
+    self.init(end: end)
+    for (column, number) in zip(Self.columns, numbers.dropFirst()) { self[keyPath: column.path] = Int(number) }
+  }
+
+  var journalLine: Bytes { Self.line(of: [end] + Self.columns.map { Int64(self[keyPath: $0.path]) }) }
 }

@@ -37,7 +37,7 @@ package final class CostLog: ReadAccounting {
   package func tick(now: Instant, v2: V2Metrics?) {
     topPrefixes.rotate(now: now)
     topClients.rotate(now: now)
-    activity.tick(now: now, v2: v2)
+    activity.tick(now: now, unixSeconds: loop.wallSeconds, v2: v2)
     syncs.tick(metrics.syncTimes, now: now)
   }
 

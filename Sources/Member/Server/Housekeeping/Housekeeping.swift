@@ -26,6 +26,7 @@ final class Housekeeping {
   private let ports: MemberPorts
   private let peers: PeerNetwork
   private let costs: CostLog
+  private let recorder: EventRecorder?
   private let settings: Settings
   /// From `settings`, which each turn would have to copy.
   private let batchLimit: Int
@@ -36,13 +37,14 @@ final class Housekeeping {
     _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests, _ members: Reconfiguration,
     _ services: ClientServices, _ v2API: V2API?, _ checks: DataChecks, _ ports: MemberPorts,
     _ peers: PeerNetwork,
-    _ costs: CostLog
+    _ costs: CostLog, _ recorder: EventRecorder?
   ) {
     self.driver = driver
     self.services = services
     self.v2API = v2API
     self.ports = ports
     self.costs = costs
+    self.recorder = recorder
     self.peers = peers
     settings = member.settings
     batchLimit = member.settings.backendBatch.limit
@@ -53,6 +55,7 @@ final class Housekeeping {
     publisher = Publisher(member) {
       requests.admission.recallAlarm()
       checks.repair.noteMembers()
+      recorder?.caughtUp()
       ports.openToClients()
       Notify.ready()
       ProgramPages.releaseAfterStart(member.loop)
@@ -119,6 +122,7 @@ final class Housekeeping {
     // A witness needs no reserve, and its whole disk may be smaller than one.
     if !settings.isWitness { space.check(isBusy: driver.replica.isBusy) }
     costs.tick(now: now, v2: v2API?.metrics)
+    recorder?.tick(now: now, repair: checks.repair.last)
   }
 
   /// As etcd 3.4: etcdserver/server.go, purgeFile.

@@ -2,6 +2,7 @@ import API
 import Base
 import Event
 import Interfaces
+import Monitoring
 import Replica
 import Services
 import StateMachine
@@ -105,7 +106,8 @@ final class Requests: ClientRequests {
   }
 }
 
-extension ServerCall: ReplicaCaller {
+extension ServerCall: ReplicaCaller, ClientCaller {
+  package var call: ServerCall { self }
   package func applied(_ result: ApplyResult) { responder?.reply(to: self, result) }
   package func canRead() { if let query = query.take() { responder?.serve(query, for: self) } }
   package func failed(_ status: RPCStatus) { fail(status) }
@@ -116,9 +118,9 @@ extension ServerCall: ReplicaCaller {
 /// If users or roles change before it is applied, no member applies it. The client's rights are then checked again, and it is
 /// proposed again. A client with a signed token has to repeat the request itself, because its token names the old auth
 /// revision.
-private final class RepeatableProposal: ReplicaCaller {
+private final class RepeatableProposal: ReplicaCaller, ClientCaller {
   private let body: InternalRaftRequest.Body
-  private let call: ServerCall
+  let call: ServerCall
   private let caller: any ReplicaCaller
   private unowned let requests: Requests
   private let deadline: Instant

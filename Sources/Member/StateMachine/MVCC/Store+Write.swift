@@ -64,6 +64,7 @@ extension Store {
     }
     txnOperations += txnChanges
     counters.deletes += UInt64(txnChanges)
+    counters.deletedKeys += UInt64(txnChanges)
     endTxn()
   }
 
@@ -145,6 +146,7 @@ extension Store {
       for key in keys { deleteKey(key, detaches: true, into: &changes) }
     }
     counters.deletes += 1
+    counters.deletedKeys += UInt64(txnChanges - before)
     txnOperations += 1
     (result.revision, result.deleted) = (readRevision, Int64(txnChanges - before))
     return result

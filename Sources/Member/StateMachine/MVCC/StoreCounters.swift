@@ -8,6 +8,8 @@ package struct StoreCounters: Equatable, Sendable {
   package var txns: UInt64 = 0
   /// Bytes of all keys and values put.
   package var putBytes: UInt64 = 0
+  /// By requests and by the ends of leases.
+  package var deletedKeys: UInt64 = 0
   /// Rows removed by compactions.
   package var compactedRows: UInt64 = 0
   package init() {}

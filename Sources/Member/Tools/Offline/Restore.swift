@@ -1,6 +1,7 @@
 import Base
 import CLI
 import Config
+import Diagnosis
 import Glibc
 import StateMachine
 import Storage
@@ -99,6 +100,7 @@ struct Restore {
           members: Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.json) }),
           compactedAt: bump > 0 ? bumped : nil)
         try writeLog(directory, v2)
+        try writeEvent(directory, revision: revision, next: bumped + 1)
       }
     }
     let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
@@ -140,6 +142,17 @@ struct Restore {
   /// As Go's %v prints bytes.
   private static func list(_ bytes: Bytes) -> String {
     "[\(bytes.map { String($0) }.joined(separator: " "))]"
+  }
+
+  /// The first line of the member's journal. All restored members tell the same event.
+  private func writeEvent(_ directory: NewDataDirectory, revision: Int64, next: Int64) throws {
+    var now: timespec = timespec()
+    clock_gettime(CLOCK_REALTIME, &now)
+    let event: ClusterEvent = ClusterEvent(
+      .restore, clusterID.hex, index: 0, time: .seconds(Int64(now.tv_sec)),
+      "the cluster was restored from a backup of revision \(revision); the next revision is \(next)")
+    try disk.makeDirectories(directory.journal)
+    try disk.write(event.json.serialized(), to: directory.journal + "/events")
   }
 
   // MARK: Log and raft snapshot

@@ -15,12 +15,14 @@ final class ForwardedHeaders {
 
   private let via: ViaMark
   private let tls: UpstreamTLS
+  private let hasNamespace: Bool
   private var request = Request("", "", authority: "")
   /// The method of `request`. Its text is made anew only for another one.
   private var method: HTTP.Method = .other
   private var fields = HeaderList()
 
-  init(_ via: ViaMark, _ tls: UpstreamTLS) {
+  init(_ via: ViaMark, _ tls: UpstreamTLS, hasNamespace: Bool) {
+    self.hasNamespace = hasNamespace
     self.via = via
     self.tls = tls
   }
@@ -36,6 +38,8 @@ final class ForwardedHeaders {
       into: &request.headers)
     exchange.forwardTimeout(to: &request.headers)
     via.add(to: &request.headers)
+    // A member then leaves the names of keys out of its pages.
+    if hasNamespace, !isGRPC { request.headers.add("x-etcd-namespace", "1") }
     if member.url.scheme.isSecure, tls.hasCommonName {
       CertificateName.disclaim(&request.headers, target: isGRPC ? nil : exchange.target)
     }

@@ -33,7 +33,7 @@ final class Forwarder: ProxyPart {
     self.access = access
     self.hasConsole = hasConsole
     self.log = log
-    headers = ForwardedHeaders(members.via, members.tls)
+    headers = ForwardedHeaders(members.via, members.tls, hasNamespace: !features.namespace.isEmpty)
     metricsPage = MetricsPage(members.loop)
     console = ConsolePage(isOn: hasConsole, hidesKeys: !features.namespace.isEmpty)
     isReadOnly = features.isReadOnly

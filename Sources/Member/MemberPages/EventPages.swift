@@ -1,0 +1,173 @@
+import API
+import Base
+import Diagnosis
+import Event
+import HTTP
+import Interfaces
+import Monitoring
+import Peers
+import StateMachine
+import Telemetry
+import Transport
+
+/// `/diagnosis/events` and `/diagnosis/revision`, and the pages of the peer port by which members complete each other's journals.
+final class EventPages {
+  private typealias Moment = (revision: Int64, second: Int64)
+
+  private let log: EventLog
+  private let member: MemberContext
+  private let transport: PeerTransport
+  /// Tells this run from others: the numbers of `EventList` begin anew with each.
+  private let run: String
+  /// What each peer has sent so far, in its own words.
+  private var cursors: [MemberID: String] = [:]
+  /// Callers of `gather`. Bounded by the open requests of all clients.
+  private var waiting: [() -> Void] = []
+  private var lookups: Int = 0
+  private var timer: Timer?
+  private var isDueSoon: Bool = false
+
+  init(_ log: EventLog, _ member: MemberContext, _ transport: PeerTransport) {
+    self.log = log
+    self.member = member
+    self.transport = transport
+    run = "\(member.loop.wallNanoseconds)-"
+    timer = Timer(member.loop, after: Limits.Events.exchangeDelay) { [unowned self] in
+      isDueSoon = false
+      timer?.once(after: Limits.Events.exchangeInterval)
+      gather {}
+    }
+    log.onRecord = { [weak self] in
+      guard let self, !exchange(&isDueSoon, with: true) else { return }
+      timer?.once(after: Limits.Events.exchangeDelay)
+    }
+  }
+
+  var newest: [ClusterEvent] { log.list.events.suffix(Limits.Events.inDiagnosis) }
+
+  /// Anybody may ask for a revision's time: `/metrics` tells the newest revision at any moment, too.
+  func install(in table: inout PageTable, _ authorizer: Authorizer) {
+    table["/diagnosis/events"] = authorizer.rootPage { [self] request in
+      gather { [self] in reply(request.exchange, after: 0) }
+    }
+    table["/diagnosis/revision"] = .get { [self] in lookUp($0) }
+  }
+
+  func installForPeers(in table: inout PageTable) {
+    table["/members/events"] = .get { [self] request in
+      guard request.exchange.headers["x-etcd-cluster-id"] == member.status.clusterID.hex else {
+        return PlainText.reply(request.exchange, 412, "cluster ID mismatch\n")
+      }
+      let cursor: String = request.query["after"] ?? ""
+      let serial: UInt64? = cursor.hasPrefix(run) ? UInt64(cursor.dropFirst(run.count)) : nil
+      reply(request.exchange, after: serial ?? 0, cursor: run + "\(log.list.serial)")
+    }
+    table["/members/revision"] = .get { [self] request in
+      Self.reply(request, Question(request).flatMap(answer))
+    }
+  }
+
+  /// Asks the peers that have a journal. Passes on each reply, and calls `done` after the last.
+  private func askPeers(
+    _ path: (MemberID) -> String, each: @escaping (MemberID, JSONValue) -> Void, done: @escaping () -> Void
+  ) {
+    let releases: ClusterReleases = member.proposer.releases
+    let peers: [MemberID] = releases.members.map(\.id).filter { $0 != member.status.id && releases.repairs($0) }
+    var pending: Int = peers.count
+    if pending == 0 { done() }
+    for peer in peers {
+      let page: PeerPage = PeerPage(
+        path(peer), headers: ["x-etcd-cluster-id": member.status.clusterID.hex],
+        timeout: Limits.Diagnosis.replyTimeout, limit: Limits.Events.pageBytes)
+      transport.fetch(page, from: peer) { reply in
+        if case .answered(let json) = reply.outcome.read({ try? JSONValue(parsing: $0) }) { each(peer, json) }
+        pending -= 1
+        if pending == 0 { done() }
+      }
+    }
+  }
+
+  // MARK: Events
+
+  /// Takes over the new events of all peers that reply.
+  func gather(_ done: @escaping () -> Void) {
+    waiting.append(done)
+    guard waiting.count == 1 else { return }
+    askPeers {
+      "/members/events?after=" + (cursors[$0] ?? "")
+    } each: { [self] peer, json in
+      log.adopt(json["events"].flatMap { [ClusterEvent](json: $0) } ?? [])
+      cursors[peer] = json["cursor"]?.string.map { $0.prefix(64).filter("0123456789-".contains) }
+    } done: { [self] in
+      for done in exchange(&waiting, with: []) { done() }
+    }
+  }
+
+  /// Many events are printed on a thread.
+  private func reply(_ exchange: Exchange, after serial: UInt64, cursor: String? = nil) {
+    let events: [ClusterEvent] = log.list.events(after: serial)
+    let page: LongWork.Work = {
+      JSONValue(["events": events.json, "cursor": cursor?.json]).serialized() + "\n".bytes
+    }
+    guard events.count > Limits.Events.inDiagnosis else { return ConsolePages.reply(exchange, page()) }
+    member.longWork.begin({ exchange.isClosed ? nil : page }, { ConsolePages.reply(exchange, $0) })
+  }
+
+  // MARK: Times of revisions
+
+  private enum Question {
+    case revisionAt(second: Int64)
+    case timeOf(revision: Int64)
+
+    init?(_ request: PageRequest) {
+      switch (request.query["at"].map { Int64($0) }, request.query["revision"].map { Int64($0) }) {
+      case (let second??, nil): self = .revisionAt(second: second)
+      case (nil, let revision??): self = .timeOf(revision: revision)
+      default: return nil
+      }
+    }
+  }
+
+  private func answer(_ question: Question) -> Moment? {
+    switch question {
+    case .revisionAt(let second): log.revision(at: second)
+    case .timeOf(let revision) where revision > member.stateMachine.store.currentRevision: nil
+    case .timeOf(let revision): log.clock.second(of: revision).map { (revision, $0) }
+    }
+  }
+
+  /// A member may have been away, or its clock may be wrong. The revision of a moment decides what `undelete` writes. So it is the median of
+  /// all members' answers.
+  private func lookUp(_ request: PageRequest) {
+    guard let question: Question = Question(request) else {
+      return PlainText.reply(request.exchange, 400, "give ?at=SECONDS since 1970, or ?revision=NUMBER\n")
+    }
+    var answers: [Moment] = answer(question).map { [$0] } ?? []
+    let query: String
+    switch question {
+    case .timeOf where !answers.isEmpty: return Self.reply(request, answers.first)
+    case .timeOf(let revision): query = "revision=\(revision)"
+    case .revisionAt(let second): query = "at=\(second)"
+    }
+    guard lookups < Limits.Events.waitingLookups else {
+      return PlainText.reply(request.exchange, 503, "too many requests\n")
+    }
+    lookups += 1
+    askPeers { _ in
+      "/members/revision?" + query
+    } each: { _, json in
+      guard let revision: Int64 = json["revision"]?.int64, let second: Int64 = json["timeSeconds"]?.int64
+      else { return }
+      answers.append((revision, second))
+    } done: { [self] in
+      lookups -= 1
+      Self.reply(request, answers.isEmpty ? nil : answers.sorted(by: <)[(answers.count - 1) / 2])
+    }
+  }
+
+  private static func reply(_ request: PageRequest, _ moment: Moment?) {
+    guard let moment else { return PlainText.reply(request.exchange, 404, "no member has seen that moment\n") }
+    DiagnosisPages.reply(
+      request, JSONValue(["revision": moment.revision.json, "timeSeconds": moment.second.json]))
+  }
+}

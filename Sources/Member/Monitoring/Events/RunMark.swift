@@ -1,0 +1,40 @@
+import Base
+import Platform
+import Storage
+
+/// Tells a member's next run how this one ended. The file `running` holds the release and the kernel's ID of its boot. An orderly end renames
+/// it to `stopped`, which works on a full disk too.
+struct RunMark {
+  enum Ending { case orderly, process, machine }
+
+  static let release: String = "etcd-swift \(projectVersion) (etcd \(etcdVersion))"
+  /// Nil if no run has left a mark.
+  let lastRun: (release: String, ending: Ending)?
+  private let journal: Journal
+  private let boot: String
+
+  init(_ journal: Journal, boot: Bytes = contentsOfSystemFile("/proc/sys/kernel/random/boot_id", limit: 64)) {
+    self.journal = journal
+    self.boot = String(utf8: boot.filter { $0 != UInt8(ascii: "\n") })
+    let running: [ArraySlice<UInt8>]? = journal.lines(of: "running")
+    let lines: [String]? = (running ?? journal.lines(of: "stopped"))?.map { String(utf8: $0) }
+    let isOtherBoot: Bool = lines?.count == 2 && lines?.last != self.boot
+    lastRun = lines.map {
+      ($0.first ?? Self.release, running == nil ? .orderly : isOtherBoot ? .machine : .process)
+    }
+  }
+
+  func begin() {
+    journal.post { [directory = journal.directory, text = Self.release + "\n" + boot + "\n"] disk in
+      try disk.write(text.bytes, to: directory + "/running")
+      try disk.syncDirectory(directory)
+    }
+  }
+
+  func end() {
+    journal.post { [directory = journal.directory] disk in
+      try disk.rename(directory + "/running", to: directory + "/stopped")
+      try disk.syncDirectory(directory)
+    }
+  }
+}

@@ -1,0 +1,48 @@
+import Base
+import CLI
+import Config
+import Diagnosis
+import Event
+
+// events: what has happened to the cluster. Etcd has no such command.
+
+extension Command {
+  static let events: Command = Command(
+    use: "events", short: "Lists what has happened to the cluster",
+    long: """
+      Lists the last thousand events, the newest last: changes of the leader, of members, alarms and users, a store near its quota,
+      requests that deleted more than 100 keys, restores, upgrades, starts and repairs. Times are in UTC.
+
+      Members of Go etcd keep no events. While authentication is on, it needs the password or a token of root.
+      """,
+    flags: [
+      .list("kind", "Only events of these kinds: " + kinds.joined(separator: ", ")),
+      .duration("since", "Only events of this last time, such as 2h", default: "0s"),
+    ],
+    isOurs: true, run: list)
+}
+
+private let kinds: [String] = ClusterEvent.Kind.allCases.filter { $0 != .other }.map(\.rawValue)
+
+private func list(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "events command accepts no arguments")
+  let printer: Printer = try invocation.printer()
+  try printer.require(.simple, .json)
+  let wanted: [String] = invocation.flags.list("kind")
+  if let unknown: String = wanted.first(where: { !kinds.contains($0) }) {
+    throw .badArguments("unknown kind \(goQuoted(unknown)): there are \(kinds.joined(separator: ", "))")
+  }
+  let span: TimeSpan = invocation.flags.duration("since")
+  if span < .zero { throw .badArguments("--since must not be negative") }
+  let earliest: TimeSpan = span == .zero ? .zero : TimeSpan(nanoseconds: invocation.loop.wallNanoseconds) - span
+  let events: [ClusterEvent] = try invocation.events().filter {
+    $0.time >= earliest && (wanted.isEmpty || wanted.contains($0.kind.rawValue))
+  }
+  let etcdctl: String = try EtcdctlCall(invocation)()
+  try printer.show(json: JSONValue(["events": events.json]).serialized()) {
+    for event in events {
+      Output.line(event.line)
+      if let arguments: String = event.undeleteArguments { Output.line("    \(etcdctl) \(arguments)") }
+    }
+  }
+}

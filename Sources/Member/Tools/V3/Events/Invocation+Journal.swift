@@ -1,0 +1,62 @@
+import Base
+import CLI
+import Client
+import Diagnosis
+import Event
+
+// What the members' journals tell.
+
+extension Invocation {
+  /// Oldest first.
+  func events() throws(Failure) -> [ClusterEvent] {
+    let client: Client = try unsignedClient(for: endpoints())
+    if let failure: RPCFailure = loop.wait({ client.signIn(deadline: deadline, $0) }) {
+      throw Failure(.error, "cannot sign in: \(failure)")
+    }
+    let page: CallOutcome<JSONValue> = try page("/diagnosis/events", token: client.token)
+    switch page.read({ $0["events"].flatMap { [ClusterEvent](json: $0) } }) {
+    case .answered(let events): return events
+    case .refused(status: 401, _): throw Failure(.error, "authentication is on: give --user root")
+    case .refused(_, let reason): throw Failure(.error, reason)
+    case .noAnswer(let reason): throw Failure(.error, "no endpoint replies: " + reason)
+    case .notUnderstood:
+      throw Failure(
+        .error,
+        "no endpoint has events: Go etcd and earlier releases keep none, and a gRPC proxy without the console does not pass them on"
+      )
+    }
+  }
+
+  /// The revision that was current when a second began, or when an earlier one began. Nil if no member knows it.
+  func revision(at second: Int64) throws(Failure) -> (revision: Int64, seconds: Int64)? {
+    switch try page("/diagnosis/revision?at=\(second)") {
+    case .answered(let json): json["revision"]?.int64.map { ($0, json["timeSeconds"]?.int64 ?? second) }
+    case .refused, .notUnderstood: nil
+    case .noAnswer(let reason): throw Failure(.error, "no endpoint tells the revision of that time: " + reason)
+    }
+  }
+
+  /// The page of the first endpoint that serves it. Otherwise a refusal counts more than silence, and silence more than an unknown page.
+  private func page(_ path: String, token: String = "") throws(Failure) -> CallOutcome<JSONValue> {
+    var refusal: CallOutcome<JSONValue>?
+    var silent: [String] = []
+    for endpoint in try endpoints() {
+      let settings: ClientSettings = try settings(for: [endpoint])
+      var fetch: PageFetch?
+      let page: CallOutcome<Bytes> = loop.wait { done in
+        do throws(ClientError) {
+          fetch = try PageFetch(
+            loop, settings, endpoint, path, token: token, timeout: deadline - loop.clock, done)
+        } catch { done(.noAnswer(error.description)) }
+      }
+      withExtendedLifetime(fetch) {}
+      switch page.read({ try? JSONValue(parsing: $0) }) {
+      case .answered(let json): return .answered(json)
+      case .refused(let status, let reason): refusal = .refused(status: status, reason)
+      case .noAnswer(let reason): silent.append("\(endpoint): \(reason)")
+      case .notUnderstood: break
+      }
+    }
+    return refusal ?? (silent.isEmpty ? .notUnderstood(path) : .noAnswer(silent.joined(separator: "; ")))
+  }
+}
