@@ -142,7 +142,8 @@ class Case:
                      self.binary, "-bin-dir", self.bin, "-test.v", "-test.run", "^%s$" % self.test, "-test.skip", self.without,
                      "-test.timeout", "%ds" % SECONDS_A_CASE]
             began = time.time()
-            self.process = subprocess.Popen(words, cwd=work, env=dict(os.environ, TMPDIR=scratch), stdin=subprocess.DEVNULL, text=True,
+            self.process = subprocess.Popen(words, cwd=work, env=dict(os.environ, TMPDIR=scratch, ETCDCTL_YES="true"),
+                                            stdin=subprocess.DEVNULL, text=True,
                                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace")
             self.output = self.process.communicate()[0]
             self.seconds = time.time() - began

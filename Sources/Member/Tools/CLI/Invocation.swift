@@ -2,6 +2,7 @@ import Base
 import Client
 import Config
 import Event
+import Platform
 import TLS
 
 /// One run of a command: its arguments and flags, and its connection to the cluster.
@@ -46,7 +47,8 @@ package final class Invocation {
     isEnvironmentRead = true
     try Environment.apply(
       Environment.ofThisProcess(), to: &flags, path.inheritedFlags,
-      known: path.command.name == "watch" ? ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : [])
+      known: path.command.name == "watch"
+        ? ["ETCDCTL_YES", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : ["ETCDCTL_YES"])
     if flags.bool("debug") {
       for flag in path.inheritedFlags.sorted(by: { $0.name < $1.name }) {
         let isList = if case .list = flag.kind { true } else { false }
@@ -62,6 +64,16 @@ package final class Invocation {
       throw Failure(.badFeature, "unsupported output format")
     }
     return Printer(format: format, isHex: flags.bool("hex"))
+  }
+
+  /// The flag of commands that ask a person before they change keys.
+  package static let yesFlag: CommandFlag = .bool(
+    "yes", "do not ask on a terminal; ETCDCTL_YES=true does the same", shorthand: "y")
+
+  /// True if the command should ask. The variable is for scripts that a person starts: they inherit the terminal.
+  package var needsConfirmation: Bool {
+    let variable: String = ProcessEnvironment["ETCDCTL_YES"] ?? ""
+    return Terminal.isInteractive && !flags.bool("yes") && !["1", "true"].contains(variable.lowercased())
   }
 
   // MARK: Reaching the cluster

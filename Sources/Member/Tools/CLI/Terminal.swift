@@ -51,6 +51,19 @@ package enum Terminal {
   /// right while authentication is off, and the server says so if it is on.
   package static func passwordToSignIn(_ prompt: String) -> String { password(prompt).text ?? "" }
 
+  /// True if a person can see a question and reply. Scripts are never asked.
+  package static var isInteractive: Bool { isatty(0) == 1 && isatty(2) == 1 }
+
+  /// Asks on standard error. Anything but `y` or `yes` means no, and so does the end of the input.
+  package static func confirms(_ question: String) -> Bool {
+    Output.error(question + " [y/N] ")
+    guard case .line(let reply) = line() else {
+      Output.errorLine("")
+      return false
+    }
+    return ["y", "yes"].contains(trimmed(reply).lowercased())
+  }
+
   /// Reads standard input to its end.
   package static func readAll() -> Bytes { BlockingIO.read(from: 0).bytes }
 

@@ -11,7 +11,7 @@ package enum CommandTable {
       .version(of: "etcdctl"),
       .lease,
       .member, .snapshot, .backup, .auth, .user, .role, .makeMirror, .migrate, .lock, .elect, .check, .doctor,
-      .space, .events,
+      .space, .events, .undelete,
       .help,
       .completion(for: "etcdctl"), .downgrade,
     ])

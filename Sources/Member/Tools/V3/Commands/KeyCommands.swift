@@ -50,11 +50,14 @@ extension Command {
       .bool(
         "from-key", "delete keys that are greater than or equal to the given key using byte compare"),
       .bool("range", "delete [key, range_end); etcdctl of 3.6 wants this flag, here it may be left out"),
+      Invocation.yesFlag,
     ]
   ) { invocation throws(Failure) in
     let query = try KeyQueries.delete(invocation.arguments, invocation.flags)
+    if !query.rangeEnd.isEmpty, invocation.needsConfirmation { try invocation.confirm(query) }
     let reply = try invocation.reply(EtcdRPC.deleteRange, query)
     try invocation.printer().delete(reply)
+    if Terminal.isInteractive { try invocation.showUndo(of: query, reply) }
   }
 
   static let compaction: Command = Command(

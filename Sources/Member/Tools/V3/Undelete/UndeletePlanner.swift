@@ -1,0 +1,219 @@
+import Base
+import CLI
+import Client
+import Config
+import Event
+import OfflineCommands
+import Wire
+
+/// Chooses the old state, and compares it with the present one. Writes nothing.
+final class UndeletePlanner {
+  private let invocation: Invocation
+  private let options: UndeleteOptions
+  private let progress: Progress = Progress()
+  /// A signal must not end the process while a backup lies in temporary files.
+  private let interruption: Interruption
+  /// Names the cluster and its present revision.
+  private let header: ResponseHeader
+  private var backup: BackupHistory?
+  private var livingLeases: [Int64: Bool] = [:]
+
+  private static let fromAdvice: String =
+    "name a backup with --from: a directory of --backup-dir, s3://BUCKET/PREFIX or a snapshot file"
+
+  init(_ invocation: Invocation, _ options: UndeleteOptions) throws {
+    self.invocation = invocation
+    self.options = options
+    let first: RangeRequest = RangeRequest(
+      key: options.range.key, rangeEnd: options.range.rangeEnd, countOnly: true)
+    header = try invocation.reply(EtcdRPC.range, first).header ?? ResponseHeader()
+    interruption = Interruption(invocation.loop)
+    guard invocation.flags.isChanged("from") else { return }
+    backup = try BackupHistory(invocation, of: options.isOtherCluster ? nil : cluster()) { [unowned self] in
+      try report($0)
+    }
+  }
+
+  func plan() throws -> UndeletePlan {
+    defer { progress.clear() }
+    do {
+      switch options.moment {
+      case .revision(let revision): return try plan(at: revision, isInBackup: options.isOtherCluster)
+      case .time(let time): return try plan(atTime: time)
+      case .newestDeletion:
+        guard options.isOtherCluster, let backup else { return try planForNewestDeletion() }
+        return try plan(at: backup.newestRevision(waitingFor: 0), isInBackup: true)
+      }
+    } catch  where interruption.isRaised { throw Failure(.interrupted, "interrupted: nothing was written") }
+  }
+
+  private func cluster() throws -> BackupHistory.Cluster {
+    // A proxy may list itself, and a user may lack the right. The member that replied is known in any case.
+    let list: MemberListResponse? = try? invocation.reply(EtcdRPC.memberList, MemberListRequest())
+    let members: [MemberID] = ([header.memberID] + (list?.members.map(\.id) ?? [])).map { MemberID($0) }
+    return BackupHistory.Cluster(id: ClusterID(header.clusterID), members: members, revision: header.revision)
+  }
+
+  private func report(_ text: String) throws {
+    invocation.loop.turn(waits: false)
+    if interruption.isRaised { throw Interruption.failure }
+    progress.show(at: invocation.loop.clock) { text }
+  }
+
+  // MARK: The old state
+
+  private func plan(atTime time: Int64) throws -> UndeletePlan {
+    let known: (revision: Int64, seconds: Int64)? =
+      options.isOtherCluster ? nil : try invocation.revision(at: time / 1_000_000_000)
+    let knownTime: Int64? = known.map { TimeSpan.seconds($0.seconds).nanoseconds }
+    // Backups know the time of each change.
+    if let backup, backup.hasTimes, knownTime != time {
+      return try plan(at: backup.open(time: time), isInBackup: true)
+    }
+    guard let known, let knownTime else {
+      throw Failure(
+        .error,
+        "the revision of that time is not known: members of Go etcd and snapshot files record no times, and members of ours only "
+          + "while they run. Give --rev, or --from with a directory or bucket of --backup-dir")
+    }
+    let plan: UndeletePlan = try plan(at: known.revision, isInBackup: false)
+    plan.notes = [
+      "Revision \(known.revision) was the newest at \(CivilTime(nanoseconds: knownTime).text(decimals: 0))."
+    ]
+    return plan
+  }
+
+  /// No key of the range was deleted after its newest deletion. So the keys that are gone since the revision before it are exactly those.
+  private func planForNewestDeletion() throws -> UndeletePlan {
+    let search: DeletionSearch = DeletionSearch(invocation, options.range) { [unowned self] in try report($0) }
+    guard let found: DeletionSearch.Deletion = try search.newest(through: header.revision) else {
+      return try planForCompactedDeletion(search.compactedRevision)
+    }
+    let plan: UndeletePlan = try plan(at: found.revision - 1, isInBackup: false)
+    plan.notes = ["The newest deletion took \(keysText(found.keys)) at revision \(found.revision)."]
+    if let larger: DeletionSearch.Deletion = search.largest, larger.keys > found.keys {
+      plan.notes.append(
+        "An earlier one took \(larger.keys) keys at revision \(larger.revision). "
+          + "To go back before it, add --rev \(larger.revision - 1) --only-deleted")
+    }
+    return plan
+  }
+
+  private func planForCompactedDeletion(_ compacted: Int64?) throws -> UndeletePlan {
+    guard let compacted else { throw Failure(.error, "none of these keys was ever deleted") }
+    let none: String =
+      "none of these keys was deleted after revision \(compacted), where the history is compacted"
+    guard let backup else { throw Failure(.error, "\(none). For an earlier deletion, \(Self.fromAdvice)") }
+    let end: Int64 = try backup.newestRevision(waitingFor: compacted)
+    if end < compacted, case let plan:UndeletePlan = try plan(at: end, isInBackup: true), plan.showsDeletion {
+      plan.notes = [
+        "The backup ends at revision \(end), before the deletion. Changes between the two are not in it."
+      ]
+      return plan
+    }
+    guard let revision: Int64 = try backup.newestDeletion(in: options.range, through: min(end, compacted))
+    else {
+      throw Failure(.error, "\(none), and \(backup.place) shows no deletion of them either")
+    }
+    let plan: UndeletePlan = try plan(at: revision - 1, isInBackup: true)
+    plan.notes = ["The newest deletion was at revision \(revision)."]
+    return plan
+  }
+
+  // MARK: Comparing
+
+  /// Walks both states in the order of their keys, with one page of each in memory.
+  private func plan(at revision: Int64, isInBackup: Bool) throws -> UndeletePlan {
+    let plan: UndeletePlan = UndeletePlan(revision: revision)
+    var old: PairCursor = PairCursor(options.range, at: revision)
+    var present: PairCursor = PairCursor(options.range, at: header.revision)
+    if isInBackup { try openBackup(for: plan, because: .compacted) }
+    var compared: Int = 0
+    while let pair: KeyValue = try first(of: &old, plan) {
+      old.removeFirst()
+      var match: KeyValue?
+      while match == nil, let next: KeyValue = try first(ofPresent: &present),
+        compareBytes(next.key, pair.key) <= 0
+      {
+        present.removeFirst()
+        if next.key == pair.key { match = next } else { plan.createdCount += 1 }
+      }
+      if let step: UndeletePlan.Step = try step(pair, match) { try plan.add(step) }
+      compared += 1
+      if old.isAtPageEnd { try report("\(compared) keys compared") }
+    }
+    while try first(ofPresent: &present) != nil {
+      present.removeFirst()
+      plan.createdCount += 1
+      if present.isAtPageEnd { try report("\(plan.createdCount) new keys counted") }
+    }
+    try report("\(compared) keys compared")
+    return plan
+  }
+
+  /// Goes on in the backup when the history lacks the revision, be it at the first page or after a compaction in the middle.
+  private func first(of old: inout PairCursor, _ plan: UndeletePlan) throws -> KeyValue? {
+    if let backup, plan.backup != nil { return try old.first(in: backup) }
+    do throws(Failure) { return try old.first(invocation) } catch {
+      guard let reason: RPCStatus = [.compacted, .futureRevision].first(where: { $0.message == error.text })
+      else {
+        throw error
+      }
+      try openBackup(for: plan, because: reason)
+      return try first(of: &old, plan)
+    }
+  }
+
+  /// After a compaction, goes on at the newest revision. Each key is guarded by its own revision, so the pages need not share one.
+  private func first(ofPresent present: inout PairCursor) throws -> KeyValue? {
+    do throws(Failure) { return try present.first(invocation) } catch {
+      guard error.text == RPCStatus.compacted.message else { throw error }
+      present.continueAtNewestRevision()
+      return try present.first(invocation)
+    }
+  }
+
+  private func openBackup(for plan: UndeletePlan, because reason: RPCStatus) throws {
+    guard let backup else {
+      let advice: String =
+        reason == .compacted
+        ? "the history no longer has revision \(plan.revision): \(Self.fromAdvice)"
+        : "the cluster is at revision \(header.revision)"
+      throw Failure(.error, "\(reason.message)\n  \(advice)")
+    }
+    try backup.open(revision: plan.revision)
+    plan.backup = backup.place
+  }
+
+  private func step(_ old: KeyValue, _ present: KeyValue?) throws -> UndeletePlan.Step? {
+    guard var fate: KeyFate = KeyFate(old: old, present: present, writesOverwritten: options.writesOverwritten)
+    else {
+      return nil
+    }
+    var put: KeyValue = KeyValue(
+      key: old.key, modRevision: present?.modRevision ?? 0, value: old.value, lease: old.lease)
+    if fate.isToBeWritten, old.lease != 0, try !isAlive(old.lease) {
+      // The same value under another lease, or under none, is what there is to get back.
+      if present?.value == old.value { return nil }
+      if options.dropsLeases { put.lease = 0 } else { fate = .leaseEnded }
+    }
+    return UndeletePlan.Step(fate: fate, pair: fate.isToBeWritten ? put : KeyValue(key: old.key))
+  }
+
+  private func isAlive(_ lease: Int64) throws -> Bool {
+    // In this cluster, the ID may belong to somebody else's lease.
+    if options.isOtherCluster { return false }
+    if let known: Bool = livingLeases[lease] { return known }
+    if livingLeases.count >= Limits.Undelete.knownLeases { livingLeases = [:] }
+    let result: Result<LeaseTimeToLiveResponse, RPCFailure> = try invocation.call(
+      EtcdRPC.leaseTimeToLive, LeaseTimeToLiveRequest(id: lease), deadline: invocation.deadline)
+    var isAlive: Bool = false
+    if case .failure(let failure) = result, failure.means(.leaseNotFound) {
+    } else {
+      isAlive = try result.reply().ttl >= 0
+    }
+    livingLeases[lease] = isAlive
+    try report("looking up leases")
+    return isAlive
+  }
+}
