@@ -269,7 +269,9 @@ let package = Package(
     tests(
       "MonitoringTests",
       uses: [
-        "Base", "Wire", "Telemetry", "Transport", "StateMachine", "Services", "Monitoring", "MemoryNetwork",
+        "Base", "Platform", "Wire", "Diagnosis", "Telemetry", "Transport", "Storage", "StateMachine",
+        "Services", "Monitoring",
+        "MemoryNetwork", "MemoryStore",
       ]),
     tests(
       "APITests",
