@@ -11,9 +11,12 @@ extension Authorizer {
     let exchange: Exchange = call.exchange
     let connection: Connection? = exchange.connection?.owner as? Connection
     let user: String? = (try? credential(of: call))?.user
+    let forwardedFor: String? = exchange.headers["x-forwarded-for"]
+    // The certificate of a forwarded call is the proxy's.
+    let certificate: String? = forwardedFor == nil ? exchange.connection?.certificateName : nil
     return LeaseClients.Client(
-      name: user ?? exchange.connection?.certificateName ?? "",
+      name: user ?? certificate ?? "",
       address: connection.map { $0.socket.peer.port == 0 ? "" : $0.socket.peer.description } ?? "",
-      forwardedFor: exchange.headers["x-forwarded-for"] ?? (exchange.headers.contains("via") ? "" : nil))
+      forwardedFor: forwardedFor ?? (exchange.headers.contains("via") ? "" : nil))
   }
 }
