@@ -2,7 +2,7 @@
 
 usage: threads.py [case ...]
 """
-import base64, http.client, ssl, threading
+import base64, contextlib, http.client, re, ssl, threading
 from support.fronts import *
 from support.proxies import Proxy, ask
 
@@ -24,6 +24,31 @@ def shares(front, names, work):
     return parts
 
 
+def clients_per_loop(front, port, count=40):
+    """How many of these connections each event loop of the program serves."""
+    clients = [http.client.HTTPConnection("127.0.0.1", port, timeout=20) for _ in range(count)]
+    for client in clients:
+        client.request("GET", "/version")
+        client.getresponse().read()
+    ends = {("%04X" % port, "%04X" % client.sock.getsockname()[1]) for client in clients}
+    rows = [row.split() for name in ("tcp", "tcp6") if os.path.exists("/proc/net/" + name) for row in open("/proc/net/" + name)]
+    sockets = {int(row[9]) for row in rows if (row[1][-4:], row[2][-4:]) in ends}
+    counts = []
+    for descriptor in os.listdir("/proc/%d/fdinfo" % front.process.pid):
+        with contextlib.suppress(FileNotFoundError), open("/proc/%d/fdinfo/%s" % (front.process.pid, descriptor)) as info:
+            counts.append(len(sockets & {int(inode, 16) for inode in re.findall(r"^tfd:.* ino:(\w+)", info.read(), re.M)}))
+    for client in clients:
+        client.close()
+    return [each for each in counts if each]
+
+
+def check_even(name, front, port, parts):
+    """The clients are counted. Processor time is only a rough check: a thread that shares its core with the load needs half as much again."""
+    counts = clients_per_loop(front, port)
+    score.check("both threads of the %s get as many clients" % name, len(counts) == 2 and min(counts) >= 19 and sum(counts) == 40, counts)
+    score.check("both threads of the %s do their part of the work" % name, len(parts) == 2 and min(parts) >= 0.3, parts)
+
+
 def requests(url, count, connections, calls=1, options=()):
     code, out, err = run(["h2load", "-n", str(count), "-c", str(connections), "-m", str(calls), "-t", "1"] + list(options) + [url], timeout=120)
     score.check("all %d requests to %s are answered" % (count, url.split("/", 3)[3]), code == 0 and "%d succeeded" % count in out, out + err)
@@ -38,8 +63,8 @@ def http_proxy():
     requests(url, 1000, 20, options=["--h1"])
     before = front.metric("etcd_proxy_requests_total")
     parts = shares(front, ["loop", "etcd-proxy"], lambda: requests(url, 20000, 40, options=["--h1"]))
-    score.check("both threads of the HTTP proxy do the same work", len(parts) == 2 and min(parts) >= 0.45, parts)
     score.equal("the page of metrics counts the requests of both", int(front.metric("etcd_proxy_requests_total") - before) // 100, 200)
+    check_even("HTTP proxy", front, front.port, parts)
     # The page is the same on each thread.
     counts = {ask(front.port, "GET", "/metrics").body.decode().count('etcd_proxy_endpoints{state="healthy"} 1\n') for _ in range(6)}
     score.equal("and the members once", counts, {1})
@@ -59,7 +84,7 @@ def gateway():
     url = "http://127.0.0.1:%d/version" % port
     requests(url, 1000, 20, options=["--h1"])
     parts = shares(front, ["etcd-gateway"], lambda: requests(url, 20000, 40, options=["--h1"]))
-    score.check("both threads of the gateway do the same work", len(parts) == 2 and min(parts) >= 0.45, parts)
+    check_even("gateway", front, port, parts)
     front.kill()
     member.kill()
 
