@@ -87,34 +87,35 @@ package struct RemoteClusterClient {
     _ request: StateRequest, of cluster: ClusterID, from url: EndpointURL, into file: any DiskFile,
     dialTimeout: TimeSpan
   ) -> CallOutcome<RaftSnapshot> {
-    let loop: EventLoop = EventLoop()
-    let dialer: PeerCall.Dialer = PeerCall.Dialer(
-      loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: dialTimeout)
     let download: StateDownload = StateDownload(into: file)
     let post: Request = Request(
       "POST", StateRequest.path, at: url, headers: ["x-etcd-cluster-id": cluster.hex],
       body: .bytes(request.json))
-    let call: PeerCall = PeerCall(
-      dialer, url, post, timeout: nil, readTimeout: Limits.Repair.sourceSilence, owner: download)
-    return withExtendedLifetime((call, dialer.resolver)) {
-      while true {
-        if let outcome = download.outcome { return outcome }
-        loop.turn(waits: true)
-      }
+    return wait(dialTimeout, for: { download.outcome }) {
+      PeerCall($0, url, post, timeout: nil, readTimeout: Limits.Repair.sourceSilence, owner: download)
     }
   }
 
   private func fetch(_ page: PeerPage, at url: EndpointURL, dialTimeout: TimeSpan? = nil) -> PeerTransport.Reply
   {
-    let loop = EventLoop()
-    let dialer = PeerCall.Dialer(
-      loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: dialTimeout ?? page.timeout)
-    var result: PeerTransport.Reply?
-    let fetch = PeerFetch(dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit) {
-      result = $0
-      loop.stop()
+    var reply: PeerTransport.Reply?
+    return wait(dialTimeout ?? page.timeout, for: { reply }) { dialer in
+      PeerFetch(dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit) { reply = $0 }
     }
-    withExtendedLifetime((fetch, dialer.resolver)) { while result == nil { loop.turn(waits: true) } }
-    return result ?? .failure(PeerFetchFailure(text: "no answer"))
+  }
+
+  /// Runs a loop for the call that `begin` makes, until it has a result.
+  private func wait<Result>(
+    _ dialTimeout: TimeSpan, for result: () -> Result?, _ begin: (PeerCall.Dialer) -> AnyObject
+  ) -> Result {
+    let loop: EventLoop = EventLoop()
+    let dialer: PeerCall.Dialer = PeerCall.Dialer(
+      loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: dialTimeout)
+    return withExtendedLifetime((begin(dialer), dialer.resolver)) {
+      while true {
+        if let found: Result = result() { return found }
+        loop.turn(waits: true)
+      }
+    }
   }
 }
