@@ -7,21 +7,27 @@ import Wire
 @testable import Backup
 
 /// A target in memory, which can fail.
-private final class MemoryTarget: BackupTarget {
+final class MemoryTarget: BackupTarget {
   let text = "memory"
   var files: [String: Bytes] = [:]
   var failure: BackupError?
   /// Changes what is written.
   var damages = false
   private(set) var writes = 0
+  /// Called before a file is removed.
+  var beforeRemoval: () throws(BackupError) -> Void = {}
+  /// Called when a scan has its result.
+  var afterScan: (inout [BackupObject]) -> Void = { _ in }
 
   private func work() throws(BackupError) { if let failure { throw failure } }
 
-  func list(_ folder: String) throws(BackupError) -> [BackupObject] {
+  func scan(_ folder: String) throws(BackupError) -> [BackupObject] {
     try work()
-    return files.filter { $0.key.hasPrefix(folder) }.map {
+    var found: [BackupObject] = files.filter { $0.key.hasPrefix(folder) }.map {
       BackupObject(path: $0.key, bytes: Int64($0.value.count))
     }
+    afterScan(&found)
+    return found
   }
   func write(_ path: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError) {
     try work()
@@ -39,7 +45,10 @@ private final class MemoryTarget: BackupTarget {
       try receive(UnsafeRawBufferPointer(piece))
     }
   }
-  func remove(_ path: String) throws(BackupError) { files[path] = nil }
+  func remove(_ path: String) throws(BackupError) {
+    try beforeRemoval()
+    files[path] = nil
+  }
 }
 
 @Suite struct BackupUploaderTests {
@@ -56,7 +65,7 @@ private final class MemoryTarget: BackupTarget {
 
   private func uploader(_ spool: BackupSpool? = nil) -> BackupUploader {
     BackupUploader(
-      target, .init(interval: .seconds(3_600), retention: .seconds(100)), disk,
+      target, interval: .seconds(3_600), disk,
       spool: (spool ?? self.spool).directory,
       folder: "c/m", log: .silent, stop: AtomicFlag())
   }
@@ -72,6 +81,13 @@ private final class MemoryTarget: BackupTarget {
     let backend = MemoryBackend()
     backend.consistentIndex = index
     backend.commitAndWait()
+    defer {
+      BackupCleaner(
+        target, disk, spool: spool.directory, metadata: WALMetadata(nodeID: 1, clusterID: 2), log: .silent,
+        stop: AtomicFlag()
+      )
+      .clean(uploader.path ?? "", keepingSince: seconds(time - 100), now: seconds(time))
+    }
     return try uploader.save(
       .snapshot(at: index, revision: 1, taken: seconds(time)), backend.frozenView(),
       v2: V2TreeCopy(keyCount: 0, tree: "{}".bytes), now: seconds(time))
@@ -130,37 +146,5 @@ private final class MemoryTarget: BackupTarget {
     // And stays there.
     _ = try uploader().copyEntries(now: seconds(40))
     #expect(BackupChain.chains(of: target.files.keys).count == 2)
-  }
-}
-
-@Suite struct S3Tests {
-  @Test func `keys are read from a file as AWS's tools write it`() {
-    let text = """
-      [default]
-      aws_access_key_id = A
-      aws_secret_access_key = b/c=
-      [other]
-      aws_access_key_id=D
-      aws_secret_access_key=e
-      aws_session_token=f
-      """
-    let found = S3Credentials(parsing: text, profile: "default")
-    #expect(found?.accessKey == "A" && found?.secretKey == "b/c=" && found?.sessionToken == "")
-    #expect(S3Credentials(parsing: text, profile: "other")?.sessionToken == "f")
-    #expect(S3Credentials(parsing: text, profile: "third") == nil)
-  }
-
-  @Test func `the little XML that is needed`() {
-    let text = "<?xml version=\"1.0\"?><L><C><Key>a&amp;lt;b</Key></C><C><Key>c</Key></C><T>false</T></L>"
-    #expect(XMLText.elements("C", in: text).compactMap { XMLText.value("Key", in: $0) } == ["a&lt;b", "c"])
-    #expect(XMLText.value("T", in: text) == "false" && XMLText.value("U", in: text) == nil)
-  }
-
-  @Test(arguments: ["s3://b/p/q", "s3://b", "s3://b/"])
-  func `places`(text: String) throws {
-    guard case .bucket(let location) = try BackupLocation(text) else { return #expect(Bool(false)) }
-    #expect(location.bucket == "b" && location.text == (text.hasSuffix("/") ? String(text.dropLast()) : text))
-    #expect(throws: BackupError.self) { try BackupLocation("s3://") }
-    #expect(throws: BackupError.self) { try BackupLocation("gs://b") }
   }
 }

@@ -1,14 +1,15 @@
 """Backups that members make by themselves (--backup-dir): moments are restored and compared with a known history.
 
-usage: backups.py [part] ...   only some of the parts; `long` is ten minutes of history, and runs only when it is named
+usage: backups.py [part] ...   only some of the parts; `long` (ten minutes of history), `clocks` and `throttled` run only when they are named
 
 Writers note when they sent each request and when they got its reply. A restored moment must show every write that was acknowledged by
 then, and none that was sent later. Restores are done by `etcdctl`, and read back from a member that starts on the result.
 """
-import contextlib
+import contextlib, glob
 from support.clusters import *
 from support.mounts import may_mount, mounted, resize
-from support import object_store
+from support.object_store import ObjectStore, Refusal
+from support import logfiles, pki
 
 need(OURS, "our etcd")
 V3 = {"ETCDCTL_API": "3"}
@@ -16,6 +17,8 @@ V3 = {"ETCDCTL_API": "3"}
 UNSURE_BEFORE_KILL = 0.3
 # `Limits.Backup.entriesTime`, and some time to copy the file.
 SECONDS_A_FILE = 10
+# The kind of record that stands before entries that were applied together.
+MARK = 16
 
 
 class Write:
@@ -164,10 +167,10 @@ def make_history(place, seconds, flags=(), env=None):
     return server, history, since, kills
 
 
-def moments(score, seconds=8, count=5):
+def moments(score, seconds=8, count=5, flags=()):
     """Any moment is restored as it was, also after a kill."""
     place = place_of_backups()
-    server, history, since, kills = make_history(place, seconds)
+    server, history, since, kills = make_history(place, seconds, flags)
     end = time.time_ns()
     score.check("much was written", history.count() > 50 * seconds, history.count())
     last = state(server)
@@ -212,7 +215,8 @@ def moments(score, seconds=8, count=5):
 
 
 def long(score):
-    moments(score, seconds=600, count=20)
+    """With several files between two snapshots, which are merged."""
+    moments(score, seconds=600, count=20, flags=["--backup-interval", "45s"])
 
 
 def away(score):
@@ -309,42 +313,351 @@ def members(score):
         member.kill()
 
 
-def bucket(score):
-    """An S3-compatible store, which checks every signature; snapshots that are sent in parts."""
-    missing = object_store.fetched()
-    if missing:
-        return print("SKIPPED: moto is missing (%s)" % missing)
-    store = object_store.ObjectStore()
-    place = "s3://%s/some/prefix" % store.bucket
-    server, history, since, kills = make_history(place, 6, env=dict(os.environ, **store.env))
-    client = Client(server.endpoint)
-    for number in range(20):
-        client.call("KV/Put", key=b"large%02d" % number, value=os.urandom(1000000))
-        history.writes["v3", "large%02d" % number] = []
-    client.close()
+def tool(store, *words, **env):
+    return run([OURCTL, "backup", *words], env={**V3, **store.env, **env}, input="", timeout=120)
+
+
+def logged(server, text):
+    return open(server.log).read().count(text)
+
+
+def is_saved(server, moment):
+    return until(lambda: server.metric("etcd_backup_last_success_timestamp_seconds") * 10**9 > moment
+                 and server.metric("etcd_backup_written_bytes_total") > 0, 60)
+
+
+def is_copied(server, place, env):
+    """The target reaches as far as the files in the data directory."""
+    row, = json.loads(run([OURCTL, "backup", "list", place, "-w", "json"], env={**V3, **env})[1])
+    newest = max(glob.glob(server.data + "/member/backup/*/*.log"))
+    return re.sub("[-:.]", "", row["moments"][-1]["to"]) >= newest.split(".")[-2]
+
+
+def short_history(place, env=None, writes=300):
+    """A stopped member with one snapshot and the entries behind it; its history, and the first and last moment of that."""
+    server = backed_up(place, "--backup-interval", "1h", env=env and dict(os.environ, **env))
+    assert until(lambda: server.metric("etcd_backup_written_bytes_total") > 0, 60), server.tail()
+    history = History(server, writers=3)
+    assert until(lambda: history.count() > writes // 10, 60)
+    since = time.time_ns()
+    assert until(lambda: history.count() > writes, 60)
+    history.end()
     end = time.time_ns()
-    time.sleep(SECONDS_A_FILE + 2)
+    client = Client(server.endpoint)
+    client.call("KV/DeleteRange", key=b"behind the end")
+    client.close()
+    # A member that stops gives the target only two seconds. The next start copies the rest.
     server.stop()
-    for moment in random.Random(5).sample(range(since, kills[0] - 10**9), 2) + [end]:
-        with restored(place, "--at", stamp(moment), env=store.env) as at:
-            found = {key: value for key, value in state(at).items() if not key[1].startswith("large")}
-            wrong = history.differences(moment, found)
-            score.check("a moment from the bucket", not wrong, wrong[:5])
-    code, out, err = run([OURCTL, "backup", "verify", place], env=dict(V3, **store.env))
-    score.check("all files are good", code == 0, out + err)
+    if not is_copied(server, place, env or {}):
+        server.start()
+        assert is_saved(server, end), server.tail()
+        server.stop()
+    return server, history, since, end
 
-    keys = scratch("credentials")
-    with open(keys, "w") as file:
-        file.write("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
-                   % (store.env["AWS_ACCESS_KEY_ID"], store.env["AWS_SECRET_ACCESS_KEY"]))
-    words = [OURCTL, "backup", "list", place, "--s3-endpoint", store.url, "--s3-credentials-file"]
-    code, out, err = run(words + [keys], env=V3)
-    score.check("keys from a file", code == 0 and "/default/" in out, out + err)
-    with open(keys, "a") as file:
-        file.write("aws_secret_access_key = wrong\n")
-    code, out, err = run(words + [keys], env=V3)
+
+def take_snapshot(server, since):
+    """Starts a stopped member, which finds its snapshot of before `since` too old."""
+    time.sleep(max(0, since / 10**9 + 1 - time.time()))
+    server.flags += ["--backup-interval", "1s"]
+    return server.start()
+
+
+def bucket(score):
+    """A bucket with Object Lock; snapshots that are sent in parts; a store that is overloaded."""
+    store = ObjectStore(lock="versions")
+    place = "s3://backups/some/pre fix+&ü"
+    server, history, since, end = short_history(place, store.env)
+    server.start()
+    client = Client(server.endpoint)
+    values = [os.urandom(1000000) for _ in range(18)]
+    for number, value in enumerate(values):
+        client.call("KV/Put", key=b"large%02d" % number, value=value, timeout=60)
+    client.close()
+    server.stop()
+    busy = {"1": [Refusal(429, ""), Refusal(400, "RequestTimeout"), Refusal(503, "SlowDown")], "POST": [Refusal(200, "InternalError")]}
+
+    def overloaded(request):
+        refusals = busy.get(request.query.get("partNumber", request.method))
+        if refusals and "uploadId" in request.query and request.key.endswith(".db"):
+            raise refusals.pop()
+    store.before = overloaded
+    take_snapshot(server, since)
+    score.check("a snapshot is sent in parts", until(lambda: len(store.names(".db")) > 1, 60) and not any(busy.values()), busy)
+    score.equal("429, RequestTimeout, SlowDown and an error behind 200 are repeated", server.metric("etcd_backup_failures_total"), 0)
+    server.stop()
+    judge_moments(score, place, history, since, end, 2, env=store.env)
+    with restored(place, env=store.env) as newest:
+        found = Client(newest.endpoint).call("KV/Range", key=b"large", range_end=b"largf", timeout=60).kvs
+        score.check("the newest state, from the parts", [pair.value for pair in found] == values)
+    code, out, err = tool(store, "verify", place)
+    score.check("all files are good", code == 0 and "files read" in out, out + err)
+    code, out, err = tool(store, "list", place, AWS_SECRET_ACCESS_KEY="wrong")
     score.check("wrong keys are refused by the store, and its reason is shown", code == 1 and "SignatureDoesNotMatch" in err, out + err)
-    store.kill()
 
 
-Score("backups").run([moments, away, gone, members, bucket], also={"long": long})
+def throttled(score):
+    """Repeats end, and their pauses grow."""
+    store, times = ObjectStore(), []
+
+    def refuse(request):
+        times.append(time.time())
+        raise Refusal(429, "TooManyRequests", headers={"Retry-After": "1"} if len(times) == 1 else {})
+    store.before = refuse
+    code, out, err = tool(store, "list", "s3://backups")
+    pauses = [later - earlier for earlier, later in zip(times, times[1:])]
+    score.check("the last refusal is shown", code == 1 and "TooManyRequests" in err, out + err)
+    score.check("five pauses, the first as the store asks", len(pauses) == 5 and all(map(float.__ge__, pauses, [1.0, 0.4, 0.8, 1.6, 3.2])), pauses)
+
+
+def hosts(score):
+    """Stores that want the bucket in the host name."""
+    authority, pair, trusted = pki.root(), scratch("pair"), scratch("ca")
+    made = pki.make("/CN=store", authority, names=[pki.x509.DNSName(name) for name in ("s3.localhost", "*.s3.localhost")])
+    for path, content in ((pair, made.pem + made.key_pem()), (trusted, authority.pem)):
+        with open(path, "wb") as file:
+            file.write(content)
+    store = ObjectStore(hosts="SecondLevelDomainForbidden", pair=pair)
+    store.env["SSL_CERT_FILE"] = trusted
+    place = "s3://backups/etcd"
+    server, history, since, end = short_history(place, store.env, writes=100)
+    score.equal("without a flag the member finds the form, and reports no failure", logged(server, "tries again"), 0)
+    judge_moments(score, place, history, since, end, 1, env=store.env)
+    for words, status, text in (
+            (["verify", place], 0, "files read"), (["list", place, "--s3-addressing", "virtual"], 0, "/default/"),
+            (["list", place, "--s3-addressing", "path"], 1, "SecondLevelDomainForbidden"), (["list", "s3://back.ups"], 1, "bucket with dots"),
+            (["list", "s3://back_ups"], 1, "cannot be part of a host name"), (["list", place, "--s3-addressing", "dns"], 128, "auto, path or virtual"),
+            (["list", place, "--s3-endpoint", "https://127.0.0.1:%d" % store.port, "--s3-addressing", "virtual"], 1, "endpoint with a host name")):
+        code, out, err = tool(store, *words)
+        score.check(" ".join(words), code == status and text in out + err, (code, out, err))
+
+    # This one takes both forms.
+    store.hosts, store.bucket = None, "back.ups"
+    code, out, err = tool(store, "list", "s3://back.ups")
+    score.check("a bucket with dots stays in the path", code == 0 and not store.requests[-1].is_virtual, err)
+    store.bucket, store.requests = "backups", []
+    server.flags += ["--backup-s3-addressing", "virtual"]
+    server.start()
+    score.check("the member's flag", until(lambda: store.requests) and all(request.is_virtual for request in store.requests), store.requests)
+
+
+KEY_PROGRAM = """#!/bin/sh
+cd "$(dirname "$0")"
+echo "$@" >> calls
+ls -l /proc/$$/fd/ >> descriptors
+echo hidden-trace >&2
+. ./script
+"""
+
+
+def keys(score):
+    """Keys from `credential_process`."""
+    store, home = ObjectStore(), scratch("a home")
+    store.env.update(AWS_ACCESS_KEY_ID="", AWS_SHARED_CREDENTIALS_FILE="", AWS_CONFIG_FILE="", AWS_PROFILE="backup", HOME=home)
+    os.makedirs(home + "/.aws")
+
+    def write(name, text):
+        with open(home + "/new", "w") as file:
+            file.write(text)
+        os.chmod(home + "/new", 0o700)
+        os.rename(home + "/new", os.path.join(home, name))
+
+    def read(name):
+        return open(os.path.join(home, name)).read()
+
+    def issue(name, seconds=3600):
+        store.keys[name] = ("hidden-secret", "hidden-token-" + "t" * 2000)
+        write("script", "echo '%s'" % json.dumps({"Version": 1, "AccessKeyId": name, "SecretAccessKey": store.keys[name][0],
+                                                  "SessionToken": store.keys[name][1], "Expiration": stamp(time.time_ns() + seconds * 10**9)}))
+    write("program", KEY_PROGRAM)
+    write(".aws/config", "[default]\ncredential_process = false\n[profile backup]\ncredential_process = \"%s/program\" 'hidden  $HOME' a\\ b\n" % home)
+    issue("FIRST")
+    server = backed_up("s3://backups", "--backup-interval", "1h", env=dict(os.environ, **store.env))
+    score.check("the member gets its keys", is_saved(server, 0), server.tail())
+    score.equal("by one call, with the arguments as quoted", read("calls"), "hidden  $HOME a b\n")
+    score.check("the program has no descriptors of the member", not re.search("socket:|anon_inode:|" + server.data, read("descriptors")),
+                read("descriptors"))
+    del store.keys["FIRST"]
+    issue("SECOND")
+    Client(server.endpoint).call("KV/Put", key=b"a", value=b"b")
+    files = len(store.names(".log"))
+    score.check("keys that the store no longer takes are renewed",
+                until(lambda: len(store.names(".log")) > files, 60) and not logged(server, "tries again"), server.tail())
+    server.stop()
+    with restored("s3://backups", env=store.env) as newest:
+        score.equal("a restore with them", state(newest), {("v3", "a"): "b"})
+    for name, text in (("a process", "credential_process='%s/program'" % home), ("keys", "aws_access_key_id = KEY\naws_secret_access_key = the/secret+")):
+        write("given", "[backup]\n%s\n" % text)
+        code, out, err = tool(store, "verify", "s3://backups", "--s3-credentials-file", home + "/given", HOME="/nowhere")
+        score.check(name + " in the file of the flag", code == 0 and "files read" in out, out + err)
+
+    issue("OLD", seconds=-1)
+    for script, text in ((read("script"), "have expired"), ("echo hidden; exit 3", "exit status 3"), ("echo hidden", "no JSON"),
+                         ("yes hidden", "more than"), ("kill -9 $$", "signal 9")):
+        write("script", script)
+        code, out, err = tool(store, "list", "s3://backups")
+        score.check("a tool says: " + text, code == 1 and text in err and "hidden" not in err.replace("hidden-trace", ""), out + err)
+
+    write("script", "echo hidden; exit 3")
+    server.start()
+    score.check("the member names a failure", until(lambda: logged(server, "program ended with exit status 3")), server.tail())
+    children = lambda: run(["ps", "--ppid", str(server.process.pid), "-o", "pid=,stat="])[1]
+    score.check("and leaves no zombie", until(lambda: not children()), children())
+    server.stop()
+    write("script", "sleep 100 & echo $! > new; mv new sleeper; wait")
+    server.start()
+    assert until(lambda: os.path.exists(home + "/sleeper"))
+    Client(server.endpoint).call("KV/Put", key=b"while it hangs")
+    server.stop()
+
+    def is_over():
+        try:
+            return open("/proc/%d/stat" % int(read("sleeper"))).read().split()[2] == "Z"
+        except OSError:
+            return True
+    score.check("a program that hangs ends with the member", until(is_over))
+    score.equal("no secret is in the log", logged(server, "hidden"), 0)
+
+
+def split(name, content):
+    """A file of entries as a member would have written it over hours: one file for each mark. Returns their contents by name."""
+    head, groups = [], []
+    for kind, data in logfiles.records(content):
+        if kind == MARK:
+            groups.append([])
+        (groups[-1] if groups else head).append((kind, data))
+    files, (_, _, begin, end, _) = {}, name.split(".")
+    for group in groups:
+        wall, revision = struct.unpack("<qq", group[0][1])
+        first, last = (message("Entry").FromString(group[place][1]).Index for place in (1, -1))
+        through = end if group is groups[-1] else max(begin, re.sub("[-:.]", "", stamp(wall))[:18] + "Z")
+        crc, frames = 0, []
+        for kind, data in head + group:
+            crc = logfiles.crc32c(crc, data or b"")
+            frames.append(logfiles.frame(kind, crc, data))
+        files["%016x-%016x.r%d.%s.%s.log" % (first, last, revision, begin, through)] = b"".join(frames)
+        begin = through
+    return files
+
+
+def behind_snapshot(paths):
+    """The files of entries behind the only snapshot."""
+    snapshot, = (os.path.basename(path)[:16] for path in paths if path.endswith(".db"))
+    return [path for path in paths if os.path.basename(path)[:16] > snapshot]
+
+
+def merged(score):
+    """Files before a snapshot become one, in a directory."""
+    place = place_of_backups()
+    server, history, since, end = short_history(place)
+    for path in behind_snapshot(glob.glob(place + "/*/*/*/*.db") + glob.glob(place + "/*/*/*/*.log")):
+        files = split(os.path.basename(path), open(path, "rb").read())
+        os.remove(path)
+        for name, content in files.items():
+            with open(os.path.join(os.path.dirname(path), name), "wb") as file:
+                file.write(content)
+    count = lambda: len(glob.glob(place + "/*/*/*/*.log"))
+    before = count()
+    take_snapshot(server, since)
+    score.check("%d files become a few" % before, before > 50 and until(lambda: count() <= 5, 60), count())
+    score.check("the log says so", until(lambda: logged(server, "files of backups into 1")), server.tail())
+    server.stop()
+    judge_moments(score, place, history, since, end, 2)
+    code, out, err = run([OURCTL, "backup", "verify", place], env=V3)
+    score.check("nothing is missing", code == 0, out + err)
+
+
+def merging(score):
+    """Every step of a merge leaves all moments: with deletions that are refused, after a kill, and for readers that listed before."""
+    store, place = ObjectStore(lock="refuse"), "s3://backups/etcd"
+    server, history, since, end = short_history(place, store.env)
+    for key in behind_snapshot(store.names("")):
+        folder, name = key.rsplit("/", 1)
+        store.objects.update({folder + "/" + part: content for part, content in split(name, store.objects.pop(key)).items()})
+    parts = behind_snapshot(store.names(""))
+    left = lambda: len(set(parts) & set(store.names(".log")))
+
+    def judge(step):
+        judge_moments(score, place, history, since, end, 1, env=store.env)
+        code, out, err = tool(store, "verify", place)
+        score.check(step + ": all files are good", code == 0, out + err)
+
+    take_snapshot(server, since)
+    score.check("a refused deletion is named", until(lambda: logged(server, "FileImmutable"), 60), server.tail())
+    score.check("and is no failure of the backups", is_saved(server, end) and server.metric("etcd_backup_failures_total") == 0, server.tail())
+    deletions = [request for request in store.requests if request.method == "DELETE"]
+    score.check("the other parts are not tried", len(set(request.key for request in deletions)) == 1, deletions[:5])
+    score.equal("nor named", logged(server, "FileImmutable"), 1)
+    server.stop()
+    judge("locked")
+
+    # The lock has ended. Two readers have listed the parts, and wait in their first download.
+    store.lock, waiting, go_on, deleted, results = None, [], threading.Event(), [], {}
+    for key in set(store.names(".log")) - set(parts):
+        if parts[0] < key < parts[-1]:
+            del store.objects[key]
+
+    def hold(request):
+        if request.method == "GET" and request.key == store.names(".db")[0] and not go_on.is_set():
+            waiting.append(request)
+            go_on.wait(120)
+        if request.method == "DELETE":
+            deleted.append(request)
+            if len(deleted) == len(parts) // 2:
+                server.kill()
+    store.before = hold
+    readers = [threading.Thread(target=lambda: results.update(verify=tool(store, "verify", place))),
+               threading.Thread(target=lambda: results.update(data=restore(place, "--at", stamp(end), env=store.env)))]
+    for reader in readers:
+        reader.start()
+    assert until(lambda: len(waiting) == 2, 60)
+    server.start(wait=False)
+    assert until(lambda: server.process.poll() is not None, 60), server.tail()
+    score.check("a kill leaves some parts", 0 < left() < len(parts), left())
+    go_on.set()
+    for reader in readers:
+        reader.join()
+    score.check("a verify that ran meanwhile finds no problem", results["verify"][0] == 0, results["verify"])
+    at = Server(OURS, data=results["data"])
+    score.equal("a restore that ran meanwhile has its moment", history.differences(end, state(at)), [])
+    at.kill()
+    judge("killed")
+    server.start()
+    score.check("the next start removes the rest", until(lambda: left() == 0, 60), left())
+    server.stop()
+    judge("merged")
+
+
+def clocks(score):
+    """One member's clock is ten minutes off: the restore takes the others' word."""
+    library = scratch("faults.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, os.path.join(HERE, "doctor_faults.c"), "-ldl"], check=True)
+    for offset in (600, -600):
+        place, folder = place_of_backups(), place_of_backups()
+        cluster = Cluster([OURS] * 3, flags=["--backup-dir", place])
+        writer, _, odd = cluster.members
+        odd.stop()
+        odd.env = dict(os.environ, LD_PRELOAD=library, FAULTS=folder)
+        odd.start()
+        assert all(is_saved(member, 0) for member in cluster.members)
+        time.sleep(1)
+        with open(folder + "/clock", "w") as file:
+            file.write(str(offset))
+        moments = []
+        for number in range(35):
+            writer.call("KV/Put", key=b"count", value=b"%d" % number)
+            time.sleep(0.5)
+            moments.append(time.time_ns())
+            time.sleep(0.5)
+        odd.stop()
+        client = Client(writer.endpoint)
+        assert until(lambda: client.attempt("KV/Put", key=b"count", value=b"last")[0] == "ok")
+        time.sleep(0.5)
+        for member in cluster.members[:2]:
+            member.stop()
+        with restored(place, "--at", stamp(moments[1])) as at:
+            score.equal("%+d s: a moment" % offset, state(at), {("v3", "count"): "1"})
+        with restored(place) as newest:
+            score.equal("%+d s: the newest state" % offset, state(newest), {("v3", "count"): "last"})
+
+
+Score("backups").run([moments, away, gone, members, bucket, hosts, keys, merged, merging], also={"long": long, "clocks": clocks, "throttled": throttled})
