@@ -98,18 +98,20 @@ private struct RetryingCall {
   let done: (Result<Bytes, RPCFailure>) -> Void
 
   func start(attempt: Int) {
+    let hadToken: Bool = !client.token.isEmpty
     client.attempt(method, query, options) { result in
-      if case .failure(let failure) = result { failed(failure, attempt: attempt) } else { done(result) }
+      guard case .failure(let failure) = result else { return done(result) }
+      failed(failure, attempt: attempt, hadToken: hadToken)
     }
   }
 
-  private func failed(_ failure: RPCFailure, attempt: Int) {
+  private func failed(_ failure: RPCFailure, attempt: Int, hadToken: Bool) {
     // A reply above the caller's own limit is no failure of the cluster.
     let isBound = failure.status.code == .resourceExhausted && options.receiveBytes < Limits.Client.receiveBytes
     if !isBound { client.settings.onFailedAttempt(client.target, attempt, failure) }
     let next = attempt + 1
     if failure.isPastDeadline || next >= Limits.Client.attempts { return done(.failure(failure)) }
-    if needsToken(failure) { return signIn(before: next) }
+    if needsToken(failure, hadToken: hadToken) { return signIn(before: next) }
     // A learner, a witness or a member with a full disk did nothing, and another endpoint may serve. A single endpoint would refuse again.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
     if failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
@@ -121,8 +123,11 @@ private struct RetryingCall {
     if isCutShort || policy.allows(failure) { startLater(attempt: next) } else { done(.failure(failure)) }
   }
 
-  private func needsToken(_ failure: RPCFailure) -> Bool {
-    method != EtcdRPC.authenticate.method && client.wantsToken(failure)
+  private func needsToken(_ failure: RPCFailure, hadToken: Bool) -> Bool {
+    if method == EtcdRPC.authenticate.method { return false }
+    // Members take a certificate for a user, even one without a name. A call without a token then lacks rights, not a user.
+    return client.wantsToken(failure)
+      || !hadToken && client.settings.canSignIn && failure.means(.permissionDenied)
   }
 
   private func signIn(before attempt: Int) {
