@@ -97,7 +97,7 @@ final class Handshake: SocketDelegate, Listed {
     }
     switch peer.check(address: address, text: socket.peer.host) {
     case .accepted: finish(session)
-    case .refused(let reason): reject(TLSError(reason), session)
+    case .refused(let reason): rejectAddress(reason, session)
     case .lookUp(let wanted):
       names.names(of: socket.peer, satisfy: peer.accepts) { [weak self] isAccepted in
         if isAccepted { self?.finish(session) } else { self?.lookUp(wanted[...], peer, names, session) }
@@ -111,11 +111,19 @@ final class Handshake: SocketDelegate, Listed {
   ) {
     guard !isOver else { return }
     guard let name = wanted.first else {
-      return reject(TLSError(peer.refusal(of: socket.peer.host)), session)
+      return rejectAddress(peer.refusal(of: socket.peer.host), session)
     }
     names.name(name, resolvesTo: socket.peer.host) { [weak self] isAccepted in
       if isAccepted { self?.finish(session) } else { self?.lookUp(wanted.dropFirst(), peer, names, session) }
     }
+  }
+
+  private func rejectAddress(_ reason: String, _ session: TLSSession) {
+    let checker: String = port.isPeerPort ? "a peer port" : "a proxy with --client-cert-auth"
+    let explanation: String =
+      "\(checker) wants a certificate that is valid for the caller's address"
+      + (port.isPeerPort ? "" : "; with --trusted-ca-file alone it accepts any of that authority")
+    reject(TLSError(reason, explanation: explanation), session)
   }
 
   // MARK: End
