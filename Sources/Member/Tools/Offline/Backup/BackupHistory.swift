@@ -119,6 +119,15 @@ package final class BackupHistory {
     return try RangeResponse(decoding: reply.bytes)
   }
 
+  /// Throws unless the open state is a past of the cluster that has these pairs now: those that have not changed since must be in it.
+  /// IDs do not show that. A cluster that is made anew with the same flags has the same ones, and a proxy may add a name space.
+  package func checkPast(of present: [KeyValue], at revision: Int64) throws {
+    for pair in present where cluster != nil && pair.modRevision <= revision {
+      let old: RangeResponse? = try range(RangeRequest(key: pair.key, revision: revision), byteLimit: .max)
+      if old?.kvs != [pair] { throw otherCluster("the unchanged key \(goQuoted(pair.key)) differs in it") }
+    }
+  }
+
   // MARK: Backups of members
 
   /// The backups of the cluster. They lag behind it, so this waits a while for a file that is recent enough.
@@ -127,7 +136,11 @@ package final class BackupHistory {
     var found: [BackupChain] = try list()
     let end: Instant = loop.clock + Limits.Undelete.backupTime
     func isBehind(_ cluster: Cluster) -> Bool {
-      !found.contains { $0.files.contains { isRecent($0) || $0.revision >= cluster.revision } }
+      // Only the file that was written last counts. One from before a restore may have higher revisions.
+      let newest: BackupFile? = found.flatMap(\.files).max {
+        ($0.through, $0.revision) < ($1.through, $1.revision)
+      }
+      return newest.map { !isRecent($0) && $0.revision < cluster.revision } ?? true
     }
     if let cluster, isBehind(cluster) {
       Output.errorLine("waiting for the members to write their newest changes to \(place)")
@@ -150,7 +163,7 @@ package final class BackupHistory {
       let folder: Substring = chain.path.split(separator: "/").dropLast(2).last ?? ""
       return UInt64(folder, radix: 16).map { $0 == cluster.id.rawValue } ?? true
     }
-    if own.isEmpty { throw otherCluster }
+    if own.isEmpty { throw otherCluster("it has other members") }
     return own
   }
 
@@ -198,13 +211,13 @@ package final class BackupHistory {
   private func checkMembers(in store: Store) throws {
     guard let cluster else { return }
     if !cluster.members.contains(where: { store.backend.get(.members, $0.hex.bytes) != nil }) {
-      throw otherCluster
+      throw otherCluster("it has other members")
     }
   }
 
-  private var otherCluster: BackupError {
+  private func otherCluster(_ evidence: String) -> BackupError {
     BackupError(
-      "\(place) is not of this cluster (\(cluster?.id.hex ?? "")), or is from before a restore. "
-        + "To write its keys into this cluster anyway, add --other-cluster")
+      "\(place) is of another cluster, or from before a restore: \(evidence). To write its keys into this cluster anyway, add --other-cluster"
+    )
   }
 }

@@ -6,17 +6,18 @@ import Wire
 /// The pairs of a range at one revision, one by one. Each page may come from the cluster or from a backup.
 struct PairCursor {
   private var pager: RangePager
-  private var page: ArraySlice<KeyValue> = []
+  /// What is left of the last page.
+  private(set) var page: ArraySlice<KeyValue> = []
 
   init(_ range: KeyRange, at revision: Int64) {
-    guard let pager = RangePager(RangeRequest(key: range.key, rangeEnd: range.rangeEnd, revision: revision))
+    guard
+      let pager: RangePager = RangePager(
+        RangeRequest(key: range.key, rangeEnd: range.rangeEnd, revision: revision))
     else {
       broken("a cursor over a single key")
     }
     self.pager = pager
   }
-
-  var isAtPageEnd: Bool { page.isEmpty }
 
   mutating func removeFirst() { page.removeFirst() }
 

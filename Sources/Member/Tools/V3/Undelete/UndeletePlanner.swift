@@ -140,12 +140,12 @@ final class UndeletePlanner {
       }
       if let step: UndeletePlan.Step = try step(pair, match) { try plan.add(step) }
       compared += 1
-      if old.isAtPageEnd { try report("\(compared) keys compared") }
+      if old.page.isEmpty { try report("\(compared) keys compared") }
     }
     while try first(ofPresent: &present) != nil {
       present.removeFirst()
       plan.createdCount += 1
-      if present.isAtPageEnd { try report("\(plan.createdCount) new keys counted") }
+      if present.page.isEmpty { try report("\(plan.createdCount) new keys counted") }
     }
     try report("\(compared) keys compared")
     return plan
@@ -182,6 +182,13 @@ final class UndeletePlanner {
       throw Failure(.error, "\(reason.message)\n  \(advice)")
     }
     try backup.open(revision: plan.revision)
+    // The range may be empty now, so other keys are sampled too, if the user may read them.
+    for range in [options.range, KeyRange([0], RangeEnd.open)] {
+      var sample: PairCursor = PairCursor(range, at: 0)
+      if (try? sample.first(invocation)) != nil {
+        try backup.checkPast(of: Array(sample.page), at: plan.revision)
+      }
+    }
     plan.backup = backup.place
   }
 
@@ -207,11 +214,10 @@ final class UndeletePlanner {
     if livingLeases.count >= Limits.Undelete.knownLeases { livingLeases = [:] }
     let result: Result<LeaseTimeToLiveResponse, RPCFailure> = try invocation.call(
       EtcdRPC.leaseTimeToLive, LeaseTimeToLiveRequest(id: lease), deadline: invocation.deadline)
-    var isAlive: Bool = false
-    if case .failure(let failure) = result, failure.means(.leaseNotFound) {
-    } else {
-      isAlive = try result.reply().ttl >= 0
-    }
+    let isAlive: Bool =
+      if case .failure(let failure) = result, failure.means(.leaseNotFound) { false } else {
+        try result.reply().ttl >= 0
+      }
     livingLeases[lease] = isAlive
     try report("looking up leases")
     return isAlive
