@@ -82,9 +82,10 @@ package final class PeerInput {
   private func logIsCutShort(_ error: RaftError, isSure: Bool) {
     guard isSure || loop.now >= nextCutLogNote else { return }
     nextCutLogNote = loop.now + .seconds(60)
+    // No advice yet: the leader's stream soon says the same, and then the member mostly repairs itself.
+    guard isSure else { return log(.warning, "\(error)") }
     let others = membership.members.filter { $0.id != replica.id }.flatMap(\.clientURLs)
     let advice = repairAdvice(name: settings.name, isAlone: false, clientURLs: others)
-    guard isSure else { return log(.warning, "\(error). \(advice)") }
     replica.stop(.stopped)
     verdict = .lostData(Damage("\(error)", isLogLost: true), advice: advice)
   }
