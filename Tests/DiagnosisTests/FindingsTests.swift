@@ -160,6 +160,15 @@ import Testing
     #expect(cluster.lines[0].hasPrefix("warning m2: is 9900 entries behind"))
   }
 
+  @Test func `our members count only the space in use against the quota`() {
+    var cluster: ClusterFacts = healthyCluster()
+    cluster.members[0].facts?.protocolLevel = 1
+    cluster.members[0].facts?.store?.sizeBytes = 2_500_000_000
+    #expect(cluster.findings().map(\.subject) == [.fragmentation])
+    cluster.members[0].facts?.store?.inUseBytes = 1_700_000_000
+    #expect(cluster.findings().map(\.subject) == [.quota])
+  }
+
   @Test func `members that tell little, as those of Go etcd, cause no findings by that`() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {

@@ -12,7 +12,7 @@ import Wire
     cluster.members[0].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(2))]
     cluster.members[1].facts?.version = "3.4.46"
     #expect(
-      cluster.report == """
+      DoctorReport(cluster).text() == """
         problem  m2 NOSPACE: writes are refused in the whole cluster
                    etcdctl space recover
         note     the members have different versions: 3.4.45 (m1), 3.4.46 (m2)
@@ -21,7 +21,36 @@ import Wire
 
         """)
     cluster.members[0].facts?.alarms = []
-    #expect(cluster.report.hasSuffix("\nhealthy: 2 members, leader m1, revision 9\n"))
+    #expect(DoctorReport(cluster).text().hasSuffix("\nhealthy: 2 members, leader m1, revision 9\n"))
+  }
+
+  @Test func `a small screen keeps findings before members, and members before remedies`() {
+    var cluster: ClusterFacts = ClusterFacts()
+    cluster.members = [member("m1", 1), member("m\u{1B}[2J", 2)]
+    cluster.members[0].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(1))]
+    let report: DoctorReport = DoctorReport(cluster)
+    for rows in 1...8 {
+      for columns in [1, 7, 40, 200] {
+        let lines: [String] = report.screen(time: "now", rows: rows, columns: columns)
+        #expect(lines.map { DoctorReport.height(of: $0, columns: columns) }.reduce(0, +) <= rows)
+        #expect(!lines.joined().contains("\u{1B}"))
+      }
+    }
+    let lines: [String] = report.screen(time: "now", rows: 4, columns: 200)
+    #expect(lines.map { $0.prefix(7) } == ["now  1 ", "  m1   ", "problem", "(2 more"])
+  }
+
+  @Test func `a figure that changes is no news`() {
+    var cluster: ClusterFacts = ClusterFacts()
+    cluster.members = [member("m1", 1), member("m2", 2)]
+    cluster.members[0].facts?.committedIndex = 10_000
+    cluster.members[0].facts?.appliedIndex = 10_000
+    cluster.members[1].facts?.appliedIndex = 1
+    let behind: [String] = DoctorReport(cluster).state
+    cluster.members[1].facts?.appliedIndex = 2
+    #expect(DoctorReport(cluster).state == behind)
+    cluster.members[1].facts?.appliedIndex = 10_000
+    #expect(DoctorReport(cluster).state != behind)
   }
 
   private func member(_ name: String, _ id: UInt64) -> ClusterFacts.Member {

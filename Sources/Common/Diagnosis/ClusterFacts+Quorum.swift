@@ -66,13 +66,21 @@ extension ClusterFacts {
             : "open the port, or correct --advertise-client-urls of \(member.title): clients learn this URL from the member list"
         ))
     }
-    guard member.isServing, LinkObstacle(reason: member.error) == .certificate else { return closed }
-    return closed + [
-      Finding(
-        .problem, .reachability, member: member.title,
-        "is cut off as soon as a connection breaks, because its peers cannot open a new one: \(member.error)",
-        remedy: Finding.Step(Self.certificateRemedy(member, member.error)))
-    ]
+    return closed + [brokenLink(to: member)].compactMap(\.self)
+  }
+
+  /// The member serves, but a peer cannot call it.
+  private func brokenLink(to member: Member) -> Finding? {
+    guard member.isServing, !member.error.isEmpty else { return nil }
+    guard LinkObstacle(reason: member.error) == .certificate else {
+      return Finding(
+        .warning, .reachability, member: member.title, "is not reached by all its peers: \(member.error)",
+        remedy: Finding.Step("check that the others reach \(Self.list(member.peerURLs))"))
+    }
+    return Finding(
+      .problem, .reachability, member: member.title,
+      "is cut off as soon as a connection breaks, because its peers cannot open a new one: \(member.error)",
+      remedy: Finding.Step(Self.certificateRemedy(member, member.error)))
   }
 
   func unknownEndpoints() -> [Finding] {

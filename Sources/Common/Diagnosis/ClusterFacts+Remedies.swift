@@ -56,7 +56,7 @@ extension ClusterFacts {
         : etcdctl("member", "replace", name, at: reachable))
   }
 
-  /// Takes the leadership from a member whose disk is slow or full. Nil if it does not lead, or no other would do better.
+  /// Takes the leadership from a member whose disk is slow. Nil if it does not lead, or no other would do better.
   func handover(from member: Member) -> Finding.Step? {
     guard member.id == leader, let url: String = member.reachableURLs.first else { return nil }
     let able: [(member: Member, facts: MemberFacts)] = replies.filter { other, facts in

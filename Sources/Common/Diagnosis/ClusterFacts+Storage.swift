@@ -116,7 +116,7 @@ extension ClusterFacts {
             + (disk.isFull
               ? ". It refuses writes"
               : ", and a copy of its store needs \(sizeText(max(Threshold.freeDisk, copy)))"),
-          remedy: disk.isFull ? handover(from: member) : nil, Self.clear(disk, of: member)))
+          remedy: Self.clear(disk, of: member)))
     }
     if disk.isSlow {
       let usual = disk.syncMedian.map { ", and usually \(Self.text($0))" } ?? ""

@@ -83,10 +83,14 @@ extension ClusterFacts.KeyHash: JSONRecord {
 }
 
 extension ClusterFacts {
-  /// `{"members":[…],"findings":[…],"omissions":[…],"events":[…]}`
-  package var json: JSONValue {
+  /// `{"members":[…],"findings":[…],"mergedFindings":[…],"omissions":[…],"events":[…]}`
+  package var json: JSONValue { json(with: findings()) }
+
+  /// `findings` has one for each member, for programs. `mergedFindings` is for people.
+  package func json(with findings: [Finding]) -> JSONValue {
     JSONValue([
-      "members": members.json, "findings": findings().json, "omissions": omissions.json, "events": events.json,
+      "members": members.json, "findings": findings.json, "mergedFindings": Finding.merged(findings).json,
+      "omissions": omissions.json, "events": events.json,
     ])
   }
 }

@@ -19,6 +19,8 @@ final class ClusterSurvey {
   private var found: [MemberID: ClusterFacts.Member] = [:]
   /// Members that have not replied yet.
   private var pending = 0
+  /// The members whose certificates have passed a recent handshake, with its time.
+  private var handshakes: [MemberID: Instant] = [:]
 
   init(_ member: MemberContext, _ transport: PeerTransport, facts: @escaping () -> MemberFacts) {
     self.member = member
@@ -41,6 +43,7 @@ final class ClusterSurvey {
   private func begin() {
     let records = records
     found = [:]
+    handshakes = handshakes.filter { member.loop.now - $0.value < Limits.Peer.probeInterval }
     pending = records.count
     for record in records {
       var row = ClusterFacts.Member(record)
@@ -74,6 +77,22 @@ final class ClusterSurvey {
         row.clockOffset = facts.clock.map {
           $0 - TimeSpan(nanoseconds: wall) - TimeSpan(nanoseconds: roundTrip.nanoseconds / 2)
         }
+        if address?.scheme.isSecure == true, handshakes[row.id] == nil { return connectAnew(row) }
+      }
+      finish(row)
+    }
+  }
+
+  /// A certificate that was renewed badly shows only on a new connection, and the old ones may last for weeks.
+  private func connectAnew(_ row: ClusterFacts.Member) {
+    var page: PeerPage = PeerPage("/raft/probing", timeout: Limits.Diagnosis.replyTimeout)
+    page.reusesConnection = false
+    transport.fetch(page, from: row.id) { [unowned self] reply in
+      var row: ClusterFacts.Member = row
+      if case .failure(let failure) = reply {
+        row.error = failure.text
+      } else {
+        handshakes[row.id] = member.loop.now
       }
       finish(row)
     }

@@ -4,8 +4,10 @@ What a remedy does on a member's machine goes to stand-ins of `systemctl` and `t
 ones do to a service.
 """
 import concurrent.futures
+import fcntl, pty, select, termios
 from support.pki import make, root
 from support.clusters import *
+from support.faults import Faults
 from support.fronts import proxy
 from support.mounts import may_mount
 from member_replace import Replacement
@@ -193,26 +195,6 @@ def differing(score):
     doctor.is_mended("data differs", None)
 
 
-class Faults:
-    """Faults of the machine on which a member runs with `env`; see doctor_faults.c."""
-
-    def __init__(self):
-        library, self.folder = scratch("faults.so"), scratch("faults")
-        compiler = next(filter(shutil.which, ("cc", "gcc", "clang")), None)
-        assert compiler, "no C compiler"
-        code, out, err = run([compiler, "-shared", "-fPIC", "-o", library, os.path.join(HERE, "doctor_faults.c"), "-ldl"])
-        assert code == 0, err
-        os.makedirs(self.folder)
-        self.env = dict(os.environ, LD_PRELOAD=library, FAULTS=self.folder)
-
-    def set(self, name, value):
-        with open(os.path.join(self.folder, name), "w") as f:
-            f.write(str(value))
-
-    def end(self, name):
-        os.remove(os.path.join(self.folder, name))
-
-
 def changes(score):
     """Members of different versions, one that is far behind, and a leader that often changes."""
     need(GO, "Debian's etcd-server")
@@ -343,7 +325,7 @@ def cut_off(score):
     finding = doctor.finds("a member is cut off", "leader", "m2", "has no leader")
     score.check("a member is cut off: the addresses to reach are named", all(m.peer_url in words_of(finding) for m in cluster.members[:2]), finding)
     score.check("a member is cut off: the others tell why", "x509: " in finding["text"], finding)
-    own = until(lambda: [page for page in [odd.get("/diagnosis/cluster")] if page.count("cannot be talked to") == 2])
+    own = until(lambda: [page for page in [odd.get("/diagnosis/cluster")] if str(json.loads(page)["findings"]).count("cannot be talked to") == 2])
     score.check("a member is cut off: it does not take the others for stopped", own and "start m" not in own[0] and "--force" not in own[0], own)
     odd.stop()
     odd.start(wait=False)
@@ -418,4 +400,111 @@ def tokens(score):
     score.check("its own log names it with the lost quorum", until(lambda: re.search("Missing: m0 .*--initial-cluster-token", odd.tail(99))))
 
 
-Score("doctor").run([proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users, originals_members])
+class Watching:
+    """`doctor --watch` into a file."""
+
+    def __init__(self, endpoints, *words):
+        self.log = scratch("watch")
+        with open(self.log, "w") as out:
+            self.process = subprocess.Popen([OURCTL, "--endpoints", endpoints, *words, "doctor", "--watch", "-w", "json"], stdout=out, stderr=out)
+        started(self)
+
+    def kill(self):
+        self.process.kill()
+
+    def reports(self):
+        with open(self.log) as f:
+            return [json.loads(line) for line in f if line.endswith("\n")]
+
+    def shows(self, words):
+        """The newest report, as soon as one of its findings has these words; with None, as soon as it has none."""
+        def fits(report):
+            return any(words in finding["text"] for finding in report["findings"]) if words else not report["findings"]
+        return until(lambda: next(filter(fits, self.reports()[-1:]), None), 30)
+
+
+def watching(score):
+    """With users, from one endpoint and through a proxy, across the loss of all members."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    first = cluster.members[0]
+    client = Client(first.endpoint)
+    client.call("Auth/UserAdd", name="root", password="secret")
+    client.call("Auth/UserGrantRole", user="root", role="root")
+    client.call("Auth/AuthEnable", message("AuthEnableRequest")())
+    code, out, err = run([OURCTL, "--endpoints", first.endpoint, "--user", "root:wrong", "doctor", "--watch"])
+    score.check("a wrong password ends it", code == 1 and "authentication failed" in err, (code, out, err))
+    direct, behind = (Watching(at.endpoint, "--user", "root:secret") for at in (first, proxy(OURS, cluster.endpoints)))
+    score.check("it begins with a report", direct.shows(None) and behind.shows(None), (direct.reports(), behind.reports()))
+
+    def calls(method):
+        return sum(value(member.get("/metrics").replace('grpc_server_started_total{grpc_method="%s",' % method, "calls{"), "calls")
+                   for member in cluster.members)
+
+    def rounds(count):
+        goal = calls("Status") + 3 * count
+        assert until(lambda: calls("Status") >= goal)
+    # The events of the start reach all members within some seconds.
+    until(lambda: len({json.dumps(json.loads(run([OURCTL, "--endpoints", m.endpoint, "--user", "root:secret", "events", "-w", "json"])[1]))
+                       for m in cluster.members}) == 1)
+    rounds(2)
+    before = len(direct.reports()), calls("Authenticate"), calls("HashKV")
+    rounds(2)
+    score.equal("a round prints nothing, signs nobody in and hashes nothing", (len(direct.reports()), calls("Authenticate"), calls("HashKV")), before)
+
+    first.kill()
+    report = direct.shows("one more failure")
+    score.check("it outlives its endpoint", report and [bool(m.get("facts")) for m in report["members"]] == [False, True, True], direct.reports()[-1])
+    cluster.kill()
+    for watch, words in ((direct, "0 of 3 members reply"), (behind, "nothing was checked")):
+        report = watch.shows(words)
+        score.check("without members the last known stay", report and [(m["name"], m.get("facts")) for m in report["members"]] ==
+                    [("m0", None), ("m1", None), ("m2", None)], watch.reports()[-1])
+    score.equal("three equal findings are one", [f["member"] for f in direct.reports()[-1]["mergedFindings"]], ["", "m0, m1 and m2"])
+    for member in cluster.members:
+        member.start(wait=False)
+    score.check("it sees them return", direct.shows(None) and behind.shows(None), (direct.reports()[-1], behind.reports()[-1]))
+
+
+def screen(score):
+    """On a terminal."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    ours, theirs = pty.openpty()
+    seen = bytearray()
+
+    def resize(rows, columns):
+        fcntl.ioctl(ours, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
+
+    def shows(words):
+        def read():
+            while select.select([ours], [], [], 0)[0]:
+                seen.extend(os.read(ours, 65536))
+            return words in seen
+        return until(read)
+    resize(24, 100)
+    process = subprocess.Popen([OURCTL, "--endpoints", cluster.endpoints, "doctor", "--watch"], stdin=theirs, stdout=theirs, stderr=theirs,
+                               env={**os.environ, "TERM": "xterm"})
+    try:
+        score.check("the members and the events are shown", shows(b"healthy: 3 members") and shows(b"follower") and shows(b"event "), seen)
+        cluster.kill()
+        score.check("an outage is shown", shows(b"m0, m1 and m2: does not reply"), seen)
+        resize(6, 60)
+        process.send_signal(signal.SIGWINCH)
+        score.check("a small screen says that there is more", shows(b"Ctrl-C prints all"), seen)
+        drawn = re.findall(rb"\x1b\[(\d+);1H\x1b\[2K([^\x1b]*)", seen[seen.rindex(b"\x1b[1;1H", 0, seen.index(b"Ctrl-C prints all")):])
+        score.check("nothing scrolls", b"\n" not in seen and all(int(row) + (len(line) - 1) // 60 <= 6 for row, line in drawn), drawn)
+        process.send_signal(signal.SIGINT)
+        score.equal("Ctrl-C ends it", process.wait(20), 0)
+        score.check("the terminal is restored, and keeps the last report", shows(b"\x1b[?25h\x1b[?1049lproblem  no quorum"), seen[-600:])
+    finally:
+        process.kill()
+
+
+def alerts(score):
+    """The rules of Prometheus, with made-up figures."""
+    if not shutil.which("promtool"):
+        return print("SKIPPED: promtool of prometheus is missing")
+    code, out, err = run(["promtool", "test", "rules", os.path.join(HERE, "alerts_test.yml")])
+    score.check("the alerts name the right members", code == 0, out + err)
+
+
+Score("doctor").run([watching, screen, alerts, proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users, originals_members])

@@ -90,14 +90,14 @@ final class ClusterVisit {
   private static let machine: String = "disks, clocks, certificates and settings"
 
   private func visitProxy(_ cluster: inout ClusterFacts, _ proxies: [String]) throws(Failure) {
-    switch try survey(at: proxies) {
-    case .answered(let survey): (cluster.members, cluster.events) = (survey.members, survey.events)
-    case .refused(_, let reason), .noAnswer(let reason), .notUnderstood(let reason):
+    let (answers, reason): ([ClusterFacts], String) = try survey(at: proxies.filter { statuses[$0] == nil })
+    guard let survey: ClusterFacts = answers.first else {
       throw Failure(
         .error,
         "nothing was checked: the endpoint is a proxy, and /diagnosis/cluster cannot be read through it (\(reason)). Name a member with --endpoints"
       )
     }
+    (cluster.members, cluster.events) = (survey.members, survey.events)
     cluster.omissions.append("client URLs and data of the members: a proxy hides them")
   }
 
@@ -240,37 +240,38 @@ final class ClusterVisit {
     return facts
   }
 
-  /// A member that does not reply here may reply to the others. If it does not, or has no leader, they may know why.
+  /// A member that does not reply here may reply to the others. If it does not, or has no leader, they may know why. And only they know
+  /// whether they reach its peer port.
   private func askOthers(about cluster: inout ClusterFacts, _ places: [String?]) throws(Failure) {
     let members: [ClusterFacts.Member] = cluster.members
     let troubled: [Int] = members.indices.filter { members[$0].facts?.leader ?? MemberID.none == MemberID.none }
     let sound: [Int] = members.indices.filter { !troubled.contains($0) }
-    let sources: [String] = (sound + troubled).compactMap { places[$0] }
-    let survey: ClusterFacts = try surveyed(at: sources)
-    cluster.events = survey.events
-    explain(troubled, in: &cluster.members, by: survey.members)
-    // Only another member can tell whether a peer certificate is accepted, so the first needs a second.
-    var rows: [ClusterFacts.Member] = survey.members
-    if hasSurvey, troubled.isEmpty, members.contains(where: { $0.peerURLs.contains { $0.hasPrefix("https:") } })
-    {
-      rows += try surveyed(at: Array(sources.dropFirst())).members
+    var surveys: [ClusterFacts] = try survey(at: sound.compactMap { places[$0] }).answers
+    let complaints: [(id: MemberID, text: String)] = surveys.flatMap { survey in
+      survey.members.filter { !$0.error.isEmpty }.map {
+        ($0.id, "\(survey.asker?.title ?? "a peer") gets \"\($0.error)\"")
+      }
     }
-    let refused: [ClusterFacts.Member] = rows.filter { LinkObstacle(reason: $0.error) == .certificate }
-    // The member with the bad certificate reports that all others refuse it.
-    let culprits: [ClusterFacts.Member] = refused.filter { !LinkObstacle.blamesCaller($0.error) }
+    // A member whose certificate is bad complains of all others, as they refuse it.
+    let hasCulprit: Bool = complaints.contains {
+      LinkObstacle(reason: $1) == .certificate && !LinkObstacle.blamesCaller($1)
+    }
     for index in sound {
       cluster.members[index].error =
-        (culprits.isEmpty ? refused : culprits).first { $0.id == members[index].id }?.error ?? ""
+        complaints.first { id, text in
+          id == members[index].id
+            && (!hasCulprit || LinkObstacle(reason: text) != nil && !LinkObstacle.blamesCaller(text))
+        }?.text ?? ""
     }
+    if surveys.isEmpty { surveys = try survey(at: troubled.compactMap { places[$0] }).answers }
+    cluster.events = surveys.first?.events ?? []
+    explain(troubled, in: &cluster.members, by: surveys.first ?? ClusterFacts())
   }
 
-  private func explain(
-    _ troubled: [Int], in members: inout [ClusterFacts.Member], by rows: [ClusterFacts.Member]
-  ) {
-    let askerID: MemberID? = rows.first { $0.roundTrip == .zero }?.id
-    let asker: ClusterFacts.Member? = members.first { $0.id == askerID }
+  private func explain(_ troubled: [Int], in members: inout [ClusterFacts.Member], by survey: ClusterFacts) {
+    let asker: ClusterFacts.Member? = members.first { $0.id == survey.asker?.id }
     for index in troubled {
-      let row: ClusterFacts.Member? = rows.first { $0.id == members[index].id }
+      let row: ClusterFacts.Member? = survey.members.first { $0.id == members[index].id }
       let reasons: [String] = members[index].unreachable.values.sorted() + [row?.error].compactMap(\.self)
       members[index].facts = members[index].facts ?? row?.facts
       if row?.isWitness == true { members[index].isWitness = true }
@@ -282,27 +283,18 @@ final class ClusterVisit {
     }
   }
 
-  /// The members and events as the first endpoint that answers sees them.
-  private func survey(at endpoints: [String]) throws(Failure) -> CallOutcome<ClusterFacts> {
-    var outcome: CallOutcome<ClusterFacts> = .noAnswer("no endpoint replies")
-    for endpoint in endpoints {
-      guard let page = try fetch("/diagnosis/cluster", [endpoint])[endpoint] else { continue }
-      outcome = page.json.read { json in
-        guard let members = json["members"].flatMap({ [ClusterFacts.Member](json: $0) }) else { return nil }
-        var survey: ClusterFacts = ClusterFacts()
-        (survey.members, survey.events) = (members, json["events"].flatMap { [ClusterEvent](json: $0) } ?? [])
-        return survey
+  /// The members and events as each endpoint sees them, and why the last one without an answer gave none.
+  private func survey(at endpoints: [String]) throws(Failure) -> (answers: [ClusterFacts], failure: String) {
+    let pages: [String: Page] = try fetch("/diagnosis/cluster", endpoints)
+    var (answers, failure): ([ClusterFacts], String) = ([], "no endpoint replies")
+    for page in endpoints.compactMap({ pages[$0] }) {
+      switch page.json.read(ClusterFacts.init(survey:)) {
+      case .answered(let survey): answers.append(survey)
+      case .refused(_, let reason), .noAnswer(let reason), .notUnderstood(let reason): failure = reason
       }
-      guard case .answered = outcome else { continue }
-      hasSurvey = true
-      break
     }
-    return outcome
-  }
-
-  /// Empty if no endpoint tells.
-  private func surveyed(at endpoints: [String]) throws(Failure) -> ClusterFacts {
-    if case .answered(let survey) = try survey(at: endpoints) { survey } else { ClusterFacts() }
+    hasSurvey = hasSurvey || !answers.isEmpty
+    return (answers, failure)
   }
 
   // MARK: The witness
@@ -310,7 +302,9 @@ final class ClusterVisit {
   /// What can be learned about a member without client URLs, from the members at `endpoints` or from itself.
   func visit(_ record: ClusterMember, through endpoints: [String]) throws(Failure) -> ClusterFacts.Member {
     var member: ClusterFacts.Member = row(of: record)
-    if let row: ClusterFacts.Member = try surveyed(at: endpoints).members.first(where: { $0.id == member.id }) {
+    if let row: ClusterFacts.Member = try survey(at: endpoints).answers.first?.members.first(where: {
+      $0.id == member.id
+    }) {
       (member.facts, member.isWitness) = (row.facts, member.isWitness || row.isWitness)
       return member
     }
@@ -430,6 +424,18 @@ final class ClusterVisit {
       }
     }
   }
+}
+
+extension ClusterFacts {
+  /// Reads `/diagnosis/cluster`.
+  fileprivate init?(survey json: JSONValue) {
+    guard let rows: [Member] = json["members"].flatMap({ [Member](json: $0) }) else { return nil }
+    self.init()
+    (members, events) = (rows, json["events"].flatMap { [ClusterEvent](json: $0) } ?? [])
+  }
+
+  /// The member that has made the survey.
+  fileprivate var asker: Member? { members.first { $0.roundTrip == .zero } }
 }
 
 extension ClusterFacts.Member {

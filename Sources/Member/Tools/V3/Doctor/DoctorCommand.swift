@@ -57,7 +57,9 @@ extension EtcdctlCall {
     func isVariable(_ name: String) -> Bool { ProcessEnvironment[Environment.variable(name)]?.isEmpty == false }
     func isGiven(_ name: String) -> Bool { flags.isChanged(name) && !isVariable(name) }
     hasEndpointsVariable = isVariable("endpoints")
-    if isGiven("endpoints") || !flags.text("discovery-srv").isEmpty { endpoints = try invocation.endpoints() }
+    let used: [String] = try invocation.endpoints()
+    let isInherited: Bool = ProcessEnvironment[Environment.variable("endpoints")] == used.joined(separator: ",")
+    if flags.isChanged("endpoints") && !isInherited || !flags.text("discovery-srv").isEmpty { endpoints = used }
     for name in ["cacert", "cert", "key"] where isGiven(name) {
       self.flags.append("--\(name)=\(flags.text(name))")
     }

@@ -68,16 +68,9 @@ final class DoctorWatch {
   private var timeText: String { CivilTime(nanoseconds: time.nanoseconds).text(decimals: 0) }
 
   private func print(_ report: DoctorReport) throws(Failure) {
-    let own: [JSONValue.Member] = [
-      JSONValue.Member("timeSeconds", time.json), JSONValue.Member("findings", report.findings.json),
-      JSONValue.Member("mergedFindings", Finding.merged(report.findings).json),
-    ]
-    let rest: [JSONValue.Member] = (report.facts.json.members ?? []).filter { field in
-      !own.contains { $0.name == field.name }
-    }
-    try printer.show(json: JSONValue.object(own + rest).serialized()) {
-      Output.line(timeText + "\n" + report.text())
-    }
+    let fields: [JSONValue.Member] = report.facts.json(with: report.findings).members ?? []
+    let json: JSONValue = .object([JSONValue.Member("timeSeconds", time.json)] + fields)
+    try printer.show(json: json.serialized()) { Output.line(timeText + "\n" + report.text()) }
     Output.flush()
   }
 

@@ -1,0 +1,32 @@
+"""Wrong clocks and slow disks for single members; see doctor_faults.c."""
+import functools
+import os
+import shutil
+
+from support.lib import HERE, run, scratch
+
+
+@functools.lru_cache
+def library():
+    path = scratch("faults.so")
+    compiler = next(filter(shutil.which, ("cc", "gcc", "clang")), None)
+    assert compiler, "no C compiler"
+    code, _, err = run([compiler, "-shared", "-fPIC", "-o", path, os.path.join(HERE, "doctor_faults.c"), "-ldl"])
+    assert code == 0, err
+    return path
+
+
+class Faults:
+    """Faults of the machine on which a member runs with `env`."""
+
+    def __init__(self):
+        self.folder = scratch("faults")
+        os.makedirs(self.folder)
+        self.env = dict(os.environ, LD_PRELOAD=library(), FAULTS=self.folder)
+
+    def set(self, name, value):
+        with open(os.path.join(self.folder, name), "w") as f:
+            f.write(str(value))
+
+    def end(self, name):
+        os.remove(os.path.join(self.folder, name))

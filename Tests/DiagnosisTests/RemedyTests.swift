@@ -1,0 +1,81 @@
+import Base
+import Testing
+
+@testable import Diagnosis
+
+@Suite struct RemedyTests {
+  private var cluster: ClusterFacts = healthyCluster()
+  private var replacements: [String] { cluster.commands.filter { $0.contains("member replace") } }
+
+  @Test mutating func `a slow leader hands over to a fast member before it gets a new disk`() {
+    cluster.members[0].facts?.disk?.newestSyncMedian = .milliseconds(300)
+    cluster.members[1].facts?.disk?.sync99thPercentile = .milliseconds(300)
+    #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 move-leader 3"])
+    #expect(cluster.findings()[0].remedy.map { $0.text.prefix(13) } == ["let m3 lead", "put --wal-dir"])
+    cluster.members[2].isWitness = true
+    #expect(!cluster.commands.contains { $0.contains("move-leader") })
+  }
+
+  @Test mutating func `without a quorum no command of etcdctl is proposed`() {
+    cluster.stop(0)
+    cluster.stop(1)
+    cluster.members[2].facts?.leader = .none
+    cluster.members[2].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(3))]
+    #expect(!cluster.commands.contains { $0.contains("etcdctl") })
+    #expect(cluster.findings()[0].remedy[1].text.contains("restart m3 with --force-new-cluster"))
+  }
+
+  @Test mutating func `a member is not replaced while another is cut off`() {
+    cluster.stop(2)
+    cluster.members[1].facts?.leader = .none
+    #expect(replacements == [])
+  }
+
+  @Test mutating func `a healthy member is not replaced while the quorum needs it, and the only one never`() {
+    cluster.members[1].facts?.repair = RepairFacts()
+    cluster.members[1].facts?.repair?.time = .seconds(1_800_000_000)
+    #expect(replacements.count == 1)
+    cluster.stop(2)
+    #expect(replacements.map { $0.suffix(10) } == ["replace m3"])
+    cluster.members = [cluster.members[1]]
+    #expect(cluster.findings().last?.remedy.last?.text.contains("restore a backup") == true)
+  }
+
+  @Test mutating func `of two members with one name, the ID says which to replace`() {
+    cluster.stop(2)
+    cluster.members[2].name = "m1"
+    #expect(replacements.map { $0.suffix(9) } == ["replace 3"])
+  }
+
+  @Test mutating func `a recent deletion is a note, and is undone from the backups after a compaction`() {
+    var event: ClusterEvent = ClusterEvent(
+      .deletion, "9", index: 9, time: .seconds(1_799_999_000), "keys were deleted")
+    event.deletion = ClusterEvent.Deletion()
+    event.deletion?.revision = 8_000
+    event.deletion?.key = "/a".bytes
+    event.deletion?.rangeEnd = "/b".bytes
+    cluster.events = [event]
+    #expect(cluster.lines == ["note : keys were deleted"])
+    #expect(
+      cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 undelete /a --rev 7999 --only-deleted"])
+    cluster.members[0].facts?.compactRevision = 8_000
+    #expect(cluster.commands == [])
+    cluster.members[1].facts?.backupTarget = "s3://b/c"
+    #expect(cluster.commands.first?.hasSuffix(" undelete --from=s3://b/c /a --rev 7999 --only-deleted") == true)
+    cluster.events[0].time = .seconds(1_799_990_000)
+    #expect(cluster.lines == [] && cluster.recentEvents == [])
+  }
+
+  @Test mutating func `findings that differ in the member and its figures are one, and keep every command`() {
+    cluster = healthyCluster(members: 5)
+    cluster.stop(3, "dial 10.0.0.4:2379: refused")
+    cluster.stop(4, "dial 10.0.0.5:2379: refused")
+    let merged: [Finding] = Finding.merged(cluster.findings())
+    #expect(merged.map(\.member) == ["", "m4 and m5"])
+    #expect(merged[1].text == "does not reply: dial [10.0.0.4:2379, 10.0.0.5:2379]: refused")
+    #expect(merged[1].remedy[0].line == "on the machine of m4 and m5: systemctl start etcd")
+    #expect(Set(merged[1].remedy.map(\.command)).isSuperset(of: cluster.commands))
+    cluster.members[4].error = "dial 10.0.0.5:2379: timeout"
+    #expect(Finding.merged(cluster.findings()) == cluster.findings())
+  }
+}
