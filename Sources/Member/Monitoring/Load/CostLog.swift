@@ -15,6 +15,8 @@ package final class CostLog: ReadAccounting {
   package let topClients: TopPrefixWindows
   package let activity: ActivityLog
   package private(set) var syncs: RecentSyncs
+  /// Of a few seconds: a disk that has just become slow does not show among the syncs of minutes.
+  package private(set) var newestSyncs: RecentSyncs
   /// `--experimental-warning-apply-duration`.
   private let slowness: TimeSpan
   private let format: LogFormat
@@ -27,6 +29,7 @@ package final class CostLog: ReadAccounting {
     topClients = TopPrefixWindows(seed: seed, now: loop.now)
     activity = ActivityLog(metrics, now: loop.now)
     syncs = RecentSyncs(now: loop.now)
+    newestSyncs = RecentSyncs(now: loop.now, window: Limits.Diagnosis.newestSyncWindow)
     slowness = settings.warningApplyDuration
     format = settings.logFormat
     self.loop = loop
@@ -39,6 +42,7 @@ package final class CostLog: ReadAccounting {
     topClients.rotate(now: now)
     activity.tick(now: now, unixSeconds: loop.wallSeconds, v2: v2)
     syncs.tick(metrics.syncTimes, now: now)
+    newestSyncs.tick(metrics.syncTimes, now: now)
   }
 
   /// Records what the connection of a client did since its last record.

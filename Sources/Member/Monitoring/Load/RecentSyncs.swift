@@ -1,17 +1,21 @@
 import Base
 import Telemetry
 
-/// How long the syncs of the log took in the last five to ten minutes, or since the start of the member.
+/// How long the syncs of the log took in the last one to two windows of time, or since the start of the member.
 package struct RecentSyncs {
   private var older = TimeCounts()
   private var newer = TimeCounts()
+  private let window: TimeSpan
   private var changed: Instant
 
-  init(now: Instant) { changed = now }
+  init(now: Instant, window: TimeSpan = Limits.Diagnosis.syncWindow) {
+    changed = now
+    self.window = window
+  }
 
   /// Call about once a second, with all syncs since the start.
   mutating func tick(_ all: TimeCounts, now: Instant) {
-    guard now - changed >= Limits.Diagnosis.syncWindow else { return }
+    guard now - changed >= window else { return }
     changed = now
     older = newer
     newer = all
