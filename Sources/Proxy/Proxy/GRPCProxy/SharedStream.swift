@@ -93,6 +93,8 @@ class SharedStream: RoutedRequest, CallHandler {
     }
     var metadata: HeaderList = ["client-api-version": etcdAPIVersion]
     if requiresLeader { metadata.add("hasleader", "true") }
+    // So a member knows that the renewals are not this proxy's own.
+    proxy.forwarder.members.via.add(to: &metadata)
     call = connection.open(path, timeout: nil, metadata: metadata, self)
     guard call != nil else { return false }
     replies = GRPCDeframer(limit: proxy.limits.receive)
