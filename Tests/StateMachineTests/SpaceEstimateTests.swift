@@ -40,6 +40,15 @@ import Testing
     #expect((1_900...2_100).contains(estimate.total.keys))
   }
 
+  @Test func `many small folders count for their parent`() {
+    let test: TestStore = TestStore()
+    for number in 0..<2_000 { test.put("/hosts/\(number)/state", "v") }
+    for number in 0..<500 { test.put("/hosts/large/\(number)", "v") }
+    let estimate: SpaceEstimate = estimate(test.store, samples: 500)
+    #expect(estimate.largest(10).map(\.prefix) == ["/hosts/".bytes, "/hosts/large/".bytes])
+    #expect(share(estimate, "/hosts/").keys == 2_000)
+  }
+
   @Test func `what a compaction removed is not counted`() throws {
     let test = TestStore()
     for _ in 0..<50 { test.put("a/b/c", String(repeating: "v", count: 100)) }

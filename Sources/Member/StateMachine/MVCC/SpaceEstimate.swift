@@ -14,6 +14,12 @@ package final class SpaceEstimate {
     /// Changes that were replaced or deleted since, which a compaction removes.
     package var oldBytes = 0.0
     var total: Double { bytes + oldBytes }
+
+    mutating func add(_ other: Share) {
+      keys += other.keys
+      bytes += other.bytes
+      oldBytes += other.oldBytes
+    }
   }
 
   /// More parts of a key than this make no prefix of their own.
@@ -91,19 +97,30 @@ package final class SpaceEstimate {
 
   /// The prefixes that take most, the largest first.
   package func largest(_ count: Int) -> [(prefix: Bytes, share: Share)] {
-    let sorted = shares.sorted {
+    let sorted = merged(moreThan: count).sorted {
       $0.value.total != $1.value.total
         ? $0.value.total > $1.value.total : compareBytes($0.key.bytes, $1.key.bytes) < 0
     }
     return sorted.prefix(count).map { ($0.key.bytes, $0.value) }
   }
 
-  /// The sum of all prefixes.
-  package var total: Share {
-    shares.values.reduce(into: Share()) {
-      $0.keys += $1.keys
-      $0.bytes += $1.bytes
-      $0.oldBytes += $1.oldBytes
+  /// Counts the folders with less than a hundredth of the store for their parent, if it has more than `count` of them. Thousands of small
+  /// folders may fill the store together.
+  private func merged(moreThan count: Int) -> [Key: Share] {
+    let small: Double = total.total / 100
+    let parents: [Key: [Key]] = Dictionary(grouping: shares.filter { $0.value.total < small }.keys) { folder in
+      folder.bytes.withUnsafeBytes { Key(Bytes($0[..<Key.folderLength($0, depth: 1)])) }
     }
+    var merged: [Key: Share] = shares
+    for (parent, folders) in parents where folders.count > count {
+      for folder in folders where folder != parent {
+        let share: Share = merged.removeValue(forKey: folder) ?? Share()
+        merged[parent, default: Share()].add(share)
+      }
+    }
+    return merged
   }
+
+  /// The sum of all prefixes.
+  package var total: Share { shares.values.reduce(into: Share()) { $0.add($1) } }
 }
