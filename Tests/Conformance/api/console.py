@@ -2,7 +2,7 @@
 
 usage: console.py [case ...]
 
-With PICTURES=DIRECTORY the screenshots are kept there.
+With PICTURES=DIRECTORY it takes screenshots, and keeps them there.
 """
 import base64, threading, urllib.parse
 from support.clusters import *
@@ -13,7 +13,7 @@ need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
 need("/usr/bin/chromium", "Debian's chromium")
 need("/usr/bin/chromedriver", "Debian's chromium-driver")
-PICTURES = os.environ.get("PICTURES") or scratch("pictures")
+PICTURES = os.environ.get("PICTURES")
 HTML = {"Accept": "text/html"}
 
 
@@ -63,11 +63,23 @@ class Browser:
     def text(self):
         return self.script("return document.body.innerText")
 
-    def shows(self, *texts, seconds=15):
-        return until(lambda: all(text in self.text for text in texts), seconds)
+    def shows(self, *texts, seconds=30):
+        def has_all():
+            shown = self.text
+            return all(text in shown for text in texts)
+        return until(has_all, seconds)
 
     def open(self, place):
-        self.script("location.hash = arguments[0]", place)
+        """Returns when the view before is gone. The present place is read anew, without the wait for its next poll."""
+        self.driver.execute_async_script("""
+            const [place, done] = arguments
+            addEventListener('hashchange', () => done(), { once: true })
+            if (location.hash === place) dispatchEvent(new HashChangeEvent('hashchange'))
+            else location.hash = place""", place)
+
+    def rows(self, selector):
+        """The text of each element, with single spaces."""
+        return [" ".join(text.split()) for text in self.script("return [...document.querySelectorAll(arguments[0])].map(each => each.innerText)", selector)]
 
     def click(self, text, kind="button, a, summary"):
         """The first element that says this. It may just be drawn anew."""
@@ -90,6 +102,8 @@ class Browser:
 
     def keep(self, name):
         """A picture of the whole page."""
+        if not PICTURES:
+            return
         os.makedirs(PICTURES, exist_ok=True)
         size = self.driver.execute_cdp_cmd("Page.getLayoutMetrics", {})["cssContentSize"]
         shot = self.driver.execute_cdp_cmd("Page.captureScreenshot", {"captureBeyondViewport": True, "clip": dict(size, scale=1)})
@@ -124,7 +138,7 @@ class Load:
             count += 1
             client.attempt("KV/Put", key=b"/registry/pods/default/web-%d" % (count % 40), value=b"{\"count\":%d}" % count)
             client.attempt("KV/Range", key=b"/registry/services/default/%d" % (count % 7))
-            time.sleep(0.01)
+            time.sleep(0.03)
         client.close()
 
     def close(self):
@@ -152,29 +166,43 @@ def state(score):
             score.check("all is well", (page.shows("All is well") or "The cluster works" in page.text) and page.shows("3 of 3 members answer", "m0", "m1", "m2", "leader"), page.text)
             score.check("the busiest keys and clients are named", page.shows("/registry/pods/", "127.0.0.1", seconds=40), page.text)
             score.check("what fills the store is named", page.shows("/registry/services/", "Current keys"), page.text)
-            time.sleep(12)
+            score.check("the median and the slowest sync are named", page.shows("Median sync", "Slowest syncs"), page.text)
+            score.check("the last events are there", page.shows("What happened last"), page.text)
             page.keep("well")
             score.equal("the browser has no complaints", page.complaints(), [])
             down = next(member for member in cluster.members[1:] if member is not cluster.leader())
             down.kill()
+            page.open("#/")
             score.check("a missing member is named, with what to do", page.shows("2 of 3 members answer", "Does not answer"), page.text)
             page.keep("member-down")
         with Browser(cluster.members[0].url, dark=True) as page:
             page.shows("2 of 3 members answer", "/registry/pods/")
-            time.sleep(1)
             page.keep("dark")
         with Browser(cluster.members[0].url, width=360, height=800) as page:
             page.shows("2 of 3 members answer", "/registry/pods/")
             score.check("it fits a phone", page.overflow() <= 0, page.overflow())
             page.keep("phone")
-            for place in ("#/keys/", address("key", "/config/app/1"), "#/leases"):
+            for place, text in ((address("keys", "/registry/services/default/"), "xxx"), (address("key", "/config/app/1"), "yyy"), ("#/events", "leader"),
+                                ("#/leases", "/services/web/10.0.0.7:8080")):
                 page.open(place)
-                time.sleep(0.5)
-                score.check("%s fits a phone" % place, page.overflow() <= 0, page.overflow())
+                score.check("%s fits a phone" % place, page.shows(text) and page.overflow() <= 0, page.overflow())
+            score.equal("a lease needs no scrolling sideways", page.script(CUT_OFF), [])
             page.keep("phone-leases")
+            page.open("#/")
+            page.shows("2 of 3 members answer")
+            load.close()
+            cluster.kill()
+            page.open("#/")
+            score.check("without the member that served it, the page names the last known ones", page.shows("Last known members"), page.text)
+            rows = dict(row.split(" ", 1) for row in page.rows(".known tbody tr"))
+            score.check("with their last errors", len(rows) == 3 and "This page came from it" in rows["m0"] and "refused" in rows[down.name], rows)
     finally:
         load.close()
         cluster.kill()
+
+
+# Cells that end outside of the window.
+CUT_OFF = "return [...document.querySelectorAll('td')].filter(each => each.getBoundingClientRect().right > innerWidth).map(each => each.innerText)"
 
 
 def keyboard(score):
@@ -183,14 +211,14 @@ def keyboard(score):
     member = Server(OURS)
     Client(member.endpoint).call("KV/Put", key=b"a", value=b"v")
     with Browser(member.url) as page:
-        page.shows("1 of 1 member answers", "Requests per second", seconds=20)
+        page.shows("1 of 1 member answers", "Requests per second")
         seen = []
-        for _ in range(12):
+        for _ in range(14):
             page.driver.switch_to.active_element.send_keys(Keys.TAB)
             seen.append(page.script("const on = document.activeElement; return on.getAttribute('aria-label') || on.innerText.trim()"))
             if seen[-1].startswith("Requests per second at"):
                 break
-        score.equal("the order", seen[:4], ["Skip to the content", "Cluster", "Keys", "Leases"])
+        score.equal("the order", seen[:6], ["Skip to the content", "Cluster", "Keys", "Leases", "Locks", "Events"])
         score.check("the plots are reached", seen[-1].startswith("Requests per second at"), seen)
         before = page.script("return document.activeElement.getAttribute('aria-label')")
         page.driver.switch_to.active_element.send_keys(Keys.ARROW_LEFT)
@@ -198,6 +226,13 @@ def keyboard(score):
         score.equal("texts stand out from their ground", page.script(CONTRAST), [])
         page.darken()
         score.equal("also in the dark", page.script(CONTRAST), [])
+        # A step without a value is a gap, and no zero.
+        path = page.driver.execute_async_script("""import('./console/plots.js').then(({ Plot }) => {
+            const plot = new Plot('', '', String)
+            plot.update([{ name: 'a', color: 'line-1', values: [1, 1, null, 1] }], [], 0, 5)
+            arguments[0](plot.element.querySelector('path').getAttribute('d'))
+        })""")
+        score.equal("a plot has gaps", path.count("M"), 2)
 
 
 # Texts whose contrast is below that of WCAG's level AA.
@@ -225,14 +260,20 @@ def full(score):
     """The store is nearly full, and then full."""
     member = Server(OURS, flags=["--quota-backend-bytes", str(16 << 20)])
     client = Client(member.endpoint)
-    for number in range(70):
-        client.attempt("KV/Put", key=b"/images/layers/%03d" % (number % 40), value=b"v" * 200000)
+    filled_part = "const bar = document.querySelector('.fill'); return 1 - bar.querySelector('.left').offsetWidth / bar.offsetWidth"
+    client.call("KV/Put", key=b"/images/layers/000", value=b"v" * 400000)
     with Browser(member.url) as page:
-        score.check("the quota is warned of", page.shows("of the quota", "/images/layers/"), page.text)
+        score.check("the bar is that of the quota", page.shows("of the quota of 16 MiB") and until(lambda: 0.01 < page.script(filled_part) < 0.1), page.text)
+        for number in range(68):
+            client.attempt("KV/Put", key=b"/images/layers/%03d" % (number % 40), value=b"v" * 200000)
+        page.open("#/")
+        score.check("the quota is warned of", page.shows("of the quota", "/images/layers/") and until(lambda: "quota" in "".join(page.rows(".findings"))), page.text)
+        score.check("the bar has grown", until(lambda: page.script(filled_part) > 0.75), page.text)
         page.keep("nearly-full")
         for number in range(70, 200):
             client.attempt("KV/Put", key=b"/images/layers/%03d" % number, value=b"v" * 200000)
-        score.check("the alarm is there", page.shows("NOSPACE", seconds=30), page.text)
+        page.open("#/")
+        score.check("the alarm is there", page.shows("NOSPACE"), page.text)
         page.keep("full")
     client.close()
 
@@ -287,8 +328,7 @@ def keys(score):
         page.click("Restore this value")
         score.check("is restored", until(lambda: call("KV/Range", key=b"app/config").kvs[0].value == b'{"version":3}'), page.text)
         page.click("Follow changes")
-        page.shows("Waiting for changes")
-        time.sleep(0.5)
+        member.watched(1)
         call("KV/Put", key=b"app/config", value=b"by another")
         score.check("changes are shown as they come", page.shows("= by another"), page.text)
         page.click("Edit")
@@ -296,7 +336,7 @@ def keys(score):
         page.click("Save")
         score.check("nobody's change is overwritten", page.shows("Somebody else changed this key"), page.text)
         page.click("Cancel")
-        page.shows("by another")
+        page.shows("by another", "History")
         page.click("Edit")
         page.fill("value", "mine\nünd zwei")
         page.click("Save")
@@ -314,6 +354,162 @@ def keys(score):
         score.equal("the browser has no complaints", page.complaints(), [])
 
 
+def put_all(client, pairs):
+    operation, put = message("RequestOp"), message("PutRequest")
+    for first in range(0, len(pairs), 100):
+        client.call("KV/Txn", success=[operation(request_put=put(key=key, value=value)) for key, value in pairs[first:first + 100]])
+
+
+def lists(score):
+    """8,000 folders, values and ages in the list, and the search."""
+    member = Server(OURS)
+    client = Client(member.endpoint)
+    put_all(client, [(b"/hosts/%04d/state" % number, b"up since %d" % number) for number in range(8000)]
+            + [(b"/hosts/0001/note", b"-" * 3000 + b" a Needle"), (b"/hosts/7999/needle", b"\xff")])
+    for number in range(12):
+        client.call("KV/Put", key=b"/large/%02d" % number, value=b"v" * (1 << 20))
+    with Browser(member.url) as page:
+        score.check("many small folders fill the store together", until(
+            lambda: any(row.startswith("/hosts/ ") for row in page.rows("[aria-label=Store] tbody tr"))), page.text)
+        page.open(address("keys", "/hosts/"))
+        score.check("a folder with one key shows that key, its value, size and age", until(
+            lambda: re.fullmatch(r"0000/state up since 0 10 bytes (just now|\d+ s ago)", (page.rows(".entries li") + [""])[0])), page.text)
+        score.equal("one with two stays a folder", page.rows(".entries li")[1], "0001/ 2 keys")
+        page.click("0002/state")
+        score.check("one click opens the key", page.shows("up since 2", "Created"), page.text)
+        page.open(address("keys", "/large/"))
+        score.check("large values have their sizes too", until(lambda: page.text.count("1.0 MiB") == 12), page.text)
+        page.open(address("keys", "/hosts/"))
+        page.fill("text", "needle")
+        page.click("Search")
+        score.check("keys and values are searched", page.shows("2 keys contain", "Searched all 8 002 keys", "a Needle", "7999/needle"), page.text)
+        page.fill("text", "since")
+        page.click("Search")
+        score.check("a search ends at its limit, and says where", page.shows("100 keys contain", "Stopped after 101 of 8 002 keys", "/hosts/0099/state."), page.text)
+        page.click("Search on")
+        score.check("and goes on from there", page.shows("200 keys contain", "/hosts/0199/state."), page.text)
+        member.process.send_signal(signal.SIGSTOP)
+        page.click("Search on")
+        page.click("Stop")
+        score.check("it can be stopped", page.shows("Stopped after 201 of", "Search on"), page.text)
+        member.process.send_signal(signal.SIGCONT)
+        score.equal("the browser has no complaints", page.complaints(), [])
+    client.close()
+
+
+def deleted(score):
+    """Where keys do not exist, the page says when they were deleted, and brings them back."""
+    member = Server(OURS)
+    client = Client(member.endpoint)
+    lives, ends = (client.call("Lease/LeaseGrant", TTL=600).ID for _ in range(2))
+    put_all(client, [(b"/it's/%03d" % number, b"%d" % number) for number in range(150)] + [(b"one", b"1")])
+    client.call("KV/Put", key=b"/it's/lives", lease=lives)
+    client.call("KV/Put", key=b"/it's/ends", lease=ends)
+    folder = {"key": b"/it's/", "range_end": b"/it's0"}
+    revision = client.call("KV/DeleteRange", **folder).header.revision
+    client.call("KV/DeleteRange", key=b"one")
+    client.call("Lease/LeaseRevoke", ID=ends)
+    stored = lambda: {pair.key[6:]: (pair.value, pair.lease) for pair in client.call("KV/Range", **folder).kvs}
+    with Browser(member.url) as page:
+        page.open(address("key", "one"))
+        score.check("a key", page.shows("This key does not exist", "Deleted at revision %d" % (revision + 1)), page.text)
+        page.click("Restore")
+        score.check("is restored", page.shows("Created") and client.call("KV/Range", key=b"one").kvs[0].value == b"1", page.text)
+        page.open(address("keys", "/it's/"))
+        score.check("a folder", page.shows("152 keys deleted at revision %d" % revision), page.text)
+        client.call("KV/Put", key=b"/it's/007", value=b"anew")
+        page.click("Restore")
+        score.check("what was not restored is named", page.shows("150 keys are back", "1 key exists again", "1 key had a lease that has ended"), page.text)
+        found = stored()
+        score.equal("a new value and a living lease stay", [len(found), found[b"007"], found[b"149"], found[b"lives"]], [151, (b"anew", 0), (b"149", 0), (b"", lives)])
+        page.click("Restore without a lease")
+        score.check("a second click drops a lease that has ended", page.shows("152 keys") and until(lambda: stored().get(b"ends") == (b"", 0)), page.text)
+        revision = client.call("KV/DeleteRange", **folder).header.revision
+        page.open("#/events")
+        score.check("the events have the deletion", page.shows("152 keys", "--rev %d" % (revision - 1)), page.text)
+        code, out, err = run(["bash", "-c", page.rows("code.command")[0].replace("etcdctl", OURCTL, 1)])
+        score.check("its command works as printed", code == 0 and len(stored()) == 152, out + err)
+        revision = client.call("KV/DeleteRange", **folder).header.revision
+        client.call("KV/Compact", revision=client.call("KV/Put", key=b"one").header.revision, physical=True)
+        page.open(address("keys", "/it's/"))
+        score.check("after a compaction it names the command for a backup", page.shows("--rev %d --only-deleted --from BACKUP" % (revision - 1)), page.text)
+        score.check("and offers no button", "Restore" not in page.text, page.text)
+        page.open(address("key", "/it's/001"))
+        score.check("also for one of its keys", page.shows("--single-key --rev %d --only-deleted --from BACKUP" % (revision - 1)), page.text)
+        score.equal("the browser has no complaints", page.complaints(), [])
+    client.close()
+
+
+def locks(score):
+    """Holders and waiters have names and addresses, whichever member or proxy they use. So has a client that floods a key."""
+    import grpc
+    place = certificates()
+    if not place:
+        return
+    path = lambda name: os.path.join(place, name + ".pem")
+    cluster = Cluster([OURS] * 3)
+    secure = "127.0.0.1:%d" % free_port()
+    last = cluster.members[2]
+    last.flags = ["--listen-client-urls", "%s,https://%s" % (last.url, secure), "--cert-file", path("peer"), "--key-file", path("peer-key"),
+                  "--client-cert-auth", "--trusted-ca-file", path("ca")]
+    cluster.restart(last, OURS)
+    front = proxy(OURS, cluster.members[1].endpoint)
+    client = Client(secure, grpc.ssl_channel_credentials(*(open(path(name), "rb").read() for name in ("ca", "client-key", "client"))))
+    first = cluster.members[0]
+    count = lambda prefix: first.call("KV/Range", key=prefix + b"/", range_end=prefix + b"0", count_only=True).count
+    programs = []
+
+    def begin(endpoint, *arguments):
+        before = count(arguments[1].encode())
+        programs.append(subprocess.Popen([GOCTL, "--endpoints", endpoint, *arguments], stdout=subprocess.DEVNULL, env=dict(os.environ, ETCDCTL_API="3")))
+        assert until(lambda: count(arguments[1].encode()) > before), arguments
+
+    try:
+        # As a client library does it.
+        lease = client.call("Lease/LeaseGrant", TTL=600).ID
+        client.call("KV/Put", key=b"/locks/deploy/%x" % lease, lease=lease)
+        begin(cluster.members[1].endpoint, "lock", "/locks/deploy")
+        begin(front.endpoint, "lock", "/locks/deploy")
+        begin(first.endpoint, "elect", "/scheduler", "web-1")
+        first.call("KV/Put", key=b"/stuck/stray")
+        begin(first.endpoint, "lock", "/stuck")
+        urllib.request.urlopen(first.url + "/v3/lock/lock", json.dumps({"name": base64.b64encode(b"/service").decode()}).encode(), timeout=10).close()
+        # So many other leases that the member forgets all but those of locks.
+        kind, stub = client.stubs["Lease/LeaseGrant"]
+        for _ in range(9):
+            for reply in [stub.future(kind(TTL=600), timeout=30) for _ in range(500)]:
+                reply.result()
+        with Browser(first.url) as page:
+            page.open("#/locks")
+            score.check("locks and elections are found", page.shows("4 locks and elections", "2 waiting"), page.text)
+            wanted = [r"holds client at 127.0.0.1:\d+ connected to m2", r"waits, no. 1 127.0.0.1:\d+ connected to m1", r"waits, no. 2 127.0.0.1 through the proxy",
+                      r"leads 127.0.0.1:\d+ connected to m0 proclaims web-1", r"holds 127.0.0.1:\d+ connected to m0", r"waits, no. 1 127.0.0.1:\d+"]
+            rows = page.rows(".queue tbody tr")
+            score.check("each with its client, in their order", len(rows) == len(wanted) and all(map(re.match, wanted, rows)), rows)
+            score.check("a stray key that blocks a lock is named", "All wait for an older key below this name: /stuck/stray" in page.text, page.text)
+            page.keep("locks")
+            client.call("Lease/LeaseRevoke", ID=lease)
+            page.fill("prefix", "/locks/")
+            page.click("Show locks")
+            score.check("the next one holds it", page.shows("1 lock or election", "1 waiting") and "to m1" in page.rows(".queue tbody tr")[0], page.text)
+            page.open("#/")
+            page.shows("Busiest clients")
+
+            def is_first():
+                for _ in range(20):
+                    client.call("KV/Put", key=b"/hot/key/1", value=b"v" * 10000)
+                return [row.split()[:words] for name, words in (("keys", 1), ("clients", 3)) for row in page.rows("[aria-label='Busiest %s'] tbody tr" % name)[:1]] == [
+                    ["/hot/key/"], ["client", "at", "127.0.0.1"]]
+            score.check("a flood is on top, by certificate and address", until(is_first, 30), page.text)
+            score.equal("the browser has no complaints", page.complaints(), [])
+    finally:
+        for program in programs:
+            program.kill()
+            program.wait()
+        client.close()
+        cluster.kill()
+
+
 # Names that try to be markup, or to look like others.
 HOSTILE = [b"<script>alert(1)</script>", b"<img src=x onerror=alert(1)>", b"\"'><b>bold", b"a\x00b", b"\xff\xfe\x80", "\u202etxt.exe".encode(), b"back\\x00slash",
            "\u00a0space".encode(), b"x" * 3000, b"line\nbreak", b"%2F&amp;#/keys", b"/", b"//", b"/a", "ключ/日本".encode(), b"..", b"__proto__"]
@@ -326,10 +522,10 @@ def hostile(score):
     for key in HOSTILE:
         client.call("KV/Put", key=key, value=b"value of " + key)
     with Browser(member.url) as page:
-        page.shows("/users/", "Busiest keys", seconds=3)
+        page.shows("Busiest keys", "What fills the store")
         page.open("#/keys/")
         score.check("all are counted", page.shows("%d keys" % len(HOSTILE)), page.text)
-        score.check("as text", page.shows("<script>alert(1)</", "<img src=x onerror=alert(1)>", "a\\x00b", "\\xff\\xfe\\x80", "\\u{202e}txt.exe", "back\\\\x00slash", "line\\x0abreak"), page.text)
+        score.check("as text", page.shows("<script>alert(1)</script>", "<img src=x onerror=alert(1)>", "a\\x00b", "\\xff\\xfe\\x80", "\\u{202e}txt.exe", "back\\\\x00slash", "line\\x0abreak"), page.text)
         page.keep("hostile")
         score.equal("no markup of a key is in the page", page.script("return document.querySelectorAll('main script, main img, .entries b').length"), 0)
         score.check("nothing overflows", page.overflow() <= 0, page.overflow())
@@ -353,8 +549,9 @@ def rights(score):
     """With users, the page shows what their roles allow, and nothing of other keys."""
     member = Server(OURS)
     client = Client(member.endpoint)
-    for key in (b"app/a", b"secret/plan"):
+    for key in (b"app/a", b"secret/plan", b"app/gone"):
         client.call("KV/Put", key=key, value=b"v")
+    client.call("KV/DeleteRange", key=b"app/gone")
     client.call("Auth/UserAdd", name="root", password="r00t")
     client.call("Auth/UserGrantRole", user="root", role="root")
     for name, kind in (("writer", 2), ("reader", 0)):
@@ -363,9 +560,15 @@ def rights(score):
         client.call("Auth/RoleGrantPermission", name=name, perm=message("Permission")(permType=kind, key=b"app/", range_end=b"app0"))
         client.call("Auth/UserGrantRole", user=name, role=name)
     client.call("Auth/AuthEnable")
-    for path in ("/console/activity", "/console/load", "/console/space", "/diagnosis/cluster"):
+    for path in ("/console/activity", "/console/load", "/console/space", "/diagnosis/cluster", "/console/locks", "/console/clients", "/console/deleted"):
         score.equal("%s needs a user" % path, fetch(member.url + path)[0], 401)
-    score.equal("also where other members ask", fetch("http://127.0.0.1:%d/console/load" % member.peer)[0], 401)
+    for path in ("/console/load", "/console/clients"):
+        score.equal("also where other members ask", fetch("http://127.0.0.1:%d%s" % (member.peer, path))[0], 401)
+    token = client.call("Auth/Authenticate", name="writer", password="pass").token
+    score.equal("deletions are told only to who may read the keys", [
+        http_status(member.url + "/console/deleted?key=" + base64.b64encode(key).decode(), {"Authorization": token}) for key in (b"app/gone", b"secret")], [200, 403])
+    lease = client.call("Lease/LeaseGrant", TTL=600, metadata=[("token", token)]).ID
+    client.call("KV/Put", key=b"app/lock/%x" % lease, lease=lease, metadata=[("token", token)])
     for name, password in (("reader", "pass"), ("writer", "pass"), ("root", "r00t")):
         with Browser(member.url) as page:
             score.check("it asks for a name", page.shows("This cluster has users and roles"), page.text)
@@ -383,14 +586,18 @@ def rights(score):
             score.check("the names of keys are for root", page.shows("secret/" if is_root else "Only users with the role root"), page.text)
             score.check("and for nobody else", is_root or "secret" not in page.text and "app/" not in page.text, page.text)
             page.open("#/keys/")
-            score.check("%s: all keys" % name, page.shows("2 keys" if is_root else "You may not read these keys", "app/"), page.text)
+            score.check("%s: all keys" % name, page.shows("3 keys" if is_root else "You may not read these keys", "app/"), page.text)
             page.open(address("key", "app/a"))
             score.check("%s: an own key" % name, page.shows("Revision", "Created"), page.text)
-            time.sleep(0.5)
             score.equal("%s may write" % name, "Edit" in page.text, name != "reader")
             page.open(address("key", "secret/plan"))
             score.check("%s: another's key" % name, page.shows("Revision" if is_root else "You may not read these keys"), page.text)
             page.keep("rights-" + name)
+            page.open(address("key", "app/gone"))
+            score.check("%s: a deleted key" % name, page.shows("Deleted at revision 5"), page.text)
+            score.equal("%s may restore" % name, "Restore" in page.text, name != "reader")
+            page.open("#/locks")
+            score.check("%s: locks" % name, page.shows("writer at 127.0.0.1:" if is_root else "Only users with the role root"), page.text)
             score.equal("the browser has no complaints", page.complaints(), [])
     client.close()
 
@@ -404,12 +611,16 @@ def fronts(score):
         endpoints = [member.endpoint for member in cluster.members]
         http, readonly = Proxy(OURS, "on", peers), Proxy(OURS, "readonly", peers)
         grpc = proxy(OURS, endpoints)
+        cluster.members[0].call("KV/DeleteRange", key=b"/config/app/2")
         for name, front in (("HTTP proxy", http), ("readonly proxy", readonly), ("gRPC proxy", grpc)):
             with Browser("http://" + front.endpoint) as page:
                 score.check("%s: the members" % name, page.shows("3 of 3 members answer", "m0", "m2"), page.text)
                 score.check("%s: what fills the store" % name, page.shows("/registry/services/"), page.text)
+                page.open(address("key", "/config/app/2"))
+                score.check("%s: a deleted key, with its age" % name, until(lambda: re.search(r"Deleted at revision \d+, (just now|.* ago)", page.text)), page.text)
+                score.equal("%s: its restore" % name, ["Restore" in page.text, "etcdctl undelete" in page.text], [front is not readonly, front is readonly])
                 page.open(address("key", "/config/app/1"))
-                score.check("%s: a key" % name, page.shows("yyyyy", "Revision"), page.text)
+                score.check("%s: a key" % name, page.shows("yyyyy", "Revision", "Edit"), page.text)
                 page.click("Edit")
                 page.fill("value", "by " + name)
                 page.click("Save")
@@ -419,18 +630,26 @@ def fronts(score):
                     score.check("%s: a change" % name, until(lambda: cluster.members[0].call("KV/Range", key=b"/config/app/1").kvs[0].value == b"by " + name.encode()), page.text)
                 score.equal("the browser has no complaints", page.complaints(), [])
         theirs = Server(GO)
-        Client(theirs.endpoint).call("KV/Put", key=b"of/go", value=b"v")
+        for method, key in (("Put", b"of/gone"), ("Put", b"of/go"), ("Put", b"of/go"), ("DeleteRange", b"of/gone"), ("Put", b"of/go")):
+            Client(theirs.endpoint).call("KV/" + method, key=key)
         for front in (Proxy(OURS, "on", ["http://127.0.0.1:%d" % theirs.peer]), proxy(OURS, theirs.endpoint)):
             with Browser("http://" + front.endpoint) as page:
                 score.check("a member of Go etcd behind it", page.shows("1 member, default leads", release(GO)), page.text)
                 page.open(address("key", "of/go"))
                 score.check("and its keys", page.shows("Revision", "Created"), page.text)
+                page.open(address("key", "of/gone"))
+                score.check("and their deletions", page.shows("Deleted at revision 5", "Restore"), page.text)
                 score.equal("the browser has no complaints", page.complaints(), [])
+        spaced = proxy(OURS, endpoints, "--namespace", "/config/")
+        for path in ("/console/locks", "/console/%6cocks", "/console/clients", "/console/deleted", "/diagnosis/events"):
+            score.equal("a name space hides " + path, fetch("http://" + spaced.endpoint + path)[0], 403)
         for member in cluster.members:
             member.kill()
-        with Browser(http.url) as page:
-            score.check("the page comes without any member, and says so", page.shows("The state of the cluster cannot be read"), page.text)
-            page.keep("no-member")
+        for front in (http, grpc):
+            with Browser("http://" + front.endpoint) as page:
+                score.check("the page comes without any member, and says so", page.shows("The state of the cluster cannot be read"), page.text)
+                score.check("with the proxy's members and their errors", until(lambda: sum("refused" in row for row in page.rows(".known tbody tr")) == 3), page.text)
+                page.keep("no-member")
     finally:
         cluster.kill()
 
@@ -481,4 +700,4 @@ def http_status(url, headers):
 
 
 if __name__ == "__main__":
-    Score("console").run([state, keyboard, full, keys, hostile, rights, fronts, off], also={"million": million, "cost": cost})
+    Score("console").run([state, keyboard, full, keys, lists, deleted, locks, hostile, rights, fronts, off], also={"million": million, "cost": cost})

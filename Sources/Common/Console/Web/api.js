@@ -1,6 +1,6 @@
 // Calls to the API of etcd: its JSON gateway and the pages of members. The console may do what these allow its user, and no more.
 
-import { fromBase64, joined, toBase64 } from './text.js'
+import { ago, fromBase64, joined, toBase64 } from './text.js'
 
 export class Failure extends Error {
   constructor(text, status, code) {
@@ -50,6 +50,7 @@ async function request(path, options = {}) {
     if (error.name === 'AbortError') throw error
     throw new Failure('This server does not answer.', 0)
   }
+  clockOffset = Date.parse(reply.headers.get('date')) - Date.now() || clockOffset
   if (reply.ok) return reply
   const text = await reply.text()
   let problem = {}
@@ -59,8 +60,21 @@ async function request(path, options = {}) {
   throw failure
 }
 
+/** Ends a request to a server that stands still. A member waits up to four seconds for the others. */
+export const patience = () => ({ signal: AbortSignal.timeout(8000) })
+
 /** A page in JSON. */
-export const page = async path => (await request(path)).json()
+export const page = async path => (await request(path, patience())).json()
+
+let isMember = false
+
+/** Whether this proxy is readonly, and its members with their last errors. Null at a member, and without an answer. */
+export async function proxyState() {
+  return isMember ? null : page('console/proxy').catch(error => {
+    isMember = error.status === 404
+    return null
+  })
+}
 
 /** A call of the JSON gateway: `call('kv/range', {key})`. */
 export async function call(method, message = {}, options = {}) {
@@ -68,7 +82,87 @@ export async function call(method, message = {}, options = {}) {
   return reply.json()
 }
 
+/** Calls for pairs of unknown size. It asks for as many as make a reply of about a megabyte, and gives up one that is far larger. */
+export class Pace {
+  limit = 16
+
+  constructor(most) { this.most = most }
+
+  /** `messageOf` makes the request for a number of pairs. */
+  async call(method, messageOf, signal) {
+    for (;;) {
+      const reader = (await request(`v3/${method}`, { method: 'POST', body: JSON.stringify(messageOf(this.limit)), signal })).body.getReader()
+      const parts = []
+      for (let bytes = 0; bytes < 8 << 20 || this.limit === 1;) {
+        const { done, value } = await reader.read()
+        if (done) {
+          this.limit = Math.max(1, Math.min(this.most, this.limit * 4, Math.floor(this.limit * (1 << 20) / bytes)))
+          return JSON.parse(await new Blob(parts).text())
+        }
+        parts.push(value)
+        bytes += value.length
+      }
+      await reader.cancel()
+      this.limit = Math.ceil(this.limit / 8)
+    }
+  }
+}
+
+// Time
+
+let clockOffset = 0
+
+/** Seconds since 1970 by the server's clock. Its replies tell whole seconds only, so the browser's counts where both agree. */
+export const now = () => (Date.now() + (Math.abs(clockOffset) > 5000 ? clockOffset : 0)) / 1000
+
+const times = new Map()
+
+/** About when a revision was written; null if the member does not know. */
+export async function timeOf(revision) {
+  if (times.size > 10000) times.clear()
+  const time = times.get(revision) ?? await page(`diagnosis/revision?revision=${revision}`).then(reply => reply.timeSeconds, () => null)
+  times.set(revision, time)
+  return time
+}
+
+/** The age of each revision as a text, or null. Those between two of equal age need no request. */
+export async function agesOf(revisions) {
+  const sorted = [...new Set(revisions)].sort((a, b) => a - b)
+  const ages = []
+  const read = async place => {
+    const time = await timeOf(sorted[place])
+    ages[place] = time && ago(now() - time)
+  }
+  const between = async (first, last) => {
+    if (last - first < 2) return
+    if (ages[first] === ages[last]) return ages.fill(ages[first], first, last)
+    const middle = (first + last) >> 1
+    await read(middle)
+    await Promise.all([between(first, middle), between(middle, last)])
+  }
+  if (sorted.length) await Promise.all([...new Set([0, sorted.length - 1])].map(read)).then(() => between(0, sorted.length - 1))
+  return new Map(sorted.map((revision, place) => [revision, ages[place]]))
+}
+
+// Leases
+
+/** By lease, the client that last used it at any member. A proxy that renews for others counts only if no other is known. */
+export async function clientsOf(leases) {
+  const uses = []
+  const unique = [...new Set(leases)]
+  // Members accept so many at a time.
+  for (let first = 0; first < unique.length; first += 200) {
+    const { members } = await page(`console/clients?leases=${unique.slice(first, first + 200).join(',')}`)
+    uses.push(...members.flatMap(({ name, page }) => (page ?? []).map(use => ({ ...use, member: name }))))
+  }
+  uses.sort((a, b) => (b.forwardedFor === '') - (a.forwardedFor === '') || b.milliseconds - a.milliseconds)
+  return new Map(uses.map(use => [use.lease, use]))
+}
+
 // Keys
+
+/** The smallest key behind this one. */
+export const after = key => joined(key, Uint8Array.of(0))
 
 /** The end of the range of all keys with this prefix. */
 export function endOf(prefix) {
@@ -96,6 +190,17 @@ export function pairOf(raw) {
 export async function get(key, revision = 0) {
   const reply = await call('kv/range', { key: toBase64(key), revision })
   return reply.kvs?.length ? pairOf(reply.kvs[0]) : null
+}
+
+/** The pairs of a range in pages. `total` counts those of the page and all behind it. */
+export async function* pairsOf(range, { revision = 0, signal }) {
+  const pace = new Pace(2000)
+  for (let key = range.key; key;) {
+    const reply = await pace.call('kv/range', limit => ({ ...range, key, revision, limit }), signal)
+    const pairs = (reply.kvs ?? []).map(pairOf)
+    yield { pairs, total: Number(reply.count ?? 0) }
+    key = reply.more && toBase64(after(pairs.at(-1).key))
+  }
 }
 
 /** Changes a key only if nobody else has since `modified`: 0 for a new key. Returns false if somebody has. */

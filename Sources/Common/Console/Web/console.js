@@ -1,10 +1,12 @@
 // The console of etcd: finds the view for the address, keeps it up to date while somebody looks, and signs users in.
 
 import { session, signIn, signOut } from './api.js'
+import { Events } from './events.js'
 import { Keys } from './keys.js'
 import { Leases } from './leases.js'
+import { Locks } from './locks.js'
 import { Overview } from './overview.js'
-import { h, show } from './text.js'
+import { capital, h, show } from './text.js'
 
 const main = document.getElementById('main')
 const dialog = document.getElementById('sign-in')
@@ -16,16 +18,29 @@ let view = null
 function open() {
   const [, name = '', ...rest] = location.hash.split('/')
   view?.close?.()
-  const argument = decodeURIComponent(rest.join('/'))
-  view = name === 'keys' || name === 'key' ? new Keys(main, name === 'key', argument)
-    : name === 'leases' ? new Leases(main) : new Overview(main)
+  const argument = decoded(rest.join('/'))
+  const views = new Map([
+    ['keys', () => new Keys(main, false, argument)],
+    ['key', () => new Keys(main, true, argument)],
+    ['search', () => new Keys(main, false, decoded(rest[0] ?? ''), decoded(rest.slice(1).join('/')))],
+    ['leases', () => new Leases(main)],
+    ['locks', () => new Locks(main, argument)],
+    ['events', () => new Events(main)],
+  ])
+  view = views.get(name)?.() ?? new Overview(main)
+  const section = view instanceof Keys ? 'keys' : view instanceof Overview ? '' : name
   for (const link of document.querySelectorAll('nav a')) {
-    const isHere = link.getAttribute('href').split('/')[1] === (name === 'key' ? 'keys' : name)
+    const isHere = link.getAttribute('href').split('/')[1] === section
     if (isHere) link.setAttribute('aria-current', 'page')
     else link.removeAttribute('aria-current')
   }
-  if (!(view instanceof Overview)) document.title = `${name === 'leases' ? 'Leases' : 'Keys'} – etcd`
+  if (section) document.title = `${capital(section)} – etcd`
   poll()
+}
+
+/** A person may type a lone percent sign. */
+function decoded(text) {
+  try { return decodeURIComponent(text) } catch { return text }
 }
 
 function poll() {

@@ -1,35 +1,38 @@
 // Keys: folders and keys below a prefix, and one key with its value, its history and its changes as they come.
 
-import { call, compare, endOf, get, mayWrite, pairOf, put, rangeOf, remove, rights, watch } from './api.js'
-import { bytesOf, count, fill, h, joined, keyText, plural, show, size, spell, textOf, toBase64, unspell } from './text.js'
+import { after, agesOf, call, compare, endOf, get, mayWrite, Pace, pairOf, put, rangeOf, remove, rights, watch } from './api.js'
+import { Deletion } from './deleted.js'
+import { addAges, entryList, Search, summary } from './entries.js'
+import { bytesOf, count, fill, h, keyText, leaseText, plural, preview, show, size, spell, textOf, toBase64, toFolder, toKey, unspell, wholeCharacters, writeRefusal } from './text.js'
 
 const entriesOfPage = 100
+const valueBytesOfPage = 32 * 1024 * 1024
 const shownBytes = 64 * 1024
 const shownRevisions = 10
 const shownEvents = 200
 const slash = 0x2f
 
-const toFolder = bytes => `#/keys/${encodeURIComponent(spell(bytes))}`
-const toKey = bytes => `#/key/${encodeURIComponent(spell(bytes))}`
-
 export class Keys {
-  constructor(main, isKey, name) {
+  /** @param text to search below the prefix. */
+  constructor(main, isKey, name, text = '') {
     this.bytes = unspell(name)
     this.isOpen = true
     this.form = h('section', { 'aria-label': 'Where' })
     this.body = h('section', { 'aria-label': isKey ? 'Key' : 'Keys' })
     this.changes = h('section', { 'aria-label': 'Changes' })
     fill(main, this.form, this.body, this.changes)
-    this.drawForm(isKey)
+    this.drawForm(isKey, text)
     // Nobody who may not ask for his rights gets buttons.
     this.rights = rights().catch(() => [])
-    const started = isKey ? this.openKey() : this.list(this.bytes)
+    if (text) this.search = new Search(this.body, this.bytes, text, error => this.fail(error))
+    const started = this.search?.run() ?? (isKey ? this.openKey() : this.list(this.bytes))
     started.catch(error => this.fail(error))
   }
 
   close() {
     this.isOpen = false
     this.following?.abort()
+    this.search?.stop()
   }
 
   async fail(error) {
@@ -42,13 +45,19 @@ export class Keys {
 
   // Where we are
 
-  drawForm(isKey) {
+  drawForm(isKey, text) {
     const input = h('input.key', { name: 'prefix', value: spell(this.bytes), placeholder: 'All keys', autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', 'aria-label': 'Keys that begin with' })
-    const go = address => { if (location.hash !== address) location.hash = address }
+    const wanted = h('input.key', { name: 'text', type: 'search', value: text, placeholder: 'Text in keys or values', required: true, autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', 'aria-label': 'Text to search in these keys and their values' })
+    const go = address => location.hash === address ? this.reload() : location.hash = address
+    const search = event => {
+      event.preventDefault()
+      go(`#/search/${encodeURIComponent(input.value)}/${encodeURIComponent(wanted.value)}`)
+    }
     fill(this.form,
       h('form.path', { role: 'search', onsubmit: event => { event.preventDefault(); go(toFolder(unspell(input.value))) } },
         input, h('button', { type: 'submit' }, 'Show keys'),
         h('button.plain', { type: 'button', onclick: () => go(toKey(unspell(input.value))) }, 'Open as one key')),
+      !isKey && h('form.path', { onsubmit: search }, wanted, h('button.plain', { type: 'submit' }, 'Search')),
       this.crumbs(isKey))
   }
 
@@ -80,13 +89,13 @@ export class Keys {
       total ??= Number(reply.count ?? 0)
       this.revision = Number(reply.header.revision)
       const keys = (reply.kvs ?? []).map(pairOf)
-      next = reply.more ? joined(keys.at(-1).key, Uint8Array.of(0)) : null
+      next = reply.more ? after(keys.at(-1).key) : null
       const before = entries.length
       for (const pair of keys) {
         const last = entries.at(-1)
         if (last?.folder && compare(pair.key, endOf(last.folder)) < 0) continue
         const end = pair.key.indexOf(slash, prefix.length + (pair.key[prefix.length] === slash ? 1 : 0))
-        entries.push(end >= 0 && end >= prefix.length ? { folder: pair.key.slice(0, end + 1) } : pair)
+        entries.push(end >= 0 && end >= prefix.length ? { folder: pair.key.slice(0, end + 1), first: pair } : pair)
       }
       const last = entries.at(-1)
       // After a large folder comes another one, as a rule.
@@ -97,8 +106,16 @@ export class Keys {
     }
     this.total = total
     await this.countKeys(entries)
+    // A folder with a single key is not worth a click.
+    const shown = this.shown = entries.map(entry => entry.count === 1 ? entry.first : entry)
     const ranges = await this.rights
-    if (this.isOpen) this.drawList(entries, next, ranges === null || ranges.some(range => range.writes))
+    const writes = ranges === null || ranges.some(range => range.writes)
+    const draw = () => this.isOpen && !this.isEditing && this.shown === shown && this.drawList(shown, next, writes)
+    draw()
+    if (!this.events) this.drawChanges()
+    if (!shown.length) return this.offerDeleted(endOf(prefix), this.revision, writes)
+    // The names are of use without values.
+    await Promise.all([this.readValues(shown, draw).catch(() => {}), addAges(shown).then(draw)])
   }
 
   /** One transaction counts the keys of many folders. */
@@ -112,38 +129,54 @@ export class Keys {
     }
   }
 
+  /** Adds the values, which may be large: so they come after the names, and only up to a limit. */
+  async readValues(entries, draw) {
+    const wanted = entries.filter(entry => !entry.folder && !entry.start)
+    const pace = new Pace(entriesOfPage)
+    for (let bytes = 0; wanted.length && bytes < valueBytesOfPage && this.isOpen;) {
+      const { responses } = await pace.call('kv/txn', limit => ({ success: wanted.slice(0, limit).map(({ key }) => ({ request_range: { key: toBase64(key) } })) }))
+      wanted.splice(0, responses.length).forEach((entry, place) => {
+        const [raw] = responses[place].response_range.kvs ?? []
+        if (raw) bytes += Object.assign(entry, summary(pairOf(raw))).size
+      })
+      draw()
+    }
+  }
+
   drawList(entries, next, mayWrite) {
-    const prefix = this.bytes
-    const rest = bytes => keyText(bytes.subarray(bytes.length > prefix.length ? prefix.length : 0), '(empty)')
     show(this.body, h('header', null, h('h2', null, plural(this.total ?? 0, 'key')),
       mayWrite && h('button.plain', { type: 'button', onclick: () => this.edit(null) }, 'New key')),
-      entries.length === 0 && h('p.quiet', null, prefix.length ? 'No key begins with this.' : 'The store has no keys.'),
-      h('ul.entries', null, entries.map(entry => h('li', null, entry.folder
-        ? h('a', { href: toFolder(entry.folder) }, rest(entry.folder), h('span.number', null, entry.count === null ? '' : plural(entry.count, 'key')))
-        : h('a', { href: toKey(entry.key) }, rest(entry.key), h('span.number', null, entry.version > 1 ? `version ${count(entry.version)}` : ''))))),
+      entries.length === 0 && h('p.quiet', null, this.bytes.length ? 'No key begins with this.' : 'The store has no keys.'),
+      entries.length > 0 && entryList(entries, this.bytes),
       next && h('p.buttons', null, h('button.plain', { type: 'button', onclick: () => this.list(next, entries).catch(error => this.fail(error)) }, 'Show more')))
-    this.drawChanges()
+  }
+
+  offerDeleted(end, revision, mayWrite) {
+    this.body.append(new Deletion(this.bytes, end, revision, mayWrite, () => this.isOpen && this.reload()).element)
   }
 
   // One key
 
   async openKey() {
-    const [pair, ranges] = await Promise.all([get(this.bytes), this.rights])
+    const [reply, ranges] = await Promise.all([call('kv/range', { key: toBase64(this.bytes) }), this.rights])
+    const pair = reply.kvs?.length ? pairOf(reply.kvs[0]) : null
     if (!this.isOpen) return
     this.mayWrite = mayWrite(ranges, this.bytes)
     this.drawChanges()
     if (!pair) {
-      return show(this.body, h('p', null, 'This key does not exist.'),
-        this.mayWrite && h('p.buttons', null, h('button.plain', { type: 'button', onclick: () => this.edit(null) }, 'Create it')))
+      show(this.body, h('header', null, h('h2', null, 'This key does not exist.'),
+        this.mayWrite && h('button.plain', { type: 'button', onclick: () => this.edit(null) }, 'Create it')))
+      return this.offerDeleted(new Uint8Array(), Number(reply.header.revision), this.mayWrite)
     }
     this.pair = pair
     this.drawKey(pair, [])
+    pair.age = (await agesOf([pair.modified])).get(pair.modified)
     await this.readHistory([pair])
   }
 
   drawKey(pair, older, hasMore = false) {
     const isCurrent = pair === this.pair
-    const facts = [['Revision', count(pair.modified)], ['Created', `at revision ${count(pair.created)}`], ['Version', count(pair.version)], ['Size', size(pair.value.length)]]
+    const facts = [['Revision', count(pair.modified) + (pair.age ? `, ${pair.age}` : '')], ['Created', `at revision ${count(pair.created)}`], ['Version', count(pair.version)], ['Size', size(pair.value.length)]]
     const buttons = !isCurrent
       ? [h('button.plain', { type: 'button', onclick: () => this.drawKey(this.pair, older, hasMore) }, 'Back to the current value'),
         this.mayWrite && h('button', { type: 'button', onclick: () => this.save(this.pair.key, pair.value, this.pair.modified) }, 'Restore this value')]
@@ -207,9 +240,7 @@ export class Keys {
 
   async attempt(change, conflict, done) {
     let problem = ''
-    try { if (!await change()) problem = conflict } catch (error) {
-      problem = /readonly/.test(error.message) ? 'This proxy is readonly: open the console of a member.' : error.isForbidden ? 'You may not change this key.' : error.message
-    }
+    try { if (!await change()) problem = conflict } catch (error) { problem = writeRefusal(error) }
     if (!problem) return done()
     const place = this.body.querySelector('.error')
     if (place) place.textContent = problem
@@ -265,15 +296,10 @@ function editable(value) {
   return text === null || /[\r\0]/.test(text) ? null : text
 }
 
-function preview(value) {
-  const text = spell(value.subarray(0, 80))
-  return h('bdi.key', null, value.length === 0 ? '(empty)' : text.slice(0, 80) + (value.length > 80 ? '…' : ''))
-}
-
 function valueView(value) {
   if (value.length === 0) return h('p.quiet', null, 'The value is empty.')
   const part = value.subarray(0, shownBytes)
-  const text = textOf(value.length > shownBytes ? part.subarray(0, wholeCharacters(part)) : value)
+  const text = textOf(value.length > shownBytes ? wholeCharacters(part) : value)
   const isText = text !== null && !/[\x00-\x08\x0e-\x1f]/.test(text)
   const view = h('pre.value', { tabindex: 0, 'aria-label': isText ? 'Value' : 'Value in hex' }, isText ? readable(text) : hexDump(part.subarray(0, 4096)))
   const rest = value.length - (isText ? part.length : Math.min(4096, part.length))
@@ -295,12 +321,6 @@ function readable(text) {
   try { return JSON.stringify(JSON.parse(text), null, 2) } catch { return text }
 }
 
-function wholeCharacters(bytes) {
-  let end = bytes.length
-  while (end > 0 && end > bytes.length - 4 && (bytes[end - 1] & 0xc0) === 0x80) end--
-  return end > 0 && bytes[end - 1] >= 0xc0 ? end - 1 : end
-}
-
 function hexDump(bytes) {
   const lines = []
   for (let place = 0; place < bytes.length; place += 16) {
@@ -310,5 +330,3 @@ function hexDump(bytes) {
   }
   return lines.join('\n')
 }
-
-export const leaseText = id => BigInt(id).toString(16)

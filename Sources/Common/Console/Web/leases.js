@@ -1,8 +1,7 @@
-// Leases: how long each still lives, and the keys that go with it.
+// Leases: how long each still lives, who renews it, and the keys that go with it.
 
-import { call } from './api.js'
-import { leaseText } from './keys.js'
-import { count, duration, fromBase64, h, keyText, plural, show, spell } from './text.js'
+import { call, clientsOf } from './api.js'
+import { count, duration, fromBase64, h, keyText, leaseText, plural, show, toKey } from './text.js'
 
 // Each lease is a request of its own.
 const leasesOfPage = 50
@@ -20,26 +19,40 @@ export class Leases {
     try {
       const { leases = [] } = await call('lease/leases')
       const known = await Promise.all(leases.slice(0, this.shown).map(({ ID }) => call('lease/timetolive', { ID, keys: true }).catch(error => ({ ID, error }))))
+      const clients = await clientsOf(known.map(({ ID }) => ID)).catch(() => null)
       // One that has ended since then has a time of -1.
-      this.draw(leases.length, known.filter(lease => lease.error || Number(lease.TTL ?? 0) >= 0))
+      this.draw(leases.length, known.filter(lease => lease.error || Number(lease.TTL ?? 0) >= 0), clients)
     } catch (error) {
       show(this.section, h('h2', null, 'Leases'), h('p.error', { role: 'alert' }, error.isForbidden ? 'You may not see the leases.' : error.message))
     }
   }
 
-  draw(total, leases) {
+  /** @param clients null for those who may not know them. */
+  draw(total, leases, clients) {
+    const head = (text, kind = 'th') => h(kind, { scope: 'col' }, text)
     show(this.section, h('header', null, h('h2', null, plural(total, 'lease'))),
       total === 0 && h('p.quiet', null, 'No key ends by itself. A program that takes a lease keeps its keys only while it renews the lease.'),
-      total > 0 && h('div.scroll', null, h('table', null,
-        h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Lease'), ['Ends in', 'Granted for', 'Keys'].map(head => h('th.number', { scope: 'col' }, head)), h('th', { scope: 'col' }, 'Such as'))),
-        h('tbody', null, leases.map(lease => this.row(lease))))),
+      total > 0 && h('table.wide.leases', null,
+        h('thead', null, h('tr', null, head('Lease'), head('Ends in', 'th.number'), head('Granted for', 'th.number'), clients && head('Client'), head('Keys'))),
+        h('tbody', null, leases.map(lease => this.row(lease, clients)))),
       total > this.shown && h('p.buttons', null, h('button.plain', { type: 'button', onclick: () => { this.shown += leasesOfPage; this.read() } }, 'Show more')))
   }
 
-  row({ ID, TTL = 0, grantedTTL = 0, keys = [], error }) {
-    const name = h('td.key', null, leaseText(ID))
+  row({ ID, TTL = 0, grantedTTL = 0, keys = [], error }, clients) {
+    const name = h('td', null, h('b.key', null, leaseText(ID)))
     if (error) return h('tr', null, name, h('td.quiet', { colspan: 4 }, error.isForbidden ? 'You may not read all of its keys.' : error.message))
-    return h('tr', null, name, h('td.number', null, duration(Number(TTL))), h('td.number', null, duration(Number(grantedTTL))), h('td.number', null, count(keys.length)),
-      h('td', null, keys.slice(0, shownKeys).map(fromBase64).map(key => h('div', null, h('a', { href: `#/key/${encodeURIComponent(spell(key))}` }, keyText(key))))))
+    return h('tr', null, name, h('td.number', { 'data-label': 'Ends in' }, duration(Number(TTL))), h('td.number', { 'data-label': 'Granted for' }, duration(Number(grantedTTL))),
+      clients && h('td.long', { 'data-label': 'Client' }, clientText(clients.get(ID))),
+      h('td.long', { 'data-label': 'Keys' }, keys.slice(0, shownKeys).map(fromBase64).map(key => h('div', null, h('a', { href: toKey(key) }, keyText(key)))),
+        keys.length === 0 && h('span.quiet', null, 'none'), keys.length > shownKeys && h('small', null, `and ${count(keys.length - shownKeys)} more`)))
   }
+}
+
+/** Who last used a lease: name and address, and the way that it came. */
+export function clientText(use) {
+  if (!use) return h('span.quiet', { title: 'No member that answers has seen it renew this lease. Members of Go etcd do not tell.' }, 'not known')
+  const { name, address, forwardedFor, member } = use
+  const own = address || 'a local socket'
+  return [name && [h('b', null, h('bdi', null, name)), ' at '], h('bdi', null, forwardedFor || own),
+    h('small', null, forwardedFor ? `through the proxy at ${own}, to ${member}` : `${forwardedFor === '' ? 'a proxy, ' : ''}connected to ${member}`)]
 }

@@ -1,12 +1,15 @@
 // The state of the cluster: what is wrong and what to do, the members, their last hour, what fills the store, and who uses it.
 
-import { call, page } from './api.js'
+import { call, page, patience, proxyState } from './api.js'
+import { eventList } from './events.js'
 import { Plot } from './plots.js'
-import { count, duration, fromBase64, h, keyText, plural, rate, show, size, span, spell, textOf } from './text.js'
+import { capital, count, duration, fromBase64, h, keyText, plural, quoted, rate, refusal, show, size, span, spell, toFolder } from './text.js'
 
 // Seldom enough to cost a busy member next to nothing.
 const secondsOfState = 5
-const secondsOfLoad = 15
+const secondsOfLoad = 3
+const secondsOfSpace = 15
+const shownEvents = 5
 
 const signs = { good: '✓', note: 'i', warning: '!', problem: '✕' }
 const words = { good: 'well', note: 'Note', warning: 'Warning', problem: 'Problem' }
@@ -19,22 +22,27 @@ class History {
   latest = 0
 
   /** The time from which on something is missing. */
-  get since() { return this.latest ? (this.latest - 2) * this.stepSeconds : 0 }
+  get since() { return this.latest && !this.isPartial ? (this.latest - 2) * this.stepSeconds : 0 }
 
   add(reply) {
+    const wasWhole = this.since === 0
+    this.isPartial = false
     for (const { id, name, page } of reply.members) {
       const steps = this.members.get(id)?.steps ?? new Map()
       this.members.set(id, { name, steps })
       if (!page) continue
+      // A member that answers for the first time has an hour of its own.
+      if (!steps.size && !wasWhole) this.isPartial = true
       this.stepSeconds = page.step
       const newest = Math.round(page.end / page.step)
       this.latest = Math.max(this.latest, newest)
       page.reads.forEach((_, place) => {
-        const row = { requests: (page.reads[place] + page.writes[place] + page.others[place]) / page.step }
-        for (const name of ['requestTail', 'syncTail', 'leaderChanges']) row[name] = page[name][place]
+        // Null: the member did not run.
+        const row = { requests: page.reads[place] === null ? null : (page.reads[place] + page.writes[place] + page.others[place]) / page.step }
+        for (const name of ['requestTail', 'syncMedian', 'syncTail', 'leaderChanges']) row[name] = page[name][place]
         // No request, no time.
         if (!row.requests) row.requestTail = null
-        if (!row.syncTail) row.syncTail = null
+        if (!row.syncTail) row.syncMedian = row.syncTail = null
         steps.set(newest - page.reads.length + 1 + place, row)
       })
       for (const step of steps.keys()) if (step <= this.latest - 720) steps.delete(step)
@@ -66,26 +74,41 @@ class History {
 const history = new History()
 let minutes = 10
 
+/** The members and events of the last answer, for the time when none comes. */
+let lastKnown = []
+let lastEvents = []
+
+function remember({ members, events = [] }, proxy) {
+  lastEvents = events.slice(-shownEvents)
+  lastKnown = members.map(({ id, name, clientURLs, facts, error, roundTripSeconds }) => ({
+    id, name: name || id, urls: clientURLs ?? [], error, isLeader: facts?.leader === id, isServer: !proxy && roundTripSeconds === 0,
+    seen: facts ? Date.now() : lastKnown.find(known => known.id === id)?.seen,
+  }))
+}
+
 export class Overview {
   constructor(main) {
     this.plots = {
       requests: new Plot('Requests per second', 'Calls of clients that each member received', rate),
-      requestTail: new Plot('Time of a request', '99 of 100 requests took no longer, inside the member', span),
-      syncTail: new Plot('Time of a sync', '99 of 100 writes to the log were on the disk after this time', span),
+      requestTail: new Plot('Slowest requests', '99 of 100 took no longer, inside the member', span),
+      syncMedian: new Plot('Median sync', 'Half of the writes to the disk took no longer', span),
+      syncTail: new Plot('Slowest syncs', '99 of 100 writes to the disk took no longer', span),
     }
     this.state = h('section.state', { 'aria-live': 'polite' })
     this.findings = h('section', { 'aria-label': 'Findings', hidden: true })
     this.members = h('section', { 'aria-label': 'Members' })
+    this.events = h('section', { 'aria-label': 'Events' })
     this.range = h('span.choice', { role: 'group', 'aria-label': 'Length of the plots' })
     this.space = h('section', { 'aria-label': 'Store' })
     this.prefixes = h('section', { 'aria-label': 'Busiest keys' })
     this.clients = h('section', { 'aria-label': 'Busiest clients' })
     this.activity = h('section', { 'aria-label': 'Activity', hidden: true }, h('header', null, h('h2', null, 'Activity'), this.range),
       h('div.plots', null, Object.values(this.plots).map(plot => plot.element)))
-    main.replaceChildren(this.state, this.findings, this.members, this.activity, this.space, h('div.pair', null, this.prefixes, this.clients))
+    main.replaceChildren(this.state, this.findings, this.members, this.events, this.activity, this.space, h('div.pair', null, this.prefixes, this.clients))
     show(this.state, h('h1', null, 'Asking the members …'))
     this.drawRange()
-    this.polls = [{ every: secondsOfState, run: () => this.readState() }, { every: secondsOfLoad, run: () => this.readLoad() }]
+    this.polls = [{ every: secondsOfState, run: () => this.readState() }, { every: secondsOfLoad, run: () => this.readLoad() },
+      { every: secondsOfSpace, run: () => this.readSpace() }]
   }
 
   // The state
@@ -100,16 +123,43 @@ export class Overview {
         throw error
       })
       await activity
+      this.proxy ??= await proxyState()
+      remember(this.facts, this.proxy)
       this.draw()
     } catch (error) {
       this.state.className = 'state problem'
+      document.title = `${signs.problem} etcd`
+      this.findings.hidden = true
       show(this.state, sign('problem'), h('h1', null, error.needsSignIn ? 'Sign in to see the state of this cluster' : 'The state of the cluster cannot be read'),
         h('p', null, error.needsSignIn ? 'It has users and roles.' : error.message))
+      if (!error.needsSignIn) this.drawLastKnown(await proxyState(), error)
     }
   }
 
+  /** No member answers this page: the members as it last saw them, and as the proxy knows them. */
+  drawLastKnown(proxy, error) {
+    const rows = lastKnown.map(member => ({ ...member, error: member.isServer ? `${error.message} This page came from it.` : member.error }))
+    for (const { name, url, error } of proxy?.endpoints ?? []) {
+      const row = rows.find(row => row.urls.includes(url) || row.name === name)
+      if (row) row.error = error || row.error
+      else rows.push({ name, urls: [url], error })
+    }
+    rows.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
+    this.drawEvents()
+    const link = url => h('small', null, /^https?:\/\//.test(url) ? h('a', { href: url }, url) : url)
+    show(this.members, rows.length > 0 && [h('h2', null, 'Last known members'),
+      h('table.wide.known', null, h('thead', null, h('tr', null, ['Member', 'Last seen', 'Last error'].map(head => h('th', { scope: 'col' }, head)))),
+        h('tbody', null, rows.map(row => h('tr', null,
+          h('td', null, h('b', null, row.name), ' ', row.isLeader && h('span.badge.plain', null, 'was leader'), row.urls.map(link)),
+          h('td', { 'data-label': 'Last seen' }, row.seen ? new Date(row.seen).toLocaleTimeString('en-GB') : '–'),
+          row.error ? h('td.long.problem', { 'data-label': 'Last error' }, row.error) : h('td.long.quiet', { 'data-label': 'Last error' }, 'None is known. It may still run: try its address.'))))),
+      h('p.quiet', null, 'This asks each member itself, and says what to do:', h('code.command', null, `etcdctl --endpoints=${quoted(rows.flatMap(row => row.urls).join(','))} doctor`))])
+  }
+
   draw() {
-    const { members, findings } = this.facts
+    const { members } = this.facts
+    // Equal findings of several members as one. Earlier releases do not merge them.
+    const findings = this.facts.mergedFindings ?? this.facts.findings
     members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
     this.colors = new Map(members.map(({ id }, place) => [id, `line-${place % 7 + 1}`]))
     this.drawState(members, findings)
@@ -118,8 +168,14 @@ export class Overview {
       finding.remedy.length > 0 && h('ul.remedy', null, finding.remedy.map(({ text, command }) =>
         h('li', null, text && `${capital(text)}${command ? ':' : '.'}`, command && h('code.command', null, command))))))))
     this.drawMembers(members)
+    this.drawEvents()
     this.drawPlots()
     this.drawSpace()
+  }
+
+  drawEvents() {
+    show(this.events, lastEvents.length > 0 && [h('header', null, h('h2', null, 'What happened last'), h('a', { href: '#/events' }, 'All events')),
+      eventList(lastEvents, this.proxy)])
   }
 
   drawState(members, findings) {
@@ -143,7 +199,7 @@ export class Overview {
 
   drawMembers(members) {
     const newest = Math.max(0, ...members.map(({ facts }) => Number(facts?.committedIndex ?? 0)))
-    const heads = ['Member', 'Behind', 'Requests', 'Sync', 'Store', 'Disk', 'Memory', 'Version', 'Running']
+    const heads = ['Member', 'Behind', 'Requests', 'Median sync', 'Slowest syncs', 'Store', 'Disk', 'Memory', 'Version', 'Running']
     show(this.members, h('header', null, h('h2', null, 'Members')), h('div.scroll', null, h('table.wide', null,
       h('thead', null, h('tr', null, heads.map((head, place) => h(place ? 'th.number' : 'th', { scope: 'col' }, head)))),
       h('tbody', null, members.map(member => this.memberRow(member, newest))))))
@@ -157,18 +213,19 @@ export class Overview {
       member.isWitness && h('span.badge', { title: 'It votes, stores no keys and never leads' }, 'witness'),
       priority !== 1 && [' ', h('span.badge.plain', { title: 'A leader hands over to a member with a higher --leader-priority' }, `priority ${priority}`)],
       h('small', null, member.clientURLs?.join(', ') || member.id))
-    if (member.hidden) return h('tr', null, name, h('td.quiet', { colspan: 8 }, member.hidden))
-    if (!facts) return h('tr', null, name, h('td.problem', { colspan: 8 }, `Does not answer: ${member.error || 'the reason is unknown'}`))
+    if (member.hidden) return h('tr', null, name, h('td.quiet', { colspan: 9 }, member.hidden))
+    if (!facts) return h('tr', null, name, h('td.problem', { colspan: 9 }, `Does not answer: ${member.error || 'the reason is unknown'}`))
     const behind = newest - Number(facts.appliedIndex)
     const now = history.latestOf(member.id)
     const { store, disk } = facts
     return h('tr', null, name,
       // A witness gets its entries a heartbeat late, on purpose.
       member.isWitness ? figure('Behind', null, '–') : figure('Behind', behind > 5000 && 'warning', behind < 10 ? 'level' : `${count(behind)} entries`),
-      figure('Requests', null, now ? `${rate(now.requests)}/s` : '–'),
-      figure('Sync', null, disk?.sync99thPercentileSeconds ? span(disk.sync99thPercentileSeconds * 1e6) : '–'),
-      figure('Store', null, store ? size(store.sizeBytes) : member.isWitness ? 'no keys' : '–',
-        store?.quotaBytes > 0 && bar(store.sizeBytes / store.quotaBytes, `${percent(store.sizeBytes / store.quotaBytes)} of its quota of ${size(store.quotaBytes)}`)),
+      figure('Requests', null, typeof now?.requests === 'number' ? `${rate(now.requests)}/s` : '–'),
+      figure('Median sync', null, disk?.syncMedianSeconds ? span(disk.syncMedianSeconds * 1e6) : '–'),
+      figure('Slowest syncs', null, disk?.sync99thPercentileSeconds ? [span(disk.sync99thPercentileSeconds * 1e6), h('small', null, '1 in 100')] : '–'),
+      figure('Store', null, store ? size(store.inUseBytes || store.sizeBytes) : member.isWitness ? 'no keys' : '–',
+        store?.quotaBytes > 0 && bar(store.inUseBytes / store.quotaBytes, `${percent(store.inUseBytes / store.quotaBytes)} of its quota of ${size(store.quotaBytes)}`)),
       figure('Disk', null, disk?.totalBytes ? `${size(disk.freeBytes)} free` : '–',
         disk?.totalBytes > 0 && bar(1 - disk.freeBytes / disk.totalBytes, `${percent(1 - disk.freeBytes / disk.totalBytes)} of ${size(disk.totalBytes)} are used`)),
       figure('Memory', null, facts.residentBytes ? size(facts.residentBytes) : '–'),
@@ -194,46 +251,48 @@ export class Overview {
 
   // Who uses the store, and for what
 
-  async readLoad() {
-    const [space, load] = await Promise.all([page('console/space'), page('console/load')].map(reply => reply.catch(error => error)))
-    this.spaceReply = space
+  async readSpace() {
+    this.spaceReply = await page('console/space').catch(error => error)
     this.drawSpace()
+  }
+
+  async readLoad() {
+    const load = await page('console/load').catch(error => error)
     if (load instanceof Error) {
       show(this.prefixes, isTold(load) && [h('h2', null, 'Busiest keys'), h('p.quiet', null, refusal(load))])
       show(this.clients, isTold(load) && [h('h2', null, 'Busiest clients'), h('p.quiet', null, refusal(load))])
       return
     }
     const pages = load.members.flatMap(({ page }) => page ?? [])
-    show(this.prefixes, busiest('Busiest keys', 'By what their requests cost all members in the last minutes', pages.map(page => page.prefixes),
-      name => h('a', { href: `#/keys/${encodeURIComponent(spell(name))}` }, keyText(name, '(no prefix)')), true))
-    show(this.clients, busiest('Busiest clients', 'By their requests to all members in the last minutes', pages.map(page => page.clients),
-      name => h('bdi', null, textOf(name) || 'a local socket'), false))
+    show(this.prefixes, busiest('Busiest keys', pages, 'prefixes', name => h('a', { href: toFolder(name) }, keyText(name, '(no prefix)')), true))
+    show(this.clients, busiest('Busiest clients', pages, 'clients', clientName, false))
   }
 
   drawSpace() {
     const space = this.spaceReply
     if (!space) return
     if (space instanceof Error) return show(this.space, isTold(space) && [h('h2', null, 'What fills the store'), h('p.quiet', null, refusal(space))])
-    const store = this.facts?.members.find(({ facts }) => facts?.store)?.facts.store ?? { sizeBytes: 0, inUseBytes: 0, quotaBytes: 0 }
+    // The fullest member raises the alarm for all.
+    const used = store => store.inUseBytes / (store.quotaBytes || Infinity)
+    const [store = { sizeBytes: 0, inUseBytes: 0 }] = (this.facts?.members ?? []).flatMap(({ facts }) => facts?.store ?? []).sort((a, b) => used(b) - used(a))
     const { bytes, oldBytes } = space.total
     // The sample does not see the overhead of pages: what is in use is shared among both kinds by what they hold.
-    const inUse = Math.max(store.inUseBytes, bytes + oldBytes)
+    const inUse = store.inUseBytes || bytes + oldBytes
     const part = bytes + oldBytes > 0 ? bytes / (bytes + oldBytes) : 1
-    const free = Math.max(0, store.sizeBytes - inUse)
-    const left = Math.max(0, (store.quotaBytes ?? 0) - Math.max(store.sizeBytes, inUse))
-    const parts = [['current', 'Current keys', inUse * part], ['old', 'Old revisions', inUse * (1 - part)], ['free', 'Free pages', free],
-      ['left', 'Left until the quota', left]].filter(([, , bytes]) => bytes > 0)
-    // A store far below its quota would be a hairline.
-    const drawn = parts.filter(([kind]) => kind !== 'left' || left < 10 * inUse)
-    const whole = drawn.reduce((sum, [, , bytes]) => sum + bytes, 0) || 1
+    const quota = store.quotaBytes ?? 0
+    const parts = [['current', 'Current keys', inUse * part], ['old', 'Old revisions', inUse * (1 - part)],
+      ['left', 'Left until the quota', quota - inUse]].filter(([, , bytes]) => bytes > 0)
     show(this.space, h('header', null, h('h2', null, 'What fills the store'), h('span.quiet.small', null, `${plural(space.keys, 'key')}, estimated from a sample`)),
-      h('div.fill', { 'aria-hidden': 'true' }, drawn.map(([kind, , bytes]) => h(`i.${kind}`, { '--part': bytes / whole }))),
-      h('ul.legend', null, parts.map(([kind, name, bytes]) => h('li', null, h(`i.swatch.${kind}`), `${name} `, h('b', null, size(bytes))))),
-      space.rows.length > 0 && h('div.scroll', null, h('table', null,
+      h('p', null, h('b', null, size(inUse)), quota ? ` of the quota of ${size(quota)}: ${percent(inUse / quota)}.` : ' in use.',
+        // Only bytes in use count against the quota.
+        store.sizeBytes > inUse * 1.1 && h('span.quiet', null, ` The file has ${size(store.sizeBytes)}; its free pages do not count.`)),
+      quota > 0 && h('div.fill', { 'aria-hidden': 'true' }, parts.map(([kind, , bytes]) => h(`i.${kind}`, { '--part': bytes / Math.max(quota, inUse) }))),
+      h('ul.legend', null, parts.map(([kind, name, bytes]) => h('li', null, quota > 0 && h(`i.swatch.${kind}`), `${name} `, h('b', null, size(bytes))))),
+      space.rows.length > 0 && h('div.scroll', null, h('table.named', null,
         h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Keys that begin with'), ['Keys', 'Now', 'Old revisions'].map(head => h('th.number', { scope: 'col' }, head)))),
-        h('tbody', null, space.rows.slice(0, 10).map(row => {
+        h('tbody', null, withRest(space.rows.slice(0, 10), space.total).map(row => {
           const name = fromBase64(row.name)
-          return h('tr', null, h('td', null, h('a', { href: `#/keys/${encodeURIComponent(spell(name))}` }, keyText(name, '(no slash)'))),
+          return h('tr', null, h('td', null, row.isRest ? 'All others' : h('a', { href: toFolder(name) }, keyText(name, '(no slash)'))),
             h('td.number', null, count(row.keys)), h('td.number', null, size(row.bytes)), h('td.number', null, row.oldBytes ? size(row.oldBytes) : '–'))
         })))))
   }
@@ -241,7 +300,7 @@ export class Overview {
 
 /** What every member tells every user: who the members are, and the state of the one that replies. The others get `reason`. */
 async function publicFacts(reason) {
-  const [list, status] = await Promise.all([call('cluster/member/list'), call('maintenance/status')])
+  const [list, status] = await Promise.all([call('cluster/member/list', {}, patience()), call('maintenance/status', {}, patience())])
   const hex = id => BigInt(id ?? 0).toString(16)
   const own = hex(status.header.member_id)
   const facts = {
@@ -257,10 +316,16 @@ async function publicFacts(reason) {
 
 // Parts
 
-const percent = part => `${Math.round(part * 100)} %`
-const capital = text => text && text[0].toUpperCase() + text.slice(1)
+const percent = part => part < 0.01 ? 'less than 1 %' : `${Math.round(part * 100)} %`
 const figure = (label, kind, ...content) => h(`td.number${kind ? `.${kind}` : ''}`, { 'data-label': label }, content)
-const bar = (part, title) => h(`span.bar${part > 0.9 ? '.problem' : part > 0.75 ? '.warning' : ''}`, { '--part': Math.min(1, part), title })
+const bar = (part, title) => h(`span.bar${part > 0.95 ? '.problem' : part > 0.8 ? '.warning' : ''}`, { '--part': Math.min(1, part), title })
+
+/** Adds a row for what these leave of the total, unless that is next to nothing. */
+function withRest(rows, total) {
+  const left = name => Math.max(0, rows.reduce((rest, row) => rest - row[name], total[name]))
+  const rest = { isRest: true, keys: left('keys'), bytes: left('bytes'), oldBytes: left('oldBytes') }
+  return rest.bytes + rest.oldBytes > Math.max(100, (total.bytes + total.oldBytes) / 100) ? [...rows, rest] : rows
+}
 
 function said({ member, text }) {
   return member ? [h('b', null, member), `: ${text}.`] : `${capital(text)}.`
@@ -268,28 +333,44 @@ function said({ member, text }) {
 
 /** A refusal is worth a word. If nobody answers, the state above says so once. */
 const isTold = error => error.needsSignIn || error.status === 403
-const refusal = error => error.isForbidden || error.needsSignIn ? 'Only users with the role root may see this.' : `${capital(error.message)}.`
 
-/** Adds up the lists of all members. */
-function busiest(title, help, lists, nameOf, hasTime) {
+/** A member names a client by its address and, behind a space, its certificate. */
+function clientName(bytes) {
+  const [address, ...words] = spell(bytes).split(' ')
+  return [words.length > 0 && [h('b', null, h('bdi', null, words.join(' '))), ' at '], address || 'a local socket']
+}
+
+/** The rates of all members together, by name. */
+function summed(lists) {
   const sums = new Map()
   for (const { seconds, rows } of lists) {
     for (const row of rows) {
-      const sum = sums.get(row.name) ?? { requests: 0, bytes: 0, time: 0 }
+      const sum = sums.get(row.name) ?? { ...noLoad }
       sum.requests += row.requests / seconds
       sum.bytes += row.bytes / seconds
       sum.time += row.microseconds / 1e6 / seconds
       sums.set(row.name, sum)
     }
   }
+  return sums
+}
+const noLoad = { requests: 0, bytes: 0, time: 0 }
+
+/** Those that cost most in the last seconds or in the last minutes. Earlier releases tell only the minutes. */
+function busiest(title, pages, field, nameOf, hasTime) {
+  const [present, recent] = [pages.map(page => page[`${field}Now`] ?? page[field]), pages.map(page => page[field])].map(summed)
   const cost = sum => sum.requests * 1e-6 + sum.bytes * 1e-9 + sum.time
-  const rows = [...sums].sort((a, b) => cost(b[1]) - cost(a[1])).slice(0, 8)
-  return [h('header', null, h('h2', { title: help }, title)),
-    rows.length === 0 ? h('p.quiet', null, 'No requests in the last minutes.') : h('div.scroll', null, h('table', null,
+  const rows = [...new Set([...present.keys(), ...recent.keys()])].map(name => {
+    const [now, before] = [present.get(name) ?? noLoad, recent.get(name) ?? noLoad]
+    return { name, now, before, cost: Math.max(cost(now), cost(before)) }
+  }).sort((a, b) => b.cost - a.cost).slice(0, 8)
+  const cell = ({ now, before }, format) => h('td.number', null, format(now), h('small', null, format(before)))
+  return [h('header', null, h('h2', null, title), rows.length > 0 && h('span.quiet.small', null, 'now, and below that over the last minutes')),
+    rows.length === 0 ? h('p.quiet', null, 'No requests in the last minutes.') : h('div.scroll', null, h('table.named', null,
       h('thead', null, h('tr', null, h('th', { scope: 'col' }, hasTime ? 'Keys that begin with' : 'Client'),
         h('th.number', { scope: 'col' }, 'Requests'), h('th.number', { scope: 'col' }, 'Bytes'),
         hasTime && h('th.number', { scope: 'col', title: 'Of one core of all members' }, 'Processor'))),
-      h('tbody', null, rows.map(([name, sum]) => h('tr', null, h('td', null, nameOf(fromBase64(name))),
-        h('td.number', null, `${rate(sum.requests)}/s`), h('td.number', null, `${size(sum.bytes)}/s`),
-        hasTime && h('td.number', null, `${(sum.time * 100).toFixed(1)} %`))))))]
+      h('tbody', null, rows.map(row => h('tr', null, h('td', null, nameOf(fromBase64(row.name))),
+        cell(row, sum => `${rate(sum.requests)}/s`), cell(row, sum => `${size(sum.bytes)}/s`),
+        hasTime && cell(row, sum => `${(sum.time * 100).toFixed(1)} %`))))))]
 }

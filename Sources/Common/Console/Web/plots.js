@@ -50,7 +50,7 @@ export class Plot {
       onkeydown: event => this.step(event),
     })
     this.title = title
-    this.element = h('figure.plot', null, h('figcaption', null, h('h3', { title: help }, title), this.legend), this.picture)
+    this.element = h('figure.plot', null, h('figcaption', null, h('h3', null, title), h('p.quiet.small', null, help), this.legend), this.picture)
     this.at = null
   }
 

@@ -50,6 +50,16 @@ export function unspell(text) {
   return joined(...parts)
 }
 
+/** Bytes or a text, as a shell reads them back. */
+export function quoted(content) {
+  const bytes = typeof content === 'string' ? bytesOf(content) : content
+  const text = textOf(bytes)
+  if (text !== null && /^[\w/.:,@-]+$/.test(text)) return text
+  if (text !== null && !/\p{C}|(?! )\p{Z}/u.test(text)) return `'${text.replaceAll("'", "'\\''")}'`
+  const spelled = Array.from(bytes, byte => /[\w/.-]/.test(String.fromCharCode(byte)) ? String.fromCharCode(byte) : `\\x${hex(byte)}`)
+  return `$'${spelled.join('')}'`
+}
+
 export function joined(...parts) {
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
   let end = 0
@@ -90,10 +100,25 @@ export function duration(seconds) {
   return `${count(seconds / 86400)} days`
 }
 
+export const ago = seconds => seconds < 5 ? 'just now' : `${duration(seconds)} ago`
+
 export const rate = perSecond =>
   perSecond > 0 && perSecond < 10 ? perSecond.toFixed(1) : count(perSecond)
 
 export const plural = (number, word, words = word + 's') => `${count(number)} ${number === 1 ? word : words}`
+
+export const capital = text => text && text[0].toUpperCase() + text.slice(1)
+const sentence = text => capital(text.replace(/\.?$/, '.'))
+
+export const leaseText = id => BigInt(id).toString(16)
+
+/** Why a page for root cannot be read, and why a change failed. */
+export const refusal = error => error.isForbidden || error.needsSignIn ? 'Only users with the role root may see this.' : sentence(error.message)
+export const writeRefusal = error => /readonly/.test(error.message) ? 'This proxy is readonly: open the console of a member.'
+  : error.isForbidden ? 'You may not change this key.' : sentence(error.message)
+
+export const toFolder = bytes => `#/keys/${encodeURIComponent(spell(bytes))}`
+export const toKey = bytes => `#/key/${encodeURIComponent(spell(bytes))}`
 
 // Elements. Text always becomes a text node, so that no name of a key can be markup.
 
@@ -157,3 +182,15 @@ function morph(old, wanted) {
 /** A key as a person reads it, whatever it holds. */
 export const keyText = (bytes, empty = '(all keys)') =>
   bytes.length ? h('bdi.key', null, spell(bytes)) : h('span.quiet', null, empty)
+
+export function wholeCharacters(bytes) {
+  let end = bytes.length
+  while (end > 0 && end > bytes.length - 4 && (bytes[end - 1] & 0xc0) === 0x80) end--
+  return bytes.subarray(0, end > 0 && bytes[end - 1] >= 0xc0 ? end - 1 : end)
+}
+
+/** The start of a value, in one line. */
+export function preview(value) {
+  const text = spell(value.length > 80 ? wholeCharacters(value.subarray(0, 80)) : value)
+  return h('bdi.key', null, value.length === 0 ? '(empty)' : text.slice(0, 80) + (value.length > 80 || text.length > 80 ? '…' : ''))
+}

@@ -33,6 +33,18 @@ static const uint8_t keys_js[] = {
 static const uint8_t leases_js[] = {
 #embed "../../Console/Web/leases.js"
 };
+static const uint8_t entries_js[] = {
+#embed "../../Console/Web/entries.js"
+};
+static const uint8_t deleted_js[] = {
+#embed "../../Console/Web/deleted.js"
+};
+static const uint8_t locks_js[] = {
+#embed "../../Console/Web/locks.js"
+};
+static const uint8_t events_js[] = {
+#embed "../../Console/Web/events.js"
+};
 
 #define SCRIPT "text/javascript; charset=utf-8"
 static const struct cshim_file files[] = {
@@ -46,6 +58,10 @@ static const struct cshim_file files[] = {
   {"plots.js", SCRIPT, plots_js, sizeof plots_js},
   {"keys.js", SCRIPT, keys_js, sizeof keys_js},
   {"leases.js", SCRIPT, leases_js, sizeof leases_js},
+  {"entries.js", SCRIPT, entries_js, sizeof entries_js},
+  {"deleted.js", SCRIPT, deleted_js, sizeof deleted_js},
+  {"locks.js", SCRIPT, locks_js, sizeof locks_js},
+  {"events.js", SCRIPT, events_js, sizeof events_js},
 };
 
 size_t cshim_console_count(void) { return sizeof files / sizeof files[0]; }
