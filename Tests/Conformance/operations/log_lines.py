@@ -68,6 +68,8 @@ def play(binary, form):
         newcomer.wait_ready()
         found.append(("a member that joins", wait_for([newcomer.log], EACH_START[form])))
         added = "%x" % newcomer.member_id
+        # It is ready as soon as it reaches the leader, which may be another member.
+        wait_for([first.log], [p.replace("ADDED", added) for p in CHANGES[form] if "became active" in p])
         cluster.remove(newcomer)
         found.append(("changes", wait_for([first.log], [p.replace("ADDED", added) for p in CHANGES[form]])))
         first.stop()
