@@ -176,6 +176,7 @@ extension V2Store {
     event.etcdIndex = index
     event.previous = node.view(now: unixNow)
     event.node.isDirectory = node.isDirectory
+    lastRemovedFiles = node.counts.files
     remove(node, at: key, announcing: event)
     record(event)
     return event

@@ -11,6 +11,8 @@ package final class V2Store {
   package internal(set) var stats = V2Stats()
   /// The wall clock in nanoseconds since 1970. The caller sets it. TTLs in replies are computed from it.
   package var unixNow: Int64 = 0
+  /// Of the last deletion or expiry.
+  package internal(set) var lastRemovedFiles: Int = 0
 
   var root = V2Node(path: "/", isDirectory: true, index: 0)
   var history = V2History()

@@ -13,7 +13,7 @@ import urllib.request
 from support.clusters import Cluster, ClusterMember, put_many
 from support.fronts import proxy
 from support.lib import NEWER, OURCTL, OURS, Client, Score, Server, message, need, need_newer, run, scratch, until
-from support.proxies import Proxy
+from support.proxies import Proxy, ask
 
 need(OURS, "our etcd")
 score = Score("events")
@@ -91,6 +91,21 @@ def deletions():
     score.check("the end of a lease is named, without a command", "101 keys of the lease %x were" % lease in must(member, "events").splitlines()[-1])
     score.check("an unknown kind is refused", ctl(member, "events", "--kind", "x")[0] != 0)
     score.equal("--since leaves older ones out", events(member, "--since", "1ns"), [])
+
+
+def v2():
+    member = Server(OURS, flags=["--enable-v2"])
+    for directory, count in (("few", 100), ("many", 101)):
+        for number in range(count):
+            ask(member.client, "PUT", "/v2/keys/%s/%d/key?value=1" % (directory, number))
+        ask(member.client, "DELETE", "/v2/keys/%s?recursive=true" % directory)
+    ask(member.client, "PUT", "/v2/auth/users/root", b'{"user":"root","password":"secret"}')
+    ask(member.client, "PUT", "/v2/auth/enable")
+    expected = ['101 v2 keys below "/many" were deleted', "users/root of the v2 API was written", "authentication of the v2 API was set to true"]
+    for name in ("deletions and users of the v2 API", "a replay of the log repeats none"):
+        score.equal(name, [text for text in texts(member, "--kind=deletion,users") if "guest" not in text], expected)
+        member.kill()
+        member.start()
 
 
 def users_and_alarms():
@@ -266,4 +281,4 @@ def beside_go():
 
 
 if __name__ == "__main__":
-    score.run([deletions, users_and_alarms, restarts, cluster, revisions, beside_go])
+    score.run([deletions, v2, users_and_alarms, restarts, cluster, revisions, beside_go])

@@ -5,6 +5,7 @@ import Raft
 import Replica
 import StateMachine
 import Storage
+import V2Tree
 import Wire
 
 /// Turns what a member applies and sees into events.
@@ -161,6 +162,7 @@ package final class EventRecorder {
     case .put, .txn, .deleteRange: return
     case .auth: recordUsers(applied)
     case .alarm: recordAlarms(applied)
+    case .v2(.event(let event)) where !event.node.key.hasPrefix("/0/"): recordV2(event, applied)
     case .v2, .nothing: if names.values.contains("") { recordJoins(applied) }
     default: break
     }
@@ -217,6 +219,25 @@ package final class EventRecorder {
       default: AuthLogLine(body)?.text
       }
     if let text { record(.users, text, applied) }
+  }
+
+  /// The tree has keys below `/1`, and users and roles below `/2`.
+  private func recordV2(_ event: V2Event, _ applied: AppliedEntry) {
+    let isDeletion: Bool = event.action == .delete
+    let key: String = event.node.key
+    if isDeletion, state.v2.lastRemovedFiles > Limits.Events.deletedKeys, key.hasPrefix("/1/") {
+      let directory: String = goQuoted(String(key.dropFirst(2)))
+      record(.deletion, "\(state.v2.lastRemovedFiles) v2 keys below \(directory) were deleted", applied)
+    } else if key.hasPrefix("/2/"), !event.node.isDirectory, event.action != .get {
+      let what: Substring = key.dropFirst(3)
+      // The first user comes with this file, which says "false".
+      if what == "enabled", event.action == .create { return }
+      let text: String =
+        what == "enabled"
+        ? "authentication of the v2 API was set to \(event.node.value ?? "")"
+        : "\(what) of the v2 API was \(isDeletion ? "deleted" : "written")"
+      record(.users, text, applied)
+    }
   }
 
   private func recordAlarms(_ applied: AppliedEntry) {
