@@ -78,19 +78,13 @@ proof: peers build
 
 # What the comparisons of `make proof` install or start, beside the programs in bin/.
 proof-inputs:
+	$(call installed,lintian)
 	$(PYTHON) Tests/Conformance/operations/packages.py --prepare
 	$(PYTHON) Tests/Conformance/versions/upgrades.py build
 
 # Three members on this machine, from configs/cluster, and a readonly proxy in front; Ctrl-C stops them.
 cluster: build
-	@echo "three members: http://127.0.0.1:12379, :22379, :32379, each with its data in m1.etcd, m2.etcd, m3.etcd. Try:"
-	@echo "  bin/etcdctl --endpoints 127.0.0.1:12379,127.0.0.1:22379,127.0.0.1:32379 endpoint status -w table"
-	@echo "  bin/etcdctl --endpoints 127.0.0.1:12379 put greeting hello"
-	@echo "a readonly proxy in front of them on http://127.0.0.1:2379, with its data in proxy.etcd:"
-	@echo "  bin/etcdctl get greeting"
-	@echo "  curl -s http://127.0.0.1:2379/v3/kv/range -d '{\"key\":\"Z3JlZXRpbmc=\"}'"
-	@trap 'kill $$(jobs -p) 2>/dev/null; wait' INT TERM EXIT; for name in m1 m2 m3; do \
-	  bin/etcd --config-file configs/cluster/$$name.yml & done; bin/etcd --config-file configs/proxy-readonly.yml & wait
+	@bash configs/cluster/start.sh
 
 lint: lint-scripts
 	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
