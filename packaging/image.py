@@ -1,7 +1,8 @@
 """Makes an OCI image layout of the self-contained archive, without a container engine.
 
-usage: image.py ARCHIVE.tar.gz DIRECTORY ETCD-VERSION
+usage: image.py ARCHIVE.tar.gz DIRECTORY ETCD-VERSION CREDITS
 
+CREDITS is a folder with the copyright file and the licences of all that is in the image.
 Programs lie where the images of etcd have them, so manifests that name /usr/local/bin/etcd or `etcd` start as they are.
 `skopeo copy oci:DIRECTORY docker-daemon:etcd:3.7` or `podman pull oci:DIRECTORY` loads the image.
 """
@@ -55,7 +56,7 @@ def c_library():
         yield "/lib/%s-linux-gnu/%s" % (machine, name), 0o644
 
 
-def layer(archive):
+def layer(archive, credits):
     out = Layer()
     with tarfile.open(archive) as source:
         for entry in sorted(source.getmembers(), key=lambda entry: entry.name):
@@ -65,6 +66,9 @@ def layer(archive):
     for path, mode in c_library():
         out.file(path.lstrip("/"), open(path, "rb").read(), mode)
     out.file(CERTIFICATES.lstrip("/"), open(CERTIFICATES, "rb").read())
+    for name in sorted(glob.glob("**", root_dir=credits, recursive=True)):
+        if os.path.isfile(path := os.path.join(credits, name)):
+            out.file(PREFIX + "share/doc/etcd-swift/" + name, open(path, "rb").read())
     for name, text in TEXTS.items():
         out.file(name, text.encode())
     out.directory("tmp", 0o1777)
@@ -72,7 +76,7 @@ def layer(archive):
     return out.bytes()
 
 
-def main(archive, directory, version):
+def main(archive, directory, version, credits):
     shutil.rmtree(directory, ignore_errors=True)
     blobs = os.path.join(directory, "blobs", "sha256")
     os.makedirs(blobs)
@@ -83,7 +87,7 @@ def main(archive, directory, version):
             blob.write(data)
         return {"mediaType": "application/vnd.oci.image." + kind, "digest": "sha256:" + digest, "size": len(data)}
 
-    files = layer(archive)
+    files = layer(archive, credits)
     packed = store(gzip.compress(files, 6, mtime=0), "layer.v1.tar+gzip")
     architecture = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
     config = {
@@ -101,6 +105,6 @@ def main(archive, directory, version):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 4:
+    if len(sys.argv) != 5:
         sys.exit(__doc__)
     main(*sys.argv[1:])

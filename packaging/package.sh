@@ -19,18 +19,41 @@ mkdir -p "$dist"
 # The pages and the examples that they name, with the folders as they are: the links stay right.
 documents() {
   mkdir -p "$1/share/doc/etcd-swift"
-  cp -r README.md CHANGELOG.md docs configs "$1/share/doc/etcd-swift"
+  cp -r README.md CHANGELOG.md docs configs packaging/copyright "$1/share/doc/etcd-swift"
+}
+
+# usage: credit FOLDER FILE...     Gathers the licences of these files of Debian's packages, as packaging/copyright describes them.
+credit() {
+  local licenses=$1/licenses file owner text
+  shift
+  mkdir -p "$licenses/common-licenses"
+  for file; do
+    if owner=$(dpkg-query -S "*/$(basename "$(realpath "$file")")" 2> /dev/null); then
+      owner=${owner%%:*}
+      cp "/usr/share/doc/$owner/copyright" "$licenses/$owner"
+      dpkg-query -W -f '${Package}: ${source:Package} ${source:Version}\n' "$owner" >> "$licenses/SOURCES"
+    else
+      echo "$(basename "$file"): not of a Debian package, and its licence is missing here" | tee -a "$licenses/SOURCES" >&2
+    fi
+  done
+  sort -u -o "$licenses/SOURCES" "$licenses/SOURCES"
+  for text in /usr/share/common-licenses/*; do
+    if grep -rqF "$text" "$licenses/../copyright" "$licenses"; then cp "$text" "$licenses/common-licenses"; fi
+  done
 }
 
 deb() {
   local root=$work/deb libraries file
   packaging/install.sh "$root" /usr /lib/systemd/system
-  for file in etcd etcd-proxy; do
-    install -D -m 0644 packaging/debian/$file.service.d.conf "$root/lib/systemd/system/$file.service.d/package.conf"
+  install -D -m 0644 packaging/debian/etcd.service.d.conf "$root/lib/systemd/system/etcd.service.d/package.conf"
+  for file in etcd-proxy etcd-grpc-proxy; do
+    install -D -m 0644 packaging/debian/proxy.service.d.conf "$root/lib/systemd/system/$file.service.d/package.conf"
   done
+  install -D -m 0644 packaging/debian/lintian-overrides "$root/usr/share/lintian/overrides/etcd-swift"
   install -D -m 0644 -t "$root/usr/share/etcd-swift/default" packaging/default/*
   documents "$root/usr"
   python3 packaging/changelog.py "$version" $revision | gzip -9n > "$root/usr/share/doc/etcd-swift/changelog.Debian.gz"
+  gzip -9n < CHANGELOG.md > "$root/usr/share/doc/etcd-swift/changelog.gz"
   mkdir -p "$root/DEBIAN" "$work/debian"
   # dpkg-shlibdeps reads the package's name from a source package's control file.
   printf 'Source: etcd-swift\n\nPackage: etcd-swift\nArchitecture: any\n' > "$work/debian/control"
@@ -51,24 +74,34 @@ libraries() {
 }
 
 archive() {
-  local root=$work/$name own=lib/etcd-swift library program owner
+  local root=$work/$name own=lib/etcd-swift library program service
   packaging/install.sh "$work/archive" /usr/local
   mv "$work/archive/usr/local" "$root"
   documents "$root"
-  # A folder of their own: other programs do not find them when the archive is unpacked into /usr/local.
-  mkdir -p "$root/$own" "$root/share/doc/etcd-swift/licenses"
-  for library in $(libraries); do
-    install -m 0644 "$(realpath "$library")" "$root/$own/$(basename "$library")"
-    owner=$(dpkg-query -S "*/$(basename "$(realpath "$library")")" 2> /dev/null | sed 's/:.*//; q') || continue   # not Debian's
-    cp "/usr/share/doc/$owner/copyright" "$root/share/doc/etcd-swift/licenses/$owner"
+  install -D -m 0644 packaging/archive/sysusers.conf "$root/lib/sysusers.d/etcd-swift.conf"
+  install -m 0644 packaging/archive/etcd-user.service "$root/lib/systemd/system"
+  for service in etcd etcd-proxy etcd-grpc-proxy; do
+    install -D -m 0644 packaging/archive/user.conf "$root/lib/systemd/system/$service.service.d/archive.conf"
   done
+  # A folder of their own: other programs do not find them when the archive is unpacked into /usr/local.
+  mkdir -p "$root/$own"
+  for library in $(libraries); do install -m 0644 "$(realpath "$library")" "$root/$own/$(basename "$library")"; done
+  credit "$root/share/doc/etcd-swift" $(libraries)
   # The programs and libraries find each other wherever the archive is unpacked.
   for program in "$root"/bin/*; do patchelf --force-rpath --set-rpath "\$ORIGIN/../$own" "$program"; done
   for library in "$root/$own"/*; do patchelf --force-rpath --set-rpath '$ORIGIN' "$library"; done
   tar --sort=name --owner=0 --group=0 --numeric-owner -C "$work" -czf "$dist/$name.tar.gz" "$name"
 }
 
+# The archive's programs and libraries, with the C library and the authorities' certificates.
+image() {
+  mkdir "$work/credits"
+  cp -r "$work/$name"/share/doc/etcd-swift/{copyright,licenses} "$work/credits"
+  credit "$work/credits" /lib/*-linux-gnu/libc.so.6 /usr/sbin/update-ca-certificates
+  python3 packaging/image.py "$dist/$name.tar.gz" "$dist/etcd-swift-$version-image" "$etcd_version" "$work/credits"
+}
+
 deb
 archive
-python3 packaging/image.py "$dist/$name.tar.gz" "$dist/etcd-swift-$version-image" "$etcd_version"
+image
 ls -l "$dist"

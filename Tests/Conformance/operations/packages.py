@@ -131,6 +131,7 @@ def part_archive():
     machine.must("tar -C /usr/local --strip-components=1 -xzf *.tar.gz && systemctl daemon-reload && systemctl start etcd")
     machine.must(FILL)
     holds(machine, "the member of the archive serves", VERSION)
+    fronts(machine)
     root = glibc(machine)
     command(["tar", "-C", root, "--strip-components=1", "-xzf", made("*.tar.gz")])
     process = alone(root, "with glibc only", ["/bin/etcd", "--data-dir", "/data"])
@@ -201,7 +202,7 @@ def part_containers():
     # Its usual ways need devices that this machine lacks.
     machine.must("printf '[storage]\\ndriver=\"vfs\"\\nrunroot=\"/run/containers\"\\ngraphroot=\"/var/lib/containers\"\\n' > /etc/containers/storage.conf; "
                  "printf '[containers]\\ncgroups=\"disabled\"\\n' > /etc/containers/containers.conf")
-    shutil.copytree(made("*-image"), machine.home + "/etcd-swift-image")
+    shutil.copytree(made("*-image"), os.path.join(machine.home, os.path.basename(made("*-image"))))
     workstation = Workstation(score, [machine])
     with open(GUIDE) as f:
         workstation.follow(f.read(), {"Containers"})
@@ -209,7 +210,24 @@ def part_containers():
     score.check("the member is reached from elsewhere", run([OURCTL, "--endpoints", machine.address + ":2379", "get", "greeting"])[1] == "greeting\nhello\n")
 
 
-PARTS = {"services": part_services, "debian": part_debian, "archive": part_archive, "containers": part_containers, "guide": part_guide}
+def part_licences():
+    """Each library has its licence beside it, and lintian finds nothing."""
+    largest = max(glob.glob(made("*-image") + "/blobs/sha256/*"), key=os.path.getsize)
+    for title, path, more in (("archive", made("*.tar.gz"), []), ("image", largest, ["libc6", "ca-certificates"])):
+        names = command(["tar", "-tzf", path]).split()
+        patterns = ["*/" + os.path.basename(name) for name in names if re.search(r"lib/etcd-swift/.", name)]
+        owners = [line.split(":")[0] for line in command(["dpkg-query", "-S"] + patterns).splitlines()]
+        wanted = ["copyright", "licenses/SOURCES", "licenses/common-licenses/Apache-2.0"] + ["licenses/" + owner for owner in owners + more]
+        score.equal("licences that the %s lacks" % title, set(wanted) - {name.partition("share/doc/etcd-swift/")[2] for name in names}, set())
+    if not shutil.which("lintian"):
+        return print("SKIPPED: lintian is missing")
+    # Only the tests' package is not compressed.
+    code, out, err = run(["lintian", "--fail-on", "error,warning", "--suppress-tags",
+                          "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball", made("*.deb")], timeout=300)
+    score.check("lintian finds no error and no warning", code == 0, out + err)
+
+
+PARTS = {"licences": part_licences, "services": part_services, "debian": part_debian, "archive": part_archive, "containers": part_containers, "guide": part_guide}
 
 if __name__ == "__main__":
     if "--prepare" in sys.argv:
