@@ -83,5 +83,6 @@ import Testing
     for name in ["ca-csr.json", "server.json", "client.json", "peer.json"] {
       #expect(try json(name)["CN"] != nil)
     }
+    #expect(try json("proxy.json")["CN"] == nil)
   }
 }

@@ -109,6 +109,14 @@ class Workstation:
             machine.must("rm etcd-swift_*.deb")
             shutil.copy(new, "%s/etcd-swift_%s_all.deb" % (machine.home, version))
 
+    def proxies(self):
+        """The proxies on m1 lend nobody their rights, and the mirror has the keys."""
+        for port in (23790, 23791, 23792):
+            code, _, err = self.here("env -u ETCDCTL_USER ETCDCTL_ENDPOINTS=https://%s1:%d etcdctl get greeting" % (NETWORK, port))
+            self.score.check("port %d refuses a client without a user" % port, code and re.search("permission denied|user name is empty", err), err)
+        health = "curl -s --cacert ca.pem --cert client.pem --key client-key.pem https://%s1:23792/metrics | grep etcd_proxy_mirror_" % NETWORK
+        self.score.check("the mirror follows", until(lambda: re.search(r"^etcd_proxy_mirror_following 1", self.here(health)[1], re.M)), self.here(health))
+
     def expect(self, *words):
         """The last block has printed these, in this order."""
         self.score.check("the commands print " + " ".join(words), re.search(".*".join(map(re.escape, words)), self.said, re.S), self.said)
