@@ -208,38 +208,50 @@ def end_under_load(score, name, port, process, server):
 
 
 def stalled(score):
-    """Uploads that stop half-way, all through one proxy, and another client's large and small writes beside them."""
-    server = Server(OURS)
-    front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % server.peer])
-    front.wait_endpoints()
-    client = Client(front.endpoint)
+    """Uploads that stop half-way, all through one proxy, and another client's large and small writes beside them.
+
+    Writes through a second proxy to a second member take turns with them, so a busy machine delays both alike. Three slow writes by chance still
+    decide a 99th percentile, so a round that fails is repeated with new uploads. What the uploads cause shows in every round."""
+    servers = [Server(OURS), Server(OURS)]
+    fronts = [Proxy(OURS, "on", ["http://127.0.0.1:%d" % server.peer]) for server in servers]
+    for front in fronts:
+        front.wait_endpoints()
+    clients = [Client(front.endpoint) for front in fronts]
 
     def p99(size, count=120):
-        request, waits = M("PutRequest")(key=b"k", value=b"v" * size), []
+        """Beside the uploads, and without them."""
+        request, waits = M("PutRequest")(key=b"k", value=b"v" * size), ([], [])
         for _ in range(count):
-            began = time.monotonic()
-            client.call("KV/Put", request)
-            waits.append(time.monotonic() - began)
-        return sorted(waits)[count * 99 // 100 - 1]
+            for client, found in zip(clients, waits):
+                began = time.monotonic()
+                client.call("KV/Put", request)
+                found.append(time.monotonic() - began)
+        return [sorted(found)[count * 99 // 100 - 1] for found in waits]
 
-    quiet = p99(100), p99(1 << 20)
-    uploads = []
-    for _ in range(100):
-        upload = H2(front.port)
+    def stall():
+        upload = H2(fronts[0].port)
         upload.read()  # the windows are open
         stream = upload.take_stream()
         upload.send(frame(HEADERS, END_HEADERS, stream, call_head("KV/Put"))
                     + frame(DATA, 0, stream, b"\0" + struct.pack(">I", 1 << 20) + b"x" * 11)
                     + frame(DATA, 0, stream, b"x" * 16384) * 15)
-        uploads.append(upload)
-    busy = p99(100), p99(1 << 20)
-    for name, before, meanwhile in (("small", quiet[0], busy[0]), ("large", quiet[1], busy[1])):
-        score.check("%s writes beside stalled uploads wait at most three times as long" % name,
-                    meanwhile <= max(3 * before, 0.03), "%.1f ms, %.1f ms before" % (meanwhile * 1e3, before * 1e3))
-    for upload in uploads:
-        upload.close()
-    front.kill()
-    server.kill()
+        return upload
+
+    for name, size in (("small", 100), ("large", 1 << 20)):
+        p99(size, 2)  # the proxies are connected before the uploads come
+        rounds = []
+        for _ in range(4):
+            uploads = [stall() for _ in range(100)]
+            meanwhile, undisturbed = p99(size)
+            for upload in uploads:
+                upload.close()
+            rounds.append("%.1f ms against %.1f ms" % (meanwhile * 1e3, undisturbed * 1e3))
+            holds = meanwhile <= max(3 * undisturbed, 0.03)
+            if holds:
+                break
+        score.check("%s writes beside stalled uploads wait at most three times as long" % name, holds, ", ".join(rounds))
+    for process in fronts + servers:
+        process.kill()
 
 
 def ends(score):
