@@ -100,7 +100,9 @@ final class UndeletePlanner {
   }
 
   private func planForCompactedDeletion(_ compacted: Int64?) throws -> UndeletePlan {
-    guard let compacted else { throw Failure(.error, "none of these keys was ever deleted") }
+    guard let compacted else {
+      throw Failure(.error, "none of these keys was ever deleted. For overwritten keys, give --at or --rev")
+    }
     let none: String =
       "none of these keys was deleted after revision \(compacted), where the history is compacted"
     guard let backup else { throw Failure(.error, "\(none). For an earlier deletion, \(Self.fromAdvice)") }
