@@ -56,8 +56,8 @@ package final class BackupCleaner {
   }
 
   private func expire(_ chain: inout BackupChain, before oldest: BackupTime, isOwn: Bool) throws(BackupError) {
-    let unneeded: [BackupFile] =
-      isOwn ? chain.unneeded(since: oldest) : chain.through ?? oldest < oldest ? chain.files : []
+    let isOver: Bool = chain.files.allSatisfy { $0.through < oldest }
+    let unneeded: [BackupFile] = isOwn ? chain.unneeded(since: oldest) : isOver ? chain.files : []
     if unneeded.isEmpty { return }
     // Snapshots first: one without its entries would show as a gap.
     try remove(unneeded, from: chain.path)

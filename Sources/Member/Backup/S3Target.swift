@@ -121,7 +121,8 @@ package final class S3Target: BackupTarget {
 
   // MARK: Requests
 
-  /// Sends a request, and repeats it if the store does not answer or is overloaded. Not after a part of the reply was received.
+  /// Sends a request, and repeats it if the store does not answer, is overloaded, or wants another address or newer keys. Not after
+  /// a part of the reply was received.
   private func send(
     _ method: String, _ path: String, _ query: String = "", body: Bytes? = nil,
     receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
