@@ -117,6 +117,7 @@ extension Member {
     facts.totalBytes = space.total
     facts.syncMedian = costs.syncs.percentile(0.5, of: costs.metrics.syncTimes)
     facts.sync99thPercentile = costs.syncs.percentile(0.99, of: costs.metrics.syncTimes)
+    facts.newestSyncMedian = costs.newestSyncs.percentile(0.5, of: costs.metrics.syncTimes)
     return facts
   }
 
