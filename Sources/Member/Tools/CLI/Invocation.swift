@@ -45,8 +45,11 @@ package final class Invocation {
   private func readEnvironment() throws(Failure) {
     guard !isEnvironmentRead, path.commands[0].name == "etcdctl" else { return }
     isEnvironmentRead = true
+    // Logs and the console print our own commands with `--endpoints`. They must run in a shell that sets the variable.
+    let isOverridden: Bool = path.commands.contains(where: \.isOurs) && flags.isChanged("endpoints")
     try Environment.apply(
-      Environment.ofThisProcess(), to: &flags, path.inheritedFlags,
+      Environment.ofThisProcess().filter { !isOverridden || $0.name != Environment.variable("endpoints") },
+      to: &flags, path.inheritedFlags,
       known: path.command.name == "watch"
         ? ["ETCDCTL_YES", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : ["ETCDCTL_YES"])
     if flags.bool("debug") {

@@ -56,7 +56,8 @@ package struct Command: Sendable {
   /// Subcommands whose names resemble an unknown word. As cobra: SuggestionsFor.
   func suggestions(for word: String) -> [String] {
     commands.filter { command in
-      !command.isHidden
+      // One letter gets the suggestions of etcd 3.4.
+      !command.isHidden && !(command.isOurs && word.count == 1)
         && (editDistance(word.lowercased(), command.name.lowercased()) <= 2
           || command.name.lowercased().hasPrefix(word.lowercased()))
     }.map(\.name)
