@@ -44,7 +44,7 @@ package struct FlagParser<Target: Sendable> {
   }
 
   private var longNames: [String] {
-    flags.map(\.name) + flags.compactMap(\.shorthand).filter { $0.count > 1 } + ["help"]
+    (flags.map(\.name) + flags.compactMap(\.shorthand) + ["help"]).filter { $0.count > 1 }
   }
 
   /// `--x v` or `--x=v`.

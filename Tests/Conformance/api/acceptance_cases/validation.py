@@ -49,7 +49,7 @@ case("VAL-34 a pair for nothing", started("--cert-file", "CERT", "--key-file", "
 
 # --- Parsing
 
-case("PRE-01 the syntax of flags", started("-name=a", "--version", keep=says("etcd Version: 3.")), started("--name", "a", "-version=true", keep=says("etcd Version: 3.")), started("--version=false", "--nosuch", keep=lines_with("not defined")), started("--version", "foo", keep=says("etcd Version: 3.")), started("--pre-vote", "false", "--nosuch"))
+case("PRE-01 the syntax of flags", started("-name=a", "--version", keep=says("etcd Version: 3.")), started("--name", "a", "-version=true", keep=says("etcd Version: 3.")), started("--version=false", "--nosuch", keep=lambda text, place, ports: text.splitlines()[:1]), started("--version", "foo", keep=says("etcd Version: 3.")), started("--pre-vote", "false", "--nosuch"))
 case("PRE-02 flags that are none, values that do not parse", [started(*words, keep=lambda text, place, ports: text.splitlines()[:1]) for words in (["--nosuch"], ["--nosuch=1"], ["-="], ["---x"], ["--heartbeat-interval=zz"], ["--heartbeat-interval=1.5"], ["--proxy", "foo"], ["--discovery-fallback", "foo"], ["--initial-cluster-state", "foo"], ["--listen-peer-urls", "foo"],
      ["--cors", "foo"], ["--name"], ["--pre-vote=maybe"], ["--backend-batch-interval", "5"], ["--max-concurrent-streams", "-1"], ["--snapshot-count=99999999999999999999"])])
 case("PRE-03 stray words", started("foo"), started("--name", "a", "foo"), started("foo", "--name", "a"), started("-"))
