@@ -125,10 +125,12 @@ extension ClusterFacts {
   }
 
   private func down(_ member: Member) -> Finding {
-    Finding(
+    // Unless the port is closed, its process may hang.
+    let verb: String = member.error.contains("refused") ? "start" : "restart"
+    return Finding(
       .problem, .reachability, member: member.title,
       (member.isWitness ? "is the witness and " : "") + "does not reply: \(member.error)",
-      remedy: Self.onMachine(of: member, run: "systemctl start etcd"),
+      remedy: Self.onMachine(of: member, run: "systemctl \(verb) etcd"),
       Finding.Step("if it does not stay up, `journalctl -u etcd` there says why"),
       replacement(of: member, "only if its data is lost"))
   }

@@ -14,13 +14,18 @@ extension ClusterFacts {
   }
 
   private func noSpace(_ name: String, _ member: Member?) -> Finding {
-    var step: Finding.Step? = withQuorum(run: etcdctl("space", "recover"))
+    var step: Finding.Step? = recovery()
     // A defragmentation is refused on a full disk.
     if let disk: DiskFacts = member?.facts?.disk, disk.isFull {
       step = Finding.Step("make room on the disk of \(disk.directory). The alarm then ends by itself")
     }
     return Finding(
       .problem, .alarm, member: name, "NOSPACE: writes are refused in the whole cluster", remedy: step)
+  }
+
+  private func recovery(_ text: String = "") -> Finding.Step? {
+    let caution: String = "undelete first what was deleted by mistake (see below), then remove old revisions"
+    return withQuorum(deletions().isEmpty ? text : caution, run: etcdctl("space", "recover"))
   }
 
   private func corrupt(_ name: String, _ member: Member?) -> Finding {
@@ -95,7 +100,7 @@ extension ClusterFacts {
     return Finding(
       .warning, .quota, member: member.title,
       "its store takes \(percent) % of the quota of \(sizeText(quota)). At 100 % writes are refused",
-      remedy: withQuorum("remove old revisions", run: etcdctl("space", "recover")),
+      remedy: recovery("remove old revisions"),
       withQuorum("see which keys fill it", run: etcdctl("space")),
       Finding.Step("or raise --quota-backend-bytes on all members"))
   }

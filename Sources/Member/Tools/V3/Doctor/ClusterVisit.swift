@@ -156,6 +156,12 @@ final class ClusterVisit {
   }
 
   private func askStatus(_ endpoints: [String]) throws(Failure) {
+    // `--endpoints` may name a silent member without the scheme of its URL.
+    for case (let silent, .failure(let failure)) in statuses where failure.isSilence {
+      for url in endpoints where ClientEndpoint(url).authority == ClientEndpoint(silent).authority {
+        statuses[url] = .failure(failure)
+      }
+    }
     let endpoints: [String] = Array(Set(endpoints).subtracting(statuses.keys))
     let replies = try call(EtcdRPC.status, StatusRequest(), endpoints)
     statuses.merge(zip(endpoints, replies)) { $1 }
@@ -449,6 +455,12 @@ extension ClusterFacts.Member {
   }
 }
 
+extension RPCFailure {
+  fileprivate var isSilence: Bool {
+    unusable.first.map { $0.cause == .silent || $0.cause == .unreachable } ?? isPastDeadline
+  }
+}
+
 extension Result where Failure == RPCFailure {
   /// The member replied that this user may not ask. So it is there.
   fileprivate var isRefusal: Bool {
@@ -459,6 +471,9 @@ extension Result where Failure == RPCFailure {
   /// Why there was no reply; nil if there was one.
   fileprivate var reason: String? {
     guard case .failure(let failure) = self, !isRefusal else { return nil }
+    if failure.unusable.first?.cause == .silent {
+      return "the port is open and nobody speaks: it hangs, or has had no leader since its start"
+    }
     return failure.unusable.first?.explanation ?? failure.description
   }
 }

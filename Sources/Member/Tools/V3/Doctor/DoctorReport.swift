@@ -13,7 +13,7 @@ struct DoctorReport {
 
   /// The lines that a small screen keeps longest come first.
   private enum Part: Comparable {
-    case sum, finding, member, remedy, omission
+    case sum, finding, member, remedy, note, omission
     /// Counted from the newest.
     case event(age: Int)
   }
@@ -72,8 +72,9 @@ struct DoctorReport {
     Finding.merged(findings).flatMap { finding -> [Line] in
       let isMerged: Bool = !findings.contains(finding)
       let member: String = finding.member.isEmpty ? "" : finding.member + (isMerged ? ": " : " ")
-      return [(.finding, Self.padded(finding.severity.rawValue, to: 9) + member + finding.text)]
-        + finding.remedy.map { (.remedy, "           " + $0.line) }
+      let parts: (text: Part, remedy: Part) = finding.severity == .note ? (.note, .note) : (.finding, .remedy)
+      return [(parts.text, Self.padded(finding.severity.rawValue, to: 9) + member + finding.text)]
+        + finding.remedy.map { (parts.remedy, "           " + $0.line) }
     }
   }
 
