@@ -26,6 +26,15 @@ import Testing
     #expect(leases.count { clients[$0] != nil } <= Limits.Page.leaseClients)
   }
 
+  @Test func `renewals of too many leases take turns`() {
+    let clients: LeaseClients = LeaseClients { _ in false }
+    let last: LeaseID = LeaseID(10 * Int64(Limits.Page.leaseClients))
+    for lease in 1...last.rawValue { clients.note(LeaseID(lease), by: client("a"), at: now, isRenewal: true) }
+    #expect(clients[LeaseID(1)] != nil && clients[last] == nil)
+    clients.note(last, by: client("a"), at: now + Limits.Page.leaseClientPause, isRenewal: true)
+    #expect(clients[last] != nil)
+  }
+
   @Test func `a proxy that renews a lease does not hide the client that got it`() {
     let clients: LeaseClients = LeaseClients { _ in false }
     clients.note(LeaseID(1), by: client("a", forwardedFor: "127.0.0.2"), at: now)

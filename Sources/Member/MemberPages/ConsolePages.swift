@@ -24,7 +24,7 @@ final class ConsolePages {
   init(_ member: MemberContext, _ costs: CostLog, _ transport: PeerTransport, _ authorizer: Authorizer) {
     self.costs = costs
     cluster = ClusterPages(member, transport)
-    space = SpaceEstimates(member.stateMachine.store, loop: member.loop)
+    space = SpaceEstimates(member.stateMachine, loop: member.loop)
     keys = ConsoleKeyPages(member, authorizer)
     self.authorizer = authorizer
     loop = member.loop
@@ -105,26 +105,28 @@ final class ConsolePages {
 
 /// Estimates what fills the store when somebody wants to know, a slice a turn, and keeps the result for a while.
 final class SpaceEstimates {
-  private let store: Store
+  private let state: StateMachine
   private let loop: EventLoop
-  private var latest: (json: Bytes, at: Instant)?
+  private var latest: (json: Bytes, at: Instant, sizeBytes: Int64)?
   /// The estimate under way.
   private var estimate: SpaceEstimate?
   /// Bounded by the open requests of all clients.
   private var waiting: [Exchange] = []
 
-  init(_ store: Store, loop: EventLoop) {
-    self.store = store
+  init(_ state: StateMachine, loop: EventLoop) {
+    self.state = state
     self.loop = loop
   }
 
   func reply(_ exchange: Exchange) {
-    if let latest, loop.now - latest.at < Limits.Page.estimateAge {
+    if let latest, loop.now - latest.at < Limits.Page.estimateAge,
+      abs(state.sizeBytes - latest.sizeBytes) <= latest.sizeBytes / 10
+    {
       return ConsolePages.reply(exchange, latest.json)
     }
     waiting.append(exchange)
     guard estimate == nil else { return }
-    estimate = SpaceEstimate(store, samples: Limits.Page.sampledRows)
+    estimate = SpaceEstimate(state.store, samples: Limits.Page.sampledRows)
     step()
   }
 
@@ -132,8 +134,8 @@ final class SpaceEstimates {
     guard let estimate else { return }
     guard estimate.read(rows: Limits.Page.sampledRowsPerTurn) else { return loop.post { [self] in step() } }
     self.estimate = nil
-    let json = Self.json(estimate, store)
-    latest = (json, loop.now)
+    let json = Self.json(estimate, state.store)
+    latest = (json, loop.now, state.sizeBytes)
     for exchange in waiting { ConsolePages.reply(exchange, json) }
     waiting = []
   }

@@ -226,13 +226,14 @@ def keyboard(score):
         score.equal("texts stand out from their ground", page.script(CONTRAST), [])
         page.darken()
         score.equal("also in the dark", page.script(CONTRAST), [])
-        # A step without a value is a gap, and no zero.
-        path = page.driver.execute_async_script("""import('./console/plots.js').then(({ Plot }) => {
-            const plot = new Plot('', '', String)
-            plot.update([{ name: 'a', color: 'line-1', values: [1, 1, null, 1] }], [], 0, 5)
-            arguments[0](plot.element.querySelector('path').getAttribute('d'))
-        })""")
-        score.equal("a plot has gaps", path.count("M"), 2)
+        # The reply of a member that did not run for one step.
+        columns = {name: [5, 5, None, 5] for name in "reads writes others requestTail syncMedian syncTail leaderChanges".split()}
+        reply = {"members": [{"id": "1", "name": "a", "page": dict(columns, step=5, end=int(time.time()) + 3600)}]}
+        page.script("const [body] = arguments, real = fetch; window.fetch = (path, rest) => path.includes('activity') ? Promise.resolve(new Response(body)) : real(path, rest)",
+                    json.dumps(reply))
+        page.open("#/")
+        lines = "return [...document.querySelectorAll('.plot')].map(plot => plot.querySelector('path')?.getAttribute('d').split('M').length - 1)"
+        score.check("each plot has a gap there, and no zero", until(lambda: page.script(lines) == [2] * 4), page.script(lines))
 
 
 # Texts whose contrast is below that of WCAG's level AA.
@@ -269,6 +270,7 @@ def full(score):
         page.open("#/")
         score.check("the quota is warned of", page.shows("of the quota", "/images/layers/") and until(lambda: "quota" in "".join(page.rows(".findings"))), page.text)
         score.check("the bar has grown", until(lambda: page.script(filled_part) > 0.75), page.text)
+        score.check("and the estimate is not that of before", until(lambda: json.loads(member.get("/console/space"))["keys"] == 40, 10))
         page.keep("nearly-full")
         for number in range(70, 200):
             client.attempt("KV/Put", key=b"/images/layers/%03d" % number, value=b"v" * 200000)
@@ -474,7 +476,7 @@ def locks(score):
         first.call("KV/Put", key=b"/stuck/stray")
         begin(first.endpoint, "lock", "/stuck")
         urllib.request.urlopen(first.url + "/v3/lock/lock", json.dumps({"name": base64.b64encode(b"/service").decode()}).encode(), timeout=10).close()
-        # So many other leases that the member forgets all but those of locks.
+        # More leases than a member remembers.
         kind, stub = client.stubs["Lease/LeaseGrant"]
         for _ in range(9):
             for reply in [stub.future(kind(TTL=600), timeout=30) for _ in range(500)]:

@@ -33,10 +33,12 @@ extension Limits {
     package static let sampledRows = 1_000
     /// Of them in one turn of the loop: as much as a small range.
     package static let sampledRowsPerTurn = 25
-    /// The estimate is used for this long, however many people look at the console.
+    /// The estimate is used for this long, however many people look at the console, unless the store's size changes by a tenth.
     package static let estimateAge = TimeSpan.seconds(30)
-    /// Leases whose last client a member remembers, in some 600 KB. At this number it keeps only those of locks, and half as many at most.
+    /// Leases whose last client a member remembers, in some 600 KB. Those of locks are the last to be forgotten.
     package static let leaseClients: Int = 4_096
+    /// Where more leases are renewed, each eight of these take a new one at most this often: forgetting costs more than a renewal.
+    package static let leaseClientPause: TimeSpan = .milliseconds(100)
     /// Bytes kept of the addresses that proxies name for a client: two of IPv6.
     package static let forwardedAddressBytes: Int = 96
     /// Leases that one request for their clients may name: the address stays below 4 KB.

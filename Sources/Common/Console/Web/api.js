@@ -61,7 +61,7 @@ async function request(path, options = {}) {
 }
 
 /** Ends a request to a server that stands still. A member waits up to four seconds for the others. */
-export const patience = () => ({ signal: AbortSignal.timeout(8000) })
+export const patience = () => ({ signal: AbortSignal.timeout(6000) })
 
 /** A page in JSON. */
 export const page = async path => (await request(path, patience())).json()

@@ -75,7 +75,8 @@ export class Plot {
   }
 
   draw() {
-    const highest = ceiling(Math.max(0, ...this.lines.flatMap(line => line.values.filter(value => value !== null))))
+    const known = this.lines.flatMap(line => line.values.filter(value => value !== null))
+    const highest = ceiling(Math.max(0, ...known))
     const x = place => place / Math.max(1, this.length - 1) * width
     const y = value => top + (1 - value / highest) * (height - top - bottom)
     const place = this.at ?? this.length - 1
@@ -84,7 +85,7 @@ export class Plot {
       this.marks.map(mark => h('svg:line.mark', { x1: x(mark.place), x2: x(mark.place), y1: top, y2: height - bottom }, h('svg:title', null, mark.text))),
       this.lines.map(line => h(`svg:path.line.${line.color}`, { d: this.path(line.values, x, y) })),
       this.at !== null && h('svg:line.cursor', { x1: x(place), x2: x(place), y1: top, y2: height - bottom })),
-    h('span.scale.high', null, this.format(highest)), h('span.scale.middle', null, this.format(highest / 2)),
+    known.length > 0 && [h('span.scale.high', null, this.format(highest)), h('span.scale.middle', null, this.format(highest / 2))],
     h('span.scale.zero', null, '0'), h('span.scale.start', null, this.time(0)), h('span.scale.end', null, this.time(this.length - 1)))
     const values = this.lines.map(line => [line, this.at === null ? latest(line.values) : line.values[place - this.length + line.values.length] ?? null])
     const mark = this.at !== null && this.marks.find(mark => Math.abs(mark.place - place) <= 1)

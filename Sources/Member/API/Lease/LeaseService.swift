@@ -85,15 +85,19 @@ final class LeaseService: Service {
     // The header comes before the renewal, so that its revision is not newer than what the client may rely on.
     var reply: LeaseKeepAliveResponse = LeaseKeepAliveResponse(header: status.header(), id: request.id)
     guard !call.isFinished else { return }
-    let replies: KeepAliveReplies =
-      call.state as? KeepAliveReplies ?? KeepAliveReplies(call, authorizer.leaseClient(of: call))
-    call.state = replies
-    clients.note(LeaseID(request.id), by: replies.client, at: loop.now)
+    let replies: KeepAliveReplies = call.state as? KeepAliveReplies ?? beginKeepAlives(call)
+    clients.note(LeaseID(request.id), by: replies.client, at: loop.now, isRenewal: true)
     if renewsAtOnce, status.isLeader, status.isAlone, replies.isEmpty {
       reply.ttl = try proposer.renew(LeaseID(request.id)) ?? 0
       return call.send(reply)
     }
     renewals.add(request.id, for: replies, ticket: replies.add(reply))
+  }
+
+  private func beginKeepAlives(_ call: ServerCall) -> KeepAliveReplies {
+    let replies: KeepAliveReplies = KeepAliveReplies(call, authorizer.leaseClient(of: call))
+    call.state = replies
+    return replies
   }
 
   // MARK: Time to live
