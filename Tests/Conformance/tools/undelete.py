@@ -92,9 +92,9 @@ class Between:
 class Terminal:
     """`etcdctl` on a terminal."""
 
-    def __init__(self, server, *words, env={}):
+    def __init__(self, server, *words, env={}, shell=()):
         self.master, slave = pty.openpty()
-        self.process = subprocess.Popen([OURCTL, "--endpoints", server.endpoint, *words], stdin=slave, stdout=slave, stderr=slave,
+        self.process = subprocess.Popen([*shell, OURCTL, "--endpoints", server.endpoint, *words], stdin=slave, stdout=slave, stderr=slave,
                                         env={**os.environ, **ENV, **env})
         os.close(slave)
         self.text = ""
@@ -278,6 +278,11 @@ def backups(score):
     code, _, err = undelete(server, "/b/", "--from", server.log)
     score.check("a file that is no snapshot", code == 1 and server.log in err, err)
 
+    for flags in ([], ["--enable-console=false"]):
+        code, _, err = undelete(proxy(OURS, server.endpoint, "--namespace", "empty/", *flags), "", "--from", place, "--rev", str(before))
+        score.check("a name space gets no keys from outside", code == 1 and "name space" in err and not keys.pairs(b"empty/"), err)
+    score.equal("another proxy may be used", undelete(proxy(OURS, server.endpoint), "/b/", "--dry-run", "--from", place), (0, {"gone": 5}, ""))
+
     other = Server(GO, flags=QUICK)
     Keys(other).put(b"/b/000000", b"theirs")
     Keys(other).compact()
@@ -447,6 +452,13 @@ def terminal(score):
     session = Terminal(server, "undelete", "/").read()
     keys.compact()
     score.equal("a compaction during the question does no harm", (session.reply("yes\n").end()[0], len(keys.pairs(b"/"))), (0, 83))
+    # The terminal controls these shells, as after a login. Only the first one treats its commands as typed.
+    login = ["setsid", "--ctty", "--wait", "bash", "--norc"]
+    code, text = Terminal(server, "del", "--prefix", "/", shell=[*login, "-ic", '"$@"; exit $?', "-"]).read().reply("n\n").end()
+    score.check("a command at a shell's prompt asks", code == 1 and "83 keys" in text, text)
+    code, text = Terminal(server, "del", "--prefix", "/", shell=[*login, "-c", '"$@"; exit $?', "-"]).read().end()
+    score.equal("a script that was started there does not", (code, text), (0, "83\r\n"))
+    keys.fill(b"/it's/", 83)
     calls = []
     between = Between(server, lambda method, request, forward, context: calls.append(method) or forward())
     score.equal("a script is not asked, and sends one request", (ctl(between, "del", "--prefix", "/"), calls), ((0, "83\n", ""), ["DeleteRange"]))

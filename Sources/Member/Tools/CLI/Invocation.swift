@@ -73,7 +73,7 @@ package final class Invocation {
   package static let yesFlag: CommandFlag = .bool(
     "yes", "do not ask on a terminal; ETCDCTL_YES=true does the same", shorthand: "y")
 
-  /// True if the command should ask. The variable is for scripts that a person starts: they inherit the terminal.
+  /// True if the command should ask. The variable is for programs that give each command a terminal of its own.
   package var needsConfirmation: Bool {
     let variable: String = ProcessEnvironment["ETCDCTL_YES"] ?? ""
     return Terminal.isInteractive && !flags.bool("yes") && !["1", "true"].contains(variable.lowercased())

@@ -36,6 +36,15 @@ extension Invocation {
     }
   }
 
+  /// Whether the endpoints are proxies of ours with a name space. Nil if they do not tell.
+  func hasNamespace() throws(Failure) -> Bool? {
+    switch try page("/diagnosis/events") {
+    case .refused(_, let reason): reason.contains("name space")
+    case .answered: false
+    case .noAnswer, .notUnderstood: nil
+    }
+  }
+
   /// The page of the first endpoint that serves it. Otherwise a refusal counts more than silence, and silence more than an unknown page.
   private func page(_ path: String, token: String = "") throws(Failure) -> CallOutcome<JSONValue> {
     var refusal: CallOutcome<JSONValue>?

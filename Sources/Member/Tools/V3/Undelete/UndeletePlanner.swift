@@ -50,6 +50,13 @@ final class UndeletePlanner {
   private func cluster() throws -> BackupHistory.Cluster {
     // A proxy may list itself, and a user may lack the right. The member that replied is known in any case.
     let list: MemberListResponse? = try? invocation.reply(EtcdRPC.memberList, MemberListRequest())
+    let isProxy: Bool = list?.members.allSatisfy { $0.id == 0 } ?? false
+    if try invocation.hasNamespace() ?? isProxy {
+      throw Failure(
+        .error,
+        "--from cannot be used through a proxy that may add a name space: name a member, and the keys' whole names"
+      )
+    }
     let members: [MemberID] = ([header.memberID] + (list?.members.map(\.id) ?? [])).map { MemberID($0) }
     return BackupHistory.Cluster(id: ClusterID(header.clusterID), members: members, revision: header.revision)
   }
