@@ -31,7 +31,7 @@ SECONDS_A_PROCESS = 600
 # Each case of these is a process of its own. Longest first, so that none is left alone at the end.
 SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records", "peer_links", "member_replace", "followers", "doctor", "etcdctl_v2",
          "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
-         "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events"]
+         "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.
@@ -50,7 +50,7 @@ MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + c
     "there_and_back_37", "in_place", "snapshots", "failing_ranges", "down_and_up", "upgraded", "founded", "joining", "downgraded")]
 MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
-LONG = ["crashes 200", "failing_disks again_and_again", "backups bucket", "console state keyboard full rights fronts million", "packages", "migration"]
+LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts million", "packages", "migration"]
 LONG += ["kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]
