@@ -24,7 +24,7 @@ case("VAL-06, 07 elections too short and too long", started("--heartbeat-interva
 case("VAL-08, 09 auto-compaction", started("--auto-compaction-mode", "foo"), started("--auto-compaction-retention", "foo", *URLS), started("--auto-compaction-mode", "revision", "--auto-compaction-retention", "foo", *URLS), started("--auto-compaction-retention", "-1", *URLS),
      started("--auto-compaction-mode", "revision", "--auto-compaction-retention", "-5", *URLS))
 case("VAL-09 a time where a count is due", started("--auto-compaction-mode", "revision", "--auto-compaction-retention", "1h", *URLS, until=READY, keep=says("is no count of revisions")), differs="a time as `--auto-compaction-retention` in revision mode", ours={0: (1, [True])})
-case("VAL-10 states of a cluster", started("--initial-cluster-state", "foo", keep=lines_with("invalid value")), config("initial-cluster-state: foo\n"), config("initial-cluster-state: NEW\n"))
+case("VAL-10 states of a cluster", started("--initial-cluster-state", "foo", keep=lambda text, place, ports: text.splitlines()[:1]), config("initial-cluster-state: foo\n"), config("initial-cluster-state: NEW\n"))
 case("VAL-11, 12, 13 loggers and outputs", started("--logger", "foo"), started("--log-outputs", "a.log"), started("--log-outputs", "stdout,stderr"), started("--logger", "zap", "--log-outputs", "default,stderr"), started("--logger", "zap", "--log-outputs", "systemd/journal,stderr"), started("--logger", "ZAP"), started("--logger", ""))
 case("VAL-14 checkpoints that persist need checkpoints", started("--experimental-enable-lease-checkpoint-persist"))
 case("VAL-15 a file that is not there", started("--config-file", "nofile"), started("--config-file", "/"), started(env={"ETCD_CONFIG_FILE": "nofile"}))
