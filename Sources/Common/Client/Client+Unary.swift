@@ -18,7 +18,7 @@ extension Client {
   /// Calls a method, and retries if `unary.policy` allows. Calls `done` once, after this method has returned.
   package func call<Query: WireMessage, Reply: WireMessage>(
     _ unary: Unary<Query, Reply>, _ query: Query, deadline: Instant?,
-    receiveBytes: Int = Limits.Client.receiveBytes,
+    requiresLeader: Bool = false, receiveBytes: Int = Limits.Client.receiveBytes,
     _ done: @escaping (Result<Reply, RPCFailure>) -> Void
   ) {
     let bytes = query.encoded()
@@ -26,7 +26,7 @@ extension Client {
       let text = "trying to send message larger than max (\(bytes.count) vs. \(settings.sendBytes))"
       return loop.post { done(.failure(RPCFailure(RPCStatus(.resourceExhausted, text)))) }
     }
-    let options = RPCOptions(deadline: deadline, receiveBytes: receiveBytes)
+    let options = RPCOptions(deadline: deadline, requiresLeader: requiresLeader, receiveBytes: receiveBytes)
     RetryingCall(client: self, method: unary.method, query: bytes, policy: unary.policy, options: options) {
       done($0.flatMap(Client.decode))
     }.start(attempt: 0)
@@ -57,11 +57,13 @@ extension Client {
   }
 
   /// Gets the token for later calls. Succeeds without one if authentication is not enabled.
-  package func signIn(deadline: Instant?, _ done: @escaping (RPCFailure?) -> Void) {
+  package func signIn(deadline: Instant?, requiresLeader: Bool = false, _ done: @escaping (RPCFailure?) -> Void)
+  {
     guard settings.canSignIn else { return loop.post { done(nil) } }
     token = ""
     let query = AuthenticateRequest(name: settings.user, password: settings.password)
-    call(EtcdRPC.authenticate, query, deadline: deadline) { [weak self] result in
+    call(EtcdRPC.authenticate, query, deadline: deadline, requiresLeader: requiresLeader) {
+      [weak self] result in
       switch result {
       case .success(let reply):
         self?.token = reply.token
@@ -112,10 +114,11 @@ private struct RetryingCall {
     let next = attempt + 1
     if failure.isPastDeadline || next >= Limits.Client.attempts { return done(.failure(failure)) }
     if needsToken(failure, hadToken: hadToken) { return signIn(before: next) }
-    // A learner, a witness or a member with a full disk did nothing, and another endpoint may serve. A single endpoint would refuse again.
+    // A learner, a witness, or a member without space or the required leader did nothing, and another endpoint may serve. A single
+    // endpoint would refuse again.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
     if failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
-      || failure.means(.diskFull)
+      || failure.means(.diskFull) || options.requiresLeader && failure.means(.noLeader)
     {
       return client.router.endpointCount > 1 ? startLater(attempt: next) : done(.failure(failure))
     }

@@ -359,6 +359,19 @@ def users(score):
     score.check("the password is not printed", "--user=root" in out and "secret" not in out, out)
 
 
+def users_without_quorum(score):
+    """Nobody can sign in, and the member that is left answers no call of a stranger."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    client = Client(cluster.members[0].endpoint)
+    client.call("Auth/UserAdd", name="root", password="secret")
+    client.call("Auth/UserGrantRole", user="root", role="root")
+    client.call("Auth/AuthEnable", message("AuthEnableRequest")())
+    for member in cluster.members[1:]:
+        member.kill()
+    code, out, err = Doctor(score, cluster, ["--user", "root:secret", "--command-timeout", "1s"]).run()
+    score.check("root learns that the quorum is lost", "no quorum: 1 of 3 members reply" in out and "m1 and m2: does not reply" in out, (out, err))
+
+
 def originals_members(score):
     """Members of Go etcd say less; what they say is used."""
     need(GO, "Debian's etcd-server")
@@ -507,4 +520,5 @@ def alerts(score):
     score.check("the alerts name the right members", code == 0, out + err)
 
 
-Score("doctor").run([watching, screen, alerts, proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users, originals_members])
+Score("doctor").run([watching, screen, alerts, proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users,
+                     users_without_quorum, originals_members])

@@ -33,8 +33,21 @@ final class ClusterVisit {
   }
 
   private func signIn(until deadline: Instant) {
-    signInFailure = invocation.loop.wait { signer.signIn(deadline: deadline, $0) }
+    // A member that is cut off then refuses at once, and the next one is asked.
+    signInFailure = invocation.loop.wait { signer.signIn(deadline: deadline, requiresLeader: true, $0) }
     needsToken = signInFailure != nil
+  }
+
+  /// A member without a leader cannot judge a user that it does not know, so it leaves calls unanswered. But it can check root's
+  /// password for its pages. Nil if the endpoint is not in that state, or would carry the password without the TLS that was asked for.
+  private func passwordField(for endpoint: String) -> String? {
+    guard !signer.settings.password.isEmpty, case .failure(let failure) = statuses[endpoint],
+      failure.isPastDeadline,
+      failure.unusable.isEmpty,
+      signer.settings.endpoints.contains(endpoint) || endpoint.hasPrefix("https:")
+        || signer.settings.tls == nil && !signer.settings.endpoints.contains(where: { $0.hasPrefix("https:") })
+    else { return nil }
+    return "Basic " + Base64.encode((signer.settings.user + ":" + signer.settings.password).bytes)
   }
 
   /// Why the members say less than they could.
@@ -151,6 +164,9 @@ final class ClusterVisit {
       throw Failure(.error, "authentication is on: name a user with --user. Only root sees everything")
     }
     if !known.isEmpty { return known }
+    if let survey: ClusterFacts = try survey(at: given.filter { passwordField(for: $0) != nil }).answers.first {
+      return survey.members.map(ClusterMember.init)
+    }
     let reasons = zip(endpoints, replies).map { endpoint, reply in "\n  \(endpoint): \(reply.reason ?? "")" }
     throw Failure(.error, "no endpoint replies, so nothing can be said about the cluster" + reasons.joined())
   }
@@ -171,6 +187,7 @@ final class ClusterVisit {
   private func place(of record: ClusterMember) -> String? {
     let own: String? = record.clientURLs.first { isPlace($0, of: record) || statuses[$0]?.isRefusal == true }
     return own ?? statuses.keys.sorted().first { isPlace($0, of: record) }
+      ?? record.clientURLs.first { passwordField(for: $0) != nil }
   }
 
   private func isPlace(_ endpoint: String, of record: ClusterMember) -> Bool {
@@ -222,8 +239,10 @@ final class ClusterVisit {
         // Behind a proxy another member may answer. `askOthers` fills this one in.
         guard facts.id == members[index].id else { continue }
         members[index].facts = facts
+        if facts.leader == .none { members[index].unreachable[place] = nil }
         let half = TimeSpan(nanoseconds: (times[place] ?? .zero).nanoseconds / 2)
         members[index].clockOffset = facts.clock.map { $0 - TimeSpan(nanoseconds: wall) - half }
+      case _ where statuses[place]?.reason != nil: continue
       case .refused(_, let reason), .noAnswer(let reason):
         members[index].unchecked[Self.machine] = reason
         members[index].facts = try statusFacts(of: members[index], at: place)
@@ -364,7 +383,8 @@ final class ClusterVisit {
       [token, loop = invocation.loop] target, done in
       do throws(ClientError) {
         fetches[target.endpoint] = try PageFetch(
-          loop, target.settings, target.endpoint, path, token: token, timeout: Limits.Etcdctl.doctorTime
+          loop, target.settings, target.endpoint, path, token: passwordField(for: target.endpoint) ?? token,
+          timeout: Limits.Etcdctl.doctorTime
         ) { page in
           if case .refused(401, _) = page { self.needsToken = true }
           received(target.endpoint)
@@ -383,7 +403,9 @@ final class ClusterVisit {
   private func readHashes(
     of members: inout [ClusterFacts.Member], _ places: [String?], omissions: inout [String]
   ) throws(Failure) {
-    let reached = members.indices.filter { places[$0] != nil && (members[$0].facts?.revision ?? 0) > 0 }
+    let reached: [Int] = members.indices.filter { index in
+      places[index].map { statuses[$0]?.reason == nil } == true && (members[index].facts?.revision ?? 0) > 0
+    }
     guard reached.count > 1, let revision = reached.compactMap({ members[$0].facts?.revision }).min() else {
       return
     }
@@ -452,6 +474,14 @@ extension ClusterFacts.Member {
     clockOffset = TimeSpan(nanoseconds: base.nanoseconds &+ offset.nanoseconds)
     // Each offset is exact to half its round trip.
     roundTrip = max(asker.roundTrip ?? .zero, row.roundTrip ?? .zero)
+  }
+}
+
+extension ClusterMember {
+  fileprivate init(_ row: ClusterFacts.Member) {
+    self.init()
+    (id, name, peerURLs, clientURLs) = (row.id.rawValue, row.name, row.peerURLs, row.clientURLs)
+    (isLearner, isWitness) = (row.isLearner, row.isWitness)
   }
 }
 
