@@ -18,7 +18,7 @@ groups:
             or on (job, To) max by (job, To) (etcd_network_peer_sent_failures_total{job=~".*etcd.*"} >= bool 0)
           ) and on (job, To) (
             rate(etcd_network_peer_sent_failures_total{job=~".*etcd.*"}[2m]) > 0.01
-            unless on (job, instance) etcd_server_has_leader{job=~".*etcd.*"} == 0
+            unless on (job, instance) (etcd_server_has_leader{job=~".*etcd.*"} == 0 or up{job=~".*etcd.*"} == 0)
           ) unless on (job, instance) up{job=~".*etcd.*"} == 0
         for: 10m
         labels: {severity: critical}
