@@ -49,10 +49,11 @@ def golden():
     ours, theirs = [ask(p.port, "GET", "/v2/keys/foo", version="HTTP/1.0", fields=[("Connection", "keep-alive")]).shown(VARYING) for p in both]
     score.equal("PX-06 an HTTP/1.0 client", ours, theirs)
     for method in ("PUT", "POST", "DELETE", "PATCH"):
-        ours, theirs = [ask(p.port, method, "/v2/keys/foo", b"value=x" if method != "DELETE" else b"", FORM) for p in readonly]
-        # Go's reply has no body (differences.md).
-        score.equal("PX-10 %s on a readonly proxy" % method, *[reply.shown(("date", "content-length", "content-type"))[:2] for reply in (ours, theirs)])
-        score.equal("PX-10 it is 501 and says where to write", (ours.line, json.loads(ours.body)),
+        ours, theirs = [ask(p.port, method, "/v2/keys/foo", b"value=x" if method != "DELETE" else b"", FORM).shown() for p in readonly]
+        score.equal("PX-10 %s on a readonly proxy" % method, ours, theirs)
+        score.check("PX-10 it is 501 and empty", ours[0] == "HTTP/1.1 501 Not Implemented" and ours[2] == b"", ours)
+        ours = ask(readonly[0].port, method, "/v2/keys/foo", fields=[("Accept", "*/*")])
+        score.equal("PX-10 it tells curl where to write", (ours.line, json.loads(ours.body)),
                     ("HTTP/1.1 501 Not Implemented", {"message": "etcdproxy: readonly; write to a member: " + m.url}))
     for method, path in (("GET", "/v2/keys/foo"), ("GET", "/v2/config/local/proxy"), ("GET", "/version")):
         ours, theirs = [ask(p.port, method, path).shown(VARYING) for p in readonly]
@@ -527,8 +528,9 @@ def gateway(m, p, r, name):
         for path, value in refused:
             reply = post(r, prefix + path, value)
             score.check("%s%s is refused by readonly, %s" % (prefix, path, name),
-                        reply.status == 403 and json.loads(reply.body) == {"error": "etcdproxy: readonly", "message": "etcdproxy: readonly", "code": 7,
-                                                                           "hint": "write to a member: " + m.url}, reply.body)
+                        reply.status == 403 and json.loads(reply.body) == {"error": "etcdproxy: readonly", "message": "etcdproxy: readonly", "code": 7}, reply.body)
+        reply = ask(r.port, "POST", prefix + "kv/put", b'{"key":"YQ=="}', JSON + [("Accept", "*/*")])
+        score.equal("%s tells curl where to write, %s" % (prefix, name), json.loads(reply.body).get("hint"), "write to a member: " + m.url)
         # Two members of one name: whoever reads the other one would write.
         twice = b'{"success":[{"requestPut":{"key":"YQ=="}}],"success":[{"requestRange":{"key":"YQ=="}}]}'
         before = ask(m.client, "POST", "/v3/kv/range", b'{"key":"YQ=="}', JSON).body

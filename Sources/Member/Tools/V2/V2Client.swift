@@ -143,6 +143,8 @@ final class V2Client {
     var path = PercentEncoding.path(query.path.utf8)
     if !query.parameters.isEmpty { path += "?" + String(utf8: Self.form(query.parameters)) }
     var request = Request(query.method, path, authority: member.authority, scheme: member.scheme.rawValue)
+    // A readonly proxy then says where to write.
+    if query.method != "GET" { request.headers.add("accept", "*/*") }
     if !query.contentType.isEmpty { request.headers.add("content-type", query.contentType) }
     if let credentials { request.headers.add("authorization", "Basic \(Base64.encode(credentials.bytes))") }
     if let body = query.body { request.body = .bytes(body) }

@@ -25,6 +25,7 @@ enum ProxyReplies {
   /// The same with advice for people. It has a field of its own, because programs compare the message.
   static func fault(_ exchange: Exchange, _ status: RPCStatus, hint: String) {
     guard exchange.isGRPC else {
+      guard exchange.mayShowAdvice else { return fault(exchange, status) }
       let body: JSONValue = JSONValue([
         "error": .string(status.message), "message": .string(status.message),
         "code": .integer(status.code.rawValue), "hint": .string(hint),
@@ -52,4 +53,10 @@ extension ViaMark {
     fields.add("grpc-message", "etcdproxy: \(Self.refusal)")
     exchange.endGRPC(fields)
   }
+}
+
+extension Exchange {
+  /// curl, browsers and our `etcdctl` say what they accept, and show a reply's body. Etcd's clients do neither: their refusals stay as
+  /// they are, to the byte.
+  var mayShowAdvice: Bool { headers.contains("accept") }
 }

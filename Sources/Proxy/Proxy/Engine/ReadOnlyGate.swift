@@ -50,6 +50,7 @@ final class ReadOnlyGate: ProxyPart {
     }
     guard exchange.method == .post, let verdict = ReadOnlyRules.verdict(gateway: exchange.path) else {
       refusedCount += 1
+      guard exchange.mayShowAdvice else { return exchange.respond(501) }
       return ProxyReplies.message(exchange, 501, "\(ReadOnlyRules.refusal); \(hint)")
     }
     if verdict == .pass || access.admits(exchange, log) { decide(verdict, exchange) }
