@@ -97,7 +97,7 @@ import Testing
 }
 
 @Suite struct JournalTests {
-  private let disk = MemoryDisk()
+  private let disk = MemoryDisk(directories: ["/data", "/data/member", "/data/member/snap"])
   private let zero = Instant(nanoseconds: 0)
 
   @Test func `the plots of an earlier run are followed by a gap`() throws {
@@ -127,13 +127,13 @@ import Testing
     let marks = [Mark(second: 1, lastSecond: 1, revision: 2), Mark(second: 2, lastSecond: 2, revision: 3)]
     let journal = Journal(disk, DataDirectory("/data"))
     // A folder in the file's place makes the write fail.
-    try disk.makeDirectories("/data/member/journal/revisions")
+    try disk.makeDirectories("/data/member/snap/journal.revisions")
     let file = JournalFile<Mark>(journal, "revisions")
     for mark in marks { file.add(mark) }
     file.save(marks, now: zero)
     let done = Mailbox<Bool>()
     journal.post {
-      try $0.remove("/data/member/journal/revisions")
+      try $0.remove("/data/member/snap/journal.revisions")
       done.post(true)
     }
     _ = done.waitForAll()

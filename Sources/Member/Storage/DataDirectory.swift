@@ -19,8 +19,8 @@ package struct DataDirectory: Sendable {
   }
 
   package var snap: String { member + "/snap" }
-  /// Events, times of revisions and the console's plots.
-  package var journal: String { member + "/journal" }
+  /// The names of the journal's files in `snap` begin with this. They get no folder: a data directory has the folders of Go etcd's.
+  package static let journalPrefix: String = "journal."
 
   /// What the directory was used for.
   package enum Use: String, Sendable {

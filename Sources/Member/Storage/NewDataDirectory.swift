@@ -12,7 +12,6 @@ package struct NewDataDirectory {
   /// Write the store and the raft snapshot to `snap`, the log to `wal`.
   package let snap: String
   package let wal: String
-  package var journal: String { part + "/journal" }
 
   private static let partName = "member.part"
   private static let logPartName = "wal.part"

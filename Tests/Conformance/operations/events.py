@@ -12,7 +12,7 @@ import urllib.request
 
 from support.clusters import Cluster, ClusterMember, put_many
 from support.fronts import proxy
-from support.lib import NEWER, OURCTL, OURS, Client, Score, Server, message, need, need_newer, run, scratch, until
+from support.lib import NEWER, OURCTL, OURS, OURUTL, Client, Score, Server, message, need, need_newer, run, scratch, until
 from support.proxies import Proxy, ask
 
 need(OURS, "our etcd")
@@ -132,7 +132,7 @@ def users_and_alarms():
     told("authentication was enabled", member, "^authentication was enabled", root)
     code, said = ctl(member, "events")
     score.check("only root sees events", code == 1 and "--user root" in said, said)
-    score.check("no password is kept", b"secret" not in open(member.data + "/member/journal/events", "rb").read())
+    score.check("no password is kept", b"secret" not in open(member.data + "/member/snap/journal.events", "rb").read())
 
 
 def restarts():
@@ -147,7 +147,7 @@ def restarts():
     before = events(member)
     plots = page(member.url + "/console/activity")["members"][0]["page"]["others"]
     member.stop()
-    journal = member.data + "/member/journal/"
+    journal = member.data + "/member/snap/journal."
     stopped = open(journal + "stopped").read()
     with open(journal + "stopped", "w") as mark:
         mark.write("etcd-swift 0.0.9\n" + stopped.split("\n")[1])
@@ -186,8 +186,9 @@ def restarts():
     member.start()
     score.equal("a restore is the first event", [event["kind"] for event in events(member)][:3], ["restore", "start", "leader"])
     member.stop()
-    shutil.rmtree(journal)
-    open(journal.rstrip("/"), "w").close()
+    for name in ("events", "revisions", "activity", "running", "stopped"):
+        run(["rm", "-f", journal + name])
+        os.mkdir(journal + name)
     member.start()
     must(member, "put", "a", "1")
     told("a member runs without its journal", member, "^default started")
@@ -277,7 +278,11 @@ def beside_go():
     score.check("another endpoint is asked then", "200 keys" in must(go.endpoint + "," + ours.endpoint, "events"))
     three.restart(go, OURS)
     told("the takeover of its directory is an upgrade", ours, "^m1 now runs etcd-swift .* it ran Go etcd", "--kind=upgrade")
-    score.check("all members hold the same keys", three.is_equal() and not os.path.exists(three.members[2].data + "/member/journal"))
+    score.check("all members hold the same keys", three.is_equal())
+    go.stop()
+    code, out, err = run([OURUTL, "migrate", "--data-dir", go.data, "--target-version", "3.5"])
+    left = [name for name in os.listdir(go.data + "/member/snap") if "journal" in name]
+    score.equal("a directory that is given back has no journal, of which Go etcd would warn", (code, left), (0, []))
 
 
 if __name__ == "__main__":

@@ -280,7 +280,7 @@ def backups(score):
 
     for flags in ([], ["--enable-console=false"]):
         code, _, err = undelete(proxy(OURS, server.endpoint, "--namespace", "empty/", *flags), "", "--from", place, "--rev", str(before))
-        score.check("a name space gets no keys from outside", code == 1 and "name space" in err and not keys.pairs(b"empty/"), err)
+        score.check("a name space gets no keys from outside", code == 1 and "name space" in err and not Keys(server).pairs(b"empty/"), err)
     score.equal("another proxy may be used", undelete(proxy(OURS, server.endpoint), "/b/", "--dry-run", "--from", place), (0, {"gone": 5}, ""))
 
     other = Server(GO, flags=QUICK)
@@ -455,7 +455,7 @@ def terminal(score):
     # The terminal controls these shells, as after a login. Only the first one treats its commands as typed.
     login = ["setsid", "--ctty", "--wait", "bash", "--norc"]
     code, text = Terminal(server, "del", "--prefix", "/", shell=[*login, "-ic", '"$@"; exit $?', "-"]).read().reply("n\n").end()
-    score.check("a command at a shell's prompt asks", code == 1 and "83 keys" in text, text)
+    score.check("a command at a shell's prompt asks", code == 1 and "83 of 84 keys" in text, text)
     code, text = Terminal(server, "del", "--prefix", "/", shell=[*login, "-c", '"$@"; exit $?', "-"]).read().end()
     score.equal("a script that was started there does not", (code, text), (0, "83\r\n"))
     keys.fill(b"/it's/", 83)

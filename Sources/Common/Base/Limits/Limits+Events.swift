@@ -1,5 +1,5 @@
 extension Limits {
-  /// What a member remembers in `member/journal`: events, the times of revisions, and the console's plots.
+  /// What a member remembers in its journal: events, the times of revisions, and the console's plots.
   package enum Events {
     /// Months of a quiet cluster, in some 250 KB.
     package static let kept: Int = 1_000

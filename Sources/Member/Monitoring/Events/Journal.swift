@@ -2,35 +2,34 @@ import Base
 import Platform
 import Storage
 
-/// The folder `member/journal`: files of lines that tell what happened. A member works without them, so no failure here stops it.
+/// The files `member/snap/journal.*`, whose lines tell what happened. A member works without them, so no failure here stops it.
 ///
 /// A thread writes them, since the disk may be slow. It starts with the first write.
 package final class Journal {
   private let disk: TransferBox<any Disk>
-  let directory: String
+  private let directory: String
   private let writes: Mailbox<@Sendable () -> Void> = Mailbox()
   private let waiting: AtomicCount = AtomicCount()
   private var thread: Thread?
 
   package init(_ disk: any Disk, _ data: DataDirectory) {
     self.disk = TransferBox(disk)
-    directory = data.journal
+    directory = data.snap
   }
+
+  func path(_ name: String) -> String { directory + "/" + DataDirectory.journalPrefix + name }
 
   /// Nil if there is no such file. A crash may have torn the last line.
   func lines(of name: String) -> [ArraySlice<UInt8>]? {
-    (try? disk.value.contents(of: directory + "/" + name))?.split(separator: UInt8(ascii: "\n"))
+    (try? disk.value.contents(of: path(name)))?.split(separator: UInt8(ascii: "\n"))
   }
 
   /// Runs `write` on the thread. Counts a failure in `failures`, also if too many writes wait.
   func post(failures: AtomicCount? = nil, _ write: @escaping @Sendable (any Disk) throws -> Void) {
     guard waiting.value < Limits.Events.waitingWrites else { return failures?.add(1) ?? () }
     waiting.add(1)
-    writes.post { [disk, directory, waiting] in
-      do {
-        try disk.value.makeDirectories(directory)
-        try write(disk.value)
-      } catch { failures?.add(1) }
+    writes.post { [disk, waiting] in
+      do { try write(disk.value) } catch { failures?.add(1) }
       waiting.add(-1)
     }
     guard thread == nil else { return }
@@ -99,7 +98,7 @@ final class JournalFile<Line: JournalLine> {
     let retries: Bool = failed > 0 && now >= nextRetry ?? now
     guard retries || !unsaved.isEmpty else { return }
     let added: [Line] = exchange(&unsaved, with: [])
-    let path: String = journal.directory + "/" + name
+    let path: String = journal.path(name)
     guard retries || count + added.count > 2 * current.count + Limits.Events.waitingWrites else {
       count += added.count
       return journal.post(failures: failures) { [isDurable] in

@@ -25,16 +25,16 @@ struct RunMark {
   }
 
   func begin() {
-    journal.post { [directory = journal.directory, text = Self.release + "\n" + boot + "\n"] disk in
-      try disk.write(text.bytes, to: directory + "/running")
-      try disk.syncDirectory(directory)
+    journal.post { [path = journal.path("running"), text = Self.release + "\n" + boot + "\n"] disk in
+      try disk.write(text.bytes, to: path)
+      try disk.syncDirectory(parentPath(of: path))
     }
   }
 
   func end() {
-    journal.post { [directory = journal.directory] disk in
-      try disk.rename(directory + "/running", to: directory + "/stopped")
-      try disk.syncDirectory(directory)
+    journal.post { [running = journal.path("running"), stopped = journal.path("stopped")] disk in
+      try disk.rename(running, to: stopped)
+      try disk.syncDirectory(parentPath(of: stopped))
     }
   }
 }

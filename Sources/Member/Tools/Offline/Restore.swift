@@ -151,8 +151,7 @@ struct Restore {
     let event: ClusterEvent = ClusterEvent(
       .restore, clusterID.hex, index: 0, time: .seconds(Int64(now.tv_sec)),
       "the cluster was restored from a backup of revision \(revision); the next revision is \(next)")
-    try disk.makeDirectories(directory.journal)
-    try disk.write(event.json.serialized(), to: directory.journal + "/events")
+    try disk.write(event.json.serialized(), to: directory.snap + "/" + DataDirectory.journalPrefix + "events")
   }
 
   // MARK: Log and raft snapshot

@@ -70,6 +70,10 @@ struct StoreMigration {
         try saveRaftSnapshot(log, at: index)
         try OfflineStore.export(store, setting: rows(log, at: index), emptying: [.members, .membersRemoved])
       }
+      // Go etcd would warn of these files at each start.
+      for name in try SystemDisk().names(in: directory.snap) where name.hasPrefix(DataDirectory.journalPrefix) {
+        try SystemDisk().remove(directory.snap + "/" + name)
+      }
     }
   }
 
