@@ -29,7 +29,9 @@ final class ClusterVisit {
     // A member that is down is a finding, and no reason for a line each.
     invocation.logsFailedAttempts = false
     signer = try invocation.unsignedClient(for: invocation.endpoints())
-    signIn(until: invocation.deadline)
+    // A member that has just been cut off keeps the first attempt for ever.
+    signIn(until: min(invocation.deadline, invocation.loop.clock + Limits.Diagnosis.replyTimeout))
+    if signInFailure?.isPastDeadline == true { signIn(until: invocation.deadline) }
   }
 
   private func signIn(until deadline: Instant) {
