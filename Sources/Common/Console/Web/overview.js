@@ -60,7 +60,11 @@ class History {
   leaderChanges(length) {
     const marks = new Set()
     for (const { steps } of this.members.values()) {
-      for (const [step, row] of steps) if (row.leaderChanges && step > this.latest - length) marks.add(step)
+      for (const [step, row] of steps) {
+        // A member that starts counts the leader that it finds.
+        const hasRun = typeof steps.get(step - 1)?.requests === 'number'
+        if (row.leaderChanges && hasRun && step > this.latest - length) marks.add(step)
+      }
     }
     return [...marks].map(step => ({ place: step - this.latest + length - 1, text: 'another leader' }))
   }
@@ -166,7 +170,7 @@ export class Overview {
     this.findings.hidden = findings.length === 0
     show(this.findings, h('ul.findings', null, findings.map(finding => h('li', null, sign(finding.severity), h('div', null, said(finding)),
       finding.remedy.length > 0 && h('ul.remedy', null, finding.remedy.map(({ text, command }) =>
-        h('li', null, text && `${capital(text)}${command ? ':' : '.'}`, command && h('code.command', null, command))))))))
+        h('li', null, text && withCode(`${capital(text)}${command ? ':' : '.'}`), command && h('code.command', null, command))))))))
     this.drawMembers(members)
     this.drawEvents()
     this.drawPlots()
@@ -326,6 +330,8 @@ function withRest(rows, total) {
   const rest = { isRest: true, keys: left('keys'), bytes: left('bytes'), oldBytes: left('oldBytes') }
   return rest.bytes + rest.oldBytes > Math.max(100, (total.bytes + total.oldBytes) / 100) ? [...rows, rest] : rows
 }
+
+const withCode = text => text.split(/`([^`]+)`/).map((part, place) => place % 2 ? h('code', null, part) : part)
 
 function said({ member, text }) {
   return member ? [h('b', null, member), `: ${text}.`] : `${capital(text)}.`
