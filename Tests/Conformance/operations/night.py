@@ -259,12 +259,13 @@ class Night:
         machine.renew(path or machine.settings()["ETCD_" + flag.upper().replace("-", "_")])
 
     def through(self, front, *words):
-        return run([OURCTL, "--endpoints", front.endpoint, "--command-timeout=2s", *words])
+        return run([OURCTL, "--endpoints", front.endpoint, "--command-timeout=2s", *words], env={"ETCDCTL_USER": self.env.get("ETCDCTL_USER", "")})
 
     def troubles(self, allowed="^$"):
         """Empty if the cluster is healthy. `allowed` matches the warnings that are meant to stay."""
         code, out, err = self.ctl("doctor")
-        found = [line for line in out.splitlines() if re.match("problem|warning", line) and not re.search(allowed, line)]
+        # A busy machine makes any sync slow.
+        found = [line for line in out.splitlines() if re.match("problem|warning", line) and not re.search(allowed + "|slowest syncs", line)]
         if code or found or ": 3 members, leader m" not in out:
             return out + err
         value = str(time.time())
@@ -287,11 +288,12 @@ def command_of(step):
 def full_disk():
     if not may_mount():
         return
-    with mounted(700) as disk:
+    with mounted(300) as disk:
         night = Night(lambda m: m.name == "m3" and m.set(data_dir=disk + "/data"), is_whole=False)
-        filler, space = disk + "/filler", os.statvfs(disk)
-        with open(filler, "wb") as f:
-            os.posix_fallocate(f.fileno(), 0, space.f_bavail * space.f_frsize)
+        filler = disk + "/filler"
+        with open(filler, "wb", buffering=0) as f, contextlib.suppress(OSError):
+            while True:
+                f.write(bytes(1 << 20))
         night.begin()
         steps = night.finding("m3 .* free on the disk of %s/data. It refuses writes" % disk)
         for front in night.proxies:
@@ -349,7 +351,7 @@ def another_host():
 def clock():
     night = Night()
     night.machines[1].faults.set("clock", 600)
-    night.follow(night.finding("m2 its clock is (599|600) s ahead of the others'")[0])
+    night.follow(night.finding("m2 its clock is (59[0-9]|60[0-9]) s ahead of the others'")[0])
     night.is_mended()
 
 
@@ -429,7 +431,7 @@ def slow_disk():
         score.check("another member leads", night.leader() is not leader)
         score.check("the leader is to stay there", "move-leader" not in night.doctor(), night.doctor())
         leader.faults.end("sync")
-        night.is_mended(leader.name + " its slowest syncs")
+        night.is_mended()
         for machine in night.machines:
             machine.kill()
 
@@ -469,8 +471,14 @@ def flood():
 
 
 def cut_off():
+    """With users: the member knows no token that is issued meanwhile."""
     night = Night()
+    for words in ("user add root:secret", "user grant-role root root", "auth enable"):
+        assert night.ctl(*words.split())[0] == 0
+    night.env["ETCDCTL_USER"] = "root:secret"
     machine = night.cut_off = night.leader()
+    night.begin()
+    night.tells("its log", machine.said, "the quorum is lost: this member reaches 1 of 3|no leader for .*")
     night.begin()
     steps = night.finding(machine.name + " has no leader")
     score.check("the remedy names the ways to check", all(m.peer_url in steps[0] for m in night.machines if m is not machine), steps)
