@@ -5,7 +5,7 @@ extension Limits {
     package static let syncWindow = TimeSpan.seconds(300)
     /// The newest syncs count by themselves too, for this long and up to twice as long: a disk that has just become slow makes too
     /// few syncs to show among those of minutes.
-    package static let newestSyncWindow: TimeSpan = .seconds(3)
+    package static let newestSyncWindow: TimeSpan = .seconds(2)
     /// Time for another member's reply. It takes no disk, so a member that needs longer is in trouble.
     package static let replyTimeout = TimeSpan.seconds(2)
     /// A member's reply: some 2 KB, and 200 bytes for each certificate and alarm.
