@@ -470,18 +470,19 @@ def locks(score):
         # As a client library does it.
         lease = client.call("Lease/LeaseGrant", TTL=600).ID
         client.call("KV/Put", key=b"/locks/deploy/%x" % lease, lease=lease)
-        begin(cluster.members[1].endpoint, "lock", "/locks/deploy")
-        begin(front.endpoint, "lock", "/locks/deploy")
+        begin(cluster.members[1].endpoint, "lock", "/locks/deploy", "--ttl=600")
+        begin(front.endpoint, "lock", "/locks/deploy", "--ttl=600")
         begin(first.endpoint, "elect", "/scheduler", "web-1")
         first.call("KV/Put", key=b"/stuck/stray")
-        begin(first.endpoint, "lock", "/stuck")
-        urllib.request.urlopen(first.url + "/v3/lock/lock", json.dumps({"name": base64.b64encode(b"/service").decode()}).encode(), timeout=10).close()
+        begin(first.endpoint, "lock", "/stuck", "--ttl=600")
         # More leases than a member remembers.
         kind, stub = client.stubs["Lease/LeaseGrant"]
         for _ in range(9):
             for reply in [stub.future(kind(TTL=600), timeout=30) for _ in range(500)]:
                 reply.result()
         with Browser(first.url) as page:
+            # The member grants a lease of a minute for this call.
+            urllib.request.urlopen(first.url + "/v3/lock/lock", json.dumps({"name": base64.b64encode(b"/service").decode()}).encode(), timeout=10).close()
             page.open("#/locks")
             score.check("locks and elections are found", page.shows("4 locks and elections", "2 waiting"), page.text)
             wanted = [r"holds client at 127.0.0.1:\d+ connected to m2", r"waits, no. 1 127.0.0.1:\d+ connected to m1", r"waits, no. 2 127.0.0.1 through the proxy",

@@ -121,7 +121,7 @@ const times = new Map()
 export async function timeOf(revision) {
   if (times.size > 10000) times.clear()
   const time = times.get(revision) ?? await page(`diagnosis/revision?revision=${revision}`).then(reply => reply.timeSeconds, () => null)
-  times.set(revision, time)
+  if (time) times.set(revision, time)
   return time
 }
 
