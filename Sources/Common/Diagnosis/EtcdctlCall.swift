@@ -27,6 +27,7 @@ package struct EtcdctlCall: Hashable, Sendable {
   package static func quoted(_ word: String) -> String {
     let isPlain = word.utf8.allSatisfy { $0.isAlphanumeric || "-_=/.,:@%+".utf8.contains($0) }
     if isPlain, !word.isEmpty { return word }
-    return "'" + word.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
+    // By bytes: a quote with a combining mark is another Character, but a quote for the shell.
+    return "'" + String(utf8: word.utf8.flatMap { $0 == UInt8(ascii: "'") ? "'\\''".bytes : [$0] }) + "'"
   }
 }
