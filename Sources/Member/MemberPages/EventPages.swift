@@ -137,7 +137,7 @@ final class EventPages {
   }
 
   /// A member may have been away, or its clock may be wrong. The revision of a moment decides what `undelete` writes. So it is the median of
-  /// all members' answers.
+  /// all members' answers. Of two, the later one counts: a member that lags tells too early a revision, and a later one undoes less.
   private func lookUp(_ request: PageRequest) {
     guard let question: Question = Question(request) else {
       return PlainText.reply(request.exchange, 400, "give ?at=SECONDS since 1970, or ?revision=NUMBER\n")
@@ -161,7 +161,7 @@ final class EventPages {
       answers.append((revision, second))
     } done: { [self] in
       lookups -= 1
-      Self.reply(request, answers.isEmpty ? nil : answers.sorted(by: <)[(answers.count - 1) / 2])
+      Self.reply(request, answers.isEmpty ? nil : answers.sorted(by: <)[answers.count / 2])
     }
   }
 

@@ -31,6 +31,10 @@ extension Limits {
     package static let minuteSeconds: Int64 = 86_400
     /// Times of revisions that stay when they are thinned out: over 30 days of a cluster that writes in every second.
     package static let revisionMarks: Int = 4_096
+    /// A member whose timer of one second takes longer has stood still, and has not seen when the others wrote.
+    package static let standstill: TimeSpan = .seconds(3)
+    /// After a standstill or a time without a leader, a member dates no revisions for this long, while it catches up.
+    package static let catchUpTime: TimeSpan = .milliseconds(900)
     /// Requests for the revision of a moment that wait for other members. Anybody may ask.
     package static let waitingLookups: Int = 16
   }

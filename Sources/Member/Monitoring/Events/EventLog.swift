@@ -20,6 +20,9 @@ package final class EventLog {
   private var revision: Int64?
   /// The revision before the member began to catch up.
   private var lastRevision: Int64
+  /// The last `tick`, and the last time at which the member had no leader or stood still.
+  private var lastTick: Instant
+  private var lastAbsence: Instant
 
   package init(_ journal: Journal, _ store: Store, loop: EventLoop) {
     eventFile = JournalFile(journal, "events", isDurable: true)
@@ -27,6 +30,7 @@ package final class EventLog {
     self.store = store
     self.loop = loop
     lastRevision = store.currentRevision
+    (lastTick, lastAbsence) = (loop.now, loop.now)
     for event in eventFile.read() { list.add(event) }
     for mark in markFile.read() { clock.add(mark) }
   }
@@ -59,12 +63,28 @@ package final class EventLog {
   /// The member has caught up, after its start or by a snapshot. From now on it sees each revision when it is written.
   func caughtUp() {
     let isGap: Bool = store.currentRevision != revision ?? lastRevision
-    revision = store.currentRevision
+    (revision, lastTick) = (store.currentRevision, loop.now)
     note(store.currentRevision + 1, followsGap: isGap)
+  }
+
+  /// Call it about once a second, once the member has caught up.
+  func tick(hasLeader: Bool) {
+    if !hasLeader || hasStoodStill { fallBehind() }
+    lastTick = loop.now
+    if revision == nil, loop.now - lastAbsence >= Limits.Events.catchUpTime { caughtUp() }
+  }
+
+  private var hasStoodStill: Bool { loop.now - lastTick > Limits.Events.standstill }
+
+  /// The others may write meanwhile. This member must not date those revisions when it hears of them.
+  private func fallBehind() {
+    lastAbsence = loop.now
+    if let seen: Int64 = revision.take() { lastRevision = seen }
   }
 
   /// Call it when all entries of a turn are applied.
   func finishedApplying() {
+    if hasStoodStill { fallBehind() }
     if let seen: Int64 = revision, store.currentRevision > seen {
       revision = store.currentRevision
       note(seen + 1, followsGap: false)

@@ -59,10 +59,15 @@ package final class EventRecorder {
   /// An event that only this member can know.
   private func own(_ kind: ClusterEvent.Kind, _ text: String) -> ClusterEvent {
     let id: String = "\(replica.id.hex)-\(loop.wallNanoseconds)"
-    let index: UInt64 = max(state.backend.consistentIndex, events.list.events.last?.index ?? 0)
+    let index: UInt64 = max(state.backend.consistentIndex, place(after: events.list.events.last))
     var event: ClusterEvent = event(kind, id, index: index, name + " " + text)
     event.member = ClusterEvent.name(name)
     return event
+  }
+
+  /// A damaged event may name any index. Events that follow it must not lie beyond the log.
+  private func place(after event: ClusterEvent?) -> UInt64 {
+    min(event?.index ?? 0, replica.node.log.lastIndex)
   }
 
   private func title(_ id: MemberID) -> String { names[id].flatMap { $0.isEmpty ? nil : $0 } ?? id.hex }
@@ -109,8 +114,8 @@ package final class EventRecorder {
     if loop.wallNanoseconds - event.time.nanoseconds > 2 * Limits.Events.exchangeInterval.nanoseconds {
       start = nil
     }
-    let earlier: ClusterEvent? = events.list.events.last { $0.time < event.time }
-    guard let index: UInt64 = earlier?.index, index > event.index else { return }
+    let index: UInt64 = place(after: events.list.events.last { $0.time < event.time })
+    guard index > event.index else { return }
     (event.index, event.rank) = (index, event.rank + 1)
     events.record(event)
     start = start.map { _ in event }
@@ -134,6 +139,7 @@ package final class EventRecorder {
       nextQuotaEvent = now + Limits.Events.quotaInterval
       events.record(own(.quota, "holds \(state.sizeBytes) of its quota of \(quota) bytes"))
     }
+    if isCaughtUp { events.tick(hasLeader: replica.node.lead != 0) }
     events.save()
   }
 
