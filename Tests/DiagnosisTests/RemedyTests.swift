@@ -57,11 +57,11 @@ import Testing
     cluster.events = [event]
     #expect(cluster.lines == ["note : keys were deleted"])
     #expect(
-      cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 undelete /a --rev 7999 --only-deleted"])
+      cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 undelete /a --deletion 8000"])
     cluster.members[0].facts?.compactRevision = 8_000
     #expect(cluster.commands == [])
     cluster.members[1].facts?.backupTarget = "s3://b/c"
-    #expect(cluster.commands.first?.hasSuffix(" undelete --from=s3://b/c /a --rev 7999 --only-deleted") == true)
+    #expect(cluster.commands.first?.hasSuffix(" undelete --from=s3://b/c /a --deletion 8000") == true)
     cluster.events[0].time = .seconds(1_799_990_000)
     #expect(cluster.lines == [] && cluster.recentEvents == [])
   }

@@ -66,7 +66,7 @@ package struct ClusterEvent: Hashable, Sendable {
     guard !start.contains(0), deletion.rangeEnd == RangeEnd.open || !deletion.rangeEnd.contains(0) else {
       return nil
     }
-    let flags: String = "--rev \(deletion.revision &- 1) --only-deleted" + end
+    let flags: String = "--deletion \(deletion.revision)" + end
     return start.first == UInt8(ascii: "-")
       ? "undelete \(flags) -- \(Self.word(start))" : "undelete \(Self.word(start)) \(flags)"
   }

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import time
 import urllib.error
 import urllib.request
@@ -64,13 +65,15 @@ def deletions():
     found = events(member, "--kind", "deletion")
     score.check("101 keys are an event, 100 are none", len(found) == 1 and re.fullmatch(
         r'101 keys with the prefix "many/" were deleted at revision 206 by a client at 127.0.0.1:\d+', found[0]["text"]), found)
-    score.check("the log has the command that brings them back", "undelete many/ --rev 205 --only-deleted" in member.tail(), member.tail())
+    score.check("the log has the command that brings them back", "undelete many/ --deletion 206" in member.tail(), member.tail())
 
     client = Client(member.endpoint)
     odd = b"-\xff\x1b[2J'"
+    marked = "/a'\u0301;exit 7;'\u0301/".encode()
     operation, delete = message("RequestOp"), message("DeleteRangeRequest")
     for name, prefix, count, remove in [
             ("an odd prefix", odd, 120, lambda: client.call("KV/DeleteRange", key=odd, range_end=odd[:-1] + b"(")),
+            ("a quote with a combining mark", marked, 125, lambda: client.call("KV/DeleteRange", key=marked, range_end=marked[:-1] + b"0")),
             ("a range", b"r/", 130, lambda: client.call("KV/DeleteRange", key=b"r/", range_end=b"r/a")),
             ("an open range", b"z/", 140, lambda: client.call("KV/DeleteRange", key=b"z", range_end=b"\0")),
             ("single keys in a transaction", b"t/", 110, lambda: client.call(
@@ -265,6 +268,22 @@ def revisions():
     score.equal("unknown moments and bad questions", [page(away.url + "/diagnosis/revision?" + query) for query in queries], [404] * 4 + [400] * 3)
 
 
+def standstill():
+    three = Cluster([OURS] * 3)
+    leader = three.leader()
+    stopped, other = [member for member in three.members if member is not leader]
+    stopped.process.send_signal(signal.SIGSTOP)
+    good = leader.call("KV/Put", key=b"k", value=b"good").header.revision
+    second = int(time.time()) + 2
+    time.sleep(4)
+    bad = leader.call("KV/Put", key=b"k", value=b"bad").header.revision
+    stopped.process.send_signal(signal.SIGCONT)
+    until(lambda: stopped.status().header.revision == bad)
+    other.stop()
+    score.equal("a member that stood still does not date what it missed", page(stopped.peer_url + "/members/revision?at=%d" % second), 404)
+    score.equal("the one that saw it does", page(stopped.url + "/diagnosis/revision?at=%d" % second), {"revision": good, "timeSeconds": second})
+
+
 def beside_go():
     need_newer()
     three = Cluster([OURS, NEWER, NEWER])
@@ -286,4 +305,4 @@ def beside_go():
 
 
 if __name__ == "__main__":
-    score.run([deletions, v2, users_and_alarms, restarts, cluster, revisions, beside_go])
+    score.run([deletions, v2, users_and_alarms, restarts, cluster, revisions, standstill, beside_go])

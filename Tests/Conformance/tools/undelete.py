@@ -214,6 +214,28 @@ def rules(score):
     score.check("a readonly proxy refuses", code == 1 and "readonly" in err and "written" not in counts, (counts, err))
 
 
+def one_deletion(score):
+    server, place = backed_up()
+    keys = Keys(server)
+    lease = keys.call("Lease/LeaseGrant", TTL=600).ID
+    keys.fill(b"/o/jobs/", 3)
+    keys.put(b"/o/jobs/lock/%x" % lease, b"", lease)
+    keys.put(b"/o/fired")
+    keys.put(b"/o/stays")
+    accident = keys.delete(b"/o/jobs/")
+    keys.delete(b"/o/fired")
+    expected = (0, {"gone": 3, "lock": 1})
+    score.equal("later deletions stay, and a lock is not taken again", undelete(server, "/o/", "--deletion", str(accident), "--dry-run")[:2], expected)
+    keys.compact()
+    saved = snapshot(server)
+    server.stop()
+    server.start()
+    score.equal("the same from backups", undelete(server, "/o/", "--deletion", str(accident), "--dry-run", "--from", place)[:2], expected)
+    for words in (["--deletion", "1"], ["--deletion", "5", "--rev", "4"], ["--deletion", "999"], ["--deletion", str(accident), "--from", saved]):
+        code, _, err = undelete(server, "/o/", *words)
+        score.check("%s is refused" % words, code in (1, 128) and len(Keys(server).pairs(b"/o/")) == 1, err)
+
+
 def arguments(score):
     server = Server(OURS)
     keys = Keys(server)
@@ -278,8 +300,8 @@ def backups(score):
     code, _, err = undelete(server, "/b/", "--from", server.log)
     score.check("a file that is no snapshot", code == 1 and server.log in err, err)
 
-    for flags in ([], ["--enable-console=false"]):
-        code, _, err = undelete(proxy(OURS, server.endpoint, "--namespace", "empty/", *flags), "", "--from", place, "--rev", str(before))
+    for flags, words in (([], []), (["--enable-console=false"], []), ([], ["--other-cluster"])):
+        code, _, err = undelete(proxy(OURS, server.endpoint, "--namespace", "empty/", *flags), "", "--from", place, "--rev", str(before), *words)
         score.check("a name space gets no keys from outside", code == 1 and "name space" in err and not Keys(server).pairs(b"empty/"), err)
     score.equal("another proxy may be used", undelete(proxy(OURS, server.endpoint), "/b/", "--dry-run", "--from", place), (0, {"gone": 5}, ""))
 
@@ -507,4 +529,4 @@ def long(score):
     score.check("two million keys in bounded memory", "2000000 keys written back" in out and peak < 150, (out, peak))
 
 
-Score("undelete").run([accident, rules, arguments, times, backups, limits, disturbances, users, terminal], also={"long": long})
+Score("undelete").run([accident, rules, one_deletion, arguments, times, backups, limits, disturbances, users, terminal], also={"long": long})

@@ -67,7 +67,7 @@ package final class LockSearch {
   }
 
   /// Nil unless the key ends with a slash and its lease, as Go prints it: a negative number has a minus sign.
-  fileprivate static func prefixLength(of key: UnsafeRawBufferPointer, _ lease: LeaseID) -> Int? {
+  package static func prefixLength(of key: UnsafeRawBufferPointer, _ lease: LeaseID) -> Int? {
     // Most keys differ in their last byte already, and need no text of the lease.
     let digit: UInt8 = UInt8(lease.rawValue.magnitude % 16)
     guard key.last == (digit < 10 ? 0x30 + digit : 0x57 + digit) else { return nil }

@@ -59,9 +59,14 @@ package final class BackupHistory {
     return try chains { $0.revision >= wanted }.flatMap(\.files).map(\.revision).max() ?? 0
   }
 
+  /// Whether the open state has this revision in its history.
+  package func holds(_ revision: Int64) -> Bool {
+    store.map { ($0.compactRevision...$0.currentRevision).contains(revision) } ?? false
+  }
+
   /// Opens the state at a revision.
   package func open(revision: Int64) throws {
-    if let store, (store.compactRevision...store.currentRevision).contains(revision) { return }
+    if holds(revision) { return }
     let opened: Store =
       try target == nil ? snapshotStore() : replay(to: revision, in: chains { $0.revision >= revision })
     if revision > opened.currentRevision {

@@ -13,7 +13,8 @@ extension Command {
     use: "undelete [options] <prefix>", short: "Writes deleted or overwritten keys back",
     long: """
       Shows the keys with this prefix that are gone or were overwritten since --at or --rev, and writes their old values back.
-      Without these flags it undoes the newest deletion below the prefix. The prefix '' means all keys.
+      --deletion undoes one deletion. Without these flags it undoes the newest one below the prefix.
+      The prefix '' means all keys.
 
       A key that somebody has created anew stays, and so does one that changes while the command runs. On a terminal the command
       asks before it writes. It is safe to run it again.
@@ -23,6 +24,7 @@ extension Command {
     flags: [
       .text("at", "Go back to this time, such as 2026-12-01T03:00:00Z, or 10m for ten minutes ago"),
       .integer("rev", "Go back to this revision"),
+      .integer("deletion", "Write only the keys that were deleted at this revision"),
       .text(
         "from",
         "Backups for what is compacted: a directory of --backup-dir, s3://BUCKET/PREFIX or a snapshot file"),
@@ -65,6 +67,8 @@ struct UndeleteOptions {
   enum Moment: Equatable {
     case newestDeletion
     case revision(Int64)
+    /// The keys that were deleted at this revision.
+    case deletion(Int64)
     /// Nanoseconds since 1970.
     case time(Int64)
   }
@@ -84,7 +88,8 @@ struct UndeleteOptions {
     dropsLeases = flags.bool("drop-leases")
     isOtherCluster = flags.bool("other-cluster")
     // Only the revisions of the same cluster tell an overwritten key from one that was created anew.
-    writesOverwritten = moment != .newestDeletion && !flags.bool("only-deleted") && !isOtherCluster
+    writesOverwritten =
+      (flags.isChanged("at") || flags.isChanged("rev")) && !flags.bool("only-deleted") && !isOtherCluster
     for name in ["other-cluster"] + Command.backupFlags.map(\.name)
     where flags.isChanged(name) && !flags.isChanged("from") {
       throw .badArguments("--\(name) needs --from")
@@ -120,6 +125,13 @@ struct UndeleteOptions {
   }
 
   static func moment(_ flags: FlagValues, now: Int64) throws(Failure) -> Moment {
+    if flags.isChanged("deletion") {
+      guard flags.integer("deletion") > 1 else { throw .badArguments("--deletion must be a revision above 1") }
+      for other in ["at", "rev"] where flags.isChanged(other) {
+        throw .badArguments("--\(other) and --deletion exclude each other")
+      }
+      return .deletion(flags.integer("deletion"))
+    }
     switch (flags.isChanged("at"), flags.isChanged("rev")) {
     case (true, true): throw .badArguments("--at and --rev exclude each other")
     case (false, false): return .newestDeletion

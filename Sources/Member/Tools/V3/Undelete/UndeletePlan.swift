@@ -8,7 +8,7 @@ enum KeyFate: String, CaseIterable {
   // To be written.
   case gone, overwritten
   // Staying, by the plan.
-  case createdAnew, keptOverwritten, leaseEnded, alreadyBack
+  case createdAnew, keptOverwritten, leaseEnded, alreadyBack, lock
   // Results of writing.
   case written, changedMeanwhile, refused
 
@@ -67,7 +67,9 @@ final class UndeletePlan {
   var writeCount: Int { counts[.gone, default: 0] + counts[.overwritten, default: 0] }
 
   /// True if a key of the old state was deleted since, whatever became of it.
-  var showsDeletion: Bool { [.gone, .createdAnew, .leaseEnded, .alreadyBack].contains { counts[$0] != nil } }
+  var showsDeletion: Bool {
+    [.gone, .createdAnew, .leaseEnded, .alreadyBack, .lock].contains { counts[$0] != nil }
+  }
 
   func add(_ step: Step) throws {
     counts[step.fate, default: 0] += 1

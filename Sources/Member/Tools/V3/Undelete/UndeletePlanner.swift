@@ -4,6 +4,7 @@ import Client
 import Config
 import Event
 import OfflineCommands
+import StateMachine
 import Wire
 
 /// Chooses the old state, and compares it with the present one. Writes nothing.
@@ -29,7 +30,15 @@ final class UndeletePlanner {
     header = try invocation.reply(EtcdRPC.range, first).header ?? ResponseHeader()
     interruption = Interruption(invocation.loop)
     guard invocation.flags.isChanged("from") else { return }
-    backup = try BackupHistory(invocation, of: options.isOtherCluster ? nil : cluster()) { [unowned self] in
+    // A proxy may list itself, and a user may lack the right.
+    let list: MemberListResponse? = try? invocation.reply(EtcdRPC.memberList, MemberListRequest())
+    if try invocation.hasNamespace() ?? list?.members.allSatisfy({ $0.id == 0 }) ?? false {
+      throw Failure(
+        .error,
+        "--from cannot be used through a proxy that may add a name space: name a member, and the keys' whole names"
+      )
+    }
+    backup = try BackupHistory(invocation, of: options.isOtherCluster ? nil : cluster(list)) { [unowned self] in
       try report($0)
     }
   }
@@ -39,6 +48,7 @@ final class UndeletePlanner {
     do {
       switch options.moment {
       case .revision(let revision): return try plan(at: revision, isInBackup: options.isOtherCluster)
+      case .deletion(let revision): return try plan(at: revision - 1, isInBackup: options.isOtherCluster)
       case .time(let time): return try plan(atTime: time)
       case .newestDeletion:
         guard options.isOtherCluster, let backup else { return try planForNewestDeletion() }
@@ -47,16 +57,8 @@ final class UndeletePlanner {
     } catch  where interruption.isRaised { throw Failure(.interrupted, "interrupted: nothing was written") }
   }
 
-  private func cluster() throws -> BackupHistory.Cluster {
-    // A proxy may list itself, and a user may lack the right. The member that replied is known in any case.
-    let list: MemberListResponse? = try? invocation.reply(EtcdRPC.memberList, MemberListRequest())
-    let isProxy: Bool = list?.members.allSatisfy { $0.id == 0 } ?? false
-    if try invocation.hasNamespace() ?? isProxy {
-      throw Failure(
-        .error,
-        "--from cannot be used through a proxy that may add a name space: name a member, and the keys' whole names"
-      )
-    }
+  private func cluster(_ list: MemberListResponse?) -> BackupHistory.Cluster {
+    // The member that replied is known in any case.
     let members: [MemberID] = ([header.memberID] + (list?.members.map(\.id) ?? [])).map { MemberID($0) }
     return BackupHistory.Cluster(id: ClusterID(header.clusterID), members: members, revision: header.revision)
   }
@@ -101,7 +103,7 @@ final class UndeletePlanner {
     if let larger: DeletionSearch.Deletion = search.largest, larger.keys > found.keys {
       plan.notes.append(
         "An earlier one took \(larger.keys) keys at revision \(larger.revision). "
-          + "To go back before it, add --rev \(larger.revision - 1) --only-deleted")
+          + "To undo that one, add --deletion \(larger.revision)")
     }
     return plan
   }
@@ -136,6 +138,7 @@ final class UndeletePlanner {
     let plan: UndeletePlan = UndeletePlan(revision: revision)
     var old: PairCursor = PairCursor(options.range, at: revision)
     var present: PairCursor = PairCursor(options.range, at: header.revision)
+    var survivors: PairCursor? = deletion.map { PairCursor(options.range, at: $0) }
     if isInBackup { try openBackup(for: plan, because: .compacted) }
     var compared: Int = 0
     while let pair: KeyValue = try first(of: &old, plan) {
@@ -147,7 +150,9 @@ final class UndeletePlanner {
         present.removeFirst()
         if next.key == pair.key { match = next } else { plan.createdCount += 1 }
       }
-      if let step: UndeletePlan.Step = try step(pair, match) { try plan.add(step) }
+      if try !holds(&survivors, pair.key, plan), let step: UndeletePlan.Step = try step(pair, match) {
+        try plan.add(step)
+      }
       compared += 1
       if old.page.isEmpty { try report("\(compared) keys compared") }
     }
@@ -158,6 +163,20 @@ final class UndeletePlanner {
     }
     try report("\(compared) keys compared")
     return plan
+  }
+
+  /// The revision of `--deletion`.
+  private var deletion: Int64? { if case .deletion(let revision) = options.moment { revision } else { nil } }
+
+  /// Whether the key outlived the deletion. If it is gone now, somebody else has deleted it.
+  private func holds(_ survivors: inout PairCursor?, _ key: Bytes, _ plan: UndeletePlan) throws -> Bool {
+    guard var cursor: PairCursor = survivors.take() else { return false }
+    defer { survivors = cursor }
+    while let next: KeyValue = try first(of: &cursor, plan), compareBytes(next.key, key) <= 0 {
+      cursor.removeFirst()
+      if next.key == key { return true }
+    }
+    return false
   }
 
   /// Goes on in the backup when the history lacks the revision, be it at the first page or after a compaction in the middle.
@@ -190,7 +209,13 @@ final class UndeletePlanner {
         : "the cluster is at revision \(header.revision)"
       throw Failure(.error, "\(reason.message)\n  \(advice)")
     }
+    // The state after a deletion has the one before it in its history.
+    if let deletion { try backup.open(revision: deletion) }
     try backup.open(revision: plan.revision)
+    if let deletion, !backup.holds(deletion) {
+      throw Failure(
+        .error, "\(backup.place) is compacted at the deletion: give --rev \(plan.revision) --only-deleted")
+    }
     // The range may be empty now, so other keys are sampled too, if the user may read them.
     for range in [options.range, KeyRange([0], RangeEnd.open)] {
       var sample: PairCursor = PairCursor(range, at: 0)
@@ -208,6 +233,12 @@ final class UndeletePlanner {
     }
     var put: KeyValue = KeyValue(
       key: old.key, modRevision: present?.modRevision ?? 0, value: old.value, lease: old.lease)
+    // Its owner may have released it since, and would never delete it again.
+    if fate == .gone, old.lease != 0,
+      old.key.withUnsafeBytes({ LockSearch.prefixLength(of: $0, LeaseID(old.lease)) }) != nil
+    {
+      fate = .lock
+    }
     if fate.isToBeWritten, old.lease != 0, try !isAlive(old.lease) {
       // The same value under another lease, or under none, is what there is to get back.
       if present?.value == old.value { return nil }

@@ -115,6 +115,7 @@ extension KeyFate {
     case .createdAnew: "created anew (kept)"
     case .keptOverwritten: "overwritten (kept)"
     case .leaseEnded: "lease ended (skipped)"
+    case .lock: "lock (skipped)"
     case .alreadyBack: "already back"
     case .written: "written back"
     case .changedMeanwhile: "changed meanwhile (kept)"

@@ -139,9 +139,11 @@ final class UndeleteWriter {
 
   /// By then an age names another moment, and the newest deletion may be another one.
   private var resumption: String {
+    if invocation.flags.isChanged("deletion") { return "to write the rest, run the command again" }
     let isWhole: Bool = invocation.flags.isChanged("at") || invocation.flags.isChanged("rev")
-    return "to write the rest, run the command again with --rev \(plan.revision)"
-      + (invocation.flags.isChanged("at") ? " instead of --at" : isWhole ? "" : " --only-deleted")
+    return "to write the rest, run the command again with "
+      + (isWhole ? "--rev \(plan.revision)" : "--deletion \(plan.revision + 1)")
+      + (invocation.flags.isChanged("at") ? " instead of --at" : "")
   }
 }
 
