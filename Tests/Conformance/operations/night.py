@@ -222,9 +222,9 @@ class Night:
         score.check("%s tells it in time" % who, seconds <= SECONDS_TO_TELL, "%.1f s" % seconds)
         return found
 
-    def finding(self, pattern):
+    def finding(self, pattern, before=lambda: None):
         """The lines of the remedy below the doctor's finding."""
-        found = self.tells("the doctor", self.doctor, r"^(?:problem|warning|note) +%s.*\n(?P<remedy>(?: {11}.*\n)*)" % pattern)
+        found = self.tells("the doctor", lambda: before() or self.doctor(), r"^(?:problem|warning|note) +%s.*\n(?P<remedy>(?: {11}.*\n)*)" % pattern)
         self.report = found.string
         return [line.strip() for line in found["remedy"].splitlines()]
 
@@ -291,14 +291,18 @@ def full_disk():
     with mounted(300) as disk:
         night = Night(lambda m: m.name == "m3" and m.set(data_dir=disk + "/data"), is_whole=False)
         filler = disk + "/filler"
-        with open(filler, "wb", buffering=0) as f, contextlib.suppress(OSError):
-            while True:
-                f.write(bytes(1 << 20))
+
+        def fill():
+            """Also the space that the member gives up when it finds the disk full."""
+            with open(filler, "ab", buffering=0) as f, contextlib.suppress(OSError):
+                while True:
+                    f.write(bytes(1 << 20))
+        fill()
         night.begin()
-        steps = night.finding("m3 .* free on the disk of %s/data. It refuses writes" % disk)
+        steps = night.finding("m3 .* free on the disk of %s/data. It refuses writes" % disk, before=fill)
         for front in night.proxies:
             score.check("writes go on", until(lambda: night.through(front, "put", "a", "b")[0] == 0))
-        score.check("the command shows the full disk", "100%" in night.follow(steps[0]))
+        score.check("the command shows the full disk", until(lambda: fill() or "100%" in night.follow(steps[0])))
         os.remove(filler)
         night.is_mended("are free on the disk")
         night.machines[2].kill()
