@@ -39,6 +39,15 @@ import Testing
     #expect(lines(&outage, 7_401...7_410, hasLeader: false, gone).count == 1, "the next outage is named again")
   }
 
+  @Test func `links that time out after the first line are named at once`() {
+    var outage: QuorumOutage = QuorumOutage(electionTimeout: .seconds(1))
+    #expect(lines(&outage, 0...4, hasLeader: false, [.connected, .connected, .connected]).count == 1)
+    let found: [(second: Int64, notice: QuorumOutage.Notice)] = lines(
+      &outage, 5...59, hasLeader: false, [.connected, .lost(at: 0), .lost(at: 0)])
+    #expect(found.map(\.second) == [5])
+    #expect(found.first?.notice.text.hasPrefix("the quorum is lost") == true)
+  }
+
   @Test func `an election is no outage`() {
     var outage = QuorumOutage(electionTimeout: .seconds(1))
     #expect(lines(&outage, 0...2, hasLeader: false, [.connected, .connected, .notReached]).isEmpty)

@@ -31,6 +31,8 @@ struct QuorumOutage {
   private var began: Instant?
   /// Nil until the first line.
   private var pace: NoticePace?
+  /// The first line has found a quorum connected. Links that were cut silently count as connected until they time out.
+  private var hasSeenQuorum: Bool = false
 
   init(electionTimeout: TimeSpan) { patience = electionTimeout * 2 + .seconds(1) }
 
@@ -43,7 +45,9 @@ struct QuorumOutage {
     }
     let lasted = now - began
     guard lasted >= patience else { return nil }
+    if hasSeenQuorum, !Self.isQuorum(voters()) { pace = nil }
     let isFirst = pace == nil
+    if isFirst { hasSeenQuorum = Self.isQuorum(voters()) }
     var pace = pace ?? NoticePace()
     defer { self.pace = pace }
     guard pace.isDue(after: lasted) else { return nil }
@@ -56,10 +60,15 @@ struct QuorumOutage {
     defer {
       began = nil
       pace = nil
+      hasSeenQuorum = false
     }
     guard let began, pace != nil else { return nil }
     let seconds = TimeSpan.seconds((now - began).nanoseconds / 1_000_000_000)
     return Notice(level: .info, text: "there is a leader again, after \(GoDuration.text(seconds)) without one")
+  }
+
+  private static func isQuorum(_ voters: [Voter]) -> Bool {
+    voters.count { $0.link == .connected } > voters.count / 2
   }
 
   // MARK: Texts

@@ -482,7 +482,7 @@ def cut_off():
     night.env["ETCDCTL_USER"] = "root:secret"
     machine = night.cut_off = night.leader()
     night.begin()
-    night.tells("its log", machine.said, "the quorum is lost: this member reaches 1 of 3|no leader for .*")
+    night.tells("its log", machine.said, "the quorum is lost: this member reaches 1 of 3")
     night.begin()
     steps = night.finding(machine.name + " has no leader")
     score.check("the remedy names the ways to check", all(m.peer_url in steps[0] for m in night.machines if m is not machine), steps)
