@@ -1,7 +1,7 @@
 // Deleted keys: where a key or a folder does not exist, when it was deleted, and the way back.
 
 import { call, compare, endOf, now, page, pairsOf, proxyState, session, timeOf } from './api.js'
-import { ago, count, fromBase64, h, plural, quoted, show, toBase64, writeRefusal } from './text.js'
+import { ago, count, fromBase64, h, leaseText, plural, quoted, show, spell, toBase64, writeRefusal } from './text.js'
 
 // A member counts the whole range for each page of an old revision. More keys are for etcdctl.
 const restoredKeys = 10000
@@ -98,11 +98,13 @@ export class Deletion {
   /** Writes the keys back as they were, each only if it does not exist. A key whose lease has ended would never end: that needs a second click. */
   async restore(dropsLeases) {
     const lives = new Map([['0', true]])
-    let [kept, ended] = [0, 0]
+    let [kept, ended, locks] = [0, 0, 0]
     const progress = () => show(this.element, h('p', null, `Restoring … ${plural(this.restored, 'key')} so far.`))
     progress()
     try {
-      for await (const { pairs } of pairsOf(this.range, { revision: this.before })) {
+      for await (const { pairs: all } of pairsOf(this.range, { revision: this.before })) {
+        const pairs = all.filter(pair => !isLock(pair))
+        locks += all.length - pairs.length
         for (const { lease } of pairs) {
           if (!lives.has(lease)) lives.set(lease, Number((await call('lease/timetolive', { ID: lease })).TTL ?? 0) >= 0)
         }
@@ -120,14 +122,17 @@ export class Deletion {
       return show(this.element, h('p.error', { role: 'alert' }, `${writeRefusal(error)} Restored so far: ${plural(this.restored, 'key')}.`),
         h('p.buttons', null, h('button.plain', { type: 'button', onclick: () => this.restore(dropsLeases) }, 'Try again')))
     }
-    if (!kept && !ended) return this.done()
+    if (!kept && !ended && !locks) return this.done()
     show(this.element, this.restored > 0 && h('p', null, `${plural(this.restored, 'key is', 'keys are')} back.`),
       kept > 0 && h('p', null, `${plural(kept, 'key exists', 'keys exist')} again, and stayed as ${kept === 1 ? 'it is' : 'they are'}.`),
+      locks > 0 && h('p', null, `${plural(locks, 'key')} of a lock or an election stayed deleted: it could block everybody after its owner has left.`),
       ended > 0 && h('p', null, `${plural(ended, 'key')} had a lease that has ended. A key without a lease stays until somebody deletes it.`),
       h('p.buttons', null, ended > 0 && h('button.danger', { type: 'button', onclick: () => this.restore(true) }, 'Restore without a lease'),
         this.restored + kept > 0 && h('button.plain', { type: 'button', onclick: this.done }, 'Show what is there')))
   }
 }
+
+const isLock = ({ key, lease }) => lease !== '0' && spell(key).endsWith(`/${leaseText(lease)}`)
 
 function creation({ key, value }, lease) {
   return {
@@ -158,7 +163,7 @@ export function undeleteCommand(key, end, revision, proxy, ...more) {
   const start = isZero(key) && isZero(end) ? new Uint8Array() : key
   const isPrefix = compare(end, endOf(start)) === 0
   if (start.includes(0) || !isZero(end) && end.includes(0)) return null
-  const flags = [!isPrefix && (end.length ? `--range-end=${quoted(isZero(end) ? '' : end)}` : '--single-key'), revision && `--rev ${revision - 1} --only-deleted`, ...more]
+  const flags = [!isPrefix && (end.length ? `--range-end=${quoted(isZero(end) ? '' : end)}` : '--single-key'), revision && `--deletion ${revision}`, ...more]
   const isElsewhere = !proxy?.isReadOnly && !/^http:\/\/(127\.0\.0\.1|localhost):2379$/.test(location.origin)
   return ['etcdctl', isElsewhere && `--endpoints=${quoted(location.origin)}`, session.user && `--user=${quoted(session.user)}`, 'undelete',
     start[0] === 0x2d ? [flags, '--', quoted(start)] : [quoted(start), flags]].flat(2).filter(Boolean).join(' ')
