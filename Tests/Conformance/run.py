@@ -62,7 +62,7 @@ LONG += ["etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages
 LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling"] + SHORT_MATRIX
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "grpc_proxy profiles", "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas",
-         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs"]
+         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs", "night"]
 
 
 class Job:

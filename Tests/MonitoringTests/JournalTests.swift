@@ -1,5 +1,6 @@
 import Base
 import Diagnosis
+import Glibc
 import MemoryStore
 import Platform
 import Storage
@@ -126,16 +127,12 @@ import Testing
     typealias Mark = RevisionClock.Mark
     let marks = [Mark(second: 1, lastSecond: 1, revision: 2), Mark(second: 2, lastSecond: 2, revision: 3)]
     let journal = Journal(disk, DataDirectory("/data"))
-    // A folder in the file's place makes the write fail.
-    try disk.makeDirectories("/data/member/snap/journal.revisions")
+    disk.fail(after: 0, code: ENOSPC)
     let file = JournalFile<Mark>(journal, "revisions")
     for mark in marks { file.add(mark) }
     file.save(marks, now: zero)
     let done = Mailbox<Bool>()
-    journal.post {
-      try $0.remove("/data/member/snap/journal.revisions")
-      done.post(true)
-    }
+    journal.post { _ in done.post(true) }
     _ = done.waitForAll()
     file.save(marks, now: zero)
     journal.close()
