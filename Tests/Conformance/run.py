@@ -37,7 +37,7 @@ SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records",
 # Each of these is one process: its cases are short, or share their servers.
 WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH", "acceptance --at mirror KV", "v2", "http_pages",
          "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
-         "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off", "extreme_inputs", "client_ports", "start_forms", "flags",
+         "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted", "extreme_inputs", "client_ports", "start_forms", "flags",
          "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates"]
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
@@ -50,7 +50,7 @@ MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + c
     "there_and_back_37", "in_place", "snapshots", "failing_ranges", "down_and_up", "upgraded", "founded", "joining", "downgraded")]
 MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
-LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts million", "packages", "migration"]
+LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts million lists locks", "packages", "migration"]
 LONG += ["kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]
