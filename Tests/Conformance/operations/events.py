@@ -121,7 +121,7 @@ def users_and_alarms():
                 ["alarm CORRUPT of default was raised", "alarm CORRUPT of default was cleared"])
     for number in range(26):
         client.call("KV/Put", key=b"fill/%d" % number, value=b"x" * 100000)
-    told("a store near its quota", member, r"default holds \d+ of its quota of 3000000 bytes")
+    told("a store near its quota", member, r"default holds 2\.\d MB of its quota of 3\.0 MB")
     must(member, "user", "add", "root:secret")
     must(member, "user", "grant-role", "root", "root")
     must(member, "user", "add", "alice:secret")

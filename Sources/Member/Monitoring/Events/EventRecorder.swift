@@ -137,7 +137,7 @@ package final class EventRecorder {
     let wasNear: Bool = exchange(&isNearQuota, with: state.quota.isNearlyFull(sizeBytes: state.sizeBytes))
     if isNearQuota, !wasNear, now >= nextQuotaEvent ?? now, let quota: Int64 = state.quota.limitBytes {
       nextQuotaEvent = now + Limits.Events.quotaInterval
-      events.record(own(.quota, "holds \(state.sizeBytes) of its quota of \(quota) bytes"))
+      events.record(own(.quota, "holds \(sizeText(state.sizeBytes)) of its quota of \(sizeText(quota))"))
     }
     if isCaughtUp { events.tick(hasLeader: replica.node.lead != 0) }
     events.save()
