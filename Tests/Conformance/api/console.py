@@ -329,6 +329,7 @@ def keys(score):
         page.keep("history")
         page.click("Restore this value")
         score.check("is restored", until(lambda: call("KV/Range", key=b"app/config").kvs[0].value == b'{"version":3}'), page.text)
+        score.check("and shown as the newest version", page.shows("Version\n16"), page.text)
         page.click("Follow changes")
         member.watched(1)
         call("KV/Put", key=b"app/config", value=b"by another")

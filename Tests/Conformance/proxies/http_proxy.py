@@ -529,7 +529,7 @@ def gateway(m, p, r, name):
             reply = post(r, prefix + path, value)
             score.check("%s%s is refused by readonly, %s" % (prefix, path, name),
                         reply.status == 403 and json.loads(reply.body) == {"error": "etcdproxy: readonly", "message": "etcdproxy: readonly", "code": 7}, reply.body)
-        reply = ask(r.port, "POST", prefix + "kv/put", b'{"key":"YQ=="}', JSON + [("Accept", "*/*")])
+        reply = ask(r.port, "POST", prefix + "/kv/put", b'{"key":"YQ=="}', JSON + [("Accept", "*/*")])
         score.equal("%s tells curl where to write, %s" % (prefix, name), json.loads(reply.body).get("hint"), "write to a member: " + m.url)
         # Two members of one name: whoever reads the other one would write.
         twice = b'{"success":[{"requestPut":{"key":"YQ=="}}],"success":[{"requestRange":{"key":"YQ=="}}]}'
