@@ -391,10 +391,13 @@ def quiet(score):
     leader, witness = cluster.settle(), cluster.witness
     until(lambda: "not_decided" not in witness.get("/version"))
     before = log_of(witness)
-    code, out, err = run(["h2load", "-n", "65000", "-c", "4", "-m", "100", *grpc_options(message("PutRequest")(key=b"a")),
-                          leader.url + "/etcdserverpb.KV/Put"], timeout=300)
-    assert code == 0 and "65000 succeeded" in out, out + err
-    cluster.settle()
+    # It keeps two files, so a third must begin. A file ends after some 31,000 entries, but only with its last batch: so the batches are small.
+    # All stay below the 100,000 entries after which the leader cuts its log, and may send a snapshot.
+    for _ in range(18):
+        code, out, err = run(["h2load", "-n", "5000", "-c", "4", "-m", "100", *grpc_options(message("PutRequest")(key=b"a")),
+                              leader.url + "/etcdserverpb.KV/Put"], timeout=300)
+        assert code == 0 and "5000 succeeded" in out, out + err
+        cluster.settle()
     score.check("the first file of its log is removed", until(lambda: not any("0000000000000000-" in path for path in files_of(witness))), files_of(witness))
     score.equal("its log has no new line", log_of(witness)[len(before):], "")
 
