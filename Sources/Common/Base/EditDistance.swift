@@ -30,6 +30,8 @@ private func likelyMeant(_ word: String, _ names: [String]) -> String? {
   let typed: String = plain(word)
   let ranked: [(distance: Int, name: String)] = names.map { (editDistance(typed, plain($0)), $0) }.sorted(by: <)
   // Two changes turn any very short word into some name.
-  if let nearest = ranked.first, nearest.distance <= min(2, typed.count / 2) { return nearest.name }
+  if let nearest: (distance: Int, name: String) = ranked.first, nearest.distance <= min(2, typed.count / 2) {
+    return nearest.name
+  }
   return ranked.first { "-\(plain($0.name))-".contains("-\(typed)-") }?.name
 }

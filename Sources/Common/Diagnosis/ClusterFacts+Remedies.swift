@@ -63,7 +63,11 @@ extension ClusterFacts {
       other.id != member.id && !other.isLearner && !other.isWitness && facts.leader == member.id
         && facts.disk?.isSlow != true && facts.disk?.isFull != true && progress(of: other) == nil
     }
-    guard let best = able.max(by: { $0.facts.leaderPriority ?? 1 < $1.facts.leaderPriority ?? 1 }) else {
+    guard
+      let best: (member: Member, facts: MemberFacts) = able.max(by: {
+        $0.facts.leaderPriority ?? 1 < $1.facts.leaderPriority ?? 1
+      })
+    else {
       return nil
     }
     let returns: Bool = member.facts?.leaderPriority ?? 1 > best.facts.leaderPriority ?? 1

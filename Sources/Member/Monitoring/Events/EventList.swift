@@ -31,7 +31,8 @@ package struct EventList {
 
 extension ClusterEvent: JournalLine {
   init?(line: ArraySlice<UInt8>) {
-    guard let json: JSONValue = try? JSONValue(parsing: Bytes(line)), let event = ClusterEvent(json: json),
+    guard let json: JSONValue = try? JSONValue(parsing: Bytes(line)),
+      let event: ClusterEvent = ClusterEvent(json: json),
       event.isSound
     else { return nil }
     self = event

@@ -93,7 +93,9 @@ package final class EventLog {
   }
 
   private func note(_ next: Int64, followsGap: Bool) {
-    if let mark = clock.note(next, at: loop.wallSeconds, followsGap: followsGap) { markFile.add(mark) }
+    if let mark: RevisionClock.Mark = clock.note(next, at: loop.wallSeconds, followsGap: followsGap) {
+      markFile.add(mark)
+    }
   }
 
   private func saveEvents() { eventFile.save(list.events, now: loop.now) }

@@ -173,7 +173,9 @@ package final class EventRecorder {
     default: break
     }
     if applied.isFirstOfTerm { recordLeader(applied.entry) }
-    if let verdict = applied.applied.change, verdict.isAccepted { recordChange(verdict.change, applied) }
+    if let verdict: CheckedConfigChange = applied.applied.change, verdict.isAccepted {
+      recordChange(verdict.change, applied)
+    }
   }
 
   /// Records the event of an entry, and who asked for it. Returns it if it is news.
