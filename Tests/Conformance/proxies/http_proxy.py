@@ -865,7 +865,9 @@ def endings():
                 score.equal(title + name + " is UNAVAILABLE", code, 14)
             reply, _ = read_reply(lines, held=head + b"\r\n\r\n" + rest)
             last = json.loads(reply.body.splitlines()[-1])
-            score.check(title + "a stream of JSON says so in its last line", last.get("error", {}).get("grpc_code") == 14, last)
+            # A Go member that stops may end the stream itself, when its gateway closes first. The proxy passes that line on.
+            of_go = m.binary == GO and last.get("error", {}).get("message") == "grpc: the client connection is closing"
+            score.check(title + "a stream of JSON says so in its last line", of_go or last.get("error", {}).get("grpc_code") == 14, last)
             lines.close()
             snapshot.cancel()
             requests.put(None)
