@@ -58,8 +58,10 @@ package struct ClusterEvent: Hashable, Sendable {
   package var line: String { CivilTime(nanoseconds: time.nanoseconds).text(decimals: 0) + "  " + text }
 
   /// The arguments of `etcdctl` that bring the deleted keys back, quoted for a shell.
-  package var undeleteArguments: String? {
-    guard let deletion, !deletion.key.isEmpty else { return nil }
+  package var undeleteArguments: String? { deletion.flatMap(Self.undeleteArguments) }
+
+  package static func undeleteArguments(for deletion: Deletion) -> String? {
+    guard !deletion.key.isEmpty else { return nil }
     let end: String = deletion.prefix == nil ? " --range-end=" + Self.word(deletion.rangeEnd) : ""
     let start: Bytes = deletion.prefix ?? deletion.key
     // An argument ends at a zero byte. Only the end of an open range may be left out that way.

@@ -19,7 +19,7 @@ final class EventPages {
   private let transport: PeerTransport
   /// Tells this run from others: the numbers of `EventList` begin anew with each.
   private let run: String
-  /// What each peer has sent so far, in its own words.
+  /// The cursor of each peer's last reply. The next request asks for what came after it.
   private var cursors: [MemberID: String] = [:]
   /// Callers of `gather`. Bounded by the open requests of all clients.
   private var waiting: [() -> Void] = []
@@ -137,7 +137,7 @@ final class EventPages {
   }
 
   /// A member may have been away, or its clock may be wrong. The revision of a moment decides what `undelete` writes. So it is the median of
-  /// all members' answers. Of two, the later one counts: a member that lags tells too early a revision, and a later one undoes less.
+  /// all members' answers. Of two answers, the higher revision counts. A member that lags answers too low, and a higher one undoes less.
   private func lookUp(_ request: PageRequest) {
     guard let question: Question = Question(request) else {
       return PlainText.reply(request.exchange, 400, "give ?at=SECONDS since 1970, or ?revision=NUMBER\n")

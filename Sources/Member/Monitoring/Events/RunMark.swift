@@ -13,8 +13,9 @@ struct RunMark {
   private let journal: Journal
   private let boot: String
 
-  init(_ journal: Journal, boot: Bytes = contentsOfSystemFile("/proc/sys/kernel/random/boot_id", limit: 64)) {
+  init(_ journal: Journal) {
     self.journal = journal
+    let boot: Bytes = contentsOfSystemFile("/proc/sys/kernel/random/boot_id", limit: 64)
     self.boot = String(utf8: boot.filter { $0 != UInt8(ascii: "\n") })
     let running: [ArraySlice<UInt8>]? = journal.lines(of: "running")
     let lines: [String]? = (running ?? journal.lines(of: "stopped"))?.map { String(utf8: $0) }

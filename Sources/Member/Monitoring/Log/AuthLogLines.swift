@@ -18,9 +18,7 @@ struct AuthLogLine {
 
   /// Writes the line of an applied entry; nothing if it changed neither users nor roles.
   static func write(_ entry: Entry, to log: Log) {
-    guard let request = try? InternalRaftRequest(decoding: entry.data ?? []), let body = request.body,
-      let line = AuthLogLine(body)
-    else { return }
+    guard let body = entry.request?.body, let line = AuthLogLine(body) else { return }
     log(.notice, line.text, zap: line.zap)
   }
 

@@ -72,7 +72,7 @@ package final class ChangeLog {
   /// Logs the first alarm of a kind, and the end of the last one.
   /// As etcd 3.4: etcdserver/apply.go, Alarm.
   private func logAlarm(_ reply: AlarmResponse, _ entry: Entry) {
-    guard let raised = reply.alarms.first, let body = try? InternalRaftRequest(decoding: entry.data ?? []).body,
+    guard let raised = reply.alarms.first, let body = entry.request?.body,
       case .alarm(let request) = body
     else { return }
     let kind = raised.kindName

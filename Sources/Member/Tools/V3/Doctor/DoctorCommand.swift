@@ -39,13 +39,13 @@ private func examine(_ invocation: Invocation) throws(Failure) {
   let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try visit.facts() }
   for notice in visit.notices { Output.errorLine(notice) }
   let facts: ClusterFacts = try result.get()
-  let findings: [Finding] = facts.findings()
+  let report: DoctorReport = DoctorReport(facts)
   // For scripts, a healthy cluster stays one line.
-  let showsEvents: Bool = !findings.isEmpty || isatty(1) == 1
+  let showsEvents: Bool = !report.findings.isEmpty || isatty(1) == 1
   try printer.show(json: facts.json.serialized()) {
-    Output.write(DoctorReport(facts).text(showsEvents: showsEvents))
+    Output.write(report.text(showsEvents: showsEvents))
   }
-  if findings.contains(where: { $0.severity == .problem }) { throw .reported }
+  if report.findings.contains(where: { $0.severity == .problem }) { throw .reported }
 }
 
 extension EtcdctlCall {

@@ -42,9 +42,7 @@ extension Invocation {
     var deletion: ClusterEvent.Deletion = ClusterEvent.Deletion()
     (deletion.revision, deletion.key) = (revision, query.key)
     deletion.rangeEnd = isSingle ? RangeEnd.ofPrefix(query.key) : query.rangeEnd
-    var event: ClusterEvent = ClusterEvent()
-    event.deletion = deletion
-    guard let arguments: String = event.undeleteArguments else { return }
+    guard let arguments: String = ClusterEvent.undeleteArguments(for: deletion) else { return }
     let command: String = arguments.replacing(
       "undelete", with: isSingle ? "undelete --single-key" : "undelete", maxReplacements: 1)
     Output.errorLine("To undo this: \(try EtcdctlCall(self)()) \(command)")
