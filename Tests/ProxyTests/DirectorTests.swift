@@ -51,6 +51,31 @@ private func words(_ effects: [Director.Effect]) -> [String] {
 }
 
 @Suite struct DirectorTests {
+  @Test func `a learner gets only requests that it serves, and only when no voter is available`() throws {
+    var director = director()
+    let (voter, learner, witness) = try (
+      #require(director.endpoint(at: a)), #require(director.endpoint(at: b)), #require(director.endpoint(at: c))
+    )
+    _ = director.found(.learner, at: learner) + director.found(.witness, at: witness)
+    director.requestStarted(voter)
+    #expect(director.available == [a])
+    #expect(director.pick { true } == voter)
+    _ = director.failed(voter, "refused", at: at(1))
+    #expect(director.pick { true } == learner)
+    #expect(director.pick { false } == voter)
+    #expect(director.pick(without: [voter]) == nil)
+    #expect(director.pick(without: [voter, learner]) { true } == nil)
+    #expect(director.found(.voter, at: learner).contains(.roleChanged(learner)))
+    #expect(director.pick() == learner)
+  }
+
+  @Test func `a learner gets all requests if no endpoint is a voter`() throws {
+    var director = director([a, b])
+    _ = try director.found(.witness, at: #require(director.endpoint(at: a)))
+    _ = try director.found(.learner, at: #require(director.endpoint(at: b)))
+    #expect([director.destination(), director.destination()] == [b, b])
+  }
+
   @Test func `without a list nothing can be forwarded, and the list is fetched again within a second`() {
     var director = director([])
     #expect(director.pick() == nil)

@@ -42,6 +42,8 @@ package final class OutgoingConnection {
     package var flushQueue: FlushQueue?
     /// Nil: the loop reads and writes the socket itself.
     package var ioThreads: IOThreads?
+    /// A few bytes to send before TLS and HTTP: a header of the PROXY protocol.
+    package var preface: Bytes = []
 
     package init(_ version: ClientConnection.Version, dialTimeout: TimeSpan) {
       self.version = version
@@ -114,6 +116,8 @@ package final class OutgoingConnection {
   /// The socket is connected; TLS or HTTP may still be to come.
   package var isConnected: Bool { socket != nil }
   private var isClosed: Bool { failure != nil }
+  /// The server's address; nil until the socket is connected.
+  package var address: SocketAddress? { socket?.peer }
   package var isSecure: Bool { tls != nil }
   /// The server has replied in TLS.
   package private(set) var isEncrypted = false
@@ -163,6 +167,12 @@ package final class OutgoingConnection {
     lastReceived = loop.now
     socket.delegate = self
     socket.resumeReading()
+    if !settings.preface.isEmpty {
+      // A new socket has room for it. If the write fails, the next one reports that.
+      let preface: OutputBuffer = OutputBuffer()
+      preface.append(settings.preface)
+      _ = socket.send(preface)
+    }
     guard let tls else { return startHTTP() }
     let session = tls.session(host: host)
     self.session = session

@@ -46,6 +46,7 @@ package final class ConnectionPool {
   private var pageProbe: ProbeCall?
   /// No further connection is probed for pages before this.
   private var nextPageProbe = Instant(nanoseconds: 0)
+  private lazy var staleCheck: StaleConnectionCheck = StaleConnectionCheck(self, dialer)
 
   init(
     _ id: Director.ID, _ url: EndpointURL, _ dialer: UpstreamDialer, onLost: @escaping (Lane, String) -> Void
@@ -190,6 +191,7 @@ package final class ConnectionPool {
 
   func tick(at now: Instant) {
     for connection in Array(connections) { connection.tick(at: now) }
+    staleCheck.tick(connections, at: now)
     // The least recently used come first.
     while let oldest = idle.first, now - oldest.lastChange >= Limits.HTTPProxy.idleTime { oldest.close() }
   }
@@ -200,6 +202,8 @@ package final class ConnectionPool {
     for connection in idle { connection.close() }
     for connection in shared { connection.drain() }
   }
+
+  func close(_ lane: Lane) { for connection in shared where connection.lane == lane { connection.close() } }
 
   func close() { for connection in Array(connections) { connection.close() } }
 }

@@ -4,6 +4,7 @@ import Base
 ///
 /// As etcd 3.4: proxy/httpproxy/director.go, with these improvements. A failed fetch leaves the endpoints as they are. An endpoint that
 /// failed is used again as soon as it answers. Requests go to the endpoint with the fewest open ones. Unhealthy endpoints are used last.
+/// Learners and witnesses get no requests that they would refuse.
 package struct Director {
   package struct Rules: Sendable {
     /// `--proxy-failure-wait`: the longest pause between probes of an endpoint that failed.
@@ -40,6 +41,8 @@ package struct Director {
     case healthChanged(ID, problem: String?)
     /// With `staysConnected`: watches would wait at the endpoint for ever. Close its connections if they have calls.
     case endCalls(ID, reason: String)
+    /// The endpoint's member has another role, so requests that wait may have an endpoint now.
+    case roleChanged(ID)
     /// A line of etcd's package `proxy/httpproxy`.
     case log(LogLevel, String)
     /// A line of etcd's package `etcdmain`, which logs the list of members.
@@ -64,21 +67,18 @@ package struct Director {
     case unready
     /// `pause`: time between probes.
     case failed(pause: TimeSpan)
+  }
 
-    /// Endpoints with the lowest rank get the requests.
-    var rank: Int {
-      switch self {
-      case .ready: 0
-      case .unready: 1
-      case .failed: 2
-      }
-    }
+  /// Endpoints with the lowest rank get the requests.
+  private enum Rank: Comparable {
+    case ready, unready, learner, failed, failedLearner
   }
 
   private struct Endpoint {
     let id: ID
     let url: EndpointURL
     var state = State.ready
+    var role: EndpointRole = .voter
     var facts: EndpointPreference.Facts
     /// nil while a probe is under way.
     var nextProbe: Instant?
@@ -89,6 +89,13 @@ package struct Director {
     var health: (found: Health, since: Instant)?
 
     var isFailed: Bool { if case .failed = state { true } else { false } }
+
+    /// Nil if the endpoint must not get the request.
+    func rank(serving: EndpointRole, withLearners: Bool) -> Rank? {
+      if role == serving { return isFailed ? .failed : state == .ready ? .ready : .unready }
+      guard role == .learner, withLearners else { return nil }
+      return isFailed ? .failedLearner : .learner
+    }
   }
 
   private let rules: Rules
@@ -213,23 +220,62 @@ package struct Director {
 
   // MARK: Requests
 
+  /// The role of the endpoints that get all requests. It is not `voter` only if the operator has named no voter.
+  private var servingRole: EndpointRole { endpoints.reduce(.witness) { min($0, $1.role) } }
+
   /// The endpoint for a request that has `tried` others. Healthy ones come first, then unhealthy ones, then those that failed, which may be
   /// back already. Among equals `EndpointPreference` decides.
   ///
-  /// - Parameter amongConnected: only connected endpoints count, and their open requests do not.
-  package mutating func pick(without tried: [ID] = [], amongConnected: Bool = false) -> ID? {
-    let all: [Endpoint] = endpoints
-    func isLeft(_ index: Int) -> Bool {
-      (!amongConnected || all[index].isConnected == true) && !tried.contains(all[index].id)
+  /// - Parameters:
+  ///   - amongConnected: only connected endpoints count, and their open requests do not.
+  ///   - isServedByLearner: called only if no voter is available. A learner may be far behind, so it is no first choice for any request.
+  package mutating func pick(
+    without tried: [ID] = [], amongConnected: Bool = false, isServedByLearner: () -> Bool = { false }
+  ) -> ID? {
+    let (all, serving): ([Endpoint], EndpointRole) = (endpoints, servingRole)
+    func rank(_ index: Int, withLearners: Bool) -> Rank? {
+      guard !amongConnected || all[index].isConnected == true, !tried.contains(all[index].id) else {
+        return nil
+      }
+      return all[index].rank(serving: serving, withLearners: withLearners)
     }
-    let best: Int = all.indices.reduce(Int.max) { isLeft($1) ? min($0, all[$1].state.rank) : $0 }
+    func bestRank(withLearners: Bool) -> Rank? {
+      all.indices.lazy.compactMap { rank($0, withLearners: withLearners) }.min()
+    }
+    var best: Rank? = bestRank(withLearners: true)
+    if best == .learner || best == .failedLearner, !isServedByLearner() { best = bestRank(withLearners: false) }
+    guard let best else { return nil }
     let index: Int? = preference.choose(among: all.count) { index in
-      guard all[index].state.rank == best, isLeft(index) else { return nil }
+      guard rank(index, withLearners: true) == best else { return nil }
       var facts: EndpointPreference.Facts = all[index].facts
       if amongConnected { facts.openRequests = 0 }
       return facts
     }
     return index.map { all[$0].id }
+  }
+
+  /// A member list, a probe or a refusal has shown the role of an endpoint's member.
+  package mutating func found(_ role: EndpointRole, at id: ID) -> [Effect] {
+    guard let index = index(of: id) else { return [] }
+    if role == .learner, let due = nextFetch {
+      nextFetch = min(due, lastFetch + Limits.HTTPProxy.learnerRefreshInterval)
+    }
+    guard role != exchange(&endpoints[index].role, with: role) else { return [] }
+    let effect: String = role == .voter ? "gets requests" : "gets no requests that it would refuse"
+    return [.log(.info, "endpoint \(endpoints[index].url.text) is a \(role), and \(effect)"), .roleChanged(id)]
+  }
+
+  /// Another endpoint serves more calls than this one.
+  package func hasBetterRole(than id: ID) -> Bool {
+    index(of: id).map { endpoints[$0].role > servingRole } ?? true
+  }
+
+  /// With `staysConnected`: any call can go to some endpoint now.
+  package var hasConnected: Bool { serving.contains { $0.isConnected == true } }
+
+  private var serving: [Endpoint] {
+    let role: EndpointRole = servingRole
+    return endpoints.filter { $0.role == role }
   }
 
   package func isConnected(_ id: ID) -> Bool {
@@ -338,7 +384,7 @@ package struct Director {
       endpoints[index].health = (health, now)
       effects.append(.healthChanged(id, problem: health == .healthy ? nil : reason))
     }
-    if !endpoints.contains(where: { $0.state == .ready && $0.isConnected == true }) { lastOutage = now }
+    if !serving.contains(where: { $0.state == .ready && $0.isConnected == true }) { lastOutage = now }
     if health == .leaderless || health == .silent, let since = endpoints[index].health?.since,
       now - max(since, lastOutage) >= Limits.GRPCProxy.unhealthyTime
     {
@@ -377,8 +423,8 @@ package struct Director {
   // MARK: Figures
 
   /// The endpoints that requests may go to now.
-  package var available: [EndpointURL] { endpoints.filter { !$0.isFailed }.map(\.url) }
-  package var healthyCount: Int { endpoints.count { $0.state == .ready } }
+  package var available: [EndpointURL] { serving.filter { !$0.isFailed }.map(\.url) }
+  package var healthyCount: Int { serving.count { $0.state == .ready } }
   package var openRequests: Int { endpoints.reduce(0) { $0 + $1.facts.openRequests } }
 
   private func index(of id: ID) -> Int? { endpoints.firstIndex { $0.id == id } }

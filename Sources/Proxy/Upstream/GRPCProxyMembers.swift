@@ -16,6 +16,8 @@ package final class GRPCProxyMembers {
   /// The endpoints at the start.
   private let first: [String]
   private let tls: TLSSettings?
+  /// Made by the first `pageDialer` that needs it.
+  private var pageTLS: TLSContext?
   private let log: Log
 
   /// Looks the members up in DNS where the settings ask for that, and waits for the result.
@@ -46,7 +48,12 @@ package final class GRPCProxyMembers {
   {
     let endpoints: [MemberEndpoint] = first.compactMap { endpoint($0) }
     let files: UpstreamTLS = UpstreamTLS(endpoints: tls ?? TLSSettings(), log)
-    if endpoints.contains(where: \.url.scheme.isSecure) { try files.checkFiles() }
+    if let secure = endpoints.first(where: \.url.scheme.isSecure) {
+      // OpenShift gives a proxy that only serves metrics a certificate with a common name. Metrics can be fetched with it; gRPC
+      // connections are still refused, and the log says why.
+      let servesOnlyMetrics: Bool = !settings.metricsURL.isEmpty && settings.advertiseClientURL.isEmpty
+      if servesOnlyMetrics { _ = try pageContext(for: secure.url) } else { try files.checkFiles() }
+    }
     let members: UpstreamMembers = UpstreamMembers(
       loop, .defaults, peers: nil, tls: files,
       preference: EndpointPreference(
@@ -60,6 +67,23 @@ package final class GRPCProxyMembers {
       syncTimer = Timer(loop, after: settings.endpointSyncInterval) { [unowned self] in sync(members, client) }
     }
     return members
+  }
+
+  /// Dials an endpoint for a page that the proxy fetches for itself. No client's request travels on such a connection, so its certificate may
+  /// have a common name.
+  package func pageDialer(_ members: UpstreamMembers, _ url: EndpointURL) throws -> PeerCall.Dialer {
+    PeerCall.Dialer(
+      loop: members.loop, resolver: members.resolver, tls: try pageContext(for: url),
+      dialTimeout: Limits.GRPCProxy.scrapeTimeout)
+  }
+
+  private func pageContext(for url: EndpointURL) throws(TLSError) -> TLSContext? {
+    guard url.scheme.isSecure else { return nil }
+    if let pageTLS { return pageTLS }
+    var settings: TLSSettings = tls ?? TLSSettings()
+    (settings.requiresEmptyCN, settings.protocols) = (false, ["http/1.1"])
+    pageTLS = try TLSContext(.client, settings)
+    return pageTLS
   }
 
   /// Replaces the endpoints by the members' client URLs, again and again. As etcd 3.5: client/v3/client.go, autoSync and Sync.

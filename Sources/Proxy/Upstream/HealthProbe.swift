@@ -10,6 +10,8 @@ package struct EndpointHealth: Sendable {
   var reason: String
   /// The time that a packet takes to the endpoint and back; nil if it is not known.
   var roundTrip: TimeSpan?
+  /// Nil if the probe did not show it.
+  var role: EndpointRole?
 }
 
 /// Checks an endpoint once, on one of the proxy's own connections. The check also finds out whether the endpoint leads back to this proxy,
@@ -72,10 +74,10 @@ package final class HealthProbe: UpstreamWaiter {
     }
   }
 
-  private func finish(_ health: Director.Health, _ reason: String = "") {
+  private func finish(_ health: Director.Health, _ reason: String = "", role: EndpointRole? = nil) {
     timer = nil
     call.take()?.cancel()
-    done.take()?(EndpointHealth(health: health, reason: reason, roundTrip: connection?.roundTrip))
+    done.take()?(EndpointHealth(health: health, reason: reason, roundTrip: connection?.roundTrip, role: role))
   }
 
   func connected(_ connection: UpstreamConnection) {
@@ -121,11 +123,15 @@ package final class HealthProbe: UpstreamWaiter {
       return finish(.loop, ViaMark.refusal)
     }
     let status: RPCStatus = RPCStatus(call.grpcStatus)
-    if status == .noLeader { return finish(.leaderless, "it has no leader") }
+    // Members check their role before anything else, so any other reply comes from a voter.
+    if let role = EndpointRole(refusal: status.message) {
+      return finish(.unhealthy, "it is a \(role)", role: role)
+    }
+    if status == .noLeader { return finish(.leaderless, "it has no leader", role: .voter) }
     let isRefusing: Bool =
-      status.code == .unavailable || status.message == RPCStatus.notSupportedForLearner.message
+      status.code == .unavailable
       || (try? HealthCheckResponse(decoding: body.dropFirst(5)))?.status == .notServing
     // An endpoint that does not know the call, such as another proxy, is there at least.
-    isRefusing ? finish(.unhealthy, "it asks for no calls") : finish(.healthy)
+    isRefusing ? finish(.unhealthy, "it asks for no calls") : finish(.healthy, role: .voter)
   }
 }

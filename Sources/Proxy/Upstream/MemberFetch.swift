@@ -12,9 +12,11 @@ package final class MemberFetch: RoutedRequest, CallHandler {
   }
 
   package let lane: Lane = .pages
+  package var isServedByLearner: Bool { true }
   private let route: MemberRoute
   private let path: String
   private let headers: HeaderList
+  private let authority: String?
   private let onEvent: (Event) -> Void
   private var call: HTTP.Call?
   private var timer: Timer?
@@ -24,14 +26,18 @@ package final class MemberFetch: RoutedRequest, CallHandler {
 
   /// Keep the fetch until its last event, which never comes before `init` returns.
   ///
-  /// - Parameter timeout: for the whole reply; nil for a stream without an end.
+  /// - Parameters:
+  ///   - authority: the `Host` of the request; nil for the member's own.
+  ///   - timeout: for the whole reply; nil for a stream without an end.
   package init(
-    _ members: UpstreamMembers, _ path: String, _ headers: HeaderList, timeout: TimeSpan?,
+    _ members: UpstreamMembers, _ path: String, _ headers: HeaderList, authority: String? = nil,
+    timeout: TimeSpan?,
     _ onEvent: @escaping (Event) -> Void
   ) {
     route = MemberRoute(members)
     self.path = path
     self.headers = headers
+    self.authority = authority
     self.onEvent = onEvent
     if let timeout {
       timer = Timer(members.loop, after: timeout) { [weak self] in
@@ -62,7 +68,7 @@ package final class MemberFetch: RoutedRequest, CallHandler {
   // MARK: The member
 
   package func open(on connection: UpstreamConnection) -> Bool {
-    call = connection.get(path, headers, self)
+    call = connection.get(path, headers, authority: authority, self)
     return call != nil
   }
 

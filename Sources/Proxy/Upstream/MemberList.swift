@@ -7,6 +7,8 @@ package struct MemberEndpoint: Sendable {
   package var name: String = ""
   /// The endpoint as the operator wrote it; nil for the text of the URL.
   package var label: String?
+  /// Nil if the source of the endpoint does not tell it.
+  package var role: EndpointRole?
 }
 
 /// A member's reply to `GET /members` on its peer port, as far as a proxy needs it.
@@ -18,6 +20,7 @@ package struct MemberList: Equatable, Sendable {
   package var clusterID: UInt64
   /// The members' names by their client URLs.
   package var names: [EndpointURL: String] = [:]
+  package var roles: [EndpointURL: EndpointRole] = [:]
 
   /// - Parameter clusterHeader: the value of `X-Etcd-Cluster-ID`.
   package init(body: Bytes, clusterHeader: String?) throws(ProxyFailure) {
@@ -34,7 +37,13 @@ package struct MemberList: Equatable, Sendable {
     clientURLs = Self.urls(members, "clientURLs")
     peerURLs = Self.urls(members, "peerURLs")
     for member in members {
-      for url in Self.urls([member], "clientURLs") { names[url] = member["name"]?.string }
+      let role: EndpointRole =
+        member["isWitness"]?.bool == true ? .witness : member["isLearner"]?.bool == true ? .learner : .voter
+      for url in Self.urls([member], "clientURLs") {
+        names[url] = member["name"]?.string
+        // Members may share a URL, such as that of a load balancer.
+        roles[url] = min(role, roles[url] ?? role)
+      }
     }
   }
 

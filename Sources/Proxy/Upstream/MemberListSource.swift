@@ -73,7 +73,7 @@ final class MemberListSource {
   /// The members' endpoints, without the proxy's own.
   func endpoints(of list: MemberList) -> [MemberEndpoint] {
     list.clientURLs(besides: settings.listenClientURLs).map {
-      MemberEndpoint(url: $0, name: list.names[$0] ?? "")
+      MemberEndpoint(url: $0, name: list.names[$0] ?? "", role: list.roles[$0])
     }
   }
 

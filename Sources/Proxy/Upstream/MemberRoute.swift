@@ -7,6 +7,8 @@ import Wire
 package protocol RoutedRequest: AnyObject {
   /// Asked at each attempt.
   var lane: Lane { get }
+  /// A learner can answer the request. Asked only when no voter is available.
+  var isServedByLearner: Bool { get }
   /// Sends the request from its beginning. Returns false if the connection accepts no new calls.
   func open(on connection: UpstreamConnection) -> Bool
   func attemptFailed(_ reason: String)
@@ -15,6 +17,7 @@ package protocol RoutedRequest: AnyObject {
 }
 
 extension RoutedRequest {
+  package var isServedByLearner: Bool { false }
   package func attemptFailed(_ reason: String) {}
 }
 
@@ -84,19 +87,24 @@ package final class MemberRoute: UpstreamWaiter {
   package func send(_ request: any RoutedRequest) {
     self.request = request
     guard attempts < Limits.HTTPProxy.attempts else { return refuse(refusal) }
-    guard let pool = pick() else { return wait == nil ? refuse(refusal) : members.waiting.add(self) }
+    guard let pool = pick(for: request) else {
+      return wait == nil ? refuse(refusal) : members.waiting.add(self)
+    }
     attempts += 1
     self.pool = pool
     if wait == nil { isLastResort = members.requestStarted(pool.id) }
     pool.connect(self, request.lane)
   }
 
-  private func pick() -> ConnectionPool? {
+  private func pick(for request: any RoutedRequest) -> ConnectionPool? {
     if let onlyMember { return members.connectedPool(onlyMember) }
-    guard wait != nil else { return members.pick(without: tried, amongConnected: false) }
-    if let pool = members.pick(without: tried, amongConnected: true) { return pool }
+    func pick() -> ConnectionPool? {
+      members.pick(without: tried, amongConnected: wait != nil) { request.isServedByLearner }
+    }
+    if let pool = pick() { return pool }
+    guard wait != nil else { return nil }
     tried = []
-    return members.pick(without: [], amongConnected: true)
+    return pick()
   }
 
   /// A member is connected now.
@@ -137,6 +145,12 @@ package final class MemberRoute: UpstreamWaiter {
   package func cameBack(isWhole: Bool) {
     foundLoop = true
     fail(ViaMark.refusal, isBlamed: true, isReplayable: isWhole)
+  }
+
+  /// The member has refused the request because of its role, and has not executed it. Returns whether another member may serve it: then
+  /// cancel the call, and call `passOver` and `send`.
+  package func wasRefused(as role: EndpointRole) -> Bool {
+    pool.map { members.refused(as: role, $0.id) } ?? false
   }
 
   /// The call failed before anything of its reply was used. Sends the request again if that is safe, else refuses it.

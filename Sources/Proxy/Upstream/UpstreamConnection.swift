@@ -17,6 +17,8 @@ package enum Lane: CaseIterable {
   case uploads
   /// For the mirror, so that large replies to clients never delay it.
   case mirror
+  /// Only for `StaleConnectionCheck`, to find out whether a new connection would work.
+  case trial
 
   package var isHTTP2: Bool { self != .http1 && self != .pages }
 }
@@ -43,6 +45,8 @@ package final class UpstreamConnection: Listed, CallConnection {
   private var isClosed = false
   /// Notices an endpoint that takes no more bytes, by looks at the connection from time to time.
   private var sending = ProgressWatch()
+  /// The probe of this connection that is under way.
+  private var ownProbe: (call: ProbeCall, sentAt: Instant)?
 
   init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool) {
     self.lane = lane
@@ -64,6 +68,7 @@ package final class UpstreamConnection: Listed, CallConnection {
     guard case .tls(let error)? = connection?.failure else { return nil }
     return dialer.tls.explained(error, lane.isHTTP2 ? .back2 : .back1)
   }
+  var address: SocketAddress? { connection?.address }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }
   var lastReceived: Instant { connection?.lastReceived ?? lastChange }
   var hasCalls: Bool { connection?.callCount ?? 0 > 0 }
@@ -92,11 +97,38 @@ package final class UpstreamConnection: Listed, CallConnection {
   }
 
   /// Opens a GET of the proxy itself.
-  func get(_ path: String, _ headers: HeaderList = HeaderList(), _ handler: any CallHandler) -> Call? {
+  ///
+  /// - Parameter authority: nil for the endpoint's own.
+  func get(
+    _ path: String, _ headers: HeaderList = HeaderList(), authority: String? = nil, _ handler: any CallHandler
+  ) -> Call? {
     var request: Request = Request(
-      "GET", path, authority: pool.authority, scheme: pool.scheme, headers: headers)
+      "GET", path, authority: authority ?? pool.authority, scheme: pool.scheme, headers: headers)
     dialer.via.add(to: &request.headers)
     return open(request, handler)
+  }
+
+  // MARK: Probes of HTTP/2 connections
+
+  /// Opens a call that needs no permission, disk or quorum. It is not a ping, because members disconnect clients that ping often.
+  func probe(_ done: @escaping ProbeCall.Done) -> ProbeCall? {
+    var metadata: HeaderList = HeaderList()
+    dialer.via.add(to: &metadata)
+    return ProbeCall(self, call: HealthProbe.callPath, metadata, done)
+  }
+
+  /// Probes the connection if nothing has arrived for a second although a call was opened, or for the interval of health probes.
+  func probeIfQuiet(at now: Instant) {
+    let patience: TimeSpan =
+      lastChange > lastReceived ? Limits.HTTPProxy.slowRequestTime : Limits.HTTPProxy.probeInterval
+    guard ownProbe == nil, now - lastReceived >= patience else { return }
+    ownProbe = probe { [weak self] _, _ in self?.ownProbe = nil }.map { ($0, now) }
+  }
+
+  /// Since when nothing has arrived although a probe is under way; nil otherwise. While output is backed up, the connection is not read,
+  /// and the write timeout or the keepalive applies instead.
+  var unansweredSince: Instant? {
+    connection?.hasOutput == false ? ownProbe.map { max($0.sentAt, lastReceived) } : nil
   }
 
   // MARK: Ending

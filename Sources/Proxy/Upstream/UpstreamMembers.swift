@@ -59,6 +59,7 @@ package final class UpstreamMembers {
   package var now: Instant { loop.now }
   package var via: ViaMark { dialer.via }
   package var tls: UpstreamTLS { dialer.tls }
+  var resolver: Resolver { dialer.resolver }
 
   /// Fetches the list of members, and calls `done` after the first reply or failure.
   package func start(_ done: @escaping () -> Void) {
@@ -80,6 +81,7 @@ package final class UpstreamMembers {
   /// Gives each of the director's endpoints a pool, before the effects of the change send requests there.
   private func adopt(_ endpoints: [MemberEndpoint], _ effects: [Director.Effect]) {
     let former: [ConnectionPool] = exchange(&pools, with: [])
+    var effects: [Director.Effect] = effects
     for endpoint in endpoints {
       guard let id = director.endpoint(at: endpoint.url), pool(id) == nil else { continue }
       let pool: ConnectionPool =
@@ -87,6 +89,7 @@ package final class UpstreamMembers {
         ?? ConnectionPool(id, endpoint.url, dialer) { [unowned self] in lost(id, $0, $1) }
       pool.describe(as: endpoint)
       pools.append(pool)
+      if let role = endpoint.role { effects += director.found(role, at: id) }
     }
     leaving += former.filter { pool($0.id) == nil }
     perform(effects)
@@ -135,8 +138,17 @@ package final class UpstreamMembers {
   private func pool(_ id: Director.ID) -> ConnectionPool? { pools.first { $0.id == id } }
 
   /// The member for a request; nil when the request has `tried` all of them.
-  func pick(without tried: [Director.ID], amongConnected: Bool) -> ConnectionPool? {
-    director.pick(without: tried, amongConnected: amongConnected).flatMap(pool)
+  func pick(without tried: [Director.ID], amongConnected: Bool, isServedByLearner: () -> Bool)
+    -> ConnectionPool?
+  {
+    director.pick(without: tried, amongConnected: amongConnected, isServedByLearner: isServedByLearner).flatMap(
+      pool)
+  }
+
+  /// The endpoint has refused a request because of its role. Returns whether another endpoint may serve it.
+  func refused(as role: EndpointRole, _ id: Director.ID) -> Bool {
+    perform(director.found(role, at: id))
+    return director.hasBetterRole(than: id)
   }
 
   func connectedPool(_ id: Director.ID) -> ConnectionPool? { isConnected(id) ? pool(id) : nil }
@@ -199,6 +211,10 @@ package final class UpstreamMembers {
         guard let pool = pool(id), pool.hasCalls else { break }
         perform(director.lostConnection(id, reason, at: now))
         pool.close()
+      case .roleChanged:
+        guard hasConnected else { break }
+        waiting.resume()
+        onConnected?()
       case .log(let level, let text): proxyLog(level, text)
       case .logMembers(let level, let text): log(level, text)
       }
@@ -252,7 +268,8 @@ package final class UpstreamMembers {
     pool(id)?.lastError = found.health == .healthy ? "" : found.reason
     if let roundTrip = found.roundTrip { director.measured(id, roundTrip) }
     if found.health == .unreachable || found.health == .loop { waiting.lastReason = found.reason }
-    perform(director.probed(id, found.health, found.reason, at: now))
+    let effects: [Director.Effect] = found.role.map { director.found($0, at: id) } ?? []
+    perform(effects + director.probed(id, found.health, found.reason, at: now))
   }
 
   /// Another thread has probed an endpoint.
@@ -283,5 +300,5 @@ package final class UpstreamMembers {
   package var openRequests: Int { director.openRequests }
   package var connectionCount: Int { pools.reduce(0) { $0 + $1.connectionCount } }
   package func isConnected(_ id: Director.ID) -> Bool { director.isConnected(id) }
-  var hasConnected: Bool { pools.contains { isConnected($0.id) } }
+  var hasConnected: Bool { director.hasConnected }
 }

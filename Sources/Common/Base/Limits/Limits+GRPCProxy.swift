@@ -28,6 +28,24 @@ extension Limits {
     package static let registrationRetryInterval = TimeSpan.seconds(1)
     /// Watches of one client stream. Another one is refused. A member bounds them by memory only.
     package static let watchesPerStream = 100_000
+    /// Memory of a watch without its keys.
+    package static let watchOverheadBytes: Int = 256
+    /// A watch's keys count this many times: in the tables, and twice on their way to the member. So the proxy reaches its own
+    /// memory limit before a member would end the stream that all clients share.
+    package static let watchKeyCopies: Int = 3
+    /// Keys and range ends up to this size together may enter the tables of the cache and of leasing, which bound only their
+    /// number of rows. Requests with longer ones go to a member.
+    package static let trackedKeyBytes: Int = 1_024
+    /// Leases with a renewal under way or remembered. A stream that renews another one ends.
+    package static let trackedLeases: Int = 500_000
+    /// Memory of a renewal that waits for its reply.
+    package static let renewalBytes: Int = 128
+    /// Time to fetch a member's metrics. Prometheus waits ten seconds, and the proxy's own must reach it in any case.
+    package static let scrapeTimeout: TimeSpan = .seconds(3)
+    /// Largest page of a member's metrics. With `--metrics=extensive` it has less than a tenth of this.
+    package static let scrapeBytes: Int = 16 * 1024 * 1024
+    /// Scrapes that wait for one fetch, each with a copy of the proxy's own page.
+    package static let waitingScrapes: Int = 64
     /// Events in one message to a client that accepts fragments. As etcd 3.4: `--max-request-bytes` and gRPC's
     /// overhead.
     package static let fragmentBytes = 2 * 1024 * 1024
@@ -51,7 +69,7 @@ extension Limits {
     /// Interval between checks whether members still serve callers without a name. After authentication was enabled,
     /// such callers may get shared replies for this long. The check is one small read, and only runs while something is
     /// shared.
-    package static let accessCheckInterval = TimeSpan.seconds(2)
+    package static let accessCheckInterval = TimeSpan.milliseconds(500)
     /// A single endpoint is checked again this often: it may have become a proxy that leads back.
     package static let loopCheckInterval = TimeSpan.seconds(30)
     /// The same after a check by a proxy that was not known.

@@ -6,5 +6,13 @@ extension Limits {
     package static let dialTimeout = TimeSpan.seconds(5)
     /// Interval between checks of the endpoints while all are down. Otherwise `--retry-delay`.
     package static let outageCheckInterval = TimeSpan.seconds(1)
+    /// Interval between probes of an endpoint's role. A restart is noticed at once, by the end of the probe's connection.
+    package static let roleInterval: TimeSpan = .seconds(2)
+    /// The same for a learner, which may be promoted, and for an endpoint that refuses connections.
+    package static let roleRetryInterval: TimeSpan = .milliseconds(250)
+    /// The backoff for an endpoint that rejects the probe ends here, since the member logs each rejection.
+    package static let longestRoleInterval: TimeSpan = .seconds(300)
+    /// Time for one probe. The gateway waits this long at most before it listens.
+    package static let roleTimeout: TimeSpan = .seconds(2)
   }
 }

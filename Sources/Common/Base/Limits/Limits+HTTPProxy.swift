@@ -47,6 +47,18 @@ extension Limits {
     /// Wait before the list of members is read again while none is known or none answered. Otherwise
     /// `--proxy-refresh-interval`.
     package static let memberListRetryInterval = TimeSpan.seconds(1)
+    /// Interval between fetches of the member list while it has a learner, so that a promotion is noticed soon.
+    package static let learnerRefreshInterval: TimeSpan = .seconds(2)
+    /// A JSON error up to this size is held back until it is known whether a learner or a witness refused the call.
+    package static let heldErrorBytes: Int = 1_024
+    /// A request up to this size that the proxy holds in full is covered by the fixed cost of its stream.
+    package static let uncountedRequestBytes: Int = 1_024
+    /// A member's verdict on a `Host` holds this long. Its `--host-whitelist` changes only with a restart.
+    package static let hostVerdictTime: TimeSpan = .seconds(10)
+    /// Hosts whose verdicts are remembered, and that are being checked. Clients know a proxy by only a few names.
+    package static let checkedHosts: Int = 256
+    /// The longest name in DNS.
+    package static let hostBytes: Int = 255
     /// Largest `proxy/cluster` file that is read.
     package static let clusterFileBytes = 1024 * 1024
     /// Time for open requests and connections after the signal to stop, in every proxy and in the TCP gateway. Watches

@@ -59,6 +59,8 @@ extension Limits {
     package static let rightTime = TimeSpan.milliseconds(800)
     /// Rights that are remembered or requested. Reads that need a further one are passed on.
     package static let rights = 65_536
+    /// Bytes of the tokens and keys in each table of permissions. Reads that need more go to a member.
+    package static let rightsBytes: Int = 32 * 1024 * 1024
     /// Some changes of v2 keys have no event. If a confirmed index has not come after this time, it was such a change.
     package static let eventWaitTime = TimeSpan.milliseconds(150)
     /// The v2 tree is read anew at most this often, since it costs a member as much as reading each key.

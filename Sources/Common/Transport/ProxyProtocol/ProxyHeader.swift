@@ -90,11 +90,14 @@ package enum ProxyHeader: Equatable {
       Bytes(bytes[headBytes..<(headBytes + count)]), port: UInt16(bytes[port]) << 8 | UInt16(bytes[port + 1]))
   }
 
+  /// A header of version 2 that names no client, so that the server uses the connection's own addresses.
+  package static var withoutAddresses: Bytes { signature + [0x21, 0x00, 0, 0] }
+
   /// A header of version 2 for a connection that `client` opened to `local`.
   package static func encoded(client: SocketAddress, local: SocketAddress) -> Bytes {
     guard case .ip(let source, let sourcePort, _) = client.kind,
       case .ip(let target, let targetPort, _) = local.kind, source.count == target.count
-    else { return signature + [0x21, 0x00, 0, 0] }
+    else { return withoutAddresses }
     var out = signature + [0x21, source.count == 4 ? 0x11 : 0x21, 0, UInt8(2 * source.count + 4)]
     out += source + target
     for port in [sourcePort, targetPort] { out += [UInt8(port >> 8), UInt8(port & 0xFF)] }
