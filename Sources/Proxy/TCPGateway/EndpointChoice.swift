@@ -6,6 +6,8 @@ import Upstream
 /// The lowest priority with an active endpoint serves. Among these, `EndpointPreference` decides.
 /// When none is active, one that failed is better than none. As etcd 3.4: proxy/tcpproxy/userspace.go, pick. There, endpoints of higher
 /// priority numbers get a turn too when there are no weights.
+///
+/// A connection may carry any call, so learners and witnesses get none, unless the operator has named no voter.
 struct EndpointChoice {
   struct Endpoint: Hashable, Sendable {
     var host: String
@@ -20,6 +22,10 @@ struct EndpointChoice {
     var endpoint: Endpoint
     var isActive = true
     var facts = EndpointPreference.Facts()
+    /// Nil until a probe has shown it. The endpoint then counts as a voter.
+    var role: EndpointRole?
+    /// The member has become unreachable since it showed its role. Another one may be starting at its address.
+    var isRoleOutdated: Bool = false
   }
   private var preference: EndpointPreference
   private var entries: [Entry] = []
@@ -32,9 +38,17 @@ struct EndpointChoice {
   var endpoints: [Endpoint] { entries.map(\.endpoint) }
   var inactive: [Endpoint] { entries.filter { !$0.isActive }.map(\.endpoint) }
   func contains(_ name: String) -> Bool { index(of: name) != nil }
-  var hasActive: Bool { entries.contains { $0.isActive } }
+  var hasActive: Bool { serving.contains { $0.isActive } }
   var hasInactive: Bool { entries.contains { !$0.isActive } }
   func isActive(_ name: String) -> Bool { entries.contains { $0.endpoint.name == name && $0.isActive } }
+  /// The endpoint is active, and its role does not exclude it.
+  func getsConnections(_ name: String) -> Bool { serving.contains { $0.endpoint.name == name && $0.isActive } }
+
+  private var servingRole: EndpointRole { entries.reduce(.witness) { min($0, $1.role ?? .voter) } }
+  private var serving: [Entry] {
+    let role: EndpointRole = servingRole
+    return entries.filter { $0.role ?? .voter == role }
+  }
 
   /// Installs another list. Endpoints that are in both lists stay active or inactive.
   mutating func replace(with endpoints: [Endpoint]) {
@@ -49,11 +63,12 @@ struct EndpointChoice {
 
   /// The endpoint for a connection; nil when the connection has `tried` all of them.
   mutating func pick(without tried: [Endpoint] = []) -> Endpoint? {
-    let entries = entries
-    func isLeft(_ entry: Entry) -> Bool { !tried.contains(entry.endpoint) }
+    let (entries, role): ([Entry], EndpointRole) = (entries, servingRole)
+    func isLeft(_ entry: Entry) -> Bool { entry.role ?? .voter == role && !tried.contains(entry.endpoint) }
+    func isGood(_ entry: Entry) -> Bool { entry.isActive && !entry.isRoleOutdated }
     // After a rolling restart every endpoint may be inactive, and every member back.
-    let needsActive = entries.contains { $0.isActive && isLeft($0) }
-    func isUsable(_ entry: Entry) -> Bool { isLeft(entry) && (entry.isActive || !needsActive) }
+    let needsGood = entries.contains { isGood($0) && isLeft($0) }
+    func isUsable(_ entry: Entry) -> Bool { isLeft(entry) && (isGood(entry) || !needsGood) }
     let best = entries.filter(isUsable).map(\.endpoint.priority).min()
     let index = preference.choose(among: entries.count) { index in
       let entry = entries[index]
@@ -66,6 +81,18 @@ struct EndpointChoice {
 
   mutating func measured(_ name: String, _ roundTrip: TimeSpan) {
     if let index = index(of: name) { entries[index].facts.measured(roundTrip) }
+  }
+
+  /// A probe has shown the endpoint's role; nil: probes cannot show it. Returns true if that changes whether it counts as a voter.
+  mutating func found(_ role: EndpointRole?, at name: String) -> Bool {
+    guard let index = index(of: name) else { return false }
+    entries[index].isRoleOutdated = false
+    return exchange(&entries[index].role, with: role) ?? .voter != role ?? .voter
+  }
+
+  /// A probe has not reached the endpoint. Clients' connections decide whether it is active.
+  mutating func missed(_ name: String) {
+    if let index = index(of: name), entries[index].role != nil { entries[index].isRoleOutdated = true }
   }
 
   /// A connection could not be made. Returns true if the endpoint was active before.

@@ -1,5 +1,6 @@
 import Base
 import Event
+import TLS
 import Upstream
 
 /// The gateway's endpoints: their addresses, and which of them can be reached.
@@ -18,6 +19,11 @@ final class GatewayEndpoints {
   /// Runs while every endpoint is inactive.
   private var outageTimer: Timer?
   private var probes: [String: Connector] = [:]
+  /// Nil until `probeRoles`.
+  private var roleDialer: RoleProbe.Dialer?
+  private var roleProbes: [String: RoleProbe] = [:]
+  /// The last finding of each of them.
+  private var findings: [String: RoleProbe.Finding] = [:]
   /// Failed attempts to connect, by the endpoint's name.
   private(set) var failures: [String: UInt64] = [:]
   /// The gateway listens here, so no endpoint may lead here.
@@ -50,12 +56,14 @@ final class GatewayEndpoints {
     let names = Set(choice.endpoints.map(\.name))
     failures = failures.filter { names.contains($0.key) }
     for name in probes.keys where !names.contains(name) { probes.removeValue(forKey: name)?.cancel() }
+    updateRoleProbes()
     log(.info, "endpoints changed", LogField("endpoints", .texts(choice.endpoints.map(\.name))))
   }
 
   func stop() {
     retryTimer = nil
     outageTimer = nil
+    (roleDialer, roleProbes) = (nil, [:])
   }
 
   /// Looks up an endpoint's addresses, without the gateway's own.
@@ -70,6 +78,53 @@ final class GatewayEndpoints {
           others.isEmpty
             ? .failure(ProxyFailure("\(endpoint.name) is the gateway's own address")) : .success(others))
       }
+    }
+  }
+
+  // MARK: Roles
+
+  /// Keeps track of learners and witnesses from now on. Turns the loop until each endpoint has been probed once.
+  func probeRoles(tls: @escaping () -> TLSContext?, sendsProxyProtocol: Bool) {
+    roleDialer = RoleProbe.Dialer(
+      loop: loop, resolver: resolver, tls: tls, sendsProxyProtocol: sendsProxyProtocol)
+    updateRoleProbes()
+    while findings.count < roleProbes.count { loop.turn(waits: true) }
+  }
+
+  private func updateRoleProbes() {
+    guard let roleDialer else { return }
+    // A single endpoint gets the connections whatever its role.
+    let endpoints: [Endpoint] = choice.endpoints.count > 1 ? choice.endpoints : []
+    roleProbes = roleProbes.filter { name, _ in endpoints.contains { $0.name == name } }
+    findings = findings.filter { roleProbes[$0.key] != nil }
+    for endpoint in endpoints where roleProbes[endpoint.name] == nil {
+      roleProbes[endpoint.name] = RoleProbe(endpoint, roleDialer) { [unowned self] in
+        found($0, at: endpoint.name)
+      }
+    }
+  }
+
+  private func found(_ finding: RoleProbe.Finding, at name: String) {
+    let address: LogField = LogField("address", name)
+    let before: RoleProbe.Finding? = findings.updateValue(finding, forKey: name)
+    switch finding {
+    case .unreachable: choice.missed(name)
+    case .role(let role):
+      guard choice.found(role, at: name) else { return }
+      log(.info, "endpoint changed its role; only voters get connections", address, LogField("role", "\(role)"))
+      // A promoted learner may have been deactivated when the member that it replaces stopped.
+      if choice.recovered(name) { log(.info, "activated", address) }
+    case .unknown(let reason):
+      // A member that is stopping may reject one probe, so its role is dropped only after the second.
+      if case .unknown? = before {
+        _ = choice.found(nil, at: name)
+        return
+      }
+      choice.missed(name)
+      log(
+        .warning,
+        "cannot tell whether the endpoint is a learner or a witness; if members require client certificates, set --cert and --key",
+        address, LogField("error", reason))
     }
   }
 

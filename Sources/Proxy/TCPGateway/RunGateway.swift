@@ -35,6 +35,7 @@ private final class GatewayProgram: ProxyProgram {
     let endpoints = GatewayEndpoints(
       loop, plan.endpoints, retryDelay: settings.retryDelay, prefersNearest: settings.preference.prefersNearest,
       seed: seed, log: log)
+    endpoints.probeRoles(tls: try Self.probeTLS(settings), sendsProxyProtocol: settings.sendsProxyProtocol)
     let gateway = TCPGateway(
       loop, endpoints, sendsProxyProtocol: settings.sendsProxyProtocol,
       threadCount: settings.threads.forProxy, log: log)
@@ -61,6 +62,18 @@ private final class GatewayProgram: ProxyProgram {
       loop, domain: settings.discoveryDomain,
       tls: settings.insecureDiscovery
         ? nil : EndpointDiscovery.settings(files, domain: settings.discoveryDomain), log: log)
+  }
+
+  /// The TLS context of the probes for roles. They do not verify the member: they send nothing secret, and clients verify it themselves.
+  private static func probeTLS(_ settings: GatewaySettings) throws -> () -> TLSContext? {
+    var tls: TLSSettings = TLSSettings(certFile: settings.certificateFile, keyFile: settings.keyFile)
+    (tls.insecureSkipVerify, tls.protocols) = (true, ["h2"])
+    // Files are read now, so that a mistake stops the start.
+    var context: TLSContext? = tls.isEmpty ? nil : try TLSContext(.client, tls)
+    return {
+      context = context ?? (try? TLSContext(.client, tls))
+      return context
+    }
   }
 
   /// `--metrics-addr`.
@@ -150,7 +163,8 @@ extension TCPGateway {
     text.begin(
       "etcd_gateway_endpoint_active", .gauge, "Whether an endpoint gets connections. 1 is yes, 0 is no.")
     for name in names {
-      text.sample("endpoint=\(MetricsText.quoted(name))", endpoints.choice.isActive(name) ? 1 : UInt64(0))
+      text.sample(
+        "endpoint=\(MetricsText.quoted(name))", endpoints.choice.getsConnections(name) ? 1 : UInt64(0))
     }
     text.begin(
       "etcd_gateway_dial_failures_total", .counter, "Failed attempts to connect to an endpoint.")

@@ -10,6 +10,9 @@ package struct GatewaySettings: ProxySettings {
 
   /// CA that verifies members found by DNS.
   package var trustedCAFile = ""
+  /// Shown to members by the probes for learners and witnesses. Empty: none.
+  package var certificateFile: String = ""
+  package var keyFile: String = ""
   package var retryDelay = TimeSpan.zero
   package var preference = EndpointSettings()
   /// Begin each connection to a member with a header of the PROXY protocol.
@@ -26,6 +29,11 @@ extension GatewaySettings {
       Flag(
         "trusted-ca-file", .text(\.trustedCAFile), "",
         "CA bundle against which discovered members are checked, unless --insecure-discovery is given."),
+      Flag(
+        "cert", .text(\.certificateFile), "",
+        "Client certificate with which the gateway asks members whether they are learners or witnesses. "
+          + "Needed only if they require client certificates."),
+      Flag("key", .text(\.keyFile), "", "Private key of that certificate."),
       Flag(
         "retry-delay", .duration(\.retryDelay), "1m0s",
         "Time after which a failed endpoint is tried again; 0 means 5m."),
@@ -45,6 +53,9 @@ extension GatewaySettings {
   @Sendable private static func conflict(_ settings: GatewaySettings) -> String? {
     if settings.retryDelay < .zero {
       return "invalid retry-delay \(GoDuration.text(settings.retryDelay)): it must not be negative"
+    }
+    if settings.certificateFile.isEmpty != settings.keyFile.isEmpty {
+      return "--cert and --key must be given together"
     }
     return settings.preference.fault(among: settings.endpoints, inDNS: !settings.discoveryDomain.isEmpty)
   }

@@ -1,0 +1,119 @@
+import Base
+import Event
+import HTTP
+import TLS
+import Transport
+import Upstream
+
+/// Finds out whether an endpoint of the gateway is a voter, a learner or a witness.
+///
+/// The gateway does not read its clients' bytes, so it asks the member itself: learners and witnesses refuse gRPC's health check, and
+/// name their role in the error. The probe keeps its connection open, because another member can take over an address only after that
+/// connection has ended. The gateway is not told which endpoints use TLS, so the probe tries both.
+final class RoleProbe: OutgoingConnectionOwner, CallHandler {
+  enum Finding: Equatable {
+    case role(EndpointRole)
+    /// The endpoint is down or does not answer in time.
+    case unreachable
+    /// It accepts connections, but not the probe: it requires a client certificate, or does not serve gRPC.
+    case unknown(reason: String)
+  }
+
+  /// What all probes of a gateway share.
+  struct Dialer {
+    unowned let loop: EventLoop
+    let resolver: Resolver
+    /// Made when an endpoint first needs it.
+    let tls: () -> TLSContext?
+    let sendsProxyProtocol: Bool
+  }
+
+  private let endpoint: EndpointChoice.Endpoint
+  private let dialer: Dialer
+  private let report: (Finding) -> Void
+  private var connection: OutgoingConnection?
+  private var usesTLS: Bool = false
+  /// The other choice of `usesTLS` has just failed.
+  private var hasTriedOther: Bool = false
+  /// Runs only while an answer is awaited.
+  private var timeout: Timer?
+  private lazy var next: Timer = Timer(dialer.loop) { [unowned self] in start() }
+  private var backoff: TimeSpan = Limits.Gateway.roleInterval
+
+  /// Starts at once, and calls `report` after each attempt, but never before `init` has returned.
+  init(_ endpoint: EndpointChoice.Endpoint, _ dialer: Dialer, report: @escaping (Finding) -> Void) {
+    self.endpoint = endpoint
+    self.dialer = dialer
+    self.report = report
+    next.once(after: .zero)
+  }
+
+  deinit { connection?.close() }
+
+  private func start() {
+    timeout = Timer(dialer.loop, after: Limits.Gateway.roleTimeout) { [unowned self] in
+      disconnect()
+      finish(.unreachable, nextAfter: Limits.Gateway.outageCheckInterval)
+    }
+    if let connection, connection.isAvailable { return outgoingReady(connection) }
+    disconnect()
+    var settings: OutgoingConnection.Settings = .init(.http2, dialTimeout: Limits.Gateway.dialTimeout)
+    settings.awaitsSettings = true
+    if dialer.sendsProxyProtocol { settings.preface = ProxyHeader.withoutAddresses }
+    connection = OutgoingConnection(
+      to: .tcp(host: endpoint.host, port: endpoint.port), settings, tls: usesTLS ? dialer.tls() : nil,
+      loop: dialer.loop, resolver: dialer.resolver, owner: self)
+  }
+
+  private func disconnect() { connection.take()?.close() }
+
+  private func finish(_ finding: Finding, nextAfter pause: TimeSpan) {
+    timeout = nil
+    hasTriedOther = false
+    next.once(after: pause)
+    report(finding)
+  }
+
+  // MARK: Events of the connection
+
+  func outgoingReady(_ connection: OutgoingConnection) {
+    let call: Call? = connection.open(
+      .grpc(HealthProbe.callPath, authority: endpoint.name, scheme: usesTLS ? "https" : "http"), self)
+    call?.sendMessage([])
+    call?.finish()
+  }
+
+  func outgoingFreed(_ connection: OutgoingConnection) {}
+
+  func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
+    // The connection is still at work, so it is released in a later turn.
+    dialer.loop.post { withExtendedLifetime(connection) {} }
+    self.connection = nil
+    // A connection that has answered before has ended: the member may have stopped.
+    guard timeout != nil else { return finish(.unreachable, nextAfter: .zero) }
+    guard connection.isConnected else {
+      return finish(.unreachable, nextAfter: Limits.Gateway.roleRetryInterval)
+    }
+    usesTLS.toggle()
+    guard hasTriedOther else {
+      hasTriedOther = true
+      return start()
+    }
+    // Members log each connection that they reject.
+    finish(.unknown(reason: failure.description), nextAfter: backoff)
+    backoff = min(backoff * 2, Limits.Gateway.longestRoleInterval)
+  }
+
+  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) { call.consumed(bytes.count) }
+
+  func callEnded(_ call: Call) {
+    let role: EndpointRole = EndpointRole(refusal: call.grpcStatus.message) ?? .voter
+    backoff = Limits.Gateway.roleInterval
+    // A learner may be promoted at any time.
+    finish(
+      .role(role), nextAfter: role == .learner ? Limits.Gateway.roleRetryInterval : Limits.Gateway.roleInterval)
+  }
+
+  /// `outgoingClosed` or the timeout follows.
+  func callFailed(_ call: Call, _ failure: CallFailure) {}
+}
