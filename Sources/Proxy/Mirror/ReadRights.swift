@@ -34,6 +34,7 @@ package final class ReadRights {
     var rangeEnd: Bytes
     /// All keys without a token. It is allowed only while authentication is off.
     static let open = Read(token: [], key: [0], rangeEnd: [0])
+    var byteCount: Int { token.count + key.count + rangeEnd.count }
   }
 
   private struct Check {
@@ -46,6 +47,9 @@ package final class ReadRights {
   }
 
   private var checks: [Read: Check] = [:]
+  /// Of the reads in `checks` and in `remembered`.
+  private var checkedBytes: Int = 0
+  private var rememberedBytes: Int = 0
   /// The reads whose probes are under way, by the probes' numbers.
   private var probed: [UInt64: Read] = [:]
   private var lastNumber: UInt64 = 0
@@ -65,7 +69,7 @@ package final class ReadRights {
   /// Authentication was off at the last check.
   package var wasOpen: Bool {
     get { remembered.contains(.open) }
-    set { if newValue { remembered.insert(.open) } else { remembered.remove(.open) } }
+    set { newValue ? remember(.open) : forget(.open) }
   }
 
   package init() {}
@@ -88,7 +92,9 @@ package final class ReadRights {
     if isOutage, remembers { return isRemembered(read) ? .allowed : .passOn }
     if checks[.open]?.isValid(now: now) != true { probe(.open, now: now) }
     if let check = checks[read], check.isValid(now: now) { return check.verdict }
-    guard checks.count < Limits.Mirror.rights else { return .passOn }
+    guard checks.count < Limits.Mirror.rights, checkedBytes + read.byteCount <= Limits.Mirror.rightsBytes else {
+      return .passOn
+    }
     probe(read, now: now)
     checks[read]?.callers.append(caller())
     return nil
@@ -101,7 +107,7 @@ package final class ReadRights {
     }
     lastNumber += 1
     let callers = checks[read]?.callers ?? []
-    if let old = checks[read]?.number { probed[old] = nil }
+    if let old = checks[read]?.number { probed[old] = nil } else { checkedBytes += read.byteCount }
     checks[read] = Check(probedAt: now, number: lastNumber, callers: callers)
     probed[lastNumber] = read
     let range = RangeRequest(
@@ -115,18 +121,30 @@ package final class ReadRights {
     let verdict = verdict(status, on: read, isLate: now - check.probedAt >= Limits.Mirror.rightTime)
     let callers: [any RightsCaller] = exchange(&check.callers, with: [])
     check.verdict = verdict
-    checks[read] = verdict == .passOn ? nil : check
+    if verdict == .passOn { removeCheck(of: read) } else { checks[read] = check }
     if read == .open, verdict == .allowed { openUntil = check.probedAt + Limits.Mirror.rightTime }
     for caller in callers { caller.rightsReplied(verdict) }
   }
+
+  private func removeCheck(of read: Read) {
+    if checks.removeValue(forKey: read) != nil { checkedBytes -= read.byteCount }
+  }
+
+  private func remember(_ read: Read) {
+    guard remembered.count < Limits.Mirror.rights, rememberedBytes + read.byteCount <= Limits.Mirror.rightsBytes
+    else { return }
+    if remembered.insert(read).inserted { rememberedBytes += read.byteCount }
+  }
+
+  private func forget(_ read: Read) { if remembered.remove(read) != nil { rememberedBytes -= read.byteCount } }
 
   private func isRemembered(_ read: Read) -> Bool { wasOpen || remembered.contains(read) }
 
   private func verdict(_ status: RPCStatus?, on read: Read, isLate: Bool) -> Verdict {
     let verdict = Self.verdict(status)
     switch verdict {
-    case .allowed: if remembers, remembered.count < Limits.Mirror.rights { remembered.insert(read) }
-    case .refused: remembered.remove(read)
+    case .allowed: if remembers { remember(read) }
+    case .refused: forget(read)
     // The member may be out of reach: what it said last holds until the mirror knows more.
     case .passOn: return remembers && isRemembered(read) ? .allowed : .passOn
     }
@@ -155,7 +173,7 @@ package final class ReadRights {
     for (read, check) in checks where now - check.probedAt >= Limits.Mirror.rightTime {
       if check.verdict == nil, now - check.probedAt < Limits.Mirror.confirmationTimeout { continue }
       probed[check.number] = nil
-      checks[read] = nil
+      removeCheck(of: read)
       for caller in check.callers { caller.rightsReplied(.passOn) }
     }
   }
