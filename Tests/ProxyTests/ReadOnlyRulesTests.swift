@@ -4,16 +4,23 @@ import Testing
 import Wire
 
 @Suite struct ReadOnlyRulesTests {
+  @Test func `every RPC is classified, and nothing else`() {
+    #expect(Set(Wire.Method.all.map(\.path)).symmetricDifference(RouteTable.calls.keys) == [])
+  }
+
   @Test func `of all calls only those that read pass`() {
-    let passing = Wire.Method.all.filter { ReadOnlyRules.verdict(call: $0.path) == .pass }.map(\.name)
+    func names(_ verdict: ReadOnlyRules.Verdict) -> [String] {
+      Wire.Method.all.filter { ReadOnlyRules.verdict(call: $0.path) == verdict }.map(\.name).sorted()
+    }
+    // The second method called Watch belongs to the health service.
     #expect(
-      Set(passing) == [
-        "Range", "LeaseTimeToLive", "LeaseLeases", "MemberList", "Status", "Hash", "HashKV", "Watch", "Check",
-        "RangeStream", "List",
+      names(.pass) == [
+        "AuthStatus", "Authenticate", "Check", "Hash", "HashKV", "Leader", "LeaseLeases", "LeaseTimeToLive",
+        "List",
+        "MemberList", "Observe", "Range", "RangeStream", "RoleGet", "RoleList", "Snapshot", "Status", "UserGet",
+        "UserList", "Watch", "Watch",
       ])
-    // The other method called Watch belongs to the health service.
-    #expect(passing.count == 11)
-    #expect(ReadOnlyRules.verdict(call: "/etcdserverpb.KV/Txn") == .passReadingTxn)
+    #expect(names(.inspect) == ["Alarm", "Downgrade", "Txn"])
     #expect(ReadOnlyRules.verdict(call: "/etcdserverpb.KV/range") == .refuse)
     #expect(ReadOnlyRules.verdict(call: "/v3/kv/range") == .refuse)
   }
@@ -22,13 +29,22 @@ import Wire
     #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/range") == .pass)
     #expect(ReadOnlyRules.verdict(gateway: "/v3beta/kv/range") == .pass)
     #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/lease/leases") == .pass)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3beta/kv/txn") == .passReadingTxn)
+    #expect(ReadOnlyRules.verdict(gateway: "/v3beta/kv/txn") == .inspect)
     #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/put") == .refuse)
     #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/%72ange") == .refuse)
     #expect(ReadOnlyRules.verdict(gateway: "/v3/../v3/kv/range") == .refuse)
     #expect(ReadOnlyRules.verdict(gateway: "/v3/nothing") == .refuse)
     #expect(ReadOnlyRules.verdict(gateway: "/v2/keys/v3/kv/range") == nil)
     #expect(ReadOnlyRules.verdict(gateway: "/v3") == nil)
+  }
+
+  @Test func `an alarm request passes only if it lists the alarms`() throws {
+    let method = try #require(Wire.Method.at("/etcdserverpb.Maintenance/Alarm"))
+    #expect(try ReadOnlyRules.onlyReads(method, AlarmRequest(action: .get).encoded()) != nil)
+    #expect(try ReadOnlyRules.onlyReads(method, AlarmRequest(action: .activate).encoded()) == nil)
+    #expect(try ReadOnlyRules.onlyReads(method, AlarmRequest(action: .deactivate).encoded()) == nil)
+    // An action that only a later release knows.
+    #expect(try ReadOnlyRules.onlyReads(method, [0x08, 0x09]) == nil)
   }
 
   private func operation(_ request: RequestOp.Request?) -> RequestOp { RequestOp(request: request) }
@@ -60,7 +76,8 @@ import Wire
   @Test(arguments: [
     "/v2/keys", "/v2/keys/", "/v2/keys/a/b?recursive=true", "/v2/keys/%61", "/v2/%6beys/a", "/v2/keys/..a",
     "/v2/members", "/v2/stats/self", "/version", "/health?serializable=true", "/v2/config/local/proxy",
-    "/", "/console/api.js", "/console/space", "/diagnosis/cluster",
+    "/", "/console/api.js", "/console/space", "/diagnosis/cluster", "/readyz/linearizable_read",
+    "/proxy/metrics", "/0123456789abcdef0123456789abcdef", "/0123456789abcdef0123456789abcdef/_config/size",
   ])
   func `pages that only read pass, however they are written`(_ target: String) {
     #expect(ReadOnlyRules.isReading(page: target.bytes))
@@ -71,7 +88,7 @@ import Wire
     "/v2/keysnew",
     "/v2/keys/%zz", "/debug/pprof/profile?seconds=30", "/debug/vars", "/config/local/log", "",
     "/v3/kv/put",
-    "/0123456789abcdef0123456789abcdef", "*",
+    "/TOKEN/a", "/0123456789abcdef0123456789abcdef/../new", "*",
   ])
   func `pages that write or cost, and those that nobody knows, do not`(_ target: String) {
     #expect(!ReadOnlyRules.isReading(page: target.bytes))

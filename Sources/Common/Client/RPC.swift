@@ -39,6 +39,7 @@ package final class RPC {
   private var deframer: GRPCDeframer
   /// Messages, kept until the server replies, so that the call can be repeated.
   private var outbox: [Bytes] = []
+  private var outboxBytes: Int = 0
   private var isFinished = false
   private var hasBegun = false
   private var timer: Timer?
@@ -59,12 +60,18 @@ package final class RPC {
   /// It has no connection yet.
   var isWaiting: Bool { call == nil }
 
+  /// Bytes of messages that the server has not taken yet, or that are kept for another attempt.
+  package var heldBytes: Int { outboxBytes + (call?.unsentBytes ?? 0) }
+
   /// Sends a message, or queues it until there is a connection.
   package func send(_ message: some WireMessage) { send(message.encoded()) }
 
   package func send(_ message: Bytes) {
     guard !isOver, !isFinished else { return }
-    if !hasBegun { outbox.append(message) }
+    if !hasBegun {
+      outbox.append(message)
+      outboxBytes += message.count
+    }
     call?.sendMessage(message)
   }
 
@@ -104,7 +111,7 @@ package final class RPC {
   private func release() {
     timer = nil
     call = nil
-    outbox = []
+    (outbox, outboxBytes) = ([], 0)
     client.forget(self)
   }
 }
@@ -145,7 +152,7 @@ extension RPC: CallHandler {
   package func callBegan(_ call: Call) {
     guard call === self.call else { return }
     hasBegun = true
-    outbox = []
+    (outbox, outboxBytes) = ([], 0)
   }
 
   package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {

@@ -33,7 +33,7 @@ extension ConfigReader {
     }
     try checkLeases()
     let features = settings.proxyFeatures
-    if let fault = features.preference.faultOfNames ?? features.mirror.fault(flagPrefix: "proxy-")
+    if let fault = features.preference.faultOfNames ?? features.fault(flagPrefix: "proxy-")
       ?? settings.clientPorts.fault ?? settings.backup.fault
     {
       throw .verifying(fault)

@@ -93,6 +93,9 @@ package final class Call: MessageStream {
   /// True if body bytes may be written now. If false, `callDrained` follows.
   package var canSend: Bool { client?.hasSpace(for: self) ?? false }
 
+  /// Bytes of the body that wait for the server's flow-control window.
+  package var unsentBytes: Int { pending.count }
+
   /// Copies `body`.
   package func send(_ body: UnsafeRawBufferPointer) {
     guard let client, !didFinish, body.count > 0 else { return }

@@ -191,6 +191,9 @@ extension Exchange {
   /// Replaces the request's header fields.
   package func replaceHeaders(_ fields: HeaderList) { headers = fields }
 
+  /// Replaces the request's path and query.
+  package func replaceTarget(_ target: Bytes) { self.target = target }
+
   /// The head of a streamed reply. Under HTTP/1.1 a body without `content-length` is chunked.
   package func sendHeaders(_ status: Int, _ headers: HeaderList = HeaderList()) {
     guard let server, !didSendHead else { return }

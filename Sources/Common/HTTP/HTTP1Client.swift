@@ -110,6 +110,8 @@ final class HTTP1Client {
     } else {
       body = HTTP1Body(framing.body)
     }
+    // After a change of protocol, the request's body carries that protocol's bytes as they are.
+    if call.status == 101 { (call.didFinish, call.isChunked) = (false, false) }
     call.didReceiveHead = true
     call.handler?.callBegan(call)
     if current === call, body.isComplete { complete(call) }

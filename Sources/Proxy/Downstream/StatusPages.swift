@@ -11,6 +11,8 @@ package final class StatusPages: ExchangeHandler {
   private let mirrorAge: (() -> UInt64)?
   private let profiles: Pages?
   private let next: (any ExchangeHandler)?
+  /// Replies to `/metrics`, given the proxy's own page; nil where that page is the whole reply. `/proxy/metrics` is always only that page.
+  package var extendMetrics: ((Exchange, Bytes) -> Void)?
 
   package init(
     _ metrics: MetricsPage, health: ((@escaping (Bool) -> Void) -> Void)? = nil,
@@ -24,6 +26,7 @@ package final class StatusPages: ExchangeHandler {
   }
 
   package func requestBegan(_ exchange: Exchange) {
+    if let extendMetrics, Self.isMetrics(exchange) { return metrics.collect { extendMetrics(exchange, $0) } }
     if Self.isMetrics(exchange) || exchange.isPage(Self.ownMetricsPath) {
       return Self.sendMetrics(exchange, metrics)
     }
@@ -44,9 +47,11 @@ package final class StatusPages: ExchangeHandler {
 
   /// Any method gets the page, as from Go's Prometheus library.
   package static func sendMetrics(_ exchange: Exchange, _ metrics: MetricsPage) {
-    metrics.collect { text in
-      exchange.respond(200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"], body: text)
-    }
+    metrics.collect { send($0, exchange) }
+  }
+
+  package static func send(_ metrics: Bytes, _ exchange: Exchange) {
+    exchange.respond(200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"], body: metrics)
   }
 
   /// As etcd 3.4: etcdserver/api/etcdhttp/metrics.go, NewHealthHandler. The client may be gone by the reply, which then does nothing.

@@ -498,10 +498,10 @@ def tools(m, p, r, name):
     lease = out.split()[1]
     code, out, err = ctl(p.endpoint, "lease", "keep-alive", "--once", lease)
     score.check("etcdctl lease keep-alive through on, %s" % name, code == 0 and "keepalived" in out, out + err)
-    for words in (("get", "a"), ("member", "list"), ("endpoint", "status"), ("endpoint", "health"), ("lease", "list")):
+    for words in (("get", "a"), ("member", "list"), ("endpoint", "status"), ("endpoint", "health"), ("lease", "list"), ("snapshot", "save", scratch("s"))):
         code, out, err = ctl(r.endpoint, *words)
         score.check("etcdctl %s through readonly, %s" % (" ".join(words), name), code == 0, err[-300:])
-    for words in (("put", "a", "b"), ("del", "a"), ("lease", "grant", "5"), ("snapshot", "save", scratch("s")), ("compaction", "1")):
+    for words in (("put", "a", "b"), ("del", "a"), ("lease", "grant", "5"), ("compaction", "1")):
         code, out, err = ctl(r.endpoint, *words)
         score.check("etcdctl %s is refused by readonly, %s" % (" ".join(words), name), code != 0 and "etcdproxy: readonly" in err, err[-300:])
     for api, words in (("3", ["put", "a", "b"]), ("2", ["set", "a", "b"])):

@@ -315,6 +315,9 @@ extension MemberFlag {
     MemberFlag(
       "proxy-namespace", .text(\.proxyFeatures.namespace), "", .proxy, ProxyFeatures.helpOfNamespace),
     MemberFlag(
+      "proxy-namespace-isolation", .bool(\.proxyFeatures.isolatesNamespace), "false", .proxy,
+      ProxyFeatures.helpOfIsolation),
+    MemberFlag(
       "proxy-serializable-ordering", .bool(\.proxyFeatures.ordersReads), "false", .proxy,
       ProxyFeatures.helpOfOrdering),
     MemberFlag(

@@ -28,6 +28,7 @@ package struct GRPCProxySettings: ProxySettings, ClientPortOwner {
   package var features = ProxyFeatures()
   /// Forwards requests that are no gRPC too: the JSON gateway, the v2 API and members' pages.
   package var forwardsPages = false
+  package var hostWhitelist: [String] = []
 
   package var upstreamTLS = TLSFiles()
   /// Do not verify members' certificates.
@@ -73,7 +74,8 @@ extension GRPCProxySettings {
     addressFlags + [
       Flag(
         "metrics-addr", .text(\.metricsURL), "",
-        "URL of a further port that serves /metrics and /health."),
+        "URL of a further port that serves /health, and at /metrics a member's metrics along with the proxy's own."
+      ),
       Flag(
         "advertise-client-url", .text(\.advertiseClientURL), "127.0.0.1:23790",
         "Where clients reach this proxy; the list of members names it. Empty: the list names the members themselves."
@@ -85,6 +87,7 @@ extension GRPCProxySettings {
         "resolver-ttl", .int(\.resolverTTLSeconds), "0",
         "Seconds that a registration outlives its proxy."),
       Flag("namespace", .text(\.features.namespace), "", ProxyFeatures.helpOfNamespace),
+      Flag("namespace-isolation", .bool(\.features.isolatesNamespace), "false", ProxyFeatures.helpOfIsolation),
       Flag("endpoint-weights", .list(\.features.preference.weightTexts), "", EndpointSettings.helpOfWeights),
       Flag(
         "nearest-first", .bool(\.features.preference.prefersNearest), "false", EndpointSettings.helpOfNearest),
@@ -92,6 +95,10 @@ extension GRPCProxySettings {
       Flag(
         "forward-pages", .bool(\.forwardsPages), "false",
         "Forward requests that are no gRPC too: the JSON gateway, the v2 API and the members' pages."),
+      Flag(
+        "host-whitelist", .uniqueList(\.hostWhitelist, goType: "string"), "*",
+        "Host names that unencrypted HTTP requests may use, separated by commas; empty or '*' allows all. "
+          + "The members' own lists apply as well."),
       Flag(
         "enable-pprof", .bool(\.enableProfiling), "false",
         "Serve run-time profiles to clients under /debug/pprof/."),
@@ -191,7 +198,7 @@ extension GRPCProxySettings {
     let weights = settings.features.preference
     return tlsConflict(settings)
       ?? weights.fault(among: settings.endpoints, inDNS: !settings.discoveryDomain.isEmpty)
-      ?? settings.features.mirror.fault(flagPrefix: "") ?? settings.clientPorts.fault
+      ?? settings.features.fault(flagPrefix: "") ?? settings.clientPorts.fault
   }
 
   /// As etcd 3.5: etcdmain/grpc_proxy.go, checkArgs.

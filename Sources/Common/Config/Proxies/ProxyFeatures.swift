@@ -6,6 +6,8 @@ package struct ProxyFeatures: Sendable, Equatable {
   package var sharesCalls = false
   /// Put in front of every key of every v3 request. Empty: none.
   package var namespace = ""
+  /// Clients of the namespace see only its own leases, and cannot administer the cluster.
+  package var isolatesNamespace: Bool = false
   /// Prefix of the keys by which proxies own other keys. Empty: they own none.
   package var leasingPrefix = ""
   /// No serializable read gets an older revision than a reply before.
@@ -20,9 +22,21 @@ package struct ProxyFeatures: Sendable, Equatable {
     sharesCalls || !namespace.isEmpty || !leasingPrefix.isEmpty || ordersReads || mirror.isOn
   }
 
+  /// Why the features cannot be used; nil if they can.
+  func fault(flagPrefix: String) -> String? {
+    if isolatesNamespace, namespace.isEmpty {
+      return "--\(flagPrefix)namespace-isolation requires --\(flagPrefix)namespace"
+    }
+    return mirror.fault(flagPrefix: flagPrefix)
+  }
+
   static let helpOfNamespace = "Put in front of every key of every request."
+  static let helpOfIsolation: String =
+    "Hide the leases of other namespaces, and refuse what concerns the whole cluster: compaction, snapshots, maintenance, "
+    + "changes of members and users, and the v2 API."
   static let helpOfOrdering =
     "Never answer a serializable read with an older revision than was answered before."
   static let helpOfLeasing =
-    "Key prefix under which proxies own keys, to answer linearizable reads of them alone."
+    "Key prefix under which proxies own keys, to answer linearizable reads of them alone. "
+    + "The proxy itself writes keys under this prefix and holds a lease, even if it is readonly."
 }

@@ -32,7 +32,7 @@ package struct AccessControl {
 
   /// True if a browser sent the request. By default only other clients get etcd's CORS fields. Browsers get none even without an
   /// `Origin` field, as when they load a picture: they may cache the reply and show it to a web page later.
-  private static func isBrowser(_ exchange: Exchange) -> Bool {
+  package static func isBrowser(_ exchange: Exchange) -> Bool {
     let headers = exchange.headers
     if headers.contains("origin") || headers.contains("sec-fetch-site") { return true }
     return headers.withValue("user-agent") { $0.starts(with: "Mozilla/".utf8) } ?? false
@@ -93,10 +93,13 @@ package struct AccessControl {
     return host.contains(":") || host.contains("[") || host.contains("]") ? text : String(host)
   }
 
+  /// Go's refusal names it too, so it identifies a refused host in a reply of any member.
+  package static let vulnerability: String = "CVE-2018-5702"
+
   package static func refusal(of host: String) -> String {
     """
     This member does not know itself by the host name of the request, and refuses it: a web page may have led a browser \
-    here (DNS rebinding, CVE-2018-5702).
+    here (DNS rebinding, \(vulnerability)).
 
     Either call it by HTTPS, where the name is proven, or start it with --host-whitelist \(goQuoted(host)) among the names \
     it may be called by.

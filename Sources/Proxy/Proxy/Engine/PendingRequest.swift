@@ -1,3 +1,4 @@
+import Base
 import HTTP
 
 /// A client's request that is not answered at once. It receives the rest of the request and produces the reply.
@@ -17,4 +18,12 @@ class PendingRequest {
   func clientDrained() {}
   /// Nothing can happen before more of the request arrives, so it must arrive in time.
   var awaitsBody: Bool { true }
+}
+
+extension Exchange {
+  /// Counts a request that the proxy holds in full until its reply, and that no flow-control window bounds. This may end the request,
+  /// if its connection or all connections hold too much.
+  func noteHeld(requestBytes count: Int) {
+    if count > Limits.HTTPProxy.uncountedRequestBytes { noteKept(count) }
+  }
 }

@@ -74,6 +74,7 @@ final class ProxyEngine: ProxyProgram {
     let mirroredV2 = mirror.flatMap { host in
       // Only with a mirror of all keys: prefixes are those of v3.
       host.mirror.options.coverage.isEverything && parts.forwardsPages
+        && parts.calls?.features.isolatesNamespace != true
         ? MirroredV2Keys(host, parts.forwarder, log: log) : nil
     }
     self.mirroredV2 = mirroredV2

@@ -6,7 +6,7 @@ import Telemetry
 import Upstream
 import Wire
 
-/// Lets only requests pass that read. `ReadOnlyRules` knows them; transactions are read whole and checked.
+/// Lets only requests pass that read. `RouteTable` knows them; those that may read or write are read whole and checked.
 final class ReadOnlyGate: ProxyPart {
   private let guarded: ProxyPart
   private let members: UpstreamMembers
@@ -45,15 +45,21 @@ final class ReadOnlyGate: ProxyPart {
     // The proxy's own probe must learn that it came back, and not that it was refused.
     if members.via.isIn(exchange.headers) { return members.via.refuse(exchange) }
     if exchange.isGRPC { return decide(ReadOnlyRules.verdict(call: exchange.path), exchange) }
+    exchange.normalizeTarget()
     if exchange.method == .options || StatusPages.isMetrics(exchange) || isReadingPage(exchange) {
       return guarded.requestBegan(exchange)
     }
-    guard exchange.method == .post, let verdict = ReadOnlyRules.verdict(gateway: exchange.path) else {
+    let isSocket: Bool = exchange.opensWebSocket
+    guard exchange.method == .post || isSocket, let verdict = ReadOnlyRules.verdict(gateway: exchange.path)
+    else {
       refusedCount += 1
       guard exchange.mayShowAdvice else { return exchange.respond(501) }
       return ProxyReplies.message(exchange, 501, "\(ReadOnlyRules.refusal); \(hint)")
     }
-    if verdict == .pass || access.admits(exchange, log) { decide(verdict, exchange) }
+    // The messages of a WebSocket are not inspected.
+    if verdict == .pass || access.admits(exchange, log) {
+      decide(isSocket && verdict == .inspect ? .refuse : verdict, exchange)
+    }
   }
 
   private func isReadingPage(_ exchange: Exchange) -> Bool {
@@ -64,13 +70,14 @@ final class ReadOnlyGate: ProxyPart {
   private func decide(_ verdict: ReadOnlyRules.Verdict, _ exchange: Exchange) {
     switch verdict {
     case .pass: guarded.requestBegan(exchange)
-    case .passReadingTxn: inspect(exchange)
+    case .inspect: inspect(exchange)
     case .refuse: refuse(exchange)
     }
   }
 
   private func inspect(_ exchange: Exchange) {
-    exchange.userData = TxnInspection(exchange, limit: messageLimit) { [unowned self] outcome in
+    guard let method = exchange.calledMethod else { return refuse(exchange) }
+    exchange.userData = RequestInspection(exchange, method, limit: messageLimit) { [unowned self] outcome in
       exchange.userData = nil
       switch outcome {
       case .passes(let body): guarded.requestBegan(exchange, body: body)

@@ -2,34 +2,29 @@ import Base
 import HTTP
 import Wire
 
-/// Decides which requests pass a readonly proxy: those that only read.
+/// Decides from `RouteTable` which requests pass a readonly proxy, and which may be sent to a second member.
 package enum ReadOnlyRules {
   package enum Verdict: Equatable, Sendable {
     case pass
-    /// Pass only if the transaction in the body does nothing but read.
-    case passReadingTxn
+    /// Pass only if the request message does nothing but read.
+    case inspect
     case refuse
   }
 
   /// The gRPC message of a refusal.
   package static let refusal = "etcdproxy: readonly"
 
-  private static let readers: Set<String> = [
-    "/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream", "/etcdserverpb.Watch/Watch",
-    "/etcdserverpb.Lease/LeaseTimeToLive",
-    "/etcdserverpb.Lease/LeaseLeases", "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Maintenance/Status",
-    "/etcdserverpb.Maintenance/Hash", "/etcdserverpb.Maintenance/HashKV", "/grpc.health.v1.Health/Check",
-    "/grpc.health.v1.Health/List",
-  ]
   /// The readers with one request: only these may be sent twice.
-  private static let repeatable: Set<String> = readers.filter {
-    Wire.Method.at($0)?.kind.streamsRequests == false
-  }
-  private static let txn = "/etcdserverpb.KV/Txn"
+  private static let repeatable: Set<String> = Set(
+    Wire.Method.all.filter { verdict(call: $0.path) == .pass && !$0.kind.streamsRequests }.map(\.path))
 
   /// A call of gRPC by its path.
   package static func verdict(call path: String) -> Verdict {
-    readers.contains(path) ? .pass : path == txn ? .passReadingTxn : .refuse
+    switch RouteTable.calls[path]?.effect {
+    case .reads: .pass
+    case .dependsOnRequest: .inspect
+    case .writes, .debugs, nil: .refuse
+    }
   }
 
   /// The call may be sent twice: it has one request, and changes nothing.
@@ -48,36 +43,19 @@ package enum ReadOnlyRules {
 
   // MARK: Pages
 
-  /// Pages that a GET only reads. Unknown pages do not pass: at a discovery service a GET of `/new` makes a token, and a profile under
-  /// `/debug` costs the member time.
-  private static let pages: Set<String> = [
-    "/version", "/health", "/livez", "/readyz", "/v2/keys", "/v2/machines", "/v2/members", "/v2/members/",
-    "/v2/members/leader",
-    "/v2/stats/self", "/v2/stats/leader", "/v2/stats/store", "/v2/auth/enable", "/v2/auth/users",
-    "/v2/auth/roles",
-    "/v2/config/local/proxy", "/", "/diagnosis",
-    "/diagnosis/cluster", "/diagnosis/events", "/diagnosis/revision",
-  ]
-  /// Everything below these passes too.
-  private static let trees = ["/console/", "/v2/keys/", "/v2/auth/users/", "/v2/auth/roles/"]
+  /// A GET or HEAD of this target only reads. The target is decoded as members do it.
+  package static func isReading(page target: Bytes) -> Bool { effect(ofPage: target) == .reads }
 
-  /// A GET or HEAD of this target only reads. The target is decoded as members do it. One with `..` would lead to another page there.
-  package static func isReading(page target: Bytes) -> Bool {
-    guard let path = RequestTarget(target)?.text else { return false }
-    if pages.contains(path) { return true }
-    return trees.contains(where: path.hasPrefix) && !path.split(separator: "/").contains("..")
-  }
+  /// Even a GET of this target writes.
+  package static func isWriting(page target: Bytes) -> Bool { effect(ofPage: target) == .writes }
 
-  /// A GET of this target writes. There is one such page: each GET makes a token.
-  package static func isWriting(page target: Bytes) -> Bool {
-    if target.starts(with: versionTwo) { return false }
-    return RequestTarget(target)?.text == "/new"
+  private static func effect(ofPage target: Bytes) -> RouteTable.Effect? {
+    RequestTarget(target).flatMap { RouteTable.entry(page: $0.text) }?.effect
   }
-  private static let versionTwo = "/v2/".bytes
 
   // MARK: The JSON gateway
 
-  /// nil if the path is not one of the JSON gateway. The path is not decoded: one with escapes does not pass.
+  /// Nil if the path is not one of the JSON gateway. The path must be normalized: one with escapes does not pass.
   package static func verdict(gateway path: String) -> Verdict? {
     guard path.hasPrefix("/v3/") || path.hasPrefix("/v3beta/") else { return nil }
     return method(gateway: path).map { verdict(call: $0.path) } ?? .refuse
@@ -89,6 +67,30 @@ package enum ReadOnlyRules {
 
   static func method(gateway path: String) -> Wire.Method? {
     Wire.Method.atGateway(path.hasPrefix("/v3beta/") ? "/v3/" + path.dropFirst("/v3beta/".count) : path)
+  }
+
+  // MARK: Requests that may read or write
+
+  /// Returns the request encoded anew if it only reads, and nil otherwise. Forwarding those bytes instead of the client's ensures
+  /// that a member cannot interpret the request differently.
+  package static func onlyReads(_ method: Wire.Method, _ request: Bytes) throws(RPCStatus)
+    -> (any JSONMessage)?
+  {
+    func decoded<Message: WireMessage>(_ type: Message.Type) throws(RPCStatus) -> Message {
+      try request.span.bytes.withUnsafeBytes { bytes throws(RPCStatus) in try bytes.decoded(type) }
+    }
+    switch method.path {
+    case "/etcdserverpb.KV/Txn":
+      let txn: TxnRequest = try decoded(TxnRequest.self)
+      return onlyReads(txn) ? txn : nil
+    case "/etcdserverpb.Maintenance/Alarm":
+      let alarm: AlarmRequest = try decoded(AlarmRequest.self)
+      return alarm.action == .get ? alarm : nil
+    case "/etcdserverpb.Maintenance/Downgrade":
+      let downgrade: DowngradeRequest = try decoded(DowngradeRequest.self)
+      return downgrade.action == .validate ? downgrade : nil
+    default: return nil
+    }
   }
 
   /// Neither branch of the transaction writes.

@@ -30,7 +30,7 @@ final class ForwardedHeaders {
   /// Calls `use` with the request of `exchange`, rewritten for a member.
   func withRequest<R>(
     of exchange: Exchange, to member: ConnectionPool, body: Request.Body, _ ownCall: OwnCall?,
-    _ use: (Request) -> R
+    opensWebSocket: Bool, _ use: (Request) -> R
   ) -> R {
     let isGRPC = exchange.isGRPC
     ForwardedFields.request(
@@ -38,6 +38,7 @@ final class ForwardedHeaders {
       into: &request.headers)
     exchange.forwardTimeout(to: &request.headers)
     via.add(to: &request.headers)
+    if opensWebSocket { request.headers.append(Self.upgradeFields) }
     // A member then leaves the names of keys out of its pages.
     if hasNamespace, !isGRPC { request.headers.add("x-etcd-namespace", "1") }
     if member.url.scheme.isSecure, tls.hasCommonName {
@@ -63,6 +64,9 @@ final class ForwardedHeaders {
     defer { request.body = .none }
     return use(request)
   }
+
+  /// These concern one connection only, so each side of a WebSocket gets its own.
+  static var upgradeFields: HeaderList { ["upgrade": "websocket", "connection": "Upgrade"] }
 
   /// Calls `use` with a reply's fields, rewritten for the client.
   func withReply<R>(_ headers: HeaderList, from member: ConnectionPool, _ use: (HeaderList) -> R) -> R {

@@ -32,6 +32,10 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
   private var replyProgress: ReplyProgress = ReplyProgress()
   /// `ReadOnlyGate` has found that the body only reads.
   final var isKnownToRead: Bool = false
+  /// If the member accepts the handshake, both bodies carry the WebSocket's frames.
+  final var opensWebSocket: Bool = false
+  /// The body of a JSON error so far, while the client has not seen its head: the call may yet go to another member.
+  private var heldError: Bytes?
 
   private struct ReplyProgress {
     /// Bytes since the last tick.
@@ -98,7 +102,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     let status = RPCStatus(.unavailable, "transport is closing")
     // gRPC clients try another endpoint after this code, and after no other.
     if isGRPC { return exchange.fail(status) }
-    if replyProgress.lastByte == lineEnd {
+    if replyProgress.lastByte == lineEnd, !opensWebSocket {
       // As etcd 3.4: a long poll ends without an event, and the client starts the next one at the same index.
       if route?.connection?.didTimeOut == true, exchange.isLongPoll { return exchange.finish() }
       if ReadOnlyRules.method(gateway: exchange.path)?.kind.streamsResponses == true {
@@ -199,19 +203,33 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
   final func dropCall() {
     replyProgress.largeOn.take()?.largeReplies -= 1
     _ = owedToMember.settle()
+    heldError = nil
     call.take()?.cancel()
   }
 
   final var lane: Lane {
     let isUpload: Bool = !isStream && !isRequestComplete && !hasMessage
-    return isGRPC ? isUpload ? .uploads : .calls : isUpload ? .http1 : .pages
+    return isGRPC ? isUpload ? .uploads : .calls : isUpload || opensWebSocket ? .http1 : .pages
+  }
+
+  /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner.
+  final var isServedByLearner: Bool {
+    guard let method = exchange.calledMethod else { return !isGRPC }
+    guard method.name == "Range" || method.name == "RangeStream" else {
+      return ["Status", "Snapshot"].contains(method.name)
+    }
+    let whole: Bytes = if case .bytes(let bytes) = body { bytes } else { resendable ?? [] }
+    let message: Bytes? = try? exchange.onlyMessage(
+      in: whole, of: method, limit: Limits.HTTPProxy.replayedBodyBytes)
+    return message.flatMap { try? RangeRequest(decoding: $0) }?.serializable ?? false
   }
 
   final func open(on connection: UpstreamConnection) -> Bool {
     // A body that is sent at once gets a length, and gRPC has none.
     let whole: Bytes? = if isGRPC, case .bytes(let bytes) = body { bytes } else { nil }
     call = forwarder.headers.withRequest(
-      of: exchange, to: connection.pool, body: whole == nil ? body : .streamed, ownCall
+      of: exchange, to: connection.pool, body: whole == nil ? body : .streamed, ownCall,
+      opensWebSocket: opensWebSocket
     ) {
       connection.open($0, self)
     }
@@ -236,10 +254,37 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
   final func callBegan(_ call: HTTP.Call) {
     guard call === self.call, let route else { return }
     // A change of protocol that no client asked for.
-    if call.status < 200 { return call.cancel() }
-    if route.accepts(call) { return replyBegan(call) }
+    if call.status < 200, !opensWebSocket { return call.cancel() }
+    guard route.accepts(call) else {
+      dropCall()
+      return route.cameBack(isWhole: hasWholeBody)
+    }
+    if isGRPC {
+      if call.didReceiveAll, retriesElsewhere(after: call.grpcStatus.message) { return }
+    } else if call.status >= 400, hasWholeBody, exchange.isForGateway {
+      return heldError = []
+    }
+    replyBegan(call)
+  }
+
+  /// Sends the request to another member if the error says that this one is a learner or a witness. The proxy's knowledge of roles is
+  /// late for a moment when a new member takes over an address.
+  private func retriesElsewhere(after error: String?) -> Bool {
+    guard let role = error.flatMap(EndpointRole.init(refusal:)), route?.wasRefused(as: role) == true,
+      hasWholeBody
+    else { return false }
     dropCall()
-    route.cameBack(isWhole: hasWholeBody)
+    route?.passOver()
+    sendToMember()
+    return true
+  }
+
+  /// Passes on the error that was held back, if there is one.
+  private func releaseError(_ call: HTTP.Call) {
+    guard let error = heldError.take() else { return }
+    forwarder.metrics.handled(exchange.method, status: call.status, took: forwarder.members.now - startedAt)
+    sendHead(call, isWholeReply: false)
+    exchange.send(error)
   }
 
   /// Passes the reply's head on. No other member can get the request from then on.
@@ -247,7 +292,11 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     guard let pool = route?.pool else { return }
     resendable = nil
     forwarder.headers.withReply(call.headers, from: pool) { fields in
-      if isWholeReply, exchange.isHTTP2 {
+      if call.status == 101 {
+        var head: HeaderList = fields
+        head.append(ForwardedHeaders.upgradeFields)
+        if !exchange.upgrade(head) { exchange.reset(.internalError) }
+      } else if isWholeReply, exchange.isHTTP2 {
         exchange.respondHead(call.status, fields)
       } else {
         exchange.sendHeaders(call.status, fields)
@@ -257,6 +306,11 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
 
   final func callBody(_ call: HTTP.Call, _ bytes: UnsafeRawBufferPointer) {
     guard call === self.call else { return call.consumed(bytes.count) }
+    if let held = heldError?.count, held + bytes.count <= Limits.HTTPProxy.heldErrorBytes {
+      heldError?.append(contentsOf: bytes)
+      return call.consumed(bytes.count)
+    }
+    releaseError(call)
     if let last = bytes.last { replyProgress.lastByte = last }
     replyProgress.recentBytes += bytes.count
     if replyProgress.recentBytes > Limits.HTTPProxy.largeReplyBytesPerSecond, replyProgress.largeOn == nil {
@@ -268,7 +322,16 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     clientDrained()
   }
 
-  final func callEnded(_ call: HTTP.Call) { if call === self.call { end { replyEnded(call) } } }
+  final func callEnded(_ call: HTTP.Call) {
+    guard call === self.call else { return }
+    if let heldError {
+      // The error of a stream is wrapped in a field of its own.
+      let json: JSONValue? = try? JSONValue(parsing: heldError)
+      if retriesElsewhere(after: (json?["message"] ?? json?["error"]?["message"])?.string) { return }
+      releaseError(call)
+    }
+    end { replyEnded(call) }
+  }
 
   final func callFailed(_ call: HTTP.Call, _ failure: CallFailure) {
     guard call === self.call else { return }

@@ -18,6 +18,9 @@ final class Forwarder: ProxyPart {
   var metrics: ForwarderMetrics = ForwarderMetrics()
   /// Rules for requests from browsers.
   let access: AccessControl
+  /// For the parts that answer an HTTP request without forwarding it.
+  let hostCheck: MemberHostCheck
+  let namespaceRules: NamespaceRules
   let metricsPage: MetricsPage
   private let console: ConsolePage
   private let isReadOnly: Bool
@@ -35,7 +38,9 @@ final class Forwarder: ProxyPart {
     self.log = log
     headers = ForwardedHeaders(members.via, members.tls, hasNamespace: !features.namespace.isEmpty)
     metricsPage = MetricsPage(members.loop)
-    console = ConsolePage(isOn: hasConsole, hidesKeys: !features.namespace.isEmpty)
+    console = ConsolePage(isOn: hasConsole)
+    hostCheck = MemberHostCheck(members, access)
+    namespaceRules = NamespaceRules(features)
     isReadOnly = features.isReadOnly
     proxyLog = log.named("proxy/httpproxy")
   }
@@ -47,28 +52,38 @@ final class Forwarder: ProxyPart {
       return forward(exchange, isStream: Wire.Method.at(exchange.path)?.kind.streamsRequests ?? true).start()
     }
     if StatusPages.isMetrics(exchange) { return StatusPages.sendMetrics(exchange, metricsPage) }
-    guard access.admits(exchange, log) else { return }
+    guard admits(exchange), namespaceRules.admits(exchange) else { return }
     if exchange.isPage(Self.configPath) { return sendConfig(exchange) }
     // The proxy has the page itself, so that it can say that no member answers.
     if console.serve(exchange) { return }
     if hasConsole, exchange.isPage(Self.statePath) { return sendState(exchange) }
-    forward(exchange, isStream: isStream(exchange)).start()
+    let request: ForwardedRequest = forward(exchange, isStream: isStream(exchange))
+    request.opensWebSocket = exchange.opensWebSocket
+    request.start()
+  }
+
+  /// Applies `--host-whitelist` and `--cors`. If it returns false, the request has been answered.
+  func admits(_ exchange: Exchange) -> Bool {
+    guard access.admits(exchange, log) else { return false }
+    // Browsers open WebSockets to any origin without a preflight request, and members do not see the origin.
+    guard exchange.opensWebSocket, access.isForeign(exchange) else { return true }
+    PlainText.reply(exchange, 403, "Forbidden\n", ["sec-websocket-version": "13"])
+    return false
   }
 
   /// `ReadOnlyGate` has checked the request, and let browsers in.
   override func requestBegan(_ exchange: Exchange, body: Bytes) {
     let request: ForwardedRequest = forward(exchange, isStream: false)
     request.isKnownToRead = true
+    exchange.noteHeld(requestBytes: body.count)
+    if exchange.isClosed { return }
     request.start(with: .bytes(body))
   }
 
   /// A call of the JSON gateway with a stream of messages.
   private func isStream(_ exchange: Exchange) -> Bool {
-    !exchange.didReceiveAll && exchange.target.starts(with: Self.gatewayPath)
-      && ReadOnlyRules.method(gateway: exchange.path)?.kind.streamsRequests == true
+    !exchange.didReceiveAll && exchange.isForGateway && exchange.calledMethod?.kind.streamsRequests == true
   }
-
-  private static let gatewayPath = "/v3".bytes
 
   // MARK: Open requests
 

@@ -4,12 +4,6 @@ import HTTP
 import Upstream
 import Wire
 
-/// Changes messages on their way; nil leaves them as they are.
-struct Rewriting {
-  var request: ((UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes)?
-  var reply: ((UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes)?
-}
-
 /// The longest messages to the members, and from them.
 struct MessageLimits {
   var send: Int

@@ -49,7 +49,7 @@ final class GRPCProxy {
     self.limits = limits
     self.advertisedURL = advertisedURL
     self.log = log
-    namespace = Namespace(features.namespace.bytes)
+    namespace = Namespace(features.namespace.bytes, isIsolated: features.isolatesNamespace)
     var settings: ClientSettings = ClientSettings(endpoints: [])
     (settings.seed, settings.receiveBytes) = (seed, limits.receive)
     client = Client(OwnCalls(forwarder.members, settings))

@@ -80,29 +80,39 @@ final class GRPCProxyDispatcher: ProxyPart {
     guard let method = routes[Key(exchange.target)] else { return beginUnknown(exchange) }
     if let fault = GRPC.fault(forEncodingIn: exchange.headers) { return exchange.replyError(fault) }
     counts[method.id] += 1
+    if let refusal = proxy.forwarder.namespaceRules.refusal(of: method) { return exchange.fail(refusal) }
     exchange.userData = pendingRequest(exchange, method)
   }
 
   /// A later member may know the call. But it could name keys outside the name space, or change keys that have an owner.
   private func beginUnknown(_ exchange: Exchange) {
     if exchange.path == HealthProbe.callPath { proxy.members.probed(with: exchange.headers) }
-    let isHealth: Bool = exchange.path.hasPrefix("/grpc.health.")
+    let isHealth: Bool = Wire.Method.at(exchange.path)?.service == HealthService.name
     if let forwarder, isHealth || !proxy.changesCalls { return forwarder.requestBegan(exchange) }
     if isHealth || proxy.changesCalls { return exchange.refuseUnknownMethod { Self.services.contains($0) } }
     exchange.userData = forward(exchange, nil)
   }
 
   private func beginOther(_ exchange: Exchange) {
+    exchange.normalizeTarget()
     // The other parts check requests of browsers themselves.
-    let isJSON: Bool = json != nil && exchange.target.starts(with: Self.gatewayPath)
-    if isJSON, !proxy.forwarder.access.admits(exchange, proxy.log) { return }
-    next?.requestBegan(exchange)
+    guard let json, exchange.isForGateway else { return super.requestBegan(exchange) }
+    if proxy.forwarder.admits(exchange) {
+      proxy.forwarder.hostCheck.pass(exchange, to: json) { json.requestBegan(exchange) }
+    }
   }
-  private static let gatewayPath = "/v3".bytes
 
   override func requestBegan(_ exchange: Exchange, body: Bytes) {
     if !exchange.isGRPC, json == nil, let forwarder { return forwarder.requestBegan(exchange, body: body) }
-    super.requestBegan(exchange, body: body)
+    guard exchange.isGRPC, let method = routes[Key(exchange.target)], method.service != KVService.name else {
+      return super.requestBegan(exchange, body: body)
+    }
+    counts[method.id] += 1
+    if let refusal = proxy.forwarder.namespaceRules.refusal(of: method) { return exchange.fail(refusal) }
+    let call: ForwardedCall = ForwardedCall(exchange, proxy, method)
+    exchange.userData = call
+    call.isKnownToRead = true
+    call.start(with: .bytes(body))
   }
 
   private func pendingRequest(_ exchange: Exchange, _ method: Wire.Method) -> PendingRequest {
@@ -137,7 +147,7 @@ final class GRPCProxyDispatcher: ProxyPart {
 
   private func forward(_ exchange: Exchange, _ method: Wire.Method?) -> ForwardedCall {
     let call: ForwardedCall = ForwardedCall(exchange, proxy, method)
-    if method?.service == "etcdserverpb.Auth", method?.name != "Authenticate" {
+    if let method, method.service == "etcdserverpb.Auth", RouteTable.calls[method.path]?.effect == .writes {
       call.onEnd = { [proxy] in proxy.rightsChanged() }
     } else if method?.name == "LeaseRevoke" || method?.name == "LeaseGrant" {
       call.onEnd = { [proxy] in proxy.leasesChanged() }

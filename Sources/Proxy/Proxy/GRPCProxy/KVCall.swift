@@ -49,6 +49,8 @@ class KVCall: ForwardedCall {
   final override func receive(message: UnsafeRawBufferPointer) throws(RPCStatus) {
     guard !didReceiveMessage else { return }
     didReceiveMessage = true
+    exchange.noteHeld(requestBytes: message.count)
+    guard !isOver else { return }
     try handle(message)
   }
 
@@ -100,6 +102,7 @@ class KVCall: ForwardedCall {
     isSerializable = request.serializable
     // Reads at a revision are not kept: nothing would tell of that revision's compaction.
     guard request.serializable, request.revision <= 0 else { return }
+    guard key.bytes.count <= Limits.GRPCProxy.trackedKeyBytes else { return proxy.cache.countMiss() }
     let range = KeyRange(request.key, request.rangeEnd)
     caching = Caching(request: key, range: range)
     proxy.invalidator.missed(range)

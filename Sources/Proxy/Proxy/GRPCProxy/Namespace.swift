@@ -5,8 +5,13 @@ import Wire
 /// As etcd 3.4: clientv3/namespace, kv.go, watch.go, lease.go and util.go; locks and elections follow the same rule here.
 struct Namespace: Sendable {
   let prefix: Bytes
+  /// Nil unless the namespace is isolated. All leases are shared then.
+  let leases: NamespaceLeases?
 
-  init(_ prefix: Bytes) { self.prefix = prefix }
+  init(_ prefix: Bytes, isIsolated: Bool = false) {
+    self.prefix = prefix
+    leases = isIsolated ? NamespaceLeases(prefix) : nil
+  }
 
   var isEmpty: Bool { prefix.isEmpty }
 
@@ -108,22 +113,27 @@ struct Namespace: Sendable {
 }
 
 extension Namespace {
-  /// The changes to a method's messages; none without a name space, or without keys in them.
+  /// The changes to the messages of one call; none without a name space, or without keys in them.
   func rewriting(of method: Wire.Method) -> Rewriting {
     if isEmpty { return Rewriting() }
+    let keys: Rewriting = keyRewriting(of: method)
+    return leases?.rewriting(of: method).around(keys) ?? keys
+  }
+
+  private func keyRewriting(of method: Wire.Method) -> Rewriting {
     switch method.path {
     case "/etcdserverpb.KV/Range":
-      return make(RangeRequest.self, RangeResponse.self, { into(&$0) }, { out(&$0) })
+      return Rewriting(RangeRequest.self, RangeResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.KV/RangeStream":
-      return make(RangeRequest.self, RangeStreamResponse.self, { into(&$0) }, { out(&$0) })
+      return Rewriting(RangeRequest.self, RangeStreamResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.KV/Put":
-      return make(PutRequest.self, PutResponse.self, { into(&$0) }, { out(&$0) })
+      return Rewriting(PutRequest.self, PutResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.KV/DeleteRange":
-      return make(DeleteRangeRequest.self, DeleteRangeResponse.self, { into(&$0) }, { out(&$0) })
+      return Rewriting(DeleteRangeRequest.self, DeleteRangeResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.KV/Txn":
-      return make(TxnRequest.self, TxnResponse.self, { into(&$0) }, { out(&$0) })
+      return Rewriting(TxnRequest.self, TxnResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.Watch/Watch":
-      return make(
+      return Rewriting(
         WatchRequest.self, WatchResponse.self,
         { request in
           guard case .createRequest(var create)? = request.requestUnion else { return }
@@ -131,27 +141,28 @@ extension Namespace {
           request.requestUnion = .createRequest(create)
         }, { out(&$0) })
     case "/etcdserverpb.Lease/LeaseTimeToLive":
-      return make(
+      return Rewriting(
         LeaseTimeToLiveRequest.self, LeaseTimeToLiveResponse.self, { _ in },
         { reply in reply.keys = reply.keys.filter { $0.starts(with: prefix) }.map(out) })
     case "/v3lockpb.Lock/Lock":
-      return make(LockRequest.self, LockResponse.self, { $0.name = into($0.name) }, { $0.key = out($0.key) })
+      return Rewriting(
+        LockRequest.self, LockResponse.self, { $0.name = into($0.name) }, { $0.key = out($0.key) })
     case "/v3lockpb.Lock/Unlock":
-      return make(UnlockRequest.self, UnlockResponse.self, { $0.key = into($0.key) }, { _ in })
+      return Rewriting(UnlockRequest.self, UnlockResponse.self, { $0.key = into($0.key) }, { _ in })
     case "/v3electionpb.Election/Campaign":
-      return make(
+      return Rewriting(
         CampaignRequest.self, CampaignResponse.self, { $0.name = into($0.name) },
         { reply in reply.leader = reply.leader.map(out) })
     case "/v3electionpb.Election/Proclaim":
-      return make(
+      return Rewriting(
         ProclaimRequest.self, ProclaimResponse.self, { request in request.leader = request.leader.map(into) },
         { _ in })
     case "/v3electionpb.Election/Resign":
-      return make(
+      return Rewriting(
         ResignRequest.self, ResignResponse.self, { request in request.leader = request.leader.map(into) },
         { _ in })
     case "/v3electionpb.Election/Leader", "/v3electionpb.Election/Observe":
-      return make(LeaderRequest.self, LeaderResponse.self, { $0.name = into($0.name) }, { out(&$0.kv) })
+      return Rewriting(LeaderRequest.self, LeaderResponse.self, { $0.name = into($0.name) }, { out(&$0.kv) })
     default: return Rewriting()
     }
   }
@@ -161,23 +172,6 @@ extension Namespace {
   }
   private func out(_ leader: LeaderKey) -> LeaderKey {
     LeaderKey(name: out(leader.name), key: out(leader.key), rev: leader.rev, lease: leader.lease)
-  }
-
-  private func make<Query: WireMessage, Reply: WireMessage>(
-    _: Query.Type, _: Reply.Type, _ into: @escaping (inout Query) -> Void,
-    _ out: @escaping (inout Reply) -> Void
-  ) -> Rewriting {
-    Rewriting(
-      request: { bytes throws(RPCStatus) in
-        var message = try bytes.decoded(Query.self)
-        into(&message)
-        return message.encoded()
-      },
-      reply: { bytes throws(RPCStatus) in
-        var message = try bytes.decoded(Reply.self)
-        out(&message)
-        return message.encoded()
-      })
   }
 }
 

@@ -38,9 +38,11 @@ final class GRPCProxyCommand {
     let http = HTTPServer(
       loop, clients: settings.clientPorts, log: log, descriptorsPerConnection: settings.forwardsPages ? 2 : 1,
       ioThreads: ioThreads)
+    var access: Settings = .defaults
+    access.hostWhitelist = settings.hostWhitelist
     let forwarder: Forwarder = Forwarder(
       try source.connect(loop, ioThreads: ioThreads, connectionLimit: http.connectionLimit, seed: seed),
-      access: AccessControl(.defaults), hasConsole: settings.clientPorts.enableConsole, settings.features,
+      access: AccessControl(access), hasConsole: settings.clientPorts.enableConsole, settings.features,
       log: log)
     let limits = MessageLimits(
       send: settings.maxSendBytes > 0 ? settings.maxSendBytes : Limits.Client.sendBytes,
@@ -60,6 +62,7 @@ final class GRPCProxyCommand {
         isReadOnly: settings.features.isReadOnly, messageLimit: limits.send, hasHealthPage: true,
         profiles: Self.profiles(loop, settings, log: log), memberSource: source,
         accessLog: try AccessLog.open(settings.clientPorts, loop, log)), log: log)
+    engine.statusPages.extendMetrics = MemberMetrics(forwarder.members, source).reply
     try listen()
   }
 

@@ -46,8 +46,13 @@ class SharedStream: RoutedRequest, CallHandler {
   /// A message from the member, valid during the call.
   func received(_ message: UnsafeRawBufferPointer) {}
   func lost(_ loss: Loss) {}
+  /// `canSend` was false, and is true again.
+  func drained() {}
 
   final var isOpen: Bool { call != nil }
+
+  /// The stream is open, and the member has taken most of what was sent.
+  final var canSend: Bool { call?.canSend ?? false }
 
   final func send(_ message: some WireMessage) { call?.sendMessage(message.encoded()) }
 
@@ -109,6 +114,8 @@ class SharedStream: RoutedRequest, CallHandler {
     guard call === self.call else { return }
     if let refusal = replies.read(bytes, { received($0) }) { lose(.ended(refusal)) }
   }
+
+  final func callDrained(_ call: Call) { if call === self.call { drained() } }
 
   final func callEnded(_ call: Call) { if call === self.call { lose(.ended(RPCStatus(call.grpcStatus))) } }
 

@@ -35,10 +35,23 @@ final class MirrorForwarding: Service {
   func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
     // Writes in JSON would not wait until other proxies have given keys back.
     if proxy.leasing != nil, try writesKeys(call.method, message) { throw Self.writeRefusal }
-    let rewriting = proxy.namespace.rewriting(of: call.method)
-    let rpc = call.state as? RPC ?? open(call, rewriting)
-    rpc.send(try rewriting.request?(message) ?? Bytes(message))
-    if !call.method.kind.streamsRequests { rpc.finish() }
+    if let refusal = proxy.forwarder.namespaceRules.refusal(of: call.method) { throw refusal }
+    let existing: MemberCall? = call.state as? MemberCall
+    let rewriting: Rewriting = existing?.rewriting ?? proxy.namespace.rewriting(of: call.method)
+    let request: Bytes = try rewriting.request?(message) ?? Bytes(message)
+    let upstream: MemberCall = existing ?? MemberCall(open(call, rewriting), rewriting)
+    call.state = upstream
+    upstream.rpc.send(request)
+    if !call.method.kind.streamsRequests { upstream.rpc.finish() }
+    // A client may send faster than the member takes its messages.
+    call.hold(upstream.rpc.heldBytes - call.heldBytes)
+  }
+
+  /// The gRPC call that stands for a call in JSON.
+  private final class MemberCall {
+    let rpc: RPC
+    let rewriting: Rewriting
+    init(_ rpc: RPC, _ rewriting: Rewriting) { (self.rpc, self.rewriting) = (rpc, rewriting) }
   }
 
   private static let writeRefusal = RPCStatus(
@@ -62,7 +75,7 @@ final class MirrorForwarding: Service {
       requiresLeader: headers.has("hasleader", "true"), metadata: metadata)
     let isUnary = call.method.kind == .unary
     var reply: Bytes?
-    let rpc = proxy.client.open(
+    return proxy.client.open(
       call.method, options,
       onMessage: { message in
         do throws(RPCStatus) {
@@ -78,10 +91,8 @@ final class MirrorForwarding: Service {
         if let failure { return call.fail(failure.status) }
         if let reply { reply.withUnsafeBytes { call.reply(encoded: $0) } } else { call.finish() }
       })
-    call.state = rpc
-    return rpc
   }
 
-  func requestsEnded(_ call: ServerCall) { (call.state as? RPC)?.finish() }
-  func cancelled(_ call: ServerCall) { (call.state as? RPC)?.cancel() }
+  func requestsEnded(_ call: ServerCall) { (call.state as? MemberCall)?.rpc.finish() }
+  func cancelled(_ call: ServerCall) { (call.state as? MemberCall)?.rpc.cancel() }
 }

@@ -20,6 +20,9 @@ final class MirroredKV: Service {
   private var mirror: Mirror { host.mirror }
 
   func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+    // A read may wait here with its whole request.
+    call.exchange.noteHeld(requestBytes: message.count)
+    guard !call.isFinished else { return }
     switch call.method.name {
     case "Range", "RangeStream": try begin(call, .range(try decode(RangeRequest.self, message)))
     case "Txn":

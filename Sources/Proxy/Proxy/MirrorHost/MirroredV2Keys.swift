@@ -14,6 +14,7 @@ final class MirroredV2Keys: ProxyPart, V2KeyServer {
   let host: V2MirrorHost
   private let members: UpstreamMembers
   private let access: AccessControl
+  private let hostCheck: MemberHostCheck
   private let log: Log
   /// Counts the reads that either mirror answers.
   private unowned let v3Host: MirrorHost
@@ -25,6 +26,7 @@ final class MirroredV2Keys: ProxyPart, V2KeyServer {
     host = V2MirrorHost(v3Host.mirror.options, forwarder.members, log: log)
     members = forwarder.members
     access = forwarder.access
+    hostCheck = forwarder.hostCheck
     super.init()
     next = forwarder
   }
@@ -43,6 +45,10 @@ final class MirroredV2Keys: ProxyPart, V2KeyServer {
   override func requestBegan(_ exchange: Exchange) {
     guard let target = mirroredTarget(of: exchange) else { return super.requestBegan(exchange) }
     guard access.admits(exchange, log) else { return }
+    hostCheck.pass(exchange, to: self) { [unowned self] in begin(exchange, target) }
+  }
+
+  private func begin(_ exchange: Exchange, _ target: RequestTarget) {
     exchange.userData = MirroredV2Call(
       V2Call(exchange, target, path: target.text), V2Keys(self, watches))
   }

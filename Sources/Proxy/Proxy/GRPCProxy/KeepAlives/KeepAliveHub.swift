@@ -13,7 +13,7 @@ final class KeepAliveHub: SharedStream {
   /// Breaks since the last reply.
   private var breaks = 0
   /// The header of replies that no member made.
-  private var header = ResponseHeader()
+  private(set) var header = ResponseHeader()
   /// Renewals that the proxy answered without a member.
   private(set) var sharedCount: UInt64 = 0
 
@@ -37,7 +37,11 @@ final class KeepAliveHub: SharedStream {
     _ = table.failed()
   }
 
-  func renew(_ lease: Int64, by stream: KeepAliveTable.StreamID) {
+  func renew(_ lease: Int64, by stream: KeepAliveTable.StreamID) throws(RPCStatus) {
+    // Renewals outlive their clients' streams while the member does not answer.
+    guard table.leases.count < Limits.GRPCProxy.trackedLeases || table.leases[lease] != nil else {
+      throw .tooManyRequests
+    }
     switch table.request(lease, by: stream, at: proxy.loop.now) {
     case .reply(let renewal):
       sharedCount += 1

@@ -6,10 +6,12 @@ import Wire
 /// given their keys back. Everything else goes to a member as it came.
 final class LeasingCall: KVCall {
   private let hub: LeasingHub
+  private let method: Wire.Method
   private var writer: LeasingWriter?
 
   init(_ exchange: Exchange, _ proxy: GRPCProxy, _ hub: LeasingHub, _ method: Wire.Method, _ kind: Kind) {
     self.hub = hub
+    self.method = method
     super.init(exchange, proxy, method, kind)
   }
 
@@ -44,6 +46,8 @@ final class LeasingCall: KVCall {
   private func write(
     _ request: GuardedWrite.Request, _ message: UnsafeRawBufferPointer
   ) throws(RPCStatus) {
+    // The writer makes its own calls, which do not pass `rewriting`.
+    if let check = proxy.namespace.leases?.rewriting(of: method).request { _ = try check(message) }
     let write = GuardedWrite(request, hub.keys)
     if write.writesNothing { return try super.handle(message) }
     let writer = LeasingWriter(proxy, hub, write, caller: exchange.headers.callerFields) { [self] result in

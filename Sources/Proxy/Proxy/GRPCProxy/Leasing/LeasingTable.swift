@@ -164,6 +164,7 @@ struct LeasingTable {
   mutating func countHit() { hits += 1 }
 
   private mutating func mayAcquire(_ key: Key, at now: Instant) -> Bool {
+    guard key.bytes.count <= Limits.GRPCProxy.trackedKeyBytes else { return false }
     guard let until = resting[key] else { return true }
     guard until <= now else { return false }
     resting[key] = nil
@@ -172,6 +173,7 @@ struct LeasingTable {
 
   /// Does not acquire this key for a while. As etcd 3.4: clientv3/leasing/cache.go, revokeBackoff.
   mutating func rest(_ key: Key, at now: Instant) {
+    guard key.bytes.count <= Limits.GRPCProxy.trackedKeyBytes else { return }
     if resting.count >= Limits.Leasing.revokedKeys { resting = resting.filter { $0.value > now } }
     // Beyond the bound a key may be acquired too soon. That costs time, and no more.
     if resting.count < Limits.Leasing.revokedKeys { resting[key] = now + Limits.Leasing.revokedKeyTime }

@@ -17,6 +17,8 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     let knownRevision: Int64
     let selection: SharedEvents.Selection
     let wantsFragments: Bool
+    /// What the watch adds to `heldBytes`.
+    let bytes: Int
   }
 
   private unowned let proxy: GRPCProxy
@@ -28,11 +30,13 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   /// Requests that wait for earlier ones, from `queueHead` on: clients may rely on replies in the order of their requests.
   private var queue: [WatchRequest] = []
   private var queueHead = 0
+  /// The memory of the watches and of the queued requests. No flow-control window bounds it, least of all with compression.
+  private var heldBytes: Int = 0
   private var isPumping = false
   /// Watches that no member has confirmed yet. Members confirm in order, so several may be under way.
   private var unconfirmed = 0
-  /// A member is checking the client's right to watch a range.
-  private var isChecking = false
+  /// The memory of the request for which a member is checking the client's permission; nil while none is.
+  private var checkedBytes: Int?
   private var checkTimer: Timer?
   private var nextID: Int64 = 0
   private var paused: [WatchTable.WatcherID] = []
@@ -67,7 +71,9 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
 
   private func handle(_ request: WatchRequest) {
     guard queue.count - queueHead < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
+    exchange.noteMessage()
     queue.append(request)
+    heldBytes += request.heldBytes
     processQueue()
   }
 
@@ -76,12 +82,20 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     guard !isPumping else { return }
     isPumping = true
     defer { isPumping = false }
-    while !isOver, !isChecking, queueHead < queue.count, begin(queue[queueHead]) { queueHead += 1 }
+    while !isOver, checkedBytes == nil, queueHead < queue.count, begin(queue[queueHead]) {
+      // Also frees the request's keys. They count again if a watch or a check of permissions keeps them.
+      heldBytes -= Swift.exchange(&queue[queueHead], with: WatchRequest()).heldBytes
+      queueHead += 1
+    }
     if queueHead == queue.count || queueHead > 1_024 {
       queue.removeFirst(min(queueHead, queue.count))
       queueHead = 0
     }
+    noteHeldBytes()
   }
+
+  /// May end this stream, if its connection or all connections hold too much.
+  private func noteHeldBytes() { exchange.noteKept(heldBytes + (checkedBytes ?? 0)) }
 
   /// False when the request has to wait for the reply to an earlier one.
   private func begin(_ request: WatchRequest) -> Bool {
@@ -126,10 +140,10 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
 
   /// Checks the client's right to a watch that it would share: no member has judged this client yet.
   private func check(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
-    isChecking = true
+    checkedBytes = create.heldBytes
     proxy.checkRight(to: range.keys) { [weak self] verdict in
       guard let self, !isOver else { return }
-      isChecking = verdict == .passOn
+      if verdict != .passOn { checkedBytes = nil }
       switch verdict {
       case .allowed: watchAllowed(create, range)
       case .refused(let refusal): refuse(refusal.message)
@@ -148,10 +162,10 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     guard let host = proxy.mirror, create.startRevision <= host.mirror.header.revision,
       proxy.watches.isMirrored(range, start: create.startRevision)
     else { return watch(create, range) }
-    isChecking = true
+    checkedBytes = create.heldBytes
     host.confirm(create.startRevision) { [weak self] isThere in
       guard let self, !isOver else { return }
-      isChecking = false
+      checkedBytes = nil
       var range = range
       range.needsMember = !isThere
       watch(create, range)
@@ -174,7 +188,8 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     let id = create.watchID == 0 ? nil : create.watchID
     let watch = Watch(
       id: id, knownRevision: create.startRevision == proxy.revisionOfNow + 1 ? proxy.revisionOfNow : 0,
-      selection: selection, wantsFragments: create.fragment)
+      selection: selection, wantsFragments: create.fragment, bytes: create.heldBytes)
+    heldBytes += watch.bytes
     proxy.watches.watch(
       self, range, start: create.startRevision, wantsProgress: create.progressNotify,
       needsPreviousPairs: create.prevKv
@@ -183,7 +198,6 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
       if let id { ids[id] = watcher }
       watches[watcher] = watch
     }
-    exchange.noteKept(watches.count * 256)
   }
 
   private func refuse(_ reason: String) {
@@ -194,10 +208,9 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
 
   private func cancel(_ id: Int64) {
     guard let watcher = ids.removeValue(forKey: id) else { return }
-    watches[watcher] = nil
+    heldBytes -= watches.removeValue(forKey: watcher)?.bytes ?? 0
     paused.removeAll { $0 == watcher }
     proxy.watches.cancel(watcher)
-    exchange.noteKept(watches.count * 256)
     send(WatchResponse(header: proxy.watches.header, watchID: id, canceled: true))
   }
 
@@ -270,6 +283,8 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
 
   func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
     guard let watch = watches.removeValue(forKey: id) else { return }
+    heldBytes -= watch.bytes
+    defer { noteHeldBytes() }
     if let clientID = watch.id { ids[clientID] = nil }
     guard wasCreated, let clientID = watch.id else {
       refuse(reply.cancelReason)
@@ -310,4 +325,17 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   }
 
   func watchStreamFailed(_ status: RPCStatus) { fail(status) }
+}
+
+extension WatchCreateRequest {
+  fileprivate var heldBytes: Int {
+    Limits.GRPCProxy.watchOverheadBytes + Limits.GRPCProxy.watchKeyCopies * (key.count + rangeEnd.count)
+      + filters.count * MemoryLayout<FilterType>.stride
+  }
+}
+
+extension WatchRequest {
+  fileprivate var heldBytes: Int {
+    if case .createRequest(let create)? = requestUnion { create.heldBytes } else { MemoryLayout<Self>.stride }
+  }
 }

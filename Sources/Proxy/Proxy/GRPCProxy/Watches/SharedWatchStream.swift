@@ -8,6 +8,8 @@ final class SharedWatchStream: SharedStream {
   /// Watches of this stream, and those among them that the member has not confirmed. It confirms them in order.
   private var groups: Set<WatchTable.GroupID> = []
   private var unconfirmed: [WatchTable.GroupID] = []
+  /// Watches that wait until the member takes more, oldest first. Their keys stay in the table, where they count for their clients.
+  private var unsent: ArraySlice<(group: WatchTable.GroupID, start: Int64)> = []
   /// Callers that wait for the progress reply under way, and for the one after it.
   private var waitingForProgress: [(ResponseHeader?) -> Void] = []
   private var waitingForNextProgress: [(ResponseHeader?) -> Void] = []
@@ -21,17 +23,24 @@ final class SharedWatchStream: SharedStream {
 
   func create(_ group: WatchTable.GroupID, start: Int64) {
     groups.insert(group)
-    isOpen ? sendCreate(group, start: start) : openStream()
+    guard isOpen else { return openStream() }
+    unsent.append((group, start))
+    drained()
   }
 
-  private func sendCreate(_ group: WatchTable.GroupID, start: Int64) {
-    guard let request = hub.request(for: group, start: start) else { return }
-    unconfirmed.append(group)
-    send(request)
+  override func drained() {
+    while canSend, let (group, start) = unsent.popFirst() {
+      guard groups.contains(group), let request = hub.request(for: group, start: start) else { continue }
+      unconfirmed.append(group)
+      send(request)
+    }
+    if unsent.isEmpty { unsent = [] }
   }
 
   func cancel(_ group: WatchTable.GroupID) {
     guard groups.remove(group) != nil else { return }
+    // Drops the cancelled ones now and then, so that the queue is bounded by the watches that exist.
+    if unsent.count > 2 * groups.count { unsent.removeAll { !groups.contains($0.group) } }
     send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: group))))
   }
 
@@ -54,9 +63,8 @@ final class SharedWatchStream: SharedStream {
 
   override func opened() {
     unconfirmed = []
-    for (group, start) in hub.table.openings(requiresLeader: requiresLeader) where groups.contains(group) {
-      sendCreate(group, start: start)
-    }
+    unsent = hub.table.openings(requiresLeader: requiresLeader)[...]
+    drained()
     sendProgressRequest()
   }
 

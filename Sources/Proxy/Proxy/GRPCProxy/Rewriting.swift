@@ -1,0 +1,44 @@
+import Base
+import Wire
+
+/// Changes the messages of one call on their way; nil leaves them as they are.
+struct Rewriting {
+  typealias Change = (UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes
+  var request: Change?
+  var reply: Change?
+}
+
+extension Rewriting {
+  init<Query: WireMessage, Reply: WireMessage>(
+    _: Query.Type, _: Reply.Type, _ into: @escaping (inout Query) throws(RPCStatus) -> Void,
+    _ out: @escaping (inout Reply) -> Void
+  ) { self.init(request: Self.change(into), reply: Self.change { (reply: inout Reply) in out(&reply) }) }
+
+  /// Leaves the replies as they are.
+  static func checking<Query: WireMessage>(
+    _: Query.Type, _ check: @escaping (inout Query) throws(RPCStatus) -> Void
+  ) -> Rewriting { Rewriting(request: change(check)) }
+
+  /// Requests pass this rewriting and then `inner`; replies pass them in the opposite order.
+  func around(_ inner: Rewriting) -> Rewriting {
+    Rewriting(request: Self.chain(request, inner.request), reply: Self.chain(inner.reply, reply))
+  }
+
+  private static func change<Message: WireMessage>(_ body: @escaping (inout Message) throws(RPCStatus) -> Void)
+    -> Change
+  {
+    { bytes throws(RPCStatus) in
+      var message: Message = try bytes.decoded(Message.self)
+      try body(&message)
+      return message.encoded()
+    }
+  }
+
+  private static func chain(_ first: Change?, _ second: Change?) -> Change? {
+    guard let first, let second else { return first ?? second }
+    return { bytes throws(RPCStatus) in
+      let between: Bytes = try first(bytes)
+      return try between.span.bytes.withUnsafeBytes(second)
+    }
+  }
+}
