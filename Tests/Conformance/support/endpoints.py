@@ -13,6 +13,7 @@ from support.clusters import Cluster
 from support.fronts import FrontProcess, proxy
 from support.lib import GO, OURS, Server, free_port, scratch, until
 from support.proxies import Proxy
+from support.readonly_fronts import BehindReadOnlyGRPCProxy, BehindReadOnlyProxy, BehindReadOnlyProxyWithUsers
 from support.table import Twin
 
 
@@ -82,7 +83,8 @@ class GoFollower(Follower):
 
 KINDS = {
     "member": Twin, "follower": Follower, "follower-of-go": FollowerOfGo, "go-follower": GoFollower, "grpc-proxy": BehindGRPCProxy, "mirror": BehindMirror,
-    "http-proxy": BehindHTTPProxy, "gateway": BehindGateway,
+    "http-proxy": BehindHTTPProxy, "gateway": BehindGateway, "readonly-proxy": BehindReadOnlyProxy,
+    "readonly-proxy-with-users": BehindReadOnlyProxyWithUsers, "readonly-grpc-proxy": BehindReadOnlyGRPCProxy,
 }
 # Groups of cases that say the same at every kind of endpoint. The others are about the member itself: its flags, restarts, connections.
 GROUPS = ("KV", "TXN", "WATCH", "LEASE")

@@ -134,7 +134,7 @@ class Side:
 
     def __init__(self, server):
         self.server = server
-        self.client = Client(server.served)
+        self.client = server.connect() if hasattr(server, "connect") else Client(server.served)
         self.stubs, self.streams, self.notes, self.base = {}, {}, {}, 0
         header = self.client.call("Maintenance/Status").header
         self.member, self.cluster = header.member_id, header.cluster_id
