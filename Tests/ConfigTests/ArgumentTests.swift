@@ -54,7 +54,11 @@ import Testing
     let end = try ending(words)
     #expect(end.code == 2)
     #expect(end.errors.hasPrefix(sentence + "\nUsage:\n"))
-    #expect(end.errors.hasSuffix("\n\(sentence)\n"))
+    let hints: [String: String] = [
+      "--proxy": " (valid values: off, readonly, on)",
+      "--initial-cluster-state": " (valid values: new, existing)",
+    ]
+    #expect(end.errors.hasSuffix("\n\(sentence)\(hints[words[0]] ?? "")\n"))
     #expect(end.output.isEmpty)
   }
 

@@ -82,8 +82,11 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
       "advertise-client-urls: foo",
       "unexpected error setting up advertise-peer-urls: URL scheme must be http, https, unix, or unixs: foo"
     ),
-    ("proxy: zz", "I | unexpected error setting up proxyFlag: invalid value"),
-    ("discovery-fallback: foo", "I | unexpected error setting up discovery-fallback flag: invalid value"),
+    ("proxy: zz", "I | unexpected error setting up proxyFlag: invalid value (valid values: off, readonly, on)"),
+    (
+      "discovery-fallback: foo",
+      "I | unexpected error setting up discovery-fallback flag: invalid value (valid values: proxy, exit)"
+    ),
   ])
   func `bad URLs and choices are told as the original tells them`(file: String, text: String) throws {
     let end = try ending(["--config-file", "f.yml"], file: file)

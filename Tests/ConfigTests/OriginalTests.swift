@@ -43,8 +43,9 @@ struct OriginalTests {
       ["--election-timeout=0"], ["--heartbeat-interval=500"], ["--election-timeout=60000"],
       ["--auto-compaction-mode=foo"], ["--auto-compaction-retention=foo"] + harmless,
       ["--auto-compaction-retention=-1"] + harmless,
-      ["--auto-compaction-retention=5x"] + harmless, ["--logger=foo"], ["--log-outputs=a.log"],
-      ["--log-outputs=stdout,stderr"],
+      ["--auto-compaction-retention=5x"] + harmless, ["--logger=foo"],
+      ["--logger=capnslog", "--log-outputs=a.log"],
+      ["--logger=capnslog", "--log-outputs=stdout,stderr"],
       ["--log-outputs="], ["--logger=zap", "--log-outputs=default,stderr"],
       ["--logger=zap", "--log-outputs=systemd/journal,stderr"],
       ["--log-output=stdout", "--log-outputs=stdout"],
@@ -82,7 +83,7 @@ struct OriginalTests {
     "grpc-keepalive-timeout: 5s", "grpc-keepalive-timeout: 1.5", "auto-compaction-retention: 1", "name: [a]",
     "name: {a: b}", "name: 1.50", "name: 2001-01-01T", "name: on", "name: .5", "log-outputs: stderr",
     "log-outputs: [1]",
-    "log-outputs: [a.log]", "client-transport-security: 5",
+    "logger: capnslog\nlog-outputs: [a.log]", "client-transport-security: 5",
     "client-transport-security: [a]",
     "client-transport-security:\n  client-cert-auth: zz", "client-transport-security:\n  cert-file: 5",
     "peer-transport-security:\n  auto-tls: 1", "proxy-failure-wait: zz", "proxy: zz", "proxy: 5",
@@ -122,7 +123,9 @@ struct OriginalTests {
 
   /// The sentence that matters: above the usage, or the last line, without time and source.
   private func verdict(_ ended: Ended) -> String {
-    let lines = ended.errors.split(separator: "\n").map(String.init)
+    // Only ours names the valid values.
+    let lines = ended.errors.replacing(#/ \(valid values: [^)]*\)/#, with: "").split(separator: "\n").map(
+      String.init)
     let usage = lines.firstIndex(of: "Usage:") ?? lines.endIndex
     guard let line = lines[..<usage].last else { return "" }
     if line.hasPrefix("{"), let data = line.data(using: .utf8),

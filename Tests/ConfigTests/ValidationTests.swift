@@ -27,14 +27,17 @@ private func verifying(_ text: String) -> String {
       ["--election-timeout", "60000"],
       "--election-timeout[60000ms] is too long, and should be set less than 50000ms"
     ),
-    (["--auto-compaction-mode", "foo"], "unknown auto-compaction-mode \"foo\""),
-    (["--logger", "foo"], "unknown logger option \"foo\""),
     (
-      ["--log-outputs", "a.log"],
+      ["--auto-compaction-mode", "foo"],
+      "unknown auto-compaction-mode \"foo\" (valid values: periodic, revision)"
+    ),
+    (["--logger", "foo"], "unknown logger option \"foo\" (valid values: capnslog, zap)"),
+    (
+      ["--logger", "capnslog", "--log-outputs", "a.log"],
       "unknown log-output \"a.log\" (only supports \"default\", \"stderr\", \"stdout\")"
     ),
     (
-      ["--log-outputs", "stdout,stderr"],
+      ["--logger", "capnslog", "--log-outputs", "stdout,stderr"],
       "--logger=capnslog supports only 1 value in '--log-outputs', got [\"stderr\" \"stdout\"]"
     ),
     (

@@ -14,6 +14,10 @@ struct ConfigFile {
   private static let sections: [String] = [
     "client-transport-security", "peer-transport-security", "discovery-config", "socket-options",
   ]
+  /// Flag names by key, where etcd 3.5 and 3.6 spell the key differently from the flag.
+  private static let irregularKeys: [String: String] = [
+    "experimental-snapshot-catch-up-entries": "experimental-snapshot-catchup-entries"
+  ]
 
   /// Overrides the defaults by the file. After a failure, `settings` has the values that precede the mistake.
   mutating func decode(_ bytes: Bytes) throws(ConfigFailure) {
@@ -54,7 +58,7 @@ struct ConfigFile {
         ["reuse-port": "socket-reuse-port", "reuse-address": "socket-reuse-address"])
     default: break
     }
-    switch MemberFlag.named(name) {
+    switch MemberFlag.named(Self.irregularKeys[name] ?? name) {
     case let flag? where flag.file == .top:
       try store(pair.value, in: flag, "configYAML", path: name)
     case let flag? where flag.file == .proxy:
@@ -166,13 +170,14 @@ struct ConfigFile {
   private mutating func store(_ text: String, in flag: MemberFlag, path: String) throws(ConfigFailure) {
     // As etcd 3.4: empty texts and unknown words have another effect in a file than on the command line.
     if case .choice(let path, let words) = flag.flag.kind, !words.contains(text) {
+      let hint: String = choiceHint(words)
       switch flag.name {
       case "initial-cluster-state": settings[keyPath: path] = text
       case _ where text.isEmpty: return
-      case "proxy": throw .unnamed("unexpected error setting up proxyFlag: invalid value")
+      case "proxy": throw .unnamed("unexpected error setting up proxyFlag: invalid value" + hint)
       case "discovery-fallback":
-        throw .unnamed("unexpected error setting up discovery-fallback flag: invalid value")
-      default: throw .verifying("unexpected \(flag.name) \(goQuoted(text))")
+        throw .unnamed("unexpected error setting up discovery-fallback flag: invalid value" + hint)
+      default: throw .verifying("unexpected \(flag.name) \(goQuoted(text))" + hint)
       }
     } else {
       do throws(InvalidFlagValue) { try flag.flag.set(text, on: &settings) } catch {

@@ -128,7 +128,8 @@ struct ConfigReader {
         guard let text = input.variable(variable), !text.isEmpty else { continue }
         used.insert(variable)
         do throws(InvalidFlagValue) { try use(text, of: variable, for: flag) } catch {
-          failure = .verifying("invalid value \(goQuoted(text)) for \(variable): \(error.reason)")
+          failure = .verifying(
+            "invalid value \(goQuoted(text)) for \(variable): \(error.reason)" + flag.flag.valueHint)
         }
       }
     }

@@ -3,8 +3,11 @@ import Base
 /// Checks of the log's settings.
 extension ConfigReader {
   mutating func checkLogging() throws(ConfigFailure) {
-    try checkLineFormat()
     try mergeOutputs()
+    selectLogger()
+    if settings.logLineFormat == "console", settings.logger != LogFormat.zap.rawValue {
+      throw .verifying("--log-format=console needs --logger=zap")
+    }
     warnOfOldLogging()
     let outputs = settings.logOutputs
     if settings.rotatesLog { settings.logRotation = try rotation() }
@@ -15,7 +18,7 @@ extension ConfigReader {
       guard outputs.count == 1, let output = outputs.first else {
         throw .verifying("--logger=capnslog supports only 1 value in '--log-outputs', got \(goQuoted(outputs))")
       }
-      guard ["default", "stderr", "stdout"].contains(output) else {
+      guard Self.plainOutputs.contains(output) else {
         throw .verifying(
           "unknown log-output \(goQuoted(output)) (only supports \"default\", \"stderr\", \"stdout\")")
       }
@@ -29,7 +32,9 @@ extension ConfigReader {
         )
       }
       try checkLevel()
-    default: throw .verifying("unknown logger option \(goQuoted(settings.logger))")
+    default:
+      throw .verifying(
+        "unknown logger option \(goQuoted(settings.logger))" + choiceHint(LogFormat.allCases.map(\.rawValue)))
     }
   }
 
@@ -38,16 +43,19 @@ extension ConfigReader {
     if LogLevel(flagValue: settings.logLevelName) == nil { throw unknownLevel }
   }
 
-  /// Later releases have no other logger than zap, so their users do not name it.
-  private mutating func checkLineFormat() throws(ConfigFailure) {
-    let later = ["log-format", "enable-log-rotation"].first { settings.origins[$0] != nil }
-    if let later, settings.origins["logger"] == nil {
-      settings.logger = LogFormat.zap.rawValue
-      settings.origins["logger"] = .derived("--\(later)")
-    }
-    if settings.logLineFormat == "console", settings.logger != LogFormat.zap.rawValue {
-      throw .verifying("--log-format=console needs --logger=zap")
-    }
+  /// The outputs that the plain log supports, one at a time.
+  private static let plainOutputs: [String] = ["default", "stderr", "stdout"]
+
+  /// Since 3.5 zap is etcd's only logger, so configurations for those releases do not name it. Select it when a setting needs it.
+  private mutating func selectLogger() {
+    guard settings.origins["logger"] == nil else { return }
+    // An empty name is a mistake that the checks of the plain log report.
+    let outputs: [String] = settings.logOutputs.filter { !$0.isEmpty }
+    let needsZap: Bool = outputs.count > 1 || !outputs.allSatisfy(Self.plainOutputs.contains)
+    let laterFlag: String? = ["log-format", "enable-log-rotation"].first { settings.origins[$0] != nil }
+    guard let cause: String = laterFlag ?? (needsZap ? "log-outputs" : nil) else { return }
+    settings.logger = LogFormat.zap.rawValue
+    settings.origins["logger"] = .derived("--\(cause)")
   }
 
   /// As etcd 3.5: embed/config_logging.go, setupLogRotation.

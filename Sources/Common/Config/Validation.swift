@@ -28,8 +28,10 @@ extension ConfigReader {
     {
       throw .unadvertised
     }
-    guard ["", "periodic", "revision"].contains(settings.autoCompactionMode) else {
-      throw .verifying("unknown auto-compaction-mode \(goQuoted(settings.autoCompactionMode))")
+    let modes: [String] = ["", "periodic", "revision"]
+    guard modes.contains(settings.autoCompactionMode) else {
+      throw .verifying(
+        "unknown auto-compaction-mode \(goQuoted(settings.autoCompactionMode))" + choiceHint(modes))
     }
     try checkLeases()
     let features = settings.proxyFeatures
@@ -60,7 +62,10 @@ extension ConfigReader {
     boundRequests()
   }
 
-  var unknownLevel: ConfigFailure { .verifying("unknown level \(goQuoted(settings.logLevelName))") }
+  var unknownLevel: ConfigFailure {
+    let levels: [String] = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"]
+    return .verifying("unknown level \(goQuoted(settings.logLevelName))" + choiceHint(levels))
+  }
 
   // MARK: Addresses
 
@@ -90,8 +95,9 @@ extension ConfigReader {
   }
 
   private func checkBootstrap() throws(ConfigFailure) {
-    guard ["new", "existing"].contains(settings.initialClusterState) else {
-      throw .verifying("unexpected clusterState \(goQuoted(settings.initialClusterState))")
+    let states: [String] = ["new", "existing"]
+    guard states.contains(settings.initialClusterState) else {
+      throw .verifying("unexpected clusterState \(goQuoted(settings.initialClusterState))" + choiceHint(states))
     }
     let ways = [settings.discoveryURL, settings.initialCluster, settings.discoveryDomain]
     let isRegistered = !settings.registry.endpoints.isEmpty

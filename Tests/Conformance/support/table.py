@@ -555,7 +555,8 @@ def conversation(*parts, seconds=1.5, preface=True):
 # --- Steps: a program that is started
 
 def clean_line(line):
-    """A line of log or of standard error without time and ports."""
+    """A line of log or of standard error without time and ports, and without the valid values that only ours names."""
+    line = re.sub(r" \(valid values: [^)]*\)", "", line)
     line = re.sub(r"^\d{4}[-/]\d\d[-/]\d\d \d\d:\d\d:\d\d(\.\d+)? ", "", line)
     return re.sub(r"(127\.0\.0\.1|localhost|0\.0\.0\.0):\d{4,5}", r"\1:PORT", line)
 

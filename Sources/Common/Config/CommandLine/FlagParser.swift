@@ -16,7 +16,8 @@ package struct FlagParser<Target: Sendable> {
   private let dialect: FlagDialect
   /// Flags in the order in which they were set. After `parse` throws: those before the mistake.
   package private(set) var given: [(name: String, text: String)] = []
-  /// After `parse` throws: " (did you mean --NAME?)" if an unknown flag resembles a known one. Empty otherwise.
+  /// After `parse` throws: " (did you mean --NAME?)" if an unknown flag resembles a known one, or the valid values of
+  /// a flag whose value was refused. Empty otherwise.
   package private(set) var suggestion: String = ""
 
   package init(_ flags: [Flag<Target>], _ dialect: FlagDialect) {
@@ -96,6 +97,7 @@ package struct FlagParser<Target: Sendable> {
   ) throws(Stop) {
     let isRepeated = given.contains { $0.name == flag.name }
     do throws(InvalidFlagValue) { try flag.set(text, on: &target, dialect, isRepeated: isRepeated) } catch {
+      suggestion = flag.valueHint
       throw .malformed(dialect.invalid(text, flag, as: name, error.reason))
     }
     given.append((flag.name, text))

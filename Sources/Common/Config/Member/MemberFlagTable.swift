@@ -259,7 +259,8 @@ extension MemberFlag {
     MemberFlag(
       "log-outputs", .uniqueList(\.logOutputs, goType: "[]string"), "default", .logging,
       "Where the log goes: 'default' (the journal under systemd, else stderr), 'stderr', 'stdout'; "
-        + "with zap also 'systemd/journal', files, and several of them separated by commas."),
+        + "also 'systemd/journal', a file, or several outputs separated by commas, which select --logger=zap if no logger is named."
+    ),
     MemberFlag(
       "log-level", .text(\.logLevelName), "info", .logging,
       "Least level that is logged: debug, info, warn, error, dpanic, panic or fatal."),
