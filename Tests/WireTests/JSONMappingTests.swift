@@ -156,7 +156,7 @@ private func expectJSON(
   @Test(arguments: [
     (#"{"limit":"x"}"#, "invalid character 'x' looking for beginning of value"),
     (#"{"limit":1.5}"#, "json: cannot unmarshal number 1.5 into Go value of type int64"),
-    (#"{"limit":1e2}"#, "json: cannot unmarshal number 1e2 into Go value of type int64"),
+    (#"{"limit":1e-2}"#, "json: cannot unmarshal number 1e-2 into Go value of type int64"),
     (
       #"{"limit":9223372036854775808}"#,
       "json: cannot unmarshal number 9223372036854775808 into Go value of type int64"

@@ -49,6 +49,21 @@ package enum Base64 {
     return if let plain { plain } else { try decodeOther(Bytes(text.utf8)) }
   }
 
+  /// Decodes the forms that proto3's JSON mapping allows: the standard or the URL-safe alphabet, with or without padding.
+  /// As protobuf-go: encoding/protojson/decode.go, unmarshalBytes, which does not allow mixing the alphabets either.
+  package static func decodeAnyForm(_ text: String) throws(Malformed) -> Bytes {
+    var copy = text
+    if let plain: Bytes = copy.withUTF8(decodePlain) { return plain }
+    var source = Bytes(text.utf8)
+    let (plus, slash, padding) = (UInt8(ascii: "+"), UInt8(ascii: "/"), UInt8(ascii: "="))
+    if !source.contains(plus), !source.contains(slash) {
+      source = source.map { $0 == UInt8(ascii: "-") ? plus : $0 == UInt8(ascii: "_") ? slash : $0 }
+    }
+    let lastGroup: Int = source.count { $0 != 0x0a && $0 != 0x0d } % 4
+    if lastGroup >= 2, !source.contains(padding) { source += repeatElement(padding, count: 4 - lastGroup) }
+    return try decodeOther(source)
+  }
+
   /// The fast path for text without line ends, which is all of it in practice; nil for anything else.
   private static func decodePlain(_ text: UnsafeBufferPointer<UInt8>) -> Bytes? {
     guard text.count > 0, text.count % 4 == 0, let source = text.baseAddress else {

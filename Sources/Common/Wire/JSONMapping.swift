@@ -1,9 +1,11 @@
 import Base
 
-/// Encodes a JSON value as a message, by the rules of etcd 3.4's gateway.
+/// Encodes a JSON value as a message, by the rules of etcd 3.4's gateway and of proto3's JSON mapping, which later releases follow.
 ///
-/// Names may be `snake_case` or `lowerCamel`, 64-bit numbers may be strings, and enums may be numbers. The last of several equal
-/// members counts, unknown members are ignored, and `null` sets nothing.
+/// Names may be `snake_case` or `lowerCamel`, integers may be strings and may have a fraction or an exponent, enums may be numbers, and
+/// Base64 may be URL-safe or unpadded. The last of several equal members counts, unknown members are ignored, and `null` sets nothing.
+///
+/// An unknown enum name is refused, as in 3.4. Later releases use the default value instead, so a typo changes what a transaction compares.
 struct JSONMapping {
   /// The encoded message from its last byte to its first. So the length of a nested message is known when it is written, and deep
   /// nesting copies nothing twice.
@@ -53,7 +55,8 @@ struct JSONMapping {
   private mutating func field(_ field: FieldDescriptor, _ value: JSONValue) throws(JSONMappingError) {
     if field.rule == .repeated { return try list(field, value) }
     let isMessage = if case .message = field.kind { true } else { false }
-    if isMessage, value.isNull { return }
+    // Also in a oneof, where a zero would replace the alternative that is set.
+    if value.isNull { return }
     let end = reversed.count
     try element(field.kind, value)
     // Zeros and empty values are left out: those are the only ones that take a single 0. A oneof and a message are always written.
@@ -79,7 +82,7 @@ struct JSONMapping {
     varint(UInt64(field.tag))
   }
 
-  /// Writes a value without its tag. Null is zero or empty.
+  /// Writes a value without its tag.
   private mutating func element(_ kind: FieldDescriptor.Kind, _ value: JSONValue) throws(JSONMappingError) {
     switch kind {
     case .int64: varint(UInt64(bitPattern: try integer(value, Int64.self)))
@@ -112,7 +115,7 @@ struct JSONMapping {
   }
 }
 
-// These convert single values as Go's encoding/json does. Null becomes zero or an empty value.
+// These convert single values as Go's encoding/json does.
 
 private func mismatch(_ value: JSONValue, _ type: String, literal: Bool = false) -> JSONMappingError {
   let kind: String = if literal, case .number(let text) = value { "number " + text } else { value.typeName }
@@ -131,27 +134,26 @@ private func integer<T: FixedWidthInteger>(_ value: JSONValue, _ type: T.Type) t
 /// Converts a number, but no string.
 private func number<T: FixedWidthInteger>(_ value: JSONValue, _ type: T.Type) throws(JSONMappingError) -> T {
   if value.isNull { return 0 }
-  guard let number = value.integer(type) else { throw mismatch(value, "\(type)".lowercased(), literal: true) }
+  guard let number = value.wholeNumber(type) else {
+    throw mismatch(value, "\(type)".lowercased(), literal: true)
+  }
   return number
 }
 
 private func flag(_ value: JSONValue) throws(JSONMappingError) -> Bool {
-  if value.isNull { return false }
   guard let flag = value.bool else { throw mismatch(value, "bool") }
   return flag
 }
 
 private func text(_ value: JSONValue) throws(JSONMappingError) -> String {
-  if value.isNull { return "" }
   guard let text = value.string else { throw mismatch(value, "string") }
   return text
 }
 
 private func bytes(_ value: JSONValue) throws(JSONMappingError) -> Bytes {
   switch value {
-  case .null: return []
   case .string(let text):
-    do throws(Base64.Malformed) { return try Base64.decode(text) } catch {
+    do throws(Base64.Malformed) { return try Base64.decodeAnyForm(text) } catch {
       throw JSONMappingError(error.description)
     }
   case .array(let numbers):
@@ -162,14 +164,15 @@ private func bytes(_ value: JSONValue) throws(JSONMappingError) -> Bytes {
 
 private func enumeration(_ value: JSONValue, _ type: any JSONEnum.Type) throws(JSONMappingError) -> Int32 {
   switch value {
-  case .null: return 0
   case .string(let name):
     guard let found = type.jsonNames.first(where: { $0.name == name }) else {
       throw JSONMappingError("unknown value \"\(name)\" for enum \(type.jsonName)")
     }
     return found.number
   default:
-    guard let number = value.integer(Int32.self) else { throw mismatch(value, type.jsonName, literal: true) }
+    guard let number = value.wholeNumber(Int32.self) else {
+      throw mismatch(value, type.jsonName, literal: true)
+    }
     return number
   }
 }

@@ -429,10 +429,11 @@ def _(c):
 
 # --- JSON in
 
+# Forms that only later releases accept are in operations/deployments.py.
 BODIES = [b"", b" ", b"{}", b"null", b"{bad", b"}", b"{", b"[]", b"5", b'"x"', b"tru", b"true", b'{"key":"Zm9v"', b'{"key":"Zm9v"}x', b'{"key":"Zm9v"} {"key":1}',
-          b'{"key":5}', b'{"key":"?"}', b'{"key":"Zm9"}', b'{"key":"Zm9v=="}', b'{"key":"Zm9v\\n"}', b'{"key":"Zm\\u0039v"}', b'{"key":"-_-_"}', b'{"key":["Zm9v"]}', b'{"key":[102,111,111]}', b'{"key":[300]}', b'{"key":[1.5]}', b'{"key":[null,1]}', b'{"key":[]}',
+          b'{"key":5}', b'{"key":"?"}', b'{"key":"Zm9v=="}', b'{"key":"Zm9v\\n"}', b'{"key":"Zm\\u0039v"}', b'{"key":["Zm9v"]}', b'{"key":[102,111,111]}', b'{"key":[300]}', b'{"key":[1.5]}', b'{"key":[null,1]}', b'{"key":[]}',
           b'{"key":null}', b'{"key":"Zm9v","unknown":{"a":[1,{}]}}', b'{"KEY":"Zm9v"}', b'{"key":"Zm9v","key":"YmFy"}',
-          b'{"key":"Zm9v","limit":"1"}', b'{"key":"Zm9v","limit":1}', b'{"key":"Zm9v","limit":1.0}', b'{"key":"Zm9v","limit":1e0}',
+          b'{"key":"Zm9v","limit":"1"}', b'{"key":"Zm9v","limit":1}',
           b'{"key":"Zm9v","limit":"1.5"}', b'{"key":"Zm9v","limit":"x"}', b'{"key":"Zm9v","limit":""}', b'{"key":"Zm9v","limit":true}',
           b'{"key":"Zm9v","limit":99999999999999999999}', b'{"key":"Zm9v","limit":"-1"}', b'{"key":"Zm9v","limit":null}', b'{"key":"Zm9v","limit":{}}',
           b'{"key":"Zm9v","rangeEnd":"Zm9w"}', b'{"key":"Zm9v","range_end":"Zm9w"}', b'{"key":"Zm9v","sort_order":"ASCEND"}', b'{"key":"Zm9v","sort_order":1}',

@@ -78,10 +78,12 @@ enum RequestSubject: Equatable {
     if path.hasSuffix("/auth/authenticate") {
       return text("\"name\"", in: body).map { .user(String(utf8: $0)) }
     }
-    // A key that is cut off still shows its beginning: four characters make three bytes.
-    guard let text = text("\"key\"", in: body) else { return nil }
-    let whole = text.dropLast(text.count % 4)
-    do throws(Base64.Malformed) { return .key(try Base64.decode(String(utf8: whole))) } catch { return nil }
+    // A key that is cut off still shows its beginning. Only a single character in the last group decodes to nothing.
+    guard let text = text("\"key\"", in: body)?.prefix(while: { $0 != UInt8(ascii: "=") }) else { return nil }
+    let whole = text.dropLast(text.count % 4 == 1 ? 1 : 0)
+    do throws(Base64.Malformed) { return .key(try Base64.decodeAnyForm(String(utf8: whole))) } catch {
+      return nil
+    }
   }
 
   /// The text after the first occurrence of a member's name.
