@@ -70,6 +70,26 @@ package struct Log: Sendable {
     guard sink.accepts(line.level, package: package) else { return }
     sink.write(line.level, package: package, message: line.message, fields: line.fields)
   }
+  /// Like `zap:`, for a line whose zap text scripts search for: the plain format gets both `message` and `line`.
+  package func callAsFunction(_ level: LogLevel, _ message: @autoclosure () -> String, matched line: ZapLine) {
+    if sink.format != .zap { self(level, message()) }
+    self(matched: line)
+  }
+  /// Writes a line of etcd 3.5 to 3.7 that scripts search for. Those releases log only JSON, so the scripts select no format, and
+  /// some match fields with their quotes. The plain format therefore carries the JSON object as its message.
+  package func callAsFunction(matched line: ZapLine) {
+    guard sink.accepts(line.level, package: package) else { return }
+    if sink.format == .zap {
+      sink.write(line.level, package: package, message: line.message, fields: line.fields)
+    } else {
+      sink.write(line.level, package: package, message: LogFormat.embedded(line), fields: [])
+    }
+  }
+  /// Call it before logging why a start failed. Bitnami's start script follows the log until it finds `"level":"fatal"`, and would
+  /// otherwise wait forever for a member that has exited. In the zap format, the line with the reason has that level itself.
+  package func markFailedStart() {
+    if sink.format != .zap { self(matched: ZapLine(.critical, "failed to start")) }
+  }
   /// The same sink under another package name.
   package func named(_ package: String) -> Log { Log(sink, package: package) }
   /// The same log without the lines below a warning, unless it shows debug lines.

@@ -89,6 +89,19 @@ package enum LogFormat: String, Sendable, CaseIterable {
     appendZone(time.offsetSeconds, to: &out)
     out.append(contentsOf: "\",\"caller\":".utf8)
     appendJSON(package, to: &out)
+    appendContent(message, fields, to: &out)
+    out.append(0x0A)
+  }
+
+  /// `{"level":"info","msg":"text","name":"m1"}`: a zap line as the message of a plain line, which has the time and the package.
+  static func embedded(_ line: ZapLine) -> String {
+    var out: Bytes = "{\"level\":\"\(line.level.zapName)\"".bytes
+    appendContent(line.message, line.fields, to: &out)
+    return String(utf8: out)
+  }
+
+  /// Appends the message and the fields, and closes the JSON object.
+  private static func appendContent(_ message: String, _ fields: [LogField], to out: inout Bytes) {
     out.append(contentsOf: ",\"msg\":".utf8)
     appendJSON(message, to: &out)
     for field in fields {
@@ -97,7 +110,7 @@ package enum LogFormat: String, Sendable, CaseIterable {
       out.append(0x3A)
       appendValue(field.value, to: &out)
     }
-    out.append(contentsOf: "}\n".utf8)
+    out.append(UInt8(ascii: "}"))
   }
 
   /// A line of zap for people: columns separated by tabs, the last one with the fields.

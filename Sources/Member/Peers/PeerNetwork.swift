@@ -76,6 +76,13 @@ package final class PeerNetwork {
       "failed to send out heartbeat on time (exceeded the \(GoDuration.text(member.settings.heartbeatInterval)) timeout for "
         + "\(GoDuration.text(late)), to \(MemberID(peer).hex))")
     log(.warning, "server is likely overloaded")
+    log(
+      matched: ZapLine(
+        .warning,
+        "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
+        LogField("to", MemberID(peer).hex), LogField("heartbeat-interval", member.settings.heartbeatInterval),
+        LogField("expected-duration", member.settings.heartbeatInterval * 2),
+        LogField("exceeded-duration", late)))
   }
 
   // MARK: Links

@@ -11,6 +11,7 @@ func run(_ settings: Settings, _ log: Log, seed: UInt64) -> ProgramEnd {
   // The member checks its directory again, and then logs the details.
   let use: DataDirectory.Use
   do throws(DataDirectoryError) { use = try DataDirectory(settings.dataDirectory).use(SystemDisk()) } catch {
+    log.named("etcdmain").markFailedStart()
     log.named("etcdmain")(.critical, "\(error)")
     return .code(1)
   }

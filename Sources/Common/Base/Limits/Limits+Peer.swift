@@ -11,6 +11,8 @@ extension Limits {
     /// Different reasons that are logged while no stream can be opened. A few tell an operator everything; some name a port that
     /// changes with every attempt.
     package static let loggedFailures = 4
+    /// Shortest interval between two warnings of one kind about refused or overloaded links, whose cause recurs many times a second.
+    package static let warningInterval: TimeSpan = .seconds(60)
     /// If certificates do not match, the interval doubles up to this. Each attempt costs both sides a handshake, and
     /// only an operator can change the certificates.
     package static let refusedDialInterval = TimeSpan.seconds(2)

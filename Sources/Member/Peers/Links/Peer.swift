@@ -117,9 +117,9 @@ final class Peer {
     let article = event == "lost" ? "the" : "a"
     transport.log(
       level, "\(event) \(article) TCP streaming connection with peer \(id.hex) (\(stream))",
-      zap: ZapLine(
+      matched: ZapLine(
         level, "\(event) TCP streaming connection with remote peer", LogField("stream-type", stream),
-        LogField("remote-peer-id", id.hex)))
+        LogField("local-member-id", transport.identity.id.hex), LogField("remote-peer-id", id.hex)))
   }
 
   /// Pause before a stream is opened again. Doubles while TLS fails.
@@ -175,13 +175,18 @@ final class Peer {
   func send(_ message: RaftMessage) {
     let kind: PeerStreamKind = message.type == .app && writers[.append] != nil ? .append : .message
     if let writer = writers[kind] {
-      if !writer.send(message, transport, to: id) { lost("the link does not drain") }
+      if !writer.send(message, transport, to: id) { overflowed() }
     } else if rejections > PeerStreamKind.allCases.count {
       // No POST: it would fail in TLS like the streams, ten times a second.
       lost(lastFailure)
     } else if !pipeline.send(message) {
-      lost("the link does not drain")
+      overflowed()
     }
+  }
+
+  private func overflowed() {
+    transport.warnings.droppedMessage(to: id, isActive: isActive)
+    lost("the link does not drain")
   }
 
   func heartbeat() { for writer in writers.values { writer.heartbeat() } }

@@ -84,6 +84,10 @@ final class PeerProbe {
         .warning,
         "the clock difference against peer \(id) is too high [\(GoDuration.text(words.0)) > \(GoDuration.text(words.1))]"
       )
+      log(
+        matched: ZapLine(
+          .warning, "prober found high clock drift", LogField("remote-peer-id", peer.id.hex),
+          LogField("clock-drift", health.clockDifference)))
     }
     if let trip = health.roundTrip {
       transport.metrics[peer.id, default: PeerMetrics()].roundTrip.observe(trip)

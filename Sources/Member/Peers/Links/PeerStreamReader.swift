@@ -12,6 +12,8 @@ final class PeerStreamReader: PeerCallOwner {
   private var decoder: PeerStreamDecoder
   private var call: PeerCall?
   private var status = 0
+  /// The cluster ID in the reply's header.
+  private var remoteClusterID: String = ""
   private var reason = Bytes()
   private(set) var isOpen = false
   private var again: Timer?
@@ -46,6 +48,7 @@ final class PeerStreamReader: PeerCallOwner {
 
   func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList) {
     self.status = status
+    remoteClusterID = headers["x-etcd-cluster-id"] ?? ""
     switch status {
     case 200:
       guard PeerIdentity.supportsStreams(headers["x-server-version"]) else {
@@ -77,7 +80,10 @@ final class PeerStreamReader: PeerCallOwner {
   func peerCallEnded(_ call: PeerCall, failure: String?) {
     if isOpen || failure != nil { return fail(failure ?? "EOF") }
     let text = String(utf8: reason).split(separator: "\n").first.map { String($0) } ?? ""
-    if LinkObstacle(reason: text) == .otherCluster { return fail(LinkObstacle.otherClusterText) }
+    if LinkObstacle(reason: text) == .otherCluster {
+      peer.transport.warnings.refusedByOtherCluster(peer.id, clusterID: remoteClusterID)
+      return fail(LinkObstacle.otherClusterText)
+    }
     fail("unexpected http status \(status)\(text.isEmpty ? "" : ": \(text)")")
   }
 

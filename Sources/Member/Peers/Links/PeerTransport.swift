@@ -17,6 +17,7 @@ package final class PeerTransport {
   /// Senders that this member does not know: new members whose addition is not applied here yet. They only get replies, by
   /// POST.
   private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL])] = [:]
+  var warnings: LinkWarnings
   private var heartbeat: Timer?
   var snapshotSenders: [SnapshotSender] = []
   /// The requests of `fetch` that wait for their reply. Their callers bound them.
@@ -36,6 +37,7 @@ package final class PeerTransport {
     self.input = input
     self.readTimeout = readTimeout
     self.log = log
+    warnings = LinkWarnings(identity, dialer.loop, log: log)
     heartbeat = Timer(dialer.loop, every: Limits.Peer.heartbeatInterval) { [unowned self] in
       for peer in peers.values { peer.heartbeat() }
     }

@@ -165,12 +165,21 @@ package final class PeerPortHandler: ExchangeHandler {
     return false
   }
 
+  /// The reason to refuse a Raft request because of its sender's version or cluster; nil to accept it.
+  private func refusal(of exchange: Exchange) -> String? {
+    let headers: HeaderList = exchange.headers
+    if let clusterID: String = headers["x-etcd-cluster-id"], !identity.isOfCluster(headers) {
+      transport.warnings.refusedOtherCluster(clusterID, sender: headers["x-server-from"] ?? "")
+    }
+    return identity.refusal(headers)
+  }
+
   // MARK: Streams
 
   private func openStream(_ exchange: Exchange, _ parts: [Substring]) {
     guard allows(exchange, .get, "GET") else { return }
     let version: HeaderList = ["x-server-version": etcdVersion]
-    if let refusal = identity.refusal(exchange.headers) { return refuse(exchange, 412, refusal, version) }
+    if let refusal = refusal(of: exchange) { return refuse(exchange, 412, refusal, version) }
     guard parts.count == 2, let kind = PeerStreamKind(rawValue: String(parts[0])) else {
       return refuse(exchange, 404, "invalid path", version)
     }
@@ -192,6 +201,7 @@ package final class PeerPortHandler: ExchangeHandler {
       return refuse(exchange, 404, "error sender not found", version)
     }
     guard exchange.headers["x-raft-to"] == identity.id.hex else {
+      transport.warnings.refusedStream(from: from, addressedTo: exchange.headers["x-raft-to"] ?? "")
       return refuse(exchange, 412, "to field mismatch", version)
     }
     exchange.userData = IgnoredBody()
@@ -212,7 +222,7 @@ package final class PeerPortHandler: ExchangeHandler {
 
   private func isCompatiblePost(_ exchange: Exchange) -> Bool {
     guard allows(exchange, .post, "POST") else { return false }
-    if let refusal = identity.refusal(exchange.headers) {
+    if let refusal = refusal(of: exchange) {
       refuse(exchange, 412, refusal)
       return false
     }
