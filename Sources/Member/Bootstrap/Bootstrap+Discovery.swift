@@ -49,6 +49,7 @@ package func settingsWithSRVMembers(_ settings: Settings, _ log: Log) throws -> 
 /// As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.
 package func logFailedStart(_ error: any Error, _ settings: Settings, _ log: Log) {
   if settings.logFormat == .zap { log(.warning, "failed to start etcd", LogField("error", "\(error)")) }
+  log.markFailedStart()
   log(.critical, "\(error)", zap: ZapLine(.critical, "discovery failed", LogField("error", "\(error)")))
 }
 

@@ -154,7 +154,7 @@ package struct Bootstrap {
     let clusterID = ClusterID(metadata.clusterID)
     log(
       .info, "restarting member \(id.hex) in cluster \(clusterID.hex) at commit index \(contents.state.commit)",
-      zap: ZapLine(
+      matched: ZapLine(
         .info, "restarting local member", LogField("cluster-id", clusterID.hex),
         LogField("local-member-id", id.hex), LogField("commit-index", contents.state.commit)))
     try check(contents, behind: snapshot?.metadata)

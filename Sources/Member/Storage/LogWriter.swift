@@ -138,6 +138,10 @@ package final class LogWriter {
     let work = try whenThereIsSpace { try wal.flush(mustSync: gathered.mustSync) }
     if work.slowestSync > .seconds(1) {
       log(.warning, "sync duration of \(work.slowestSync.seconds)s, expected less than 1s")
+      log(
+        matched: ZapLine(
+          .warning, "slow fdatasync", LogField("took", work.slowestSync),
+          LogField("expected-duration", TimeSpan.seconds(1))))
     }
     report(.written(batch: gathered.batch, taskCount: gathered.taskCount, work: work))
     gathered = Gathered()
