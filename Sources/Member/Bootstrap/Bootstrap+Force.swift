@@ -15,11 +15,11 @@ struct OpenedLog {
 }
 
 // `--force-new-cluster`. The flag is easily left in an environment file, so a later restart in a healthy cluster must not obey
-// it.
+// it. A marker file records that the flag was used, and only a start without the flag removes the marker.
 
 extension Bootstrap {
-  /// Makes a one-member cluster from this member's data: once per data directory, and only if no other member of the cluster
-  /// replies.
+  /// Makes a one-member cluster from this member's data: once until a start without the flag, and only if no other member of the
+  /// cluster replies.
   func force(_ log: OpenedLog, _ entries: inout [Entry], _ state: inout HardState, _ backend: any DurableStore)
     throws
   {
@@ -59,20 +59,28 @@ extension Bootstrap {
     try disk.syncDirectory(directory.member)
   }
 
+  /// A start without the flag shows that the flag was taken out of the settings, so its next use is deliberate. Call it with the
+  /// directory locked: a second process that is refused must not re-arm the flag for the member that runs.
+  func clearForceMarker() throws(DiskError) {
+    guard !settings.forceNewCluster, try disk.exists(mark) else { return }
+    try disk.remove(mark)
+    try disk.syncDirectory(directory.member)
+  }
+
   /// This start makes a one-member cluster, so this copy is the truth, whatever its damage.
   package var isForced: Bool { settings.forceNewCluster && (try? disk.exists(mark)) == false }
 
-  /// This file exists once the flag has been applied here. Backups and restored snapshots do not have it.
+  /// This file exists from a start with the flag until the next start without it. Backups and restored snapshots do not have it.
   private var mark: String { directory.member + "/forced-new-cluster" }
 
   func warnOfIgnoredFlag(_ others: [MemberRecord]) {
     let advice =
       others.isEmpty
       ? ""
-      : ". Should the other \(others.count) members be lost for good, remove \(mark) and start again"
+      : ". Should the other \(others.count) members be lost for good, remove \(mark), or start once without the flag, and then start with it again"
     log(
       .warning,
-      "--force-new-cluster is ignored: it was given to this data directory before. Take it out of the settings "
+      "--force-new-cluster is ignored: the previous start of this data directory had it too. Take it out of the settings "
         + "(ETCD_FORCE_NEW_CLUSTER, force-new-cluster)\(advice)")
   }
 

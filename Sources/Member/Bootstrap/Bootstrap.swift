@@ -86,6 +86,7 @@ package struct Bootstrap {
       disk: disk, engine: engine, snapshots: SnapStore(disk, directory: directory.snap, log: log.named("snap")),
       lock: try directory.lock(disk))
     try files.snapshots.removeLeftovers()
+    try clearForceMarker()
     if let membership { return try createMember(files, membership) }
     return try restart(files)
   }
