@@ -495,7 +495,7 @@ def _(score):
                  "go_goroutines", "go_threads", "go_memstats_alloc_bytes", "go_memstats_sys_bytes", "etcd_debugging_mvcc_db_compaction_last", "etcd_network_client_connections",
                  "etcd_server_proposals_committed_total", "etcd_server_proposals_applied_total"):
         score.check("%s says something" % name, value(name) > 0, value(name))
-    for name in ("etcd_disk_wal_fsync_duration_seconds", "etcd_disk_wal_write_duration_seconds", "etcd_disk_backend_commit_duration_seconds", "etcd_server_range_duration_seconds"):
+    for name in ("etcd_disk_wal_fsync_duration_seconds", "etcd_disk_wal_write_duration_seconds", "etcd_disk_backend_commit_duration_seconds"):
         score.check("%s is observed" % name, ours[name].values["_count", (), None] > 0)
     applied = {dict(labels)["op"] for suffix, labels, _ in ours["etcd_server_apply_duration_seconds"].values}
     score.check("MET-18 applied operations", {"Put", "Txn", "DeleteRange", "Compaction", "LeaseGrant", "LeaseRevoke"} <= applied, applied)

@@ -19,7 +19,6 @@ package final class CostLog: ReadAccounting {
   package private(set) var newestSyncs: RecentSyncs
   /// `--experimental-warning-apply-duration`.
   private let slowness: TimeSpan
-  private let format: LogFormat
   private let loop: EventLoop
   private let log: Log
 
@@ -31,7 +30,6 @@ package final class CostLog: ReadAccounting {
     syncs = RecentSyncs(now: loop.now)
     newestSyncs = RecentSyncs(now: loop.now, window: Limits.Diagnosis.newestSyncWindow)
     slowness = settings.warningApplyDuration
-    format = settings.logFormat
     self.loop = loop
     self.log = log
   }
@@ -60,6 +58,10 @@ package final class CostLog: ReadAccounting {
     if took > slowness { warnOfSlowApply(applied, entry, took) }
   }
 
+  package func recordFailure(of query: ReadQuery, took: TimeSpan) {
+    if case .range = query { metrics.failedRanges.observe(took) }
+  }
+
   /// Records a range or a read-only transaction.
   package func record(_ query: ReadQuery, bytes: Int, took: TimeSpan) {
     switch query {
@@ -85,16 +87,13 @@ package final class CostLog: ReadAccounting {
   /// As etcd 3.4: etcdserver/util.go, warnOfExpensiveGenericRequest.
   private func warnOfSlow(_ prefix: String, _ request: String, _ result: String, _ took: TimeSpan) {
     metrics.slowApplies += 1
-    guard format == .zap else {
-      return log(
-        .warning,
-        "\(prefix)request \(goQuoted(request)) with result \(goQuoted(result)) took too long (\(GoDuration.text(took))) to execute"
-      )
-    }
     log(
-      .warning, "apply request took too long", LogField("took", took),
-      LogField("expected-duration", slowness), LogField("prefix", prefix),
-      LogField("request", request), LogField("response", result))
+      .warning,
+      "\(prefix)request \(goQuoted(request)) with result \(goQuoted(result)) took too long (\(GoDuration.text(took))) to execute",
+      matched: ZapLine(
+        .warning, "apply request took too long", LogField("took", took),
+        LogField("expected-duration", slowness), LogField("prefix", prefix),
+        LogField("request", request), LogField("response", result)))
   }
 
   /// Records how long a slice of a compaction held the loop, and after the last slice how long the compaction took.

@@ -147,7 +147,11 @@ extension MetricFamily {
       }
     },
     // As etcd 3.6: etcdserver/txn/metrics.go.
-    .histogram(
-      "etcd_server_range_duration_seconds", "The latency distributions of txn.Range", \.counters.ranges),
+    .vector(.histogram, "etcd_server_range_duration_seconds", "The latency distributions of txn.Range") {
+      snapshot, page in
+      let failed: Histogram = snapshot.counters.failedRanges
+      if failed.count > 0 { page.samples(failed, labels: "success=\"false\"") }
+      page.samples(snapshot.counters.ranges, labels: "success=\"true\"")
+    },
   ]
 }

@@ -17,6 +17,7 @@ package final class Metrics {
   // Time that requests cost the loop. `applies` has one histogram for each `AppliedKind`.
   var applies: [Histogram] = AppliedKind.allCases.map { _ in Histogram(.apply) }
   var ranges = Histogram(.apply)
+  var failedRanges: Histogram = Histogram(.apply)
   // Health pages.
   package var healthSuccesses: UInt64 = 0
   package var healthFailures: UInt64 = 0

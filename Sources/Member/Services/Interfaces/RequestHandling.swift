@@ -20,4 +20,10 @@ package enum ReadQuery {
 package protocol ReadAccounting: AnyObject {
   /// - Parameter took: time on the event loop.
   func record(_ query: ReadQuery, bytes: Int, took: TimeSpan)
+  /// The store could not serve the read, for example because its revision is compacted.
+  func recordFailure(of query: ReadQuery, took: TimeSpan)
+}
+
+extension ReadAccounting {
+  package func recordFailure(of query: ReadQuery, took: TimeSpan) {}
 }

@@ -43,6 +43,7 @@ final class RangeSender: ResponseSender {
       if case .done = progress { accounting.record(query, bytes: byteCount ?? 0, took: took) }
       return progress
     } catch {
+      accounting.recordFailure(of: query, took: took + (loop.clock - began))
       call.fail(error)
       return .done
     }

@@ -40,16 +40,21 @@ package final class Responder {
     if call.isFinished { return }
     do throws(RPCStatus) {
       try rights?.enforced?.requireRights(toRead: query, call)
+    } catch { return call.fail(error) }
+    let began: Instant = loop.clock
+    do throws(RPCStatus) {
       switch query {
-      case .range(let range): try serve(range, call)
-      case .txn(let txn): try serve(txn, call)
+      case .range(let range): try serve(range, call, began: began)
+      case .txn(let txn): try serve(txn, call, began: began)
       }
-    } catch { call.fail(error) }
+    } catch {
+      accounting.recordFailure(of: query, took: loop.clock - began)
+      call.fail(error)
+    }
   }
 
   /// Sends a range that fits into one slice at once, a larger one as fast as the client reads.
-  private func serve(_ range: RangeRequest, _ call: ServerCall) throws(RPCStatus) {
-    let began = loop.clock
+  private func serve(_ range: RangeRequest, _ call: ServerCall, began: Instant) throws(RPCStatus) {
     if store.isLarge(range) || !call.exchange.canSend || hasReadEnough && !range.rangeEnd.isEmpty {
       return try scheduler.begin(range, call)
     }
@@ -62,8 +67,7 @@ package final class Responder {
   }
 
   /// Serves a read-only transaction like a range. JSON is printed from the whole response, so it is never sliced.
-  private func serve(_ txn: TxnRequest, _ call: ServerCall) throws(RPCStatus) {
-    let began = loop.clock
+  private func serve(_ txn: TxnRequest, _ call: ServerCall, began: Instant) throws(RPCStatus) {
     var rules = TxnRules(skipsTopLevelRanges: false, needsReply: true)
     let isSliced = call.json == nil
     if isSliced {
