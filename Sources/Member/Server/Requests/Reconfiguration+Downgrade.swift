@@ -28,7 +28,7 @@ extension Reconfiguration {
     }
   }
 
-  private var response: DowngradeResponse { DowngradeResponse(version: membership.version?.text ?? "") }
+  private var response: DowngradeResponse { DowngradeResponse(version: membership.version?.short ?? "") }
 
   /// Checks whether the cluster can go to a version, and returns it.
   private func check(_ text: String, _ done: @escaping (Result<SemanticVersion, RPCStatus>) -> Void) {
@@ -47,7 +47,8 @@ extension Reconfiguration {
       if let running: SemanticVersion = membership.downgradeTarget,
         running != current || target >= running || target < .v35
       {
-        return done(.failure(.downgradeInProcess))
+        // As etcd 3.7, which checks the target first: once the version is down, the same target is no longer a step down.
+        return done(.failure(target < current ? .downgradeInProcess : .invalidDowngradeTarget))
       }
       if target >= .v35, target.isJustBefore(current), membership.downgradeTarget == nil {
         return done(.success(target))
@@ -89,7 +90,9 @@ extension Reconfiguration {
     requests.awaitReadIndex { [unowned self] failure in
       if let failure { return done(.failure(failure)) }
       guard let current = membership.version, membership.downgradeTarget != nil else {
-        return done(.failure(.noInflightDowngrade))
+        // As etcd 3.6 and 3.7, so that a script can cancel without checking first. 3.5 replies with an error.
+        log(.warning, "failed to cancel downgrade", LogField("error", RPCStatus.noInflightDowngrade.message))
+        return done(.success(response))
       }
       if membership.isHeld { return setVersion(current, isHeld: false, done) }
       setTarget(DowngradeInfoSetRequest()) { [unowned self] result in
