@@ -12,6 +12,7 @@ import select
 import shlex
 import signal
 import subprocess
+import sys
 import threading
 import time
 
@@ -89,10 +90,20 @@ class Between:
         self.server.start()
 
 
-class Terminal:
-    """`etcdctl` on a terminal."""
+# Starts a command as the leader of a session that the terminal controls, as a login, `ssh -t` and `expect` do.
+SESSION = ["setsid", "--ctty", "--wait"]
+# Keeps a shell from replacing itself with the command.
+AS_CHILD = ['"$@"; exit $?', "-"]
+# Gives the command a process group of its own and the terminal, as `docker run --init -t` does.
+INIT = """import os, signal, subprocess, sys
+signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+sys.exit(subprocess.call(sys.argv[1:], preexec_fn=lambda: (os.setpgid(0, 0), os.tcsetpgrp(0, os.getpid()))))"""
 
-    def __init__(self, server, *words, env={}, shell=()):
+
+class Terminal:
+    """`etcdctl` on a terminal. By default an interactive shell starts it."""
+
+    def __init__(self, server, *words, env={}, shell=(*SESSION, "bash", "--norc", "-ic", *AS_CHILD)):
         self.master, slave = pty.openpty()
         self.process = subprocess.Popen([*shell, OURCTL, "--endpoints", server.endpoint, *words], stdin=slave, stdout=slave, stderr=slave,
                                         env={**os.environ, **ENV, **env})
@@ -474,12 +485,23 @@ def terminal(score):
     session = Terminal(server, "undelete", "/").read()
     keys.compact()
     score.equal("a compaction during the question does no harm", (session.reply("yes\n").end()[0], len(keys.pairs(b"/"))), (0, 83))
-    # The terminal controls these shells, as after a login. Only the first one treats its commands as typed.
-    login = ["setsid", "--ctty", "--wait", "bash", "--norc"]
-    code, text = Terminal(server, "del", "--prefix", "/", shell=[*login, "-ic", '"$@"; exit $?', "-"]).read().reply("n\n").end()
-    score.check("a command at a shell's prompt asks", code == 1 and "83 of 84 keys" in text, text)
-    code, text = Terminal(server, "del", "--prefix", "/", shell=[*login, "-c", '"$@"; exit $?', "-"]).read().end()
-    score.equal("a script that was started there does not", (code, text), (0, "83\r\n"))
+    for shell in (["bash", "--norc"], ["dash"]):
+        # The shell reads the command from the terminal, so it gets no arguments.
+        session = Terminal(server, shell=[*SESSION, "sh", "-c", "exec " + shlex.join(shell)], env={"HISTFILE": ""})
+        session.reply(shlex.join([OURCTL, "--endpoints", server.endpoint, "del", "--prefix", "/"]) + "; exit $?\n")
+        code, text = session.reply("n\n").end()
+        score.check("a command typed into %s asks" % shell[0], code == 1 and "83 of 84 keys" in text, text)
+    sudo = os.path.join(TEMPORARY, "sudo")
+    os.symlink("/bin/sh", sudo)
+    code, text = Terminal(server, "del", "--prefix", "/", shell=[*SESSION, "bash", "--norc", "-ic", *AS_CHILD, sudo, "-c", *AS_CHILD]).read().reply("n\n").end()
+    os.remove(sudo)
+    score.check("a typed command below a process named sudo asks", code == 1 and "83 of 84 keys" in text, text)
+    for name, shell in (("a script", [*SESSION, "bash", "-c", *AS_CHILD]), ("a script with job control", [*SESSION, "bash", "-mc", *AS_CHILD]),
+                        ("a script started at a prompt", [*SESSION, "bash", "--norc", "-ic", *AS_CHILD, "sh", "-c", *AS_CHILD]),
+                        ("a session leader", SESSION), ("a terminal that controls no session", []), ("an init", [*SESSION, sys.executable, "-c", INIT])):
+        keys.fill(b"/it's/", 83)
+        code, text = Terminal(server, "del", "--prefix", "/", shell=shell).read().end()
+        score.equal("no question for %s" % name, (code, text.removesuffix("exit\r\n")), (0, "83\r\n"))
     keys.fill(b"/it's/", 83)
     calls = []
     between = Between(server, lambda method, request, forward, context: calls.append(method) or forward())

@@ -71,9 +71,9 @@ package final class Invocation {
 
   /// The flag of commands that ask a person before they change keys.
   package static let yesFlag: CommandFlag = .bool(
-    "yes", "do not ask on a terminal; ETCDCTL_YES=true does the same", shorthand: "y")
+    "yes", "do not ask at a shell prompt; ETCDCTL_YES=true does the same", shorthand: "y")
 
-  /// True if the command should ask. The variable is for programs that give each command a terminal of its own.
+  /// True if the command should ask. The variable is for programs that type commands into an interactive shell.
   package var needsConfirmation: Bool {
     let variable: String = ProcessEnvironment["ETCDCTL_YES"] ?? ""
     return Terminal.isInteractive && !flags.bool("yes") && !["1", "true"].contains(variable.lowercased())

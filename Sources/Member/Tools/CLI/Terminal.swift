@@ -52,16 +52,9 @@ package enum Terminal {
   package static func passwordToSignIn(_ prompt: String) -> String { password(prompt).text ?? "" }
 
   /// True if a person has typed this command, and can see a question and reply.
-  ///
-  /// A script inherits the terminal. But a shell gives each typed command a process group of its own, while a script's commands stay in
-  /// the script's group.
+  /// A terminal alone is no evidence: `expect`, `ssh -t` and `docker exec -t` provide one too.
   package static var isInteractive: Bool {
-    guard isatty(0) == 1, isatty(2) == 1 else { return false }
-    let group: pid_t = tcgetpgrp(0)
-    // The terminal controls no jobs of ours, so nothing tells.
-    if group < 0 { return true }
-    let leader: String = String(utf8: contentsOfSystemFile("/proc/\(group)/comm", limit: 32))
-    return group == getpid() || group == getppid() && ["sudo\n", "doas\n"].contains(leader)
+    isatty(0) == 1 && isatty(2) == 1 && tcgetpgrp(0) == getpgrp() && ShellJob.isTyped(getpid())
   }
 
   /// Asks on standard error. Anything but `y` or `yes` means no, and so does the end of the input.
