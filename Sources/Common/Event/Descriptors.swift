@@ -23,6 +23,15 @@ package func prepareDescriptors() {
   if copy >= 0 { close(copy) }
 }
 
+/// The open descriptors in ascending order, for a process without `/proc`. One `poll` reports which numbers are unused.
+package func probeOpenDescriptors() -> [Int32] {
+  let count: Int = min(Int(clamping: softLimit(of: RLIMIT_NOFILE) ?? 0), Limits.Server.probedDescriptors)
+  var probes: [pollfd] = (0..<Int32(count)).map { pollfd(fd: $0, events: 0, revents: 0) }
+  // A signal interrupts the call only if it has nothing to report, which means that all are open.
+  guard poll(&probes, nfds_t(count), 0) >= 0 || errno == EINTR else { return [] }
+  return probes.filter { $0.revents != Int16(POLLNVAL) }.map(\.fd)
+}
+
 /// The names in a directory, `.` and `..` among them. Empty if it cannot be read.
 package func fileNames(inDirectory path: String) -> [String] {
   guard let directory = opendir(path) else { return [] }

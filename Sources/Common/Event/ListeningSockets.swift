@@ -80,6 +80,7 @@ package enum ListeningSockets {
   }
 
   private static var openDescriptors: [Int32] {
-    fileNames(inDirectory: "/proc/self/fd").compactMap { Int32($0) }.filter { $0 >= first }.sorted()
+    let listed: [Int32] = fileNames(inDirectory: "/proc/self/fd").compactMap { Int32($0) }
+    return (listed.isEmpty ? probeOpenDescriptors() : listed).filter { $0 >= first }.sorted()
   }
 }

@@ -1,27 +1,27 @@
 import Base
+import CShim
 import Glibc
 
-/// The command-line arguments of this process, the program's name first.
+/// The command-line arguments of this process, the program's name first, as `main` received them.
 ///
-/// Swift's runtime searches for them on the stack, and finds none if a preloaded library such as libfaketime has moved the
-/// environment. Then the kernel's copy is used. Without this fallback, a member would ignore its flags and create a new cluster
-/// in the working directory.
+/// Swift's `CommandLine` is not used. It searches the stack with the help of `/proc`, and finds nothing in a chroot or when a preloaded
+/// library such as libfaketime has moved the environment. A member would then ignore its flags and bootstrap a new cluster, and a tool
+/// would print its help and report success.
 package enum ProcessArguments {
-  /// Empty if neither source has them.
-  package static let words: [Bytes] = CommandLine.argc > 0 ? fromRuntime : split(fromKernel)
+  package static let words: [Bytes] = {
+    var words: [Bytes] = []
+    while let word: UnsafePointer<CChar> = cshim_argument(words.count) {
+      words.append(Bytes(UnsafeRawBufferPointer(start: word, count: strlen(word))))
+    }
+    return words
+  }()
 
   package static var texts: [String] { words.map { String(utf8: $0) } }
 
-  private static var fromRuntime: [Bytes] {
-    (0..<Int(CommandLine.argc)).compactMap { index in
-      CommandLine.unsafeArgv[index].map { Bytes(UnsafeRawBufferPointer(start: $0, count: strlen($0))) }
-    }
+  /// The absolute path of the program's file; nil if it no longer exists.
+  package static var programPath: String? {
+    guard let path = realpath("/proc/self/exe", nil) ?? realpath(cshim_program_path(), nil) else { return nil }
+    defer { free(path) }
+    return String(cString: path)
   }
-
-  /// Splits the kernel's format: a zero byte after each argument.
-  package static func split(_ text: Bytes) -> [Bytes] {
-    text.isEmpty ? [] : text.dropLast().split(separator: 0, omittingEmptySubsequences: false).map { Bytes($0) }
-  }
-
-  private static var fromKernel: Bytes { contentsOfSystemFile("/proc/self/cmdline") }
 }

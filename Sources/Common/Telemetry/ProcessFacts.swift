@@ -13,7 +13,7 @@ package enum ProcessFacts {
   package static var openDescriptors: Int {
     var facts = stat()
     if stat("/proc/self/fd", &facts) == 0, facts.st_size > 0 { return Int(facts.st_size) }
-    guard let directory = opendir("/proc/self/fd") else { return 0 }
+    guard let directory = opendir("/proc/self/fd") else { return probeOpenDescriptors().count }
     defer { closedir(directory) }
     var count = 0
     while readdir(directory) != nil { count += 1 }

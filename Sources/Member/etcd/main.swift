@@ -38,11 +38,6 @@ func proxyLog(_ name: String, debug: Bool) -> Log {
   return log.named(name)
 }
 
-if ProcessArguments.words.isEmpty {
-  complain("the arguments of this process cannot be read, neither from its stack nor from /proc/self/cmdline")
-  exit(1)
-}
-
 prepareDescriptors()
 var randomNumbers = SystemRandomNumberGenerator()
 switch configure(.ofThisProcess()) {

@@ -45,6 +45,9 @@ extension Limits {
     /// Places in the kernel's table of descriptors from the start, of 8 bytes each. When the table has to grow later, the thread that opens a file or
     /// accepts a client waits for 10 to 20 ms.
     package static let preparedDescriptors = 16_384
+    /// Descriptor numbers that are checked when `/proc` cannot list the open ones. The limit of open files may be a billion, and
+    /// checking this many takes less than a millisecond. Listening sockets and the store are opened early, so they have low numbers.
+    package static let probedDescriptors: Int = 65_536
     /// Memory that all connections may hold together: waiting replies, incomplete requests and open streams. Above it,
     /// the server ends the largest call of the connection that holds most.
     package static let heldBytes = 256 * 1024 * 1024

@@ -61,7 +61,15 @@ package final class ProfilePages {
       """)
   }
 
+  /// Replies with an error if the threads cannot be listed. An empty profile would look like that of an idle process.
+  private func requireThreads(_ request: PageRequest) -> Bool {
+    guard ProcessThread.all.isEmpty else { return true }
+    PlainText.reply(request.exchange, 500, "cannot list the threads of this process; is /proc mounted?\n")
+    return false
+  }
+
   private func processor(_ request: PageRequest) {
+    guard requireThreads(request) else { return }
     let seconds = request.query["seconds"].flatMap { Int($0) } ?? 30
     guard (1...Limits.Page.profileSeconds).contains(seconds) else {
       return PlainText.reply(
@@ -103,6 +111,7 @@ package final class ProfilePages {
   }
 
   private func threads(_ request: PageRequest) {
+    guard requireThreads(request) else { return }
     guard dump == nil else {
       return PlainText.reply(request.exchange, 503, "another dump of the threads is under way\n")
     }

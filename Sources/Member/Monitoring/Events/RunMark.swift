@@ -19,7 +19,8 @@ struct RunMark {
     self.boot = String(utf8: boot.filter { $0 != UInt8(ascii: "\n") })
     let running: [ArraySlice<UInt8>]? = journal.lines(of: "running")
     let lines: [String]? = (running ?? journal.lines(of: "stopped"))?.map { String(utf8: $0) }
-    let isOtherBoot: Bool = lines?.count == 2 && lines?.last != self.boot
+    // Without /proc the boot ID is unknown, which is no evidence of a reboot.
+    let isOtherBoot: Bool = !self.boot.isEmpty && lines?.count == 2 && lines?.last != self.boot
     lastRun = lines.map {
       ($0.first ?? Self.release, running == nil ? .orderly : isOtherBoot ? .machine : .process)
     }

@@ -11,8 +11,8 @@ extension MetricFamily {
     },
     .gauge("process_open_fds", "Number of open file descriptors.", \.openDescriptors),
     .gauge("process_max_fds", "Maximum number of open file descriptors.", \.descriptorLimit),
-    .gauge("process_resident_memory_bytes", "Resident memory size in bytes.", \.memory.resident),
-    .gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", \.memory.virtual),
+    .procGauge("process_resident_memory_bytes", "Resident memory size in bytes.", \.memory.resident),
+    .procGauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", \.memory.virtual),
     .gauge("process_virtual_memory_max_bytes", "Maximum amount of virtual memory available in bytes.") { _ in
       Double(ProcessFacts.addressSpaceLimit)
     },
@@ -43,7 +43,7 @@ extension MetricFamily {
     .gauge("go_goroutines", "Requests and streams that are open.") {
       Double($0.pendingProposals + $0.watches.streams)
     },
-    .gauge("go_threads", "Number of OS threads created.", \.memory.threads),
+    .procGauge("go_threads", "Number of OS threads created.", \.memory.threads),
     .gauge("go_memstats_alloc_bytes", "Number of bytes allocated and still in use.", \.heap.used),
     .gauge("go_memstats_heap_alloc_bytes", "Number of heap bytes allocated and still in use.", \.heap.used),
     .gauge("go_memstats_heap_inuse_bytes", "Number of heap bytes that are in use.", \.heap.used),
@@ -56,4 +56,12 @@ extension MetricFamily {
     },
   ]
 
+  /// A figure from `/proc` that is never zero in a running process. Without `/proc` the metric has no sample.
+  private static func procGauge(
+    _ name: StaticString, _ help: StaticString, _ value: @escaping @Sendable (MetricsSnapshot) -> Int
+  ) -> MetricFamily {
+    .vector(.gauge, name, help) { snapshot, page in
+      if value(snapshot) > 0 { page.sample(Double(value(snapshot))) }
+    }
+  }
 }

@@ -10,7 +10,7 @@ enum Restart {
   private static let reasonName: String = "MEMBER_DAMAGE"
   private static let countName: String = "MEMBER_REPAIRS"
   /// Read early: later the link may name a file that an upgrade has removed.
-  private static let program: String? = realpath("/proc/self/exe", nil).map { String(cString: $0) }
+  private static let program: String? = ProcessArguments.programPath
   private static var count: Int { ProcessEnvironment[countName].flatMap { Int($0) } ?? 0 }
 
   /// Why the program was started again; nil after an ordinary start. Call it once, before the first thread starts.

@@ -18,6 +18,10 @@ int cshim_fallocate(int fd, off_t offset, off_t length);                  // blo
 int cshim_flock_exclusive(int fd);                                        // 0, or -1 with errno (EWOULDBLOCK when held)
 int cshim_flock_shared(int fd);                                           // the same, beside other shared locks
 int cshim_open(const char *path, int flags, mode_t mode);
+/// An argument of main, the program's name first. Null after the last one; do not ask beyond that.
+const char *cshim_argument(size_t index);
+/// The path by which the program was executed, which may be relative; null if the kernel does not pass it.
+const char *cshim_program_path(void);
 /// Name of the calling thread as `ps -L` shows it; at most 15 characters are kept.
 void cshim_name_thread(const char *name);
 // The processors that this process may use.
