@@ -107,7 +107,8 @@ import Wire
   }
 
   @Test(arguments: [
-    (#"{"key":"L2EvYi9j","value":"eA=="}"#, "/a/b/c"), (#"{"key" : "L2EvYi"#, "/a/"),
+    (#"{"key":"L2EvYi9j","value":"eA=="}"#, "/a/b/c"), (#"{"key" : "L2EvYi"#, "/a/b"),
+    (#"{"key":"L2EvY"#, "/a/"), (#"{"key":"Pz8_Pw"}"#, "????"),
     (#"{"value":"eA=="}"#, nil),
     (#"{"create_request":{"key":"Zm9v"}}"#, "foo"),
   ])
