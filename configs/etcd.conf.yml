@@ -291,8 +291,9 @@ logger: 'capnslog'
 # named. Since 3.6.
 log-format: 'json'
 
-# Where the log goes: 'default' (the journal under systemd, else stderr), 'stderr', 'stdout'; with
-# zap also 'systemd/journal', files, and several of them separated by commas.
+# Where the log goes: 'default' (the journal under systemd, else stderr), 'stderr', 'stdout'; also
+# 'systemd/journal', a file, or several outputs separated by commas, which select --logger=zap if
+# no logger is named.
 log-outputs: [default]
 
 # Least level that is logged: debug, info, warn, error, dpanic, panic or fatal.
@@ -477,16 +478,16 @@ experimental-txn-mode-write-with-shared-buffer: true
 # Also --enable-distributed-tracing. Refused for now: the member sends no traces; --access-log and --warning-unary-request-duration tell how long calls take.
 experimental-enable-distributed-tracing: false
 
-# Also --distributed-tracing-address. Refused for now: the member sends no traces; --access-log and --warning-unary-request-duration tell how long calls take.
+# Also --distributed-tracing-address. Without effect: distributed tracing is off.
 experimental-distributed-tracing-address: 'localhost:4317'
 
-# Also --distributed-tracing-service-name. Refused for now: the member sends no traces; --access-log and --warning-unary-request-duration tell how long calls take.
+# Also --distributed-tracing-service-name. Without effect: distributed tracing is off.
 experimental-distributed-tracing-service-name: 'etcd'
 
-# Also --distributed-tracing-instance-id. Refused for now: the member sends no traces; --access-log and --warning-unary-request-duration tell how long calls take.
+# Also --distributed-tracing-instance-id. Without effect: distributed tracing is off.
 experimental-distributed-tracing-instance-id:
 
-# Also --distributed-tracing-sampling-rate. Refused for now: the member sends no traces; --access-log and --warning-unary-request-duration tell how long calls take.
+# Also --distributed-tracing-sampling-rate. Without effect: distributed tracing is off.
 experimental-distributed-tracing-sampling-rate: 0
 
 # ---- TO BE DEPRECATED ----
