@@ -159,14 +159,22 @@ private func sliced(
   return output.bytes
 }
 
-/// The chunks of a stream, one behind the other: decoded, they merge.
+/// The chunks of a stream, one behind the other: decoded, they merge. The last one must have the last key.
 private func chunked(_ test: TestStore, _ request: RangeRequest, between: () -> Void) throws -> RangeResponse {
   let work = try RangeComputation(store: test.store, request: request, header: ResponseHeader(memberID: 7))
   var output = ByteWriter()
+  var chunkStart: Int = 0
   while true {
     let before = output.count
     if try work.prepareChunk(rows: 7) {
-      if work.writeChunk(bytes: 100, to: &output) { return try RangeResponse(decoding: output.bytes) }
+      if !work.isInRow { chunkStart = before }
+      if work.writeChunk(bytes: 100, to: &output) {
+        let whole: RangeResponse = try RangeResponse(decoding: output.bytes)
+        let last: RangeResponse = try RangeResponse(decoding: Bytes(output.bytes[chunkStart...]))
+        #expect(last.header == whole.header && last.count == whole.count && last.more == whole.more)
+        #expect(last.kvs.last == whole.kvs.last)
+        return whole
+      }
       #expect((1..<140).contains(output.count - before))
     }
     between()

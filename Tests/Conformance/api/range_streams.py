@@ -1,8 +1,12 @@
 """KV.RangeStream: merged, its chunks are the reply of Range, at every kind of endpoint. With GO_ETCD_37 they are compared with Go's too.
 
 usage: range_streams.py [part ...]
+
+SEED repeats the random choices of `pages`.
 """
 import os
+import random
+import threading
 from collections.abc import Iterator
 
 from support import bulk
@@ -66,6 +70,7 @@ def compare(score: Score, where: str, address: str) -> None:
         score.check(f"{where}: {fields}", anonymous(found) == anonymous(expected), f"{str(found)[-300:]} against {str(expected)[-300:]}")
         early: list = [chunk for chunk in chunks[:-1] if chunk.HasField("header") or chunk.more or chunk.count or not chunk.kvs]
         score.check(f"{where}: only the last chunk has more than keys, {fields}", not early, str(early)[:300])
+        score.check(f"{where}: the last chunk has the last key, {fields}", len(chunks) < 2 or chunks[-1].kvs, str(chunks[-1:])[:300])
         score.check(f"{where}: chunks are small, {fields}", all(chunk.ByteSize() < 1_100_000 for chunk in chunks))
 
 
@@ -124,6 +129,80 @@ def mirror(score: Score) -> None:
     score.check("the mirror answers by itself", until(is_answered_there))
     # Revisions before its copy go to the member.
     compare(score, "mirror", front.endpoint)
+
+
+def read_page(client: Client, fields: dict) -> tuple[list, object]:
+    """Reads as the Kubernetes API server does, which stops as soon as its page is full. Returns the keys and the last chunk that it read."""
+    pairs: list = []
+    call = client.download("KV/RangeStream", message("RangeRequest")(**fields))
+    for chunk in call:
+        pairs += chunk.range_response.kvs
+        if len(pairs) >= fields["limit"]:
+            break
+    call.cancel()
+    return pairs, chunk.range_response
+
+
+def check_page(score: Score, name: str, client: Client, fields: dict, is_changing: bool) -> None:
+    pairs, last = read_page(client, fields)
+    # While others write, Range must be asked for the revision that the stream read, and its header may be newer.
+    expected = client.call("KV/Range", **{"revision": last.header.revision, **fields})
+    if is_changing and 0 < last.header.revision <= expected.header.revision:
+        expected.header.revision = last.header.revision
+    score.equal(f"{name}: {fields}", (last.header, last.count, last.more), (expected.header, expected.count, expected.more))
+    score.check(f"{name}: the keys, {fields}", pairs == list(expected.kvs) and (last.kvs or not pairs))
+
+
+def churn(member: Server, ending: threading.Event) -> None:
+    """Changes the number of keys, and sends bursts of reads, after which the member also slices small ranges."""
+    client: Client = Client(member.endpoint)
+    client.call("KV/Range", key=b"none")
+    request, read = client.stubs["KV/Range"]
+    for number in range(100_000):
+        if ending.is_set():
+            return
+        client.call("KV/Put", key=b"ns/0/new%d" % number)
+        client.call("KV/DeleteRange", key=b"ns/0/new%d" % (number - 5))
+        for reply in [read.future(request(key=b"ns/0/", range_end=b"ns/00", limit=900, serializable=True), timeout=60) for _ in range(8)]:
+            reply.result()
+
+
+def pages(score: Score) -> None:
+    """For random limits and value sizes, a client that stops at the last key has the same header, count and `more` as Range gives."""
+    seed: int = int(os.environ.get("SEED", random.randrange(1 << 30)))
+    dice: random.Random = random.Random(seed)
+    member: Server = Server(OURS, flags=bulk.FLAGS)
+    writer: Client = Client(member.endpoint)
+    # Many small values, values that add up to more than 1 MiB, and values larger than a chunk.
+    groups: list[tuple[int, int]] = [(1500, 40), (400, 8000), (12, 300_000)]
+    for group, (count, size) in enumerate(groups):
+        puts: list = [dict(request_put=dict(key=b"ns/%d/%04d" % (group, number), value=bytes(dice.randrange(size)))) for number in range(count)]
+        each: int = min(1000, 1_000_000 // size)
+        for first in range(0, count, each):
+            past: int = writer.call("KV/Txn", success=puts[first:first + each]).header.revision
+    readonly: Proxy = Proxy(OURS, "readonly", [f"http://127.0.0.1:{member.peer}"])
+    readonly.wait_endpoints()
+    endpoints: dict[str, str] = {"member": member.endpoint, "readonly proxy": readonly.endpoint} | {
+        name: proxy(OURS, member.endpoint, *flags).endpoint for name, flags in (
+            ("gRPC proxy", []), ("namespace", ["--namespace", "ns/"]), ("leasing", ["--experimental-leasing-prefix", "/owners/"]),
+            ("mirror", ["--mirror", "all", "--data-dir", scratch("proxy")]))}
+    writer.call("KV/Put", key=b"ns/0/later")
+    ending: threading.Event = threading.Event()
+    load: threading.Thread = threading.Thread(target=churn, args=(member, ending), daemon=True)
+    for is_loaded in (False, True):
+        if is_loaded:
+            load.start()
+        for name, address in endpoints.items():
+            client: Client = Client(address)
+            prefix: bytes = b"" if name == "namespace" else b"ns/"
+            for group, (count, _) in enumerate(groups):
+                for limit in (dice.randint(1, count), dice.randint(count * 3 // 4, count), count + dice.choice((-1, 0, 1))):
+                    fields: dict = dict(key=prefix + b"%d/" % group, range_end=prefix + b"%d0" % group, limit=limit)
+                    fields |= dice.choice(({}, {}, {}, dict(revision=past), dict(keys_only=True)))
+                    check_page(score, f"SEED={seed}, {name}{' under load' if is_loaded else ''}", client, fields, is_loaded)
+    score.check("the load ran to the end", load.is_alive())
+    ending.set()
+    load.join(60)
 
 
 def rights(score: Score) -> None:
@@ -217,4 +296,4 @@ def cost(score: Score) -> None:
 
 
 if __name__ == "__main__":
-    Score("range_streams").run([members, slow_readers, proxies, mirror, rights, tool], also={"original": original, "cost": cost})
+    Score("range_streams").run([members, slow_readers, proxies, mirror, pages, rights, tool], also={"original": original, "cost": cost})

@@ -73,16 +73,16 @@ final class RangeSender: ResponseSender {
     guard call.exchange.canSend else { return .blocked }
     guard try range.prepareChunk(rows: Limits.Range.stepRows) else { return .ready }
     let bytes: Int = stepBytes
-    if range.isInRow {
-      call.sendPiece { _ = range.writeChunk(bytes: bytes, to: &$0) }
-      return .ready
-    }
     var isLast: Bool = false
-    let length: Int = call.sendChunk { output in
-      isLast = range.writeChunk(bytes: bytes, to: &output)
-      return range.restOfRow
+    if range.isInRow {
+      call.sendPiece { isLast = range.writeChunk(bytes: bytes, to: &$0) }
+    } else {
+      let length: Int = call.sendChunk { output in
+        isLast = range.writeChunk(bytes: bytes, to: &output)
+        return range.restOfChunk
+      }
+      byteCount = (byteCount ?? 0) + length
     }
-    byteCount = (byteCount ?? 0) + length
     guard isLast else { return .ready }
     call.finish()
     return .done

@@ -181,45 +181,50 @@ package final class RangeComputation: SlicedReply {
 
   // MARK: Chunks of a stream
 
+  // The chunk with the last key must carry the header, `more` and the count: the Kubernetes API server stops reading as soon
+  // as its page is full. The count may be known only after all keys have been visited, so the last row found so far is always
+  // held back, and becomes the final chunk if no other row follows. As etcd 3.7: etcdserver/v3_server.go, rangeStream.
+
   /// Does about `rows` rows of work, in place of `measure`. Returns true when `writeChunk` may follow. Errors as `measure`.
   package func prepareChunk(rows: Int) throws(RPCStatus) -> Bool {
     try checkRevision()
     if isInRow { return true }
-    if case .sizing(let rest) = stage {
-      if done == plan.hits.count {
-        plan.hits.removeAll(keepingCapacity: true)
-        done = 0
-        visit(rest, rows) { plan.hits.append($0) }
-      }
-      if done < plan.hits.count { return true }
-      return if case .writing = stage { true } else { false }
-    }
-    return try measure(rows: rows) != nil
+    guard case .sizing(let rest) = stage else { return try measure(rows: rows) != nil }
+    if hasEarlierRows { return true }
+    plan.hits.removeFirst(done)
+    done = 0
+    visit(rest, rows) { plan.hits.append($0) }
+    return if case .writing = stage { true } else { hasEarlierRows }
   }
 
-  /// Appends a `RangeResponse` with about this many bytes of rows, or more of the row that it ended in. After all rows it has header,
-  /// `more` and count instead, and the result is true.
+  /// Appends a `RangeResponse` with about this many bytes of rows, or continues the chunk that ended inside a row. Returns true
+  /// when the final chunk is complete. That chunk has the header, the last row if there is one, `more` and the count.
   package func writeChunk(bytes: Int, to output: inout ByteWriter) -> Bool {
-    let slice: Slice = Slice(rows: Limits.Range.sliceRows, end: output.count + bytes, splitsRows: true)
+    if !isInRow, !hasEarlierRows { begin(&output) }
+    let rows: Int = didBegin ? 1 : min(Limits.Range.sliceRows, plan.hits.count - 1 - done)
+    let slice: Slice = Slice(rows: rows, end: output.count + bytes, splitsRows: true)
     if let (hit, written) = split {
       write(hit, from: written, slice, to: &output)
-      return false
-    }
-    if done < plan.hits.count {
+    } else {
       writeHits(slice, to: &output)
-      return false
     }
-    begin(&output)
+    guard didBegin, !isInRow else { return false }
     store.appendEnd(plan, to: &output)
     stage = .finished
     return true
   }
 
+  /// Whether there are unwritten rows before the one that is held back for the final chunk.
+  private var hasEarlierRows: Bool { done < plan.hits.count - 1 }
+
   /// The chunk so far ends inside a row, so that a slow reader holds no large value.
   package var isInRow: Bool { split != nil }
 
-  /// Bytes of that row that are not written yet.
-  package var restOfRow: Int { split.map { store.pairBytes($0.hit, keysOnly: false) - $0.written } ?? 0 }
+  /// Bytes of the current chunk that later calls of `writeChunk` will append.
+  package var restOfChunk: Int {
+    guard let (hit, written) = split else { return 0 }
+    return store.pairBytes(hit, keysOnly: false) - written + (didBegin ? store.endBytes(plan) : 0)
+  }
 
   // MARK: Keys in order
 

@@ -193,8 +193,12 @@ extension Store {
   func frameBytes(_ header: ResponseHeader, _ plan: RangePlan) -> Int {
     var header = header
     header.revision = plan.revision
-    return 1 + WireSize.delimited(header.encodedSize) + (plan.more ? 2 : 0)
-      + (plan.count != 0 ? 1 + WireSize.varint(UInt64(plan.count)) : 0)
+    return 1 + WireSize.delimited(header.encodedSize) + endBytes(plan)
+  }
+
+  /// Bytes that `appendEnd` writes.
+  func endBytes(_ plan: RangePlan) -> Int {
+    (plan.more ? 2 : 0) + (plan.count != 0 ? 1 + WireSize.varint(UInt64(plan.count)) : 0)
   }
 
   func appendEnd(_ plan: RangePlan, to output: inout ByteWriter) {
