@@ -202,7 +202,7 @@ import Wire
     #expect(world.output.isEmpty, "the scan stops inside the revision")
     world.hub.catchUp(from: world.history, into: &world.output)
     #expect(world.output.deliveries.map(world.output.eventCount) == [3])
-    #expect(world.output.deliveries[0].revision == 4)
+    #expect(world.output.deliveries[0].revision == 2, "the header is not ahead of the revisions still to come")
     world.take()
     world.catchUpFully()
     #expect(world.received["0/0"]?.count == 9)

@@ -131,9 +131,11 @@ extension WatchHub {
     watchers[Int(watcher)].isQuiet = false
     counters.events += UInt64(events.count)
     counters.pendingEvents += events.count
+    // The header has the last revision of the slice, not that of the store. Clients such as APISIX resume from the header's
+    // revision, and would skip the events of later slices.
     output.deliveries.append(
       WatchDelivery(
-        stream: StreamID(Int(it.stream)), watchID: it.watchID, revision: revision,
+        stream: StreamID(Int(it.stream)), watchID: it.watchID, revision: batch.position.main - 1,
         kind: .history(output.encoded.count), options: it.options, picks: 0..<0))
     output.encoded.append(events)
     return events.bytes.count

@@ -4,6 +4,7 @@ import Wire
 
 /// A client that watches: every change of its keys once, in order, however often it has to begin anew elsewhere.
 final class Watcher: WatchClient {
+  let getsGoHeaders: Bool = false
   let number: Int
   private unowned let world: World
   private let key: Bytes
@@ -156,7 +157,10 @@ final class Watcher: WatchClient {
     if response.canceled || response.compactRevision != 0 { return compacted(response.compactRevision) }
     if response.events.isEmpty, !response.fragment { return progressed(to: revision) }
     for event in response.events { take(event) }
-    if !response.fragment { endOfRevision() }
+    if response.fragment { return }
+    endOfRevision()
+    // Some clients resume from the header's revision, so no event up to it may still be missing.
+    progressed(to: revision)
   }
 
   /// All changes of a revision come together, unless the response is cut and says so.

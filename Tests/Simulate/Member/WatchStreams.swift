@@ -7,6 +7,9 @@ import Wire
 protocol WatchClient: AnyObject {
   /// Too much is under way: the stream's watchers fall behind.
   var isFull: Bool { get }
+  /// The client must work with Go members too. Their responses from history have the store's revision in the header, even if
+  /// more events follow, so the simulation sends such headers to this client.
+  var getsGoHeaders: Bool { get }
   func post(_ message: Bytes, stream: Int)
   /// The stream has ended, and with it what had not arrived.
   func broke(_ stream: Int)
@@ -103,9 +106,10 @@ final class WatchStreams {
     swap(&output, &hub.output)
     let header = header()
     var ended: Set<WatcherName> = []
-    for delivery in output.deliveries {
+    for var delivery in output.deliveries {
       hub.eventsSent(output.eventCount(of: delivery))
       guard let line = lines[delivery.stream.index], !ended.contains(WatcherName(delivery)) else { continue }
+      if case .history = delivery.kind, line.client.getsGoHeaders { delivery.revision = hub.revision }
       var encoding = WatchEncoding(delivery, of: output, header: header) { [store] in
         store.previousRecord(of: $0)
       }

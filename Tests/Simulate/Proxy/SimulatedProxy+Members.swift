@@ -44,6 +44,7 @@ extension SimulatedProxy {
 
 /// The mirror's watch stream at a member.
 final class UpstreamStream: WatchClient {
+  let getsGoHeaders: Bool = true
   /// As the mirror knows it.
   let number: UInt64
   private unowned let proxy: SimulatedProxy
