@@ -6,6 +6,8 @@ import Wire
 package enum RequestChecks {
   package static func check(_ request: RangeRequest) throws(RPCStatus) {
     if request.key.isEmpty { throw .keyNotProvided }
+    // As etcd 3.7: checkRangeRequest. It refuses an unknown sort order too, which 3.4 and 3.5 serve unsorted.
+    if case .unrecognized = request.sortTarget { throw .invalidSortOption }
   }
 
   package static func check(_ request: PutRequest) throws(RPCStatus) {
