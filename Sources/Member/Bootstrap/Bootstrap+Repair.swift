@@ -203,7 +203,8 @@ extension Bootstrap {
   private static func meansLostData(_ error: any Error) -> Bool {
     switch error {
     case BootstrapError.lostData, WALError.damaged, WALError.fileNotFound, SnapError.empty, SnapError.checksum,
-      SnapError.undecodable, BackendError.damaged, BackendError.foreign:
+      SnapError.undecodable, BackendError.damaged, BackendError.foreign, SnapshotError.damaged, is BoltError,
+      is StoredMembersError:
       true
     default: false
     }

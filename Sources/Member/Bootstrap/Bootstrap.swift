@@ -143,7 +143,8 @@ package struct Bootstrap {
 
   private func restart(_ files: DataFiles) throws -> MemberStart {
     if settings.usesToken { warnOfIgnoredToken(directory.wal) }
-    let snapshot = try files.snapshots.newest(knownToLogIn: directory.wal)
+    try refuseLaterCluster()
+    let snapshot: RaftSnapshot? = try startingSnapshot(files.snapshots)
     let position = snapshot?.metadata ?? SnapshotMetadata()
     let (wal, contents) = try WAL.open(
       disk, in: directory.wal, at: WALSnapshot(index: position.index, term: position.term), options: walOptions)
@@ -159,7 +160,6 @@ package struct Bootstrap {
         .info, "restarting local member", LogField("cluster-id", clusterID.hex),
         LogField("local-member-id", id.hex), LogField("commit-index", contents.state.commit)))
     try check(contents, behind: snapshot?.metadata)
-    try refuseLaterCluster()
     try installReceivedStore(files.snapshots, position)
     let (store, stateMachine) = try openStateMachine(clusterID: clusterID, snapshot: snapshot)
     let stored = store.consistentIndex
@@ -192,6 +192,22 @@ package struct Bootstrap {
     return MemberStart(
       node: node, raftLog: raftLog, stateMachine: stateMachine, store: store, confState: position.confState,
       snapshotIndex: position.index, wal: wal, files: files)
+  }
+
+  /// The snapshot that this start begins with. One that had to be rebuilt from Go etcd's store is saved first, because it can
+  /// no longer be rebuilt once the store has been converted.
+  private func startingSnapshot(_ snapshots: SnapStore) throws -> RaftSnapshot? {
+    let saved: RaftSnapshot? = try snapshots.newest(knownToLogIn: directory.wal)
+    guard let unsaved: UnsavedSnapshot = try UnsavedSnapshot(disk, directory, newerThan: saved, engine: engine),
+      let snapshot: RaftSnapshot = try unsaved.rebuild()
+    else { return saved }
+    let recorded: SnapshotMetadata = unsaved.recorded
+    log(
+      .notice,
+      "no snapshot file holds the members at index \(recorded.index), as is normal for Go etcd 3.8: "
+        + "they were read from the store, and are saved in a snapshot at index \(snapshot.metadata.index)")
+    try snapshots.save(snapshot, recordingIn: directory.wal, openedAt: recorded, options: walOptions)
+    return snapshot
   }
 
   /// Refuses a log that Raft cannot start from, although its files are intact.

@@ -35,9 +35,10 @@ extension Replica {
   package func captureState(for receiver: MemberID, _ done: @escaping (CapturedState) -> Void) {
     // While a snapshot is installed, the log no longer has the applied entry. The witness then drops the keys itself.
     guard releases.role(of: receiver) == .witness, !snapshots.isInstalling else { return captureState(done) }
-    let snapshot: RaftSnapshot = RaftSnapshot(
-      data: stateMachine.membership.treeForWitness, metadata: appliedPlace)
-    done(CapturedState(snapshot: snapshot, view: EmptyStore().frozenView()))
+    // As in any other snapshot, the members are both in the tree and in the store.
+    let store: MemoryBackend = MemoryBackend()
+    let tree: Bytes = stateMachine.membership.stored.tree(alsoWritingTo: store)
+    done(CapturedState(snapshot: RaftSnapshot(data: tree, metadata: appliedPlace), view: store.frozenView()))
   }
 
   /// Removes the keys from a message to this witness: a leader of Go's sends them. Nil if the message has to wait.

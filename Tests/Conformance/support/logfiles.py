@@ -40,8 +40,8 @@ def frame(kind, crc, data):
     return struct.pack("<Q", len(content) | ((0x80 | filling) << 56 if filling else 0)) + content + bytes(filling)
 
 
-def rewrite(directory, change):
-    """`change` gets the data of each normal entry, and returns what is to stand there instead."""
+def rewrite(directory, change, change_snapshot=lambda data: data):
+    """`change` gets the data of each normal entry, and returns what is to stand there instead. `change_snapshot` does so for snapshot records."""
     crc = 0
     for path in sorted(glob.glob(os.path.join(directory, "member", "wal", "*.wal"))):
         with open(path, "rb") as f:
@@ -54,6 +54,8 @@ def rewrite(directory, change):
                 if entry.Type == 0 and entry.Data:
                     entry.Data = change(entry.Data)
                     data = entry.SerializeToString()
+            if kind == SNAPSHOT:
+                data = change_snapshot(data)
             if kind != CRC:
                 crc = crc32c(crc, data or b"")
             out.append(frame(kind, crc, data))

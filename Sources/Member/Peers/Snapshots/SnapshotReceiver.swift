@@ -16,6 +16,9 @@ import Wire
 ///
 /// A thread writes the image to a file. Bytes count as consumed when they are written, so the sender is no faster than the
 /// disk. When the file is durable, Raft gets the message.
+///
+/// Go etcd 3.8 sends no v2 tree. The tree is then rebuilt from the members in the store before Raft gets the message, so the
+/// `.snap` file and everything else that follows are the same as for any other snapshot.
 /// As etcd 3.4: rafthttp/http.go, snapshotHandler, and snap/db.go, SaveDBFrom.
 final class SnapshotReceiver {
   private let exchange: Exchange
@@ -40,6 +43,8 @@ final class SnapshotReceiver {
   private struct Outcome: Sendable {
     /// Nil when the file is durable under its name.
     var problem: String?
+    /// The v2 tree for a snapshot that came without one.
+    var rebuiltTree: Bytes?
     var syncTime: TimeSpan?
     var saveTime = TimeSpan.zero
   }
@@ -84,7 +89,8 @@ final class SnapshotReceiver {
       return refuse(400, "a snapshot that no member sends")
     }
     if network.replica.isStalled { return refuse(500, RPCStatus.diskFull.message) }
-    if network.replica.isWitness { return (self.message, head) = (message, []) }
+    // A witness needs the store only if the members are nowhere else.
+    if network.replica.isWitness, message.snapshot.hasTree { return (self.message, head) = (message, []) }
     if let earlier = network.snapshotReceiver {
       // A leader sends one at a time, so it has given the earlier one up. The end of that connection may never arrive.
       if message.from == network.member.status.leaderID {
@@ -109,8 +115,8 @@ final class SnapshotReceiver {
     let snapshots = TransferBox(snapshots)
     let consumed: @Sendable (Int) -> Void = network.member.completions.sender(to: exchange.consumed)
     let ended: @Sendable (Outcome) -> Void = network.member.completions.sender(to: written)
-    _ = Thread(name: "etcd-receive") {
-      ended(Self.write(mailbox, snapshots.value, message.snapshot, written: consumed))
+    _ = Thread(name: "etcd-receive") { [keepsStore = !network.replica.isWitness] in
+      ended(Self.write(mailbox, snapshots.value, message.snapshot, keepsStore: keepsStore, written: consumed))
     }
     if !rest.isEmpty {
       // Already consumed with the message. They are reported again when written; the exchange limits that count.
@@ -145,8 +151,11 @@ final class SnapshotReceiver {
   private static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
 
   /// Writes pieces until the end.
+  ///
+  /// - Parameter keepsStore: false on a witness, which removes the file as soon as it has read the members.
   private static func write(
-    _ pieces: Mailbox<Piece>, _ snapshots: SnapStore, _ snapshot: RaftSnapshot, written: (Int) -> Void
+    _ pieces: Mailbox<Piece>, _ snapshots: SnapStore, _ snapshot: RaftSnapshot, keepsStore: Bool,
+    written: (Int) -> Void
   ) -> Outcome {
     let start: Instant = clock
     var outcome: Outcome = Outcome()
@@ -158,6 +167,11 @@ final class SnapshotReceiver {
       defer { file.close() }
       try file.truncate(to: 0)
       let size: Int = try copy(pieces, to: file, written: written)
+      guard keepsStore else {
+        outcome.rebuiltTree = try check(snapshot, storeAt: path)
+        try disk.remove(path)
+        return outcome
+      }
       let began: Instant = clock
       try file.sync()
       // Both checks come now: once the log has the snapshot, there is no way back.
@@ -167,9 +181,7 @@ final class SnapshotReceiver {
           description: "installing it takes \(needed) bytes, and \(free) are free in \(snapshots.directory)")
       }
       outcome.syncTime = clock - began
-      do { try SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: path))) } catch {
-        throw Problem(description: "it cannot be used: \(error)")
-      }
+      outcome.rebuiltTree = try check(snapshot, storeAt: path)
       try snapshots.adoptDatabase(index: index)
     } catch {
       try? disk.remove(path)
@@ -177,6 +189,17 @@ final class SnapshotReceiver {
     }
     outcome.saveTime = clock - start
     return outcome
+  }
+
+  /// Returns the rebuilt v2 tree if the snapshot has none.
+  private static func check(_ snapshot: RaftSnapshot, storeAt path: String) throws(Problem) -> Bytes? {
+    do {
+      let image: BoltReader = try BoltReader(BoltFile(path: path))
+      var complete: RaftSnapshot = snapshot
+      if !snapshot.hasTree { complete.data = try StoredMembers.tree(for: snapshot.metadata, in: image) }
+      try SnapshotValidator.check(complete, image)
+      return snapshot.hasTree ? nil : complete.data
+    } catch { throw Problem(description: "it cannot be used: \(error)") }
   }
 
   /// Returns the size of the file.
@@ -205,7 +228,7 @@ final class SnapshotReceiver {
 
   private func written(_ outcome: Outcome) {
     network.snapshotReceiver = nil
-    guard let message else { return }
+    guard var message else { return }
     let index = message.snapshot.metadata.index
     let from = MemberID(message.from)
     network.transport.metrics[from]?.snapshotsReceived.ended(
@@ -224,7 +247,23 @@ final class SnapshotReceiver {
       zap: ZapLine(
         .info, "received and saved database snapshot", LogField("remote-snapshot-sender-id", from.hex),
         LogField("incoming-snapshot-index", index), LogField("download-took", network.loop.now - began)))
+    if let tree: Bytes = outcome.rebuiltTree { message.snapshot.data = tree }
+    if outcome.rebuiltTree != nil || network.replica.releases.dropsV2Data(from) { keepV2Data(in: &message) }
     deliver(message)
+  }
+
+  /// A snapshot that cannot carry v2 data does not mean that the data was deleted, and this member may have the only copy.
+  private func keepV2Data(in message: inout RaftMessage) {
+    guard
+      let tree: Bytes = network.replica.stateMachine.membership.addingClientData(
+        to: message.snapshot.data ?? [])
+    else { return }
+    message.snapshot.data = tree
+    network.log(
+      .warning,
+      "the snapshot of member \(MemberID(message.from).hex) has no v2 data, because Go etcd 3.7 and later store none. This "
+        + "member keeps its own v2 keys, users and roles, which lack any v2 writes that it missed before index "
+        + "\(message.snapshot.metadata.index). Move that data to the v3 API")
   }
 
   private func deliver(_ message: RaftMessage) {

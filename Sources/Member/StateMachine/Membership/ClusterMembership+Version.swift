@@ -79,7 +79,7 @@ extension ClusterMembership {
   }
 
   /// Keys of the bucket `cluster`.
-  private enum Row {
+  enum Row {
     static let version = "clusterVersion".bytes
     static let downgrade = "downgrade".bytes
     static let held = "heldVersion".bytes

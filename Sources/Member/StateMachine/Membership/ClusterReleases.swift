@@ -104,6 +104,11 @@ package final class ClusterReleases {
     return refusal(of: .v2Keys, by: id)
   }
 
+  /// Whether a member's snapshots lack the v2 data even if the cluster has some. Go's 3.6 does not run with such data at all.
+  package func dropsV2Data(_ id: MemberID) -> Bool {
+    told[id].map { $0.level == .none && $0.version.clusterVersion >= .v37 } ?? false
+  }
+
   /// How a member tells its attributes, and a leader the cluster version. Members of 3.6 read both forms, but they read their log again
   /// after an upgrade to 3.7.
   package var membershipKind: EntryKind {

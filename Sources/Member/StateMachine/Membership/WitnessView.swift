@@ -16,16 +16,12 @@ extension Entry {
 
 extension ClusterMembership {
   /// The data of a raft snapshot that has nothing else.
-  package var treeForWitness: Bytes {
-    let copy: ClusterMembership = ClusterMembership(clusterID: clusterID, tree: V2Store(), backend: nil)
-    // From the tree: a member that has just joined knows members whose addition is still to come.
-    for member in ((try? readTree())?.0 ?? [:]).values.sorted(by: { $0.id < $1.id }) {
-      copy.add(member)
-      copy.updateAttributes(of: member.id, name: member.name, clientURLs: member.clientURLs)
-    }
-    for id in removed.sorted() { copy.remove(id) }
-    if let version { copy.setVersion(version) }
-    return copy.tree.makeImage().json
+  package var treeForWitness: Bytes { stored.tree() }
+
+  /// The members as a snapshot holds them. They come from the tree, because a member that has just joined also knows members
+  /// whose addition is still to come.
+  package var stored: StoredMembers {
+    StoredMembers(members: Array(((try? readTree())?.0 ?? [:]).values), removed: removed, version: version)
   }
 
   /// The same of another member's snapshot.

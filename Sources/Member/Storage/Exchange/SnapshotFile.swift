@@ -103,9 +103,7 @@ package final class SnapshotFile {
 
   /// Index of the last log entry in the store. 0 if it is not stored.
   package func consistentIndex() throws(SnapshotError) -> UInt64 {
-    try reading { () throws(BoltError) in
-      try image.value(.meta, MetaKey.consistentIndex).flatMap { $0.withUnsafeBytes(MetaKey.decode) } ?? 0
-    }
+    try reading { () throws(BoltError) in try image.consistentIndex() }
   }
 
   /// The v2 data in the file. Nil if there is none, as in files of Go's etcd.

@@ -12,7 +12,7 @@ extension BoltReader: StoreImage {}
 
 extension StoreImage {
   /// The value of a key. Nil if the bucket or the key does not exist.
-  func value(_ bucket: Bucket, _ key: Key) throws(BoltError) -> Bytes? {
+  package func value(_ bucket: Bucket, _ key: Key) throws(BoltError) -> Bytes? {
     guard let place = bucketNames.firstIndex(of: bucket.name.bytes) else { return nil }
     var found: Bytes?
     try scan(place, after: nil) { name, value in
@@ -21,5 +21,21 @@ extension StoreImage {
       return order < 0
     }
     return found
+  }
+
+  /// All pairs of a small bucket, in order. Empty if the bucket does not exist.
+  package func pairs(_ bucket: Bucket) throws(BoltError) -> [(key: Bytes, value: Bytes)] {
+    guard let place: Int = bucketNames.firstIndex(of: bucket.name.bytes) else { return [] }
+    var pairs: [(key: Bytes, value: Bytes)] = []
+    try scan(place, after: nil) { key, value in
+      pairs.append((Bytes(key), Bytes(value)))
+      return true
+    }
+    return pairs
+  }
+
+  /// Index of the last log entry in the store. 0 if it is not stored.
+  package func consistentIndex() throws(BoltError) -> UInt64 {
+    try value(.meta, MetaKey.consistentIndex).flatMap { $0.withUnsafeBytes(MetaKey.decode) } ?? 0
   }
 }

@@ -35,6 +35,24 @@ package struct SnapStore {
     return bytes.count
   }
 
+  /// Saves a snapshot of a stopped member's own state, and records it in that member's WAL, so that the next start uses it.
+  ///
+  /// - Parameter start: the snapshot at which the WAL can be opened until then.
+  package func save(
+    _ snapshot: RaftSnapshot, recordingIn logDirectory: String, openedAt start: SnapshotMetadata,
+    options: WALOptions = WALOptions()
+  ) throws {
+    let (wal, contents): (WAL, WALContents) = try WAL.open(
+      disk, in: logDirectory, at: WALSnapshot(index: start.index, term: start.term), options: options)
+    // A start ignores a snapshot beyond the commit index in the WAL.
+    var state: HardState = contents.state
+    state.commit = max(state.commit, snapshot.metadata.index)
+    _ = try wal.append([], state: state, mustSync: true)
+    try save(snapshot)
+    _ = try wal.saveSnapshot(WALSnapshot(index: snapshot.metadata.index, term: snapshot.metadata.term))
+    try wal.close()
+  }
+
   /// Snapshot files by name, newest first, readable or not.
   func names() throws(DiskError) -> [SnapName] {
     try disk.names(in: directory).compactMap(SnapName.init).sorted(by: >)

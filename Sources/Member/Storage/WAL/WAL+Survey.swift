@@ -11,6 +11,22 @@ extension WAL {
   package static func validSnapshots(
     _ disk: any Disk, in directory: String, from index: UInt64 = 0, log: Log = .silent
   ) throws(WALError) -> [WALSnapshot] {
+    try surveySnapshots(disk, in: directory, from: index, log: log).committedSnapshots
+  }
+
+  /// The last of the `validSnapshots`. Its `confState` is empty unless the record has one.
+  static func newestSnapshot(_ disk: any Disk, in directory: String, from index: UInt64) throws(WALError)
+    -> SnapshotMetadata?
+  {
+    let replay: WALReplay = try surveySnapshots(disk, in: directory, from: index, log: .silent)
+    return replay.committedSnapshots.max { $0.index < $1.index }.map {
+      SnapshotMetadata(confState: replay.confStates[$0.index] ?? ConfState(), index: $0.index, term: $0.term)
+    }
+  }
+
+  private static func surveySnapshots(
+    _ disk: any Disk, in directory: String, from index: UInt64, log: Log
+  ) throws(WALError) -> WALReplay {
     let names = contiguous(try fileNames(disk, in: directory, log: log))
     if names.isEmpty { throw .fileNotFound(directory: directory) }
     let first = names.lastIndex { $0.firstIndex <= index } ?? 0
@@ -20,7 +36,7 @@ extension WAL {
       // Go starts a file without the state if none was saved since its start. Then an earlier file has it.
       (replay, _) = try survey(disk, directory, names, at: WALSnapshot(), takesEntries: false)
     }
-    return replay.snapshots.filter { $0.index <= replay.contents.state.commit }
+    return replay
   }
 
   /// Checks every record that a start from the snapshot at `index` would read. The log may be written meanwhile.

@@ -10,8 +10,13 @@ struct WALReplay {
   private(set) var lastIndex: UInt64 = 0
   /// Every recorded snapshot, oldest first.
   private(set) var snapshots: [WALSnapshot] = []
+  /// The Raft configuration in the records of those snapshots, by index. Only Go etcd writes it, since 3.5.
+  private(set) var confStates: [UInt64: ConfState] = [:]
 
   init(from start: WALSnapshot) { self.start = start }
+
+  /// The recorded snapshots whose index is committed.
+  var committedSnapshots: [WALSnapshot] { snapshots.filter { $0.index <= contents.state.commit } }
 
   /// Reads to the end. True if the end is torn.
   mutating func run(_ reader: WALReader, takesEntries: Bool) throws(WALError) -> Bool {
@@ -43,10 +48,21 @@ struct WALReplay {
     case .snapshot:
       let snapshot = try WALSnapshot(decoding: data)
       snapshots.append(snapshot)
+      confStates[snapshot.index] = Self.confState(inSnapshotRecord: data)
       // The log need not record the snapshot that it is opened at: Go's etcd also continues without.
       if snapshot.index == start.index, snapshot.term != start.term { return .snapshotTerm }
     case .checksum: break
     case .mark: return .unknownKind
+    }
+    return nil
+  }
+
+  /// Field 3 of walpb.Snapshot. `WALSnapshot` does not declare it, because every record written here would then have the field.
+  private static func confState(inSnapshotRecord data: UnsafeRawBufferPointer) -> ConfState? {
+    var reader: WireReader = WireReader(data)
+    while let tag: UInt32 = try? reader.tag(), tag != 0 {
+      if tag == 3 << 3 | 2 { return try? ConfState(decoding: reader.raw()) }
+      guard (try? reader.skip(tag)) != nil else { break }
     }
     return nil
   }

@@ -37,7 +37,7 @@ package enum LegacyBackup {
     _ disk: SystemDisk, _ source: DataDirectory, _ target: NewDataDirectory, withKeys: Bool
   ) throws {
     var start = WALSnapshot()
-    if let snapshot = try SnapStore(disk, directory: source.snap).newest(knownToLogIn: source.wal) {
+    if let snapshot = try source.startingSnapshot(disk) {
       start = WALSnapshot(index: snapshot.metadata.index, term: snapshot.metadata.term)
       _ = try SnapStore(disk, directory: target.snap).save(snapshot)
     }

@@ -17,7 +17,7 @@ struct ReplayedLog {
   init(_ directory: DataDirectory, through index: UInt64, isStored: (MemberID) -> Bool = { _ in false }) throws
   {
     let disk = SystemDisk()
-    let saved = try SnapStore(disk, directory: directory.snap).newest(knownToLogIn: directory.wal)
+    let saved = try directory.startingSnapshot(disk)
     snapshot = saved?.metadata ?? SnapshotMetadata()
     let log = try WAL.read(disk, in: directory.wal, at: WALSnapshot(index: snapshot.index, term: snapshot.term))
     entries = log.entries

@@ -126,19 +126,10 @@ struct StoreMigration {
 
   /// Members of the target version then read only the entries that the store lacks, not those that they would stop at.
   private func saveRaftSnapshot(_ log: ReplayedLog, at index: UInt64) throws {
-    let disk = SystemDisk()
-    let start = WALSnapshot(index: log.snapshot.index, term: log.snapshot.term)
-    let (wal, contents) = try WAL.open(disk, in: directory.wal, at: start)
-    // Go's etcd ignores a snapshot beyond the commit index that the log holds.
-    var state = contents.state
-    state.commit = max(state.commit, index)
-    _ = try wal.append([], state: state, mustSync: true)
-    let term = log.term(at: index)
-    try SnapStore(disk, directory: directory.snap).save(
-      RaftSnapshot(
-        data: log.tree.save(), metadata: SnapshotMetadata(confState: log.confState, index: index, term: term)))
-    _ = try wal.saveSnapshot(WALSnapshot(index: index, term: term))
-    try wal.close()
+    let place: SnapshotMetadata = SnapshotMetadata(
+      confState: log.confState, index: index, term: log.term(at: index))
+    try SnapStore(SystemDisk(), directory: directory.snap).save(
+      RaftSnapshot(data: log.tree.save(), metadata: place), recordingIn: directory.wal, openedAt: log.snapshot)
   }
 
   /// The rows that differ between versions. Etcd 3.6 reads the members from the store, where earlier versions may have left old ones.
