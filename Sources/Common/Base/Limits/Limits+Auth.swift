@@ -15,18 +15,27 @@ extension Limits {
     package static let rememberedPasswordChecks = 256
     /// A sign-in is checked again this often if users change meanwhile.
     package static let signInAttempts = 8
-    /// Simple tokens remembered. Each costs its user a password check, so this takes hours to fill.
+    /// Simple tokens remembered, two for each authentication. When the table is full, the user with the most tokens loses the one
+    /// that was used least recently.
     package static let simpleTokens = 100_000
     /// Simple tokens checked per second for expiry. An expired token is refused in any case.
     package static let tokensPerSweep = 1_000
     /// Longest signed token that is read. With the largest keys one has about a thousand bytes.
     package static let webTokenBytes = 8_192
-    /// Signed tokens whose signature is remembered as good until they expire.
+    /// Signed tokens whose signature is remembered as good until they expire. They are evicted like simple tokens.
     package static let verifiedTokens = 4_096
     /// Checking a signature costs as much as this many requests, when turns are shared between connections.
     package static let signatureWeight = 16
     /// Messages that wait because this member has not applied their token yet.
     package static let messagesAheadOfToken = 1_000
+    /// When that many wait, this many of the clients with the most are refused at once, so that the queue is rarely searched.
+    package static let messagesEvictedAtOnce: Int = 100
+    /// Streams and watchers whose permissions are checked in one step after users or roles have changed: about a millisecond.
+    package static let reviewedWatchersPerStep: Int = 2_000
+    /// How often open v2 watches are compared with the v2 users and roles, so that a revoked one ends within a second.
+    package static let v2WatchReviewInterval: TimeSpan = .milliseconds(250)
+    /// Subjects named in the log line about a reloaded CA file. A system's bundle has more than a hundred.
+    package static let loggedCAs: Int = 8
     /// Longest shared secret for signed tokens.
     package static let tokenSecretBytes = 64 * 1024
     /// Passwords of the v2 API remembered as good until they change.
