@@ -10,11 +10,11 @@ final class Workshop {
   let authority: GeneratedPair
   private var files: [String] = []
 
-  init() throws {
+  init(commonName: String? = nil) throws {
     var template = "/tmp/tls-test-XXXXXX".utf8CString.map { $0 }
     path = String(cString: mkdtemp(&template))
     var maker = CertificateMaker()
-    maker.commonName = "authority of \(path)"
+    maker.commonName = commonName ?? "authority of \(path)"
     maker.isAuthority = true
     authority = try maker.make()
     write("ca.pem", authority.certificatePEM)
@@ -298,7 +298,7 @@ private let revocationOf1234 = """
   }
 
   @Test func `a revoked serial is refused, from the moment the list says so`() throws {
-    let shop = try Workshop()
+    let shop = try Workshop(commonName: "ca")
     var settings = try shop.pair("server")
     settings.crlFile = shop.write("crl.pem", [])
     let server = try TLSContext(.server, settings)

@@ -27,7 +27,8 @@ extension TLSContext {
   /// The trusted authority whose end matters: the issuer of our own certificate, else the one that lasts longest. A file may also hold
   /// old authorities, which no longer matter. Nil if the system's are trusted.
   package func authorityValidity() -> CertificateValidity? {
-    guard case .file(let all) = trusted else { return nil }
+    reloadIfChanged()
+    guard case .file(let all) = currentlyTrusted else { return nil }
     let issuers = own.flatMap { all[$0.issuer] } ?? all.values.flatMap { $0 }
     return issuers.max { $0.notAfter < $1.notAfter }
       .map { CertificateValidity($0, file: settings.trustedCAFile) }

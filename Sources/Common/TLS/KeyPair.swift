@@ -6,10 +6,12 @@ final class KeyPair {
   let chain: [ParsedCertificate]
   private let key: OpaquePointer
 
-  init(certFile: String, keyFile: String) throws(TLSError) {
-    let certificates = try readFile(certFile)
+  /// - Parameter isStrict: refuse a truncated certificate file, whose chain would lack an intermediate CA.
+  init(certFile: String, keyFile: String, isStrict: Bool = false) throws(TLSError) {
+    let certificates = PEMFile(try readFile(certFile))
+    if isStrict, certificates.isTruncated { throw .truncated(file: certFile) }
     let keys = try readFile(keyFile)
-    chain = try Self.chain(PEMBlock.all(in: certificates), certFile)
+    chain = try Self.chain(certificates.blocks, certFile)
     key = try Self.key(PEMBlock.all(in: keys), keyFile)
     // All properties are set: if this throws, `deinit` frees the key.
     guard X509_check_private_key(chain[0].pointer, key) == 1 else {

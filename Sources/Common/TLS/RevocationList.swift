@@ -1,63 +1,60 @@
 import Base
 import COpenSSL
-import Glibc
-import Platform
 
-/// The revoked serial numbers. As etcd 3.4: pkg/transport/listener_tls.go, checkCRL. Only serial numbers are compared: the list's
-/// issuer, signature and dates are not checked.
+/// The certificate revocation lists (CRLs) of one file. Each list applies to the certificates whose issuer has the name of the list's
+/// issuer, because serial numbers are unique only within one CA.
+///
+/// As etcd 3.4 (pkg/transport/listener_tls.go, checkCRL), signatures and dates of the lists are not checked: the operator provides
+/// the file. etcd reads only the first list, and compares only serial numbers.
 final class RevocationList {
-  private let list: OpaquePointer
+  private var lists: [OpaquePointer] = []
 
-  /// Reads PEM or DER.
+  /// Reads PEM or DER. Throws if any list is unreadable, since skipping it would admit the certificates that it revokes.
   init(file: String) throws(TLSError) {
-    let bytes = try readFile(file)
-    let bio = BIO_new_mem_buf(bytes, Int32(bytes.count))
-    defer { BIO_free(bio) }
-    var found = PEM_read_bio_X509_CRL(bio, nil, nil, nil)
-    if found == nil {
-      ERR_clear_error()
-      found = bytes.withUnsafeBufferPointer { buffer in
-        var start = buffer.baseAddress
-        return d2i_X509_CRL(nil, &start, buffer.count)
-      }
-    }
-    guard let found else { throw .queued("not a revocation list", file: file) }
-    list = found
+    let bytes: Bytes = try readFile(file)
+    try readPEM(bytes, file)
+    if lists.isEmpty { try readDER(bytes, file) }
   }
 
-  deinit { X509_CRL_free(list) }
+  deinit { for list in lists { X509_CRL_free(list) } }
 
   func revokes(_ certificate: OpaquePointer) -> Bool {
     var entry: OpaquePointer?
-    // OpenSSL only reads the serial number, though the C type allows writing.
-    return X509_CRL_get0_by_serial(list, &entry, X509_get_serialNumber(certificate)) == 1
+    return lists.contains { X509_CRL_get0_by_cert($0, &entry, certificate) == 1 }
   }
-}
 
-/// Reads a file of at most `Limits.Input.certificateFileBytes`.
-func readFile(_ path: String) throws(TLSError) -> Bytes {
-  let (bytes, failure) = BlockingIO.read(file: path, limit: Limits.Input.certificateFileBytes + 1)
-  if let failure { throw TLSError(failure) }
-  if bytes.count > Limits.Input.certificateFileBytes { throw TLSError("file too large", file: path) }
-  return bytes
-}
+  private func readPEM(_ bytes: Bytes, _ file: String) throws(TLSError) {
+    ERR_clear_error()
+    bytes.withUnsafeBytes { buffer in
+      guard let bio = BIO_new_mem_buf(buffer.baseAddress, Int32(buffer.count)) else { return }
+      defer { BIO_free(bio) }
+      while let list = PEM_read_bio_X509_CRL(bio, nil, nil, nil) { lists.append(list) }
+    }
+    let isAtEnd: Bool = Int32(truncatingIfNeeded: ERR_peek_last_error() & 0x7FFFFF) == PEM_R_NO_START_LINE
+    ERR_clear_error()
+    if lists.isEmpty { return }
+    if PEMFile(bytes).isTruncated { throw .truncated(file: file) }
+    // OpenSSL takes a list with a damaged first line for text between the lists.
+    let lastLine: Bytes = "-----END X509 CRL-----".bytes
+    let expectedCount: Int = bytes.split(separator: UInt8(ascii: "\n")).count { $0.starts(with: lastLine) }
+    guard isAtEnd, lists.count >= expectedCount else {
+      throw TLSError("a revocation list is malformed", file: file)
+    }
+  }
 
-/// Identifies a version of a file. Changes when the file is replaced or written.
-struct FileStamp: Equatable {
-  private var device: UInt = 0
-  private var inode: UInt = 0
-  private var size = 0
-  private var seconds = 0
-  private var nanoseconds = 0
-
-  /// A missing file has the stamp of all zeros.
-  init(_ path: String) {
-    var facts = stat()
-    guard stat(path, &facts) == 0 else { return }
-    device = UInt(facts.st_dev)
-    inode = UInt(facts.st_ino)
-    size = Int(facts.st_size)
-    seconds = facts.st_mtim.tv_sec
-    nanoseconds = facts.st_mtim.tv_nsec
+  private func readDER(_ bytes: Bytes, _ file: String) throws(TLSError) {
+    let sequenceTag: UInt8 = 0x30
+    var rest: ArraySlice<UInt8> = bytes[...]
+    repeat {
+      let (list, length): (OpaquePointer?, Int) = rest.withUnsafeBufferPointer { buffer in
+        guard let start = buffer.baseAddress else { return (nil, 0) }
+        var next: UnsafePointer<UInt8>? = start
+        let list: OpaquePointer? = d2i_X509_CRL(nil, &next, buffer.count)
+        return (list, (next ?? start) - start)
+      }
+      guard let list else { throw .queued("not a revocation list", file: file) }
+      lists.append(list)
+      rest = rest.dropFirst(length).drop { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+    } while rest.first == sequenceTag
   }
 }

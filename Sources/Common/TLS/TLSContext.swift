@@ -6,17 +6,33 @@ import Synchronization
 
 /// The settings and certificates that all sessions of one listener or one client share.
 ///
-/// Reads the certificate and key again when their files change. If that fails, the last good pair stays in use and
-/// `onReloadFailure` is called. Reads the trusted certificates only once, as etcd 3.4 does.
+/// Each new session first checks whether the key pair, the trusted CA file or the revocation lists have changed, and reloads them.
+/// If a key pair or CA file is unusable, the previous one stays in use. The two are reloaded independently, so that a mistake in
+/// one does not hold back the other. etcd reads the CA file only at startup.
+///
+/// Sessions are never resumed and no verdict is cached, so every handshake is verified against the current files. Established
+/// sessions are not verified again.
 ///
 /// Threads for handshakes may ask for sessions while the loop uses the context.
 package final class TLSContext {
   package enum Role: Sendable { case server, client }
 
+  /// What became of a changed CA file or revocation file.
+  package enum TrustChange: Equatable, Sendable {
+    /// The CA file was reloaded, and has certificates with these subjects.
+    case reloaded(subjects: [String])
+    /// The CA file is unusable, and the previous CAs stay in use.
+    case keptPrevious(TLSError)
+    /// The revocation file is unusable, and every certificate is refused.
+    case unreadableRevocations(TLSError)
+  }
+
   package let role: Role
   package let settings: TLSSettings
-  /// A changed pair or revocation list could not be used. Called by the thread that noticed; set it before the first session.
+  /// A changed key pair could not be used. Called by the thread that noticed; set it before the first session.
   package var onReloadFailure: ((TLSError) -> Void)?
+  /// Called once for each version of a file, by the thread that noticed; set it before the first session.
+  package var onTrustChange: ((TrustChange) -> Void)?
 
   /// True once a certificate of ours had a common name. Peers may take it for a user's name, also on connections made before a
   /// reload.
@@ -28,10 +44,14 @@ package final class TLSContext {
   private let lock = Mutex(())
   private var didShowName = false
   private var context: OpaquePointer
+  private var pair: KeyPair?
   private var stamps: [FileStamp]
+  private var trusted: TrustedCertificates
+  private var trustedStamp: FileStamp
+  /// The last version of the CA file that was reported as unusable.
+  private var refusedStamp: FileStamp?
   private var revoked: Result<RevocationList, TLSError>?
   private var revokedStamp: FileStamp?
-  let trusted: TrustedCertificates
 
   /// Reads every file once, so that errors show at start.
   package init(_ role: Role, _ settings: TLSSettings) throws(TLSError) {
@@ -47,8 +67,10 @@ package final class TLSContext {
         "KeyFile and CertFile must both be present[key: \(settings.keyFile), cert: \(settings.certFile)]")
     }
     stamps = Self.stamps(settings)
+    trustedStamp = FileStamp(settings.trustedCAFile)
     trusted = settings.trustedCAFile.isEmpty ? .system : try TrustedCertificates(file: settings.trustedCAFile)
-    context = try Self.make(role, settings, trusted)
+    pair = settings.isEmpty ? nil : try KeyPair(certFile: settings.certFile, keyFile: settings.keyFile)
+    context = try Self.make(role, settings, pair, trusted)
     let list: Bytes = settings.protocols.flatMap { [UInt8($0.utf8.count)] + $0.bytes }
     protocolList = .allocate(capacity: list.count)
     _ = protocolList.initialize(from: list)
@@ -70,6 +92,9 @@ package final class TLSContext {
   var own: ParsedCertificate? {
     locked { SSL_CTX_get0_certificate(context).flatMap { try? ParsedCertificate(sharing: $0) } }
   }
+
+  /// The certificates that the next session trusts, as of the last reload.
+  var currentlyTrusted: TrustedCertificates { locked { trusted } }
 
   /// The reason why peers may refuse our certificate, though we use it; nil if there is none.
   package var weakness: String? {
@@ -110,7 +135,7 @@ package final class TLSContext {
       reload()
       guard let ssl = SSL_new(context) else { broken("OpenSSL gave no session") }
       let host: String = settings.serverName.isEmpty ? withoutZone(host) : settings.serverName
-      return TLSSession(self, ssl, host: host, revoked: revocations())
+      return TLSSession(self, ssl, host: host, trusted: trusted, revoked: revocations())
     }
   }
 
@@ -124,22 +149,47 @@ package final class TLSContext {
   func reloadIfChanged() { locked { reload() } }
 
   private func reload() {
+    reloadPair()
+    reloadTrusted()
+  }
+
+  private func reloadPair() {
     let fresh = Self.stamps(settings)
     guard fresh != stamps else { return }
     do throws(TLSError) {
-      let made = try Self.make(role, settings, trusted)
-      do throws(TLSError) { try checkOwnName(in: made) } catch {
-        SSL_CTX_free(made)
-        throw error
-      }
-      SSL_CTX_free(context)  // sessions in use hold their own reference
-      context = made
-      offerProtocols()
+      try use(KeyPair(certFile: settings.certFile, keyFile: settings.keyFile, isStrict: true), trusted)
       stamps = fresh
     } catch {
       // Keep the old stamps, so that the next session tries again: the second file may not be written yet.
       onReloadFailure?(error)
     }
+  }
+
+  private func reloadTrusted() {
+    guard !settings.trustedCAFile.isEmpty else { return }
+    let fresh = FileStamp(settings.trustedCAFile)
+    guard fresh != trustedStamp else { return }
+    do throws(TLSError) {
+      try use(pair, TrustedCertificates(file: settings.trustedCAFile, isStrict: true))
+      (trustedStamp, refusedStamp) = (fresh, nil)
+      onTrustChange?(.reloaded(subjects: trusted.subjects))
+    } catch {
+      // The next session tries again, because the cause may be temporary, such as a lack of file descriptors.
+      if refusedStamp != fresh { onTrustChange?(.keptPrevious(error)) }
+      refusedStamp = fresh
+    }
+  }
+
+  /// Replaces OpenSSL's context, which holds the key pair and the CA names that are sent to clients. Changes nothing if it throws.
+  private func use(_ pair: KeyPair?, _ trusted: TrustedCertificates) throws(TLSError) {
+    let made: OpaquePointer = try Self.make(role, settings, pair, trusted)
+    do throws(TLSError) { try checkOwnName(in: made) } catch {
+      SSL_CTX_free(made)
+      throw error
+    }
+    SSL_CTX_free(context)  // sessions in use hold their own reference
+    (context, self.pair, self.trusted) = (made, pair, trusted)
+    offerProtocols()
   }
 
   /// The current revocation list; nil without one. As in etcd 3.4, every peer is refused if the list cannot be read.
@@ -149,7 +199,7 @@ package final class TLSContext {
     if revoked == nil || fresh != revokedStamp {
       revokedStamp = fresh
       revoked = Result { () throws(TLSError) in try RevocationList(file: settings.crlFile) }
-      if case .failure(let error) = revoked { onReloadFailure?(error) }
+      if case .failure(let error) = revoked { onTrustChange?(.unreadableRevocations(error)) }
     }
     return revoked
   }
@@ -183,7 +233,7 @@ private let selectProtocol: SSL_CTX_alpn_select_cb_func = { _, out, outCount, of
 // Creates the OpenSSL context.
 extension TLSContext {
   fileprivate static func make(
-    _ role: Role, _ settings: TLSSettings, _ trusted: TrustedCertificates
+    _ role: Role, _ settings: TLSSettings, _ pair: KeyPair?, _ trusted: TrustedCertificates
   ) throws(TLSError) -> OpaquePointer {
     guard let context = SSL_CTX_new(role == .server ? TLS_server_method() : TLS_client_method()) else {
       broken("OpenSSL gave no context")
@@ -192,9 +242,7 @@ extension TLSContext {
       setProtocolRules(context, settings)
       allowAnyCertificate(context)
       try setCiphers(context, settings.cipherSuites)
-      if !settings.isEmpty {
-        try KeyPair(certFile: settings.certFile, keyFile: settings.keyFile).install(in: context)
-      }
+      try pair?.install(in: context)
       // Loading the system's certificates takes longer than a whole call of `etcdctl`.
       if verifies(role, settings) { trusted.install(in: context) }
       let mode = verifies(role, settings) ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE
@@ -221,7 +269,7 @@ extension TLSContext {
     if settings.maxVersion == .tls12 {
       SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
     }
-    // No resumption: a ticket would outlive the revocation of its certificate.
+    // No resumption: a ticket would outlive the revocation of its certificate, or the removal of its CA.
     let noTicket: UInt64 = 1 << 14
     let noRenegotiation: UInt64 = 1 << 30
     let noCompression: UInt64 = 1 << 17

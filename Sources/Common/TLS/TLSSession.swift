@@ -34,18 +34,21 @@ package final class TLSSession {
   private var refusal: TLSError?
   /// Clients: the server's certificate must be valid for this name or address; empty for any.
   private let host: String
-  /// The revocation list at the start of the session.
+  /// The trusted certificates and the revocation lists at the start of the session.
+  private let trusted: TrustedCertificates
   private let revoked: Result<RevocationList, TLSError>?
   /// The peer's certificate was verified. The handshake may still have failed later: a TLS 1.2 server that requires a client
   /// certificate closes the connection if there is none.
   package private(set) var isPeerVerified = false
 
   init(
-    _ context: TLSContext, _ ssl: OpaquePointer, host: String, revoked: Result<RevocationList, TLSError>?
+    _ context: TLSContext, _ ssl: OpaquePointer, host: String, trusted: TrustedCertificates,
+    revoked: Result<RevocationList, TLSError>?
   ) {
     self.context = context
     self.ssl = ssl
     self.host = PeerCertificate.withoutBrackets(host)
+    self.trusted = trusted
     self.revoked = revoked
     guard let incoming = BIO_new(BIO_s_mem()), let outgoing = BIO_new(BIO_s_mem()) else {
       broken("OpenSSL gave no memory BIO")
@@ -240,7 +243,7 @@ extension TLSSession {
   ) throws(TLSError) {
     let isServer = context.role == .server
     var verifier = ChainVerifier(for: isServer ? .client : .server, sent: sent, now: Int64(time(nil))) {
-      [trusted = context.trusted] in trusted.find($0, isIssuer: $1, store)
+      [trusted] in trusted.find($0, isIssuer: $1, store)
     }
     do throws(TLSError) {
       try verifier.verify(leaf) { names throws(TLSError) in if !isServer { try checkHost(names) } }

@@ -2,9 +2,10 @@
 package struct TLSSettings: Equatable, Sendable {
   package var certFile = ""
   package var keyFile = ""
+  /// Read again when the file changes. Empty for the system's CAs, which are not.
   package var trustedCAFile = ""
   package var clientCertAuth = false
-  /// The revocation list, in DER or PEM. Read again when the file changes.
+  /// The revocation lists, in DER or PEM. Read again when the file changes.
   package var crlFile = ""
   /// The common names of which a peer's certificate must have one; empty for any. Cannot be combined with `allowedHostnames`.
   package var allowedCNs: [String] = []

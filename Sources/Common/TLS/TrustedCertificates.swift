@@ -8,9 +8,15 @@ enum TrustedCertificates: Sendable {
   case system
 
   /// Reads a PEM file that holds only certificates. As etcd 3.4: pkg/tlsutil, NewCertPool.
-  init(file: String) throws(TLSError) {
+  ///
+  /// - Parameter isStrict: refuse a file with a truncated or malformed block. Go skips such blocks, but a running server would
+  ///   then silently stop trusting a CA.
+  init(file: String, isStrict: Bool = false) throws(TLSError) {
+    let content = PEMFile(try readFile(file))
+    if isStrict, content.isTruncated { throw .truncated(file: file) }
+    if isStrict, content.hasMalformedBlock { throw TLSError("a PEM block is malformed", file: file) }
     var found: [Bytes: [ParsedCertificate]] = [:]
-    for block in PEMBlock.all(in: try readFile(file)) {
+    for block in content.blocks {
       do throws(TLSError) {
         let certificate = try ParsedCertificate(der: block.bytes)
         found[certificate.subject, default: []].append(certificate)
@@ -22,6 +28,12 @@ enum TrustedCertificates: Sendable {
     }
     if found.isEmpty { throw TLSError("no certificate found", file: file) }
     self = .file(found)
+  }
+
+  /// The subjects of the certificates in the file, sorted.
+  var subjects: [String] {
+    guard case .file(let all) = self else { return [] }
+    return all.values.joined().map(\.subjectText).sorted()
   }
 
   /// The trusted certificates that may have signed `certificate` (`isIssuer`), or that have the same subject.

@@ -111,7 +111,32 @@ private func context(_ role: TLSContext.Role, _ tls: TLSSettings, _ log: Log) th
       .warning,
       "the changed key pair \(tls.certFile) cannot be used, the former stays in use: \(error.explained)")
   }
+  context.logTrustChanges(to: log)
   return context
+}
+
+extension TLSContext {
+  /// Logs each reload of the CA file, and the reason if a changed CA file or revocation file cannot be used.
+  package func logTrustChanges(to log: Log) {
+    let file: String = settings.trustedCAFile
+    let direction: String = role == .server ? "incoming" : "outgoing"
+    onTrustChange = { change in
+      switch change {
+      case .reloaded(let subjects):
+        let named: String = subjects.prefix(Limits.Auth.loggedCAs).map { goQuoted($0) }.joined(separator: ", ")
+        log(
+          .info,
+          "reloaded the trusted CA file \(file) for \(direction) connections: \(subjects.count) trusted (\(named))"
+        )
+      case .keptPrevious(let error):
+        log(.warning, "cannot reload the trusted CA file, the previous CAs stay in use: \(error.explained)")
+      case .unreadableRevocations(let error):
+        log(
+          .warning,
+          "cannot read the revocation file, all certificates are refused until it is fixed: \(error.explained)")
+      }
+    }
+  }
 }
 
 /// The reason why TLS cannot be set up as configured.

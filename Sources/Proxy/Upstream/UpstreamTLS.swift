@@ -86,6 +86,7 @@ package final class UpstreamTLS {
       log(
         .warning, "the changed key pair cannot be used, the former stays in use", LogField("error", "\(error)"))
     }
+    context.logTrustChanges(to: log)
     made[side] = context
     return context
   }
