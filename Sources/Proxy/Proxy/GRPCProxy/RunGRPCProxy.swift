@@ -82,6 +82,7 @@ final class GRPCProxyCommand {
     tls?.onReloadFailure = { [log] error in
       log(.warning, "the changed key pair cannot be used, the former stays in use: \(error)")
     }
+    tls?.logTrustChanges(to: log)
     let server = engine.server
     let context = server.makeContext(engine.firstPart)
     let streams = settings.maxConcurrentStreams

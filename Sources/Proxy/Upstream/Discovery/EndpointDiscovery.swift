@@ -3,6 +3,7 @@ import Discovery
 import Event
 import Platform
 import TLS
+import Transport
 
 /// Follows the client endpoints that DNS names, for the gateway and the gRPC proxy.
 package final class EndpointDiscovery {
@@ -31,6 +32,7 @@ package final class EndpointDiscovery {
     self.log = log
     resolver = Resolver(loop)
     if let tls { self.tls = try TLSContext(.client, tls) } else { self.tls = nil }
+    self.tls?.logTrustChanges(to: log)
     state = DiscoveredEndpoints(acceptsInsecure: tls == nil)
     replies = Mailbox { [wake] in wake.signal() }
     watch = wake.watch(on: loop) { [unowned self] in
