@@ -84,7 +84,11 @@ final class AuthenticateCall {
     }
     let now = service.loop.wallSeconds
     let expiry = now + service.authorizer.tokens.signedTTL.nanoseconds / 1_000_000_000
-    service.authorizer.passwords.begin(.sign(user, expiry: expiry)) { [self] outcome in
+    // A cached password costs no check, so the signature must count for the user, or it could starve the checks of the others.
+    service.authorizer.passwords.begin(
+      .sign(user, expiry: expiry), from: [.tokenOwner(user.user)], isCancelled: { [call] in call.isFinished }
+    ) { [self] outcome in
+      if case .dropped = outcome { return call.fail(.tooManyRequests) }
       guard case .signed(let token?) = outcome else {
         return call.fail(.unmapped("auth: a token could not be signed"))
       }

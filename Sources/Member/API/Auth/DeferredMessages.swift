@@ -42,12 +42,30 @@ final class DeferredMessages: MessageDeferral {
     guard parts.count == 2, var index = UInt64(parts[1]) else { return false }
     if !authorizer.stateMachine.membership.isBefore35, index < .max { index += 1 }
     guard index > status.appliedIndex else { return false }
-    if waiting.count >= Limits.Auth.messagesAheadOfToken { throw .invalidAuthToken }
+    if waiting.count >= Limits.Auth.messagesAheadOfToken { makeRoom() }
+    if call.isFinished { return true }
     call.hold(message.count)
     waiting.append(
       Deferred(
         index: index, deadline: loop.now + proposer.requestTimeout, call: call, message: Bytes(message)))
     return true
+  }
+
+  /// Refuses messages of the addresses and connections that have the most waiting, and among equals those whose token is furthest
+  /// ahead. Anybody can make up such tokens, and must not displace the clients that have just authenticated at another member.
+  private func makeRoom() {
+    waiting.removeAll { $0.call.isFinished }
+    let excess: Int = waiting.count - (Limits.Auth.messagesAheadOfToken - Limits.Auth.messagesEvictedAtOnce)
+    guard excess > 0 else { return }
+    let sources: [[PasswordSource]] = waiting.map { .client(of: $0.call.exchange) }
+    var counts: [PasswordSource: Int] = [:]
+    for source in sources.joined() { counts[source, default: 0] += 1 }
+    let loads: [Int] = sources.map { $0.reduce(0) { $0 + counts[$1, default: 0] } }
+    let ranked: [Int] = waiting.indices.sorted {
+      (loads[$0], waiting[$0].index) > (loads[$1], waiting[$1].index)
+    }
+    for call in ranked.prefix(excess).map({ waiting[$0].call }) { call.fail(.invalidAuthToken) }
+    waiting.removeAll { $0.call.isFinished }
   }
 
   /// Delivers, in order, the messages whose entries are applied now. Refuses those that waited too long.

@@ -83,8 +83,7 @@ final class PasswordPool {
 
   /// Does the work on another thread. `done` runs on the event loop, later, and not at all once `isCancelled` returns true.
   ///
-  /// - Parameter sources: the client and user that the work counts for. Empty for work that completes a request which already
-  ///   waited; it comes first.
+  /// - Parameter sources: the client and user that the work counts for. Work without sources comes first.
   func begin(
     _ work: Work, from sources: [PasswordSource] = [], isCancelled: @escaping () -> Bool = { false },
     _ done: @escaping (Outcome) -> Void
@@ -143,7 +142,8 @@ final class PasswordPool {
     }
     guard let waiters = removeWaiters(completion.id) else { return }
     if case .checked(isGood: true) = completion.outcome, let check = waiters.check {
-      if verified.count >= Limits.Auth.verifiedV2Passwords { verified.removeAll() }
+      // One entry for each user. Evicting all would queue every user behind the clients that guess passwords.
+      if verified.count >= Limits.Auth.verifiedV2Passwords { verified.remove(at: verified.startIndex) }
       verified[check.hash] = check
     }
     for caller in waiters.callers where !caller.isCancelled() { caller.done(completion.outcome) }

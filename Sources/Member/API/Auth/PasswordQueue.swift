@@ -92,11 +92,13 @@ enum PasswordSource: Hashable {
   case user(String)
   /// All names that no user has, counted together, since their number is unlimited.
   case unknownUser
+  /// A user whose token is to be signed. The password was correct, so the limit on guesses does not apply.
+  case tokenOwner(String)
 
   var isUser: Bool {
     switch self {
     case .user, .unknownUser: true
-    case .connection, .address: false
+    case .connection, .address, .tokenOwner: false
     }
   }
 }

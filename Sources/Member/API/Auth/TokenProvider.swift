@@ -51,8 +51,7 @@ package struct TokenProvider {
 /// Verifies signed tokens. Valid ones are cached, so that a client's next call costs one look-up.
 struct TokenVerifier {
   private let key: TokenKey
-  /// Bounded by `Limits.Auth.verifiedTokens`.
-  private var verified: [Key: WebToken] = [:]
+  private var verified: VerifiedTokens = VerifiedTokens()
   /// Signatures checked so far. Each takes up to a millisecond.
   private(set) var checkCount = 0
 
@@ -61,17 +60,12 @@ struct TokenVerifier {
   /// Nil for an invalid or expired token.
   mutating func credential(of text: String, unixSeconds now: Int64) -> Credential? {
     let name = Key(text)
-    if let known = verified[name] {
-      if known.isDue(unixSeconds: now) { return known.credential }
-      verified[name] = nil
-      return nil
-    }
+    if let known = verified.credential(of: name, unixSeconds: now) { return known }
     guard let token = WebToken(text), token.algorithm == key.algorithm.rawValue, token.isDue(unixSeconds: now)
     else { return nil }
     checkCount &+= 1
     guard key.isGood(token.signature, of: token.signed) else { return nil }
-    if verified.count >= Limits.Auth.verifiedTokens { verified = [:] }
-    verified[name] = token
+    verified.add(token, as: name)
     return token.credential
   }
 }
