@@ -87,6 +87,13 @@ struct WatchIndex: ~Copyable {
     return next == Self.none ? nil : entries[Int(next)].watcher
   }
 
+  /// The key or range that the entry watches.
+  func keys(of entry: Int32) -> KeyRange {
+    let group: Group = groups[Int(entries[Int(entry)].group)]
+    return KeyRange(
+      Bytes(keyBytes(group)), group.endLength == Self.endless ? RangeEnd.open : Bytes(endBytes(group)))
+  }
+
   /// True if the entry watches any key from `first` through `last`.
   func watches(_ entry: Int32, from first: UnsafeRawBufferPointer, through last: UnsafeRawBufferPointer) -> Bool
   {
