@@ -182,6 +182,14 @@ package final class WatchHub {
   /// Number of watchers of the stream.
   package func watcherCount(of stream: StreamID) -> Int { streams[stream.index].watchers.count }
 
+  /// The IDs of the watchers that the stream has now. Later changes do not affect the result.
+  package func watchIDs(of stream: StreamID) -> [Int64] { Array(streams[stream.index].watchers.keys) }
+
+  /// The keys of a watcher; nil if the stream has no such watcher.
+  package func keys(of watchID: Int64, on stream: StreamID) -> KeyRange? {
+    streams[stream.index].watchers[watchID].map { index.keys(of: watchers[Int($0)].entry) }
+  }
+
   // MARK: Watchers
 
   /// Creates a watcher and returns its id. The "created" message must be sent before anything else for it.

@@ -89,11 +89,25 @@ package final class Authorizer: RightsChecks {
     if user.revision > auth.revision { throw .authOldRevision }
   }
 
-  /// Rights are checked once, when the watcher is created. As in etcd 3.4, a later change of rights does not end it.
-  package func requireRights(toWatch request: WatchCreateRequest, _ call: ServerCall) throws(RPCStatus) {
+  package func requireRights(toWatch request: WatchCreateRequest, _ call: ServerCall) throws(RPCStatus)
+    -> Credential
+  {
+    let user: Credential = try credential(of: call) ?? .nobody
     // An empty key means the smallest key.
-    let key = request.key.isEmpty ? [0] : request.key
-    try auth.checkRead(try credential(of: call) ?? .nobody, key: key, rangeEnd: request.rangeEnd)
+    try auth.checkRead(user, key: request.key.isEmpty ? [0] : request.key, rangeEnd: request.rangeEnd)
+    return user
+  }
+
+  package func currentUser(of call: ServerCall) -> Credential? {
+    guard let user = try? credential(of: call), user.revision >= auth.revision else { return nil }
+    return user
+  }
+
+  /// The present permissions of the caller of a long-running call. `user` is who was authenticated for it, and is filled in if the
+  /// call began while authentication was off.
+  func standingAccess(of user: inout Credential?, _ call: ServerCall) -> StandingAccess {
+    if user == nil { user = currentUser(of: call) }
+    return auth.standingAccess(of: user)
   }
 
   /// The header of a proposal, with the name of its caller.

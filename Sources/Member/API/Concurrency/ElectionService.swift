@@ -11,6 +11,8 @@ final class ElectionService: Service {
   static let name = "v3electionpb.Election"
   private unowned let status: any ReplicaStatus
   private let dispatcher: LockDispatcher
+  /// The open Observe calls. Bounded by the streams of all connections.
+  private var observing: [ObjectIdentifier: ServerCall] = [:]
 
   init(status: any ReplicaStatus, dispatcher: LockDispatcher) {
     self.status = status
@@ -37,6 +39,11 @@ final class ElectionService: Service {
   }
 
   func drained(_ call: ServerCall) { (call.state as? ObserveCall)?.drained() }
+
+  /// Fails the Observe calls whose user may no longer read their election.
+  func failRevoked() {
+    for call in observing.values { (call.state as? ObserveCall)?.failIfRevoked() }
+  }
 
   // MARK: Leaders
 
@@ -78,8 +85,13 @@ final class ElectionService: Service {
   }
 
   private func observe(_ request: LeaderRequest, _ call: ServerCall) {
-    let observeCall = ObserveCall(LeaderObserver(name: request.name), call, status, dispatcher)
+    let id = ObjectIdentifier(call)
+    let observeCall = ObserveCall(LeaderObserver(name: request.name), call, status, dispatcher) {
+      [weak self] in
+      self?.observing[id] = nil
+    }
     call.state = observeCall
+    observing[id] = call
     observeCall.start()
   }
 }
@@ -91,20 +103,37 @@ private final class ObserveCall {
   private unowned let call: ServerCall
   private unowned let status: any ReplicaStatus
   private let dispatcher: LockDispatcher
+  private let onEnd: () -> Void
   private var watch: Int64?
+  /// The first read has succeeded. Before that, this member may not have applied the entry that grants the permission.
+  private var isAdmitted: Bool = false
+  /// Nil if the call was admitted while authentication was off.
+  private var user: Credential?
 
   init(
-    _ observer: LeaderObserver, _ call: ServerCall, _ status: any ReplicaStatus, _ dispatcher: LockDispatcher
+    _ observer: LeaderObserver, _ call: ServerCall, _ status: any ReplicaStatus, _ dispatcher: LockDispatcher,
+    onEnd: @escaping () -> Void
   ) {
+    self.onEnd = onEnd
     self.observer = observer
     self.call = call
     self.status = status
     self.dispatcher = dispatcher
   }
 
+  deinit { onEnd() }
+
   func start() { perform(observer.start()) }
   func cancelled() { perform(observer.cancelled()) }
   func drained() { perform(observer.drained()) }
+
+  func failIfRevoked() {
+    guard isAdmitted else { return }
+    let access: StandingAccess = dispatcher.authorizer.standingAccess(of: &user, call)
+    if let refusal = access.refusal(toRead: LockRecipe.keys(observer.name)) {
+      perform(observer.failed(refusal))
+    }
+  }
 
   private func perform(_ effects: [LeaderObserver.Effect]) {
     for effect in effects {
@@ -122,6 +151,9 @@ private final class ObserveCall {
     dispatcher.findOldest(observer.name, for: call) { [self, call] leader, header, failure in
       if call.isFinished { return }
       if let failure { return perform(observer.failed(failure)) }
+      isAdmitted = true
+      // Identifies the user while the token is valid. Permissions may also have changed during a long search.
+      failIfRevoked()
       perform(observer.leaderRead(leader, header: header))
     }
   }

@@ -19,6 +19,8 @@ final class LockDispatcher {
     fileprivate(set) var waiter: LockWaiter
     /// Its key in `waiting`.
     fileprivate var token = -1
+    /// Nil if the call began while authentication was off.
+    fileprivate var user: Credential?
 
     fileprivate init(_ waiter: LockWaiter, _ call: ServerCall) {
       self.waiter = waiter
@@ -40,7 +42,7 @@ final class LockDispatcher {
   private let clients: LeaseClients
   private let store: Store
   private let hub: WatchHub
-  private let authorizer: Authorizer
+  let authorizer: Authorizer
   private let loop: EventLoop
   /// `--max-txn-ops`.
   private let txnOperationLimit: Int
@@ -81,6 +83,7 @@ final class LockDispatcher {
   func begin(_ waiter: LockWaiter, for call: ServerCall) {
     let lockCall = LockCall(waiter, call)
     call.state = lockCall
+    lockCall.user = try? authorizer.credential(of: call)
     perform(lockCall.waiter.start(), lockCall)
   }
 
@@ -238,6 +241,18 @@ final class LockDispatcher {
     internalWatches.closeIfUnused()
     // The next turn must not wait for an event if the calls above began reads or watches.
     if hub.hasCatchingUp { loop.post {} }
+  }
+
+  /// Fails the waiting calls whose user may no longer take their lock, and removes their keys.
+  func failRevoked() {
+    for lockCall in waiting.values where waiting[lockCall.token] != nil {
+      let access: StandingAccess = authorizer.standingAccess(of: &lockCall.user, lockCall.call)
+      guard access != .unrestricted,
+        let refusal = access.refusal(toWrite: lockCall.waiter.key)
+          ?? access.refusal(toRead: LockRecipe.keys(lockCall.waiter.name))
+      else { continue }
+      perform(lockCall.waiter.cancelled() + [.refuse(LockRecipe.error(refusal))], lockCall)
+    }
   }
 
   /// Fails all waiting calls; the member stops. Their keys stay until their leases end.

@@ -12,6 +12,9 @@ enum LockRecipe {
   /// The end of the prefix's range: its last byte, the slash, plus one.
   static func prefixEnd(_ name: Bytes) -> Bytes { RangeEnd.ofPrefix(prefix(name)) }
 
+  /// All keys of a lock or an election.
+  static func keys(_ name: Bytes) -> KeyRange { KeyRange(prefix(name), prefixEnd(name)) }
+
   /// As Go prints the lease ID: a negative number has a minus sign.
   static func key(_ name: Bytes, lease: Int64) -> Bytes { prefix(name) + String(lease, radix: 16).bytes }
 

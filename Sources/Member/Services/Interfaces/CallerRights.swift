@@ -3,7 +3,7 @@ import Wire
 
 /// The rights of callers. A server without users of its own has none of these.
 package final class CallerRights {
-  private let users: AuthStore
+  let users: AuthStore
   private unowned let checks: any RightsChecks
 
   package init(users: AuthStore, checks: any RightsChecks) {
@@ -24,7 +24,10 @@ package protocol RightsChecks: AnyObject {
   func requireRights(to body: InternalRaftRequest.Body, _ call: ServerCall) throws(RPCStatus)
   /// Checks a read at the moment it is served.
   func requireRights(toRead query: ReadQuery, _ call: ServerCall) throws(RPCStatus)
-  func requireRights(toWatch request: WatchCreateRequest, _ call: ServerCall) throws(RPCStatus)
+  /// Returns the user, whose permissions are checked again while the watcher lives.
+  func requireRights(toWatch request: WatchCreateRequest, _ call: ServerCall) throws(RPCStatus) -> Credential
+  /// The user of a call that began while authentication was off; nil unless its certificate or token is valid now.
+  func currentUser(of call: ServerCall) -> Credential?
 }
 
 /// Holds messages back until this server has caught up with the users that its clients know already. Used only while

@@ -18,6 +18,7 @@ package final class WatchService: Service {
   private let store: Store
   private let hub: WatchHub
   private let rights: CallerRights?
+  private let review: WatchReview?
   private unowned let status: any ServerStatus
   private let loop: EventLoop
   private let readIndex: ReadIndex?
@@ -37,6 +38,7 @@ package final class WatchService: Service {
     self.store = store
     self.hub = hub
     self.rights = rights
+    review = rights.map { WatchReview($0, hub) }
     self.status = status
     internalWatches = InternalWatches(hub, loop)
     self.loop = loop
@@ -44,18 +46,14 @@ package final class WatchService: Service {
     self.readIndex = readIndex
   }
 
-  /// The state of a call: its stream in the hub.
-  private final class Stream {
-    let id: StreamID
-    init(_ id: StreamID) { self.id = id }
-  }
-
   package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
     let request = try decode(WatchRequest.self, message)
     let stream = openStream(call)
     switch request.requestUnion {
     case .createRequest(let create)?: self.create(create, stream, call)
-    case .cancelRequest(let cancel)?: self.cancel(cancel.watchID, stream, call)
+    case .cancelRequest(let cancel)?:
+      deliver()
+      self.cancel(cancel.watchID, call)
     case .progressRequest?: requestProgress(of: stream, call)
     case nil: break
     }
@@ -63,8 +61,8 @@ package final class WatchService: Service {
 
   /// A stream is opened by the first message: a client that sends none watches nothing.
   private func openStream(_ call: ServerCall) -> StreamID {
-    if let stream = call.state as? Stream { return stream.id }
-    let stream = Stream(hub.openStream(now: loop.now))
+    if let stream = call.state as? WatchStreamState { return stream.id }
+    let stream = WatchStreamState(hub.openStream(now: loop.now))
     call.state = stream
     calls[stream.id.index] = call
     return stream.id
@@ -79,7 +77,10 @@ package final class WatchService: Service {
     func refuse(_ reason: String) {
       call.send(WatchResponse(header: header, watchID: -1, created: true, canceled: true, cancelReason: reason))
     }
-    if let refusal = refusal(of: request, call) { return refuse(refusal.description) }
+    do throws(RPCStatus) {
+      let user: Credential? = try rights?.enforced?.requireRights(toWatch: request, call)
+      review?.admitted(user, on: call)
+    } catch { return refuse(error.description) }
     do throws(WatchRefusal) {
       let id: Int64 = try hub.create(
         on: stream, key: request.key, rangeEnd: request.rangeEnd, startRevision: request.startRevision,
@@ -89,28 +90,30 @@ package final class WatchService: Service {
     } catch { refuse(error.reason) }
   }
 
-  /// Rights are checked once, when the watcher is created. As in etcd 3.4, a later change of rights does not end it.
-  private func refusal(of request: WatchCreateRequest, _ call: ServerCall) -> RPCStatus? {
-    do throws(RPCStatus) {
-      try rights?.enforced?.requireRights(toWatch: request, call)
-      return nil
-    } catch { return error }
-  }
-
-  private func cancel(_ watchID: Int64, _ stream: StreamID, _ call: ServerCall) {
-    deliver()
+  /// The hub's output must have nothing more for this watcher.
+  private func cancel(_ watchID: Int64, _ call: ServerCall, reason: String = "") {
+    guard let stream: StreamID = (call.state as? WatchStreamState)?.id else { return }
     let count = hub.watcherCount(of: stream)
     guard hub.cancel(watchID, on: stream) else { return }
     // Keys differ in length; on average this is right, and it ends at zero.
     call.hold(-(call.heldBytes / count))
-    call.send(WatchResponse(header: status.header(), watchID: watchID, canceled: true))
+    call.send(WatchResponse(header: status.header(), watchID: watchID, canceled: true, cancelReason: reason))
+  }
+
+  /// Cancels watchers whose user was deleted or has lost the permission. Call it after entries were applied, before `deliver`.
+  package func cancelRevoked() {
+    guard let review, review.isDue else { return }
+    for revoked in review.step(calls) {
+      cancel(revoked.watchID, revoked.call, reason: revoked.reason.description)
+    }
+    if review.isDue { loop.post {} }
   }
 
   /// The reply has at least the newest revision of the time of the request. API servers of Kubernetes hold lists back until their caches have
   /// seen that revision. If a member were a moment behind, they would ask again only after 100 ms.
   private func requestProgress(of stream: StreamID, _ call: ServerCall) {
     guard let readIndex else { return hub.requestProgress(on: stream, into: &hub.output) }
-    readIndex { [weak self, weak stream = call.state as? Stream] _ in
+    readIndex { [weak self, weak stream = call.state as? WatchStreamState] _ in
       // If there is no leader, the reply tells how far this member is.
       guard let self, let stream else { return }
       hub.requestProgress(on: stream.id, into: &hub.output)
@@ -174,14 +177,14 @@ package final class WatchService: Service {
   }
 
   package func drained(_ call: ServerCall) {
-    guard let stream = call.state as? Stream else { return }
+    guard let stream = call.state as? WatchStreamState else { return }
     hub.setPaused(stream.id, false)
     // This may be the end of a turn. The watchers catch up in the next one, which must not wait for an event.
     loop.post {}
   }
 
   package func cancelled(_ call: ServerCall) {
-    guard let stream = call.state as? Stream else { return }
+    guard let stream = call.state as? WatchStreamState else { return }
     // The hub will use the index again: events of this stream must not reach the next one.
     deliver()
     calls[stream.id.index] = nil

@@ -17,6 +17,8 @@ package final class AuthStore {
     /// Valid while `builtAt` is the store's `generation`.
     var permissions = Permissions()
     var builtAt: UInt64 = 0
+    /// The revision at which this member saw the user being added; 0 for one that was read from the store. Not replicated.
+    var addedAt: UInt64 = 0
     var isRoot: Bool { record.roles.contains(AuthStore.root) }
     /// The user signs in by certificate only.
     var hasNoPassword: Bool { record.options?.noPassword ?? false }
@@ -38,7 +40,8 @@ package final class AuthStore {
   let tokenKind: TokenKind
   let hashPassword: PasswordHasher
   private(set) var backend: any Backend
-  private var generation: UInt64 = 1
+  /// Changes whenever a permission check may have another result than before. Not replicated.
+  package private(set) var generation: UInt64 = 1
   private var hashed: (generation: UInt64, sum: UInt64) = (0, 0)
 
   init(backend: any Backend, tokens kind: TokenKind, hashPassword: @escaping PasswordHasher) {
@@ -61,12 +64,12 @@ package final class AuthStore {
       if row.count != 8 { damaged("the auth revision has \(row.count) bytes") }
       revision = row.reduce(0) { $0 << 8 | UInt64($1) }
     }
-    users = [:]
+    let former: [Key: User] = exchange(&users, with: [:])
     for row in backend.pairs(.authUsers) {
       guard let record = try? AuthUser(decoding: row.value) else {
         damaged("user row \(hex(row.key)) cannot be read")
       }
-      users[Key(row.key)] = User(record: record)
+      users[Key(row.key)] = User(record: record, addedAt: former[Key(row.key)]?.addedAt ?? 0)
     }
     roles = [:]
     for row in backend.pairs(.authRoles) {
@@ -86,6 +89,7 @@ package final class AuthStore {
     guard user.isRoot else { throw .rootRoleNotGranted }
     backend.put(.auth, Self.enabledKey, [1])
     isEnabled = true
+    generation &+= 1
   }
 
   func disable() {
@@ -106,7 +110,8 @@ package final class AuthStore {
   }
 
   func put(_ record: AuthUser) {
-    users[Key(record.name)] = User(record: record)
+    let key = Key(record.name)
+    users[key] = User(record: record, addedAt: users[key]?.addedAt ?? revision + 1)
     backend.put(.authUsers, record.name, record.encoded())
   }
 

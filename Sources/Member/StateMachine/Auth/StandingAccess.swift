@@ -1,0 +1,45 @@
+import Base
+import Wire
+
+/// What the caller of a long-running call, such as a watch, may do now.
+///
+/// The caller was authenticated when the call began. An expired token, a changed password or a newer auth revision does not take that
+/// back: Go's client keeps one token for the life of a stream, and does not retry a watch that the server cancels.
+package enum StandingAccess: Equatable, Sendable {
+  case unrestricted
+  case limited(read: KeyIntervals, write: KeyIntervals)
+  case refused(RPCStatus)
+
+  /// The error that a new request to read this range would get; nil if it is permitted.
+  package func refusal(toRead range: KeyRange) -> RPCStatus? {
+    switch self {
+    case .unrestricted: nil
+    case .limited(let read, _):
+      read.contains(key: range.key, rangeEnd: range.rangeEnd) ? nil : .permissionDenied
+    case .refused(let status): status
+    }
+  }
+
+  /// The error that a new request to write this key would get; nil if it is permitted.
+  package func refusal(toWrite key: Bytes) -> RPCStatus? {
+    switch self {
+    case .unrestricted: nil
+    case .limited(_, let write): write.contains(key) ? nil : .permissionDenied
+    case .refused(let status): status
+    }
+  }
+}
+
+extension AuthStore {
+  /// The present permissions of a caller who was authenticated earlier; `caller` is nil for an anonymous one. A user who was deleted
+  /// and added again under the same name is another user.
+  package func standingAccess(of caller: Credential?) -> StandingAccess {
+    guard isEnabled else { return .unrestricted }
+    guard let caller else { return .refused(.userEmpty) }
+    let key = Key(caller.user)
+    guard let user = users[key], user.addedAt <= caller.revision else { return .refused(.permissionDenied) }
+    if user.isRoot { return .unrestricted }
+    let permissions: Permissions = permissions(of: key, user)
+    return .limited(read: permissions.read, write: permissions.write)
+  }
+}
