@@ -14,6 +14,9 @@ package final class ClientServices {
   private let deferredMessages: DeferredMessages
   private let watch: WatchService
   let locks: LockDispatcher
+  private let elections: ElectionService
+  /// The auth store's generation when the calls of Lock and Election were last checked.
+  private var checkedGeneration: UInt64 = 0
   let renewals: LeaseRenewals
   private let authorizer: Authorizer
   private let health: HealthService = HealthService()
@@ -41,6 +44,7 @@ package final class ClientServices {
       messageLimit: messageLimit, readIndex: member.proposer.awaitReadIndex)
     renewals = LeaseRenewals(member, leader)
     locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
+    elections = ElectionService(status: member.status, dispatcher: locks)
     all = [
       KVService(
         requests: requests, status: member.status, responder: responder, store: state.store, rights: rights,
@@ -52,7 +56,7 @@ package final class ClientServices {
       AuthService(member, requests, authorizer),
       health,
       LockService(requests: requests, status: member.status, dispatcher: locks),
-      ElectionService(status: member.status, dispatcher: locks),
+      elections,
     ]
   }
 
@@ -95,7 +99,16 @@ package final class ClientServices {
   /// Sends the lease renewals that have gathered.
   package func sendRenewals() { renewals.step() }
 
-  package func deliverEvents() { watch.deliver() }
+  /// Sends the events of this turn, after ending the calls that have lost their permission.
+  package func deliverEvents() {
+    watch.cancelRevoked()
+    if checkedGeneration != authorizer.stateMachine.auth.generation {
+      checkedGeneration = authorizer.stateMachine.auth.generation
+      elections.failRevoked()
+      locks.failRevoked()
+    }
+    watch.deliver()
+  }
 
   package var watchTimes: WatchTimes { watch.times }
 
