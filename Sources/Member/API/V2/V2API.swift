@@ -23,6 +23,7 @@ package final class V2API: V2KeyServer {
 
   // Lazy: each of these refers back to this object.
   package private(set) lazy var watches: V2Watches = V2Watches(self)
+  private lazy var watchReview: V2WatchReview = V2WatchReview(self)
   private lazy var listings: V2Listings = V2Listings(self)
   private(set) lazy var auth: V2AuthStore = V2AuthStore(
     self, v3Authorizer.passwords, log: member.log.named("etcdserver/auth"))
@@ -83,7 +84,14 @@ package final class V2API: V2KeyServer {
 
   package func admit(_ request: V2Request, toKey key: String, _ call: V2Call, _ done: @escaping (Bool) -> Void)
   {
-    authorizer.authorize(call, toKey: key, recursive: request.recursive, isWrite: call.isWrite, done)
+    let isRecursive: Bool = request.recursive
+    guard request.wait, !request.quorum else {
+      return authorizer.authorize(call, toKey: key, recursive: isRecursive, isWrite: call.isWrite, done)
+    }
+    authorizer.authorize(call, toKey: key, recursive: isRecursive, isWrite: call.isWrite) { [self] isAllowed in
+      done(isAllowed)
+      if !call.isOver { watchReview.add(call, key: key, isRecursive: isRecursive) }
+    }
   }
 
   package func readLarge(_ request: V2Request, _ call: V2Call, began: Instant) {

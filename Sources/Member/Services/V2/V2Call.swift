@@ -1,6 +1,15 @@
 import Base
 import HTTP
+import StateMachine
 import V2Tree
+
+/// The authenticated sender of a v2 request.
+package enum V2Caller: Hashable, Sendable {
+  case guest
+  case user(String)
+  /// A v3 user with the role root.
+  case root(Credential)
+}
 
 /// One request to the v2 API, from its head to the end of its reply.
 ///
@@ -24,6 +33,8 @@ package final class V2Call {
   package var whenGone: (() -> Void)?
   /// Runs when the connection has space for output again.
   package var whenDrained: (() -> Void)?
+  /// Who has been authenticated for this call; nil if nobody was asked for, as while authentication is off.
+  package var caller: V2Caller?
   /// Once set, every reply names it in a header.
   package var clusterID: ClusterID?
 

@@ -48,6 +48,12 @@ package final class V2Watches {
     }
   }
 
+  /// Ends the watch of this call without the events that it has not sent yet. The client watches again, and gets the error then.
+  package func revoke(_ call: V2Call) {
+    call.whenGone?()
+    call.finish()
+  }
+
   /// Sends the notices that the tree has gathered. Called at the end of each turn; very many take several turns.
   package func deliver() {
     guard server.tree.hasNotifications else { return }

@@ -23,7 +23,7 @@ struct V2Authorizer {
     case nobody
     case user(V2User)
     /// A v3 user with the role root.
-    case root
+    case root(Credential)
     /// The password does not belong to the name.
     case impostor
     case busy
@@ -42,10 +42,12 @@ struct V2Authorizer {
       let roles: [String]
       switch caller {
       case .busy: return call.refuse(503, "etcdserver: too many requests")
-      case .root: return done(true)
+      case .root(let user):
+        call.caller = .root(user)
+        return done(true)
       case .impostor: return done(false)
-      case .nobody: roles = needsName ? [] : [V2Role.guest.name]
-      case .user(let user): roles = user.roles ?? []
+      case .nobody: (call.caller, roles) = (.guest, needsName ? [] : [V2Role.guest.name])
+      case .user(let user): (call.caller, roles) = (.user(user.name), user.roles ?? [])
       }
       let isAllowed = roles.contains { name in
         (try? store.role(name))?.allows(key, isWrite: isWrite, recursive: recursive) ?? false
@@ -90,6 +92,18 @@ struct V2Authorizer {
 
   // MARK: Identification
 
+  /// The caller of a request that began while authentication was off; nil if its credentials are wrong or cannot be checked now.
+  func identify(_ call: V2Call, _ done: @escaping (V2Caller?) -> Void) {
+    caller(of: call) { caller in
+      switch caller {
+      case .nobody: done(.guest)
+      case .user(let user): done(.user(user.name))
+      case .root(let user): done(.root(user))
+      case .impostor, .busy: done(nil)
+      }
+    }
+  }
+
   private func caller(of call: V2Call, _ done: @escaping (Caller) -> Void) {
     guard let field = call.exchange.headers["authorization"], !field.isEmpty else {
       return done(certifiedUser(call).map { .user($0) } ?? .nobody)
@@ -113,9 +127,10 @@ struct V2Authorizer {
   }
 
   private func checkRoot(_ credentials: BasicCredentials, _ call: V2Call, _ done: @escaping (Caller) -> Void) {
+    let revision: UInt64 = api.member.stateMachine.auth.revision
     passwords.checkRootPassword(credentials, for: call.exchange) { [log] verdict in
       switch verdict {
-      case .good: done(.root)
+      case .good: done(.root(Credential(user: credentials.name, revision: revision)))
       case .bad:
         log(.warning, "auth: incorrect password for user: \(credentials.name)")
         done(.impostor)
