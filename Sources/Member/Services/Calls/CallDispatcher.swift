@@ -230,8 +230,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   }
 
   private func refuse(_ call: ServerCall, _ status: RPCStatus) {
-    if call.method.kind.streamsRequests { metrics.countStreamFailure(call.method) }
-    call.fail(status)
+    guard call.method.kind.streamsRequests else { return call.fail(status) }
+    metrics.countStreamFailure(call.method)
+    // Earlier messages of the stream may have created watchers, which the service must remove.
+    end(call, status)
   }
 
   package func requestEnded(_ exchange: Exchange) {
