@@ -8,9 +8,9 @@ export class Failure extends Error {
     this.status = status
     this.code = code
   }
-  /** The request needs a user, or another one. */
+  /** The request needs a user, or another one. The common name of a client certificate is no user for JSON calls. */
   get needsSignIn() {
-    return this.status === 401 || /user name is empty|invalid auth token|revision of auth store/.test(this.message)
+    return this.status === 401 || /user name is empty|invalid auth token|revision of auth store|^CommonName of client/.test(this.message)
   }
   get isForbidden() { return /permission denied/.test(this.message) }
 }

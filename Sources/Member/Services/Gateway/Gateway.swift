@@ -81,6 +81,18 @@ package final class Gateway {
     exchange.replaceHeaders(fields)
   }
 
+  /// True if the request authenticates with a password or carries a token. Its sender does not rely on a client certificate to be
+  /// taken for a user.
+  static func hasOwnCredentials(_ exchange: Exchange) -> Bool {
+    let headers = exchange.headers
+    return ["authorization", "grpc-metadata-authorization", "grpc-metadata-token"].contains {
+      headers.contains($0)
+    }
+      || headers["sec-websocket-protocol"]?.hasPrefix("Bearer") == true
+      || path(of: exchange) == authenticatePath
+  }
+
+  private static let authenticatePath: Key = Key("/v3/auth/authenticate")
   private static let metadataPrefix: StaticString = "grpc-metadata-"
 
   // MARK: WebSocket
