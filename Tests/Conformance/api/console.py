@@ -6,7 +6,8 @@ With PICTURES=DIRECTORY it takes screenshots, and keeps them there.
 """
 import base64, threading, urllib.parse
 from support.clusters import *
-from support.fronts import fetch, proxy
+from support import pki
+from support.fronts import FrontProcess, fetch, proxy
 from support.proxies import Proxy
 
 need(OURS, "our etcd")
@@ -704,5 +705,34 @@ def http_status(url, headers):
         return error.code
 
 
+def certificate(score):
+    """The member requires client certificates, and the one that it sees has a common name. A proxy shows it in the browser's place."""
+    ca = pki.root()
+    made, pair, trusted = pki.make("/CN=root", ca), scratch("pair"), scratch("ca")
+    for path, content in ((pair, made.pem + made.key_pem()), (trusted, ca.pem)):
+        with open(path, "wb") as f:
+            f.write(content)
+    files = ["--cert-file", pair, "--key-file", pair, "--trusted-ca-file", trusted]
+
+    class Secure(Server):
+        url = property(lambda self: "https://" + self.endpoint)
+
+    member, port = Secure(OURS, flags=files + ["--client-cert-auth", "--bcrypt-cost=4"], wait=False), free_port()
+    for words in ("put secret plan", "user add root:r00t", "user grant-role root root", "auth enable"):
+        assert until(lambda: run([OURCTL, "--endpoints", member.url, "--cacert", trusted, "--cert", pair, "--key", pair] + words.split())[0] == 0), words
+    url = "http://127.0.0.1:%d" % port
+    FrontProcess([OURS, "--proxy=on", "--data-dir", scratch("proxy"), "--listen-client-urls", url,
+                  "--initial-cluster", "default=http://127.0.0.1:%d" % member.peer] + files, port)
+    assert until(lambda: fetch(url + "/version")[0] == 200)
+    with Browser(url) as page:
+        page.open("#/keys/")
+        score.check("it asks for a name", page.shows("This cluster has users and roles"), page.text)
+        score.check("and shows neither keys nor the gateway's error", "secret" not in page.text and "CommonName" not in page.text, page.text)
+        page.fill("user", "root")
+        page.fill("password", "r00t")
+        page.click("Sign in", "dialog button")
+        score.check("a password works", page.shows("secret"), page.text)
+
+
 if __name__ == "__main__":
-    Score("console").run([state, keyboard, full, keys, lists, deleted, locks, hostile, rights, fronts, off], also={"million": million, "cost": cost})
+    Score("console").run([state, keyboard, full, keys, lists, deleted, locks, hostile, rights, certificate, fronts, off], also={"million": million, "cost": cost})

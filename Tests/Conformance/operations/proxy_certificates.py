@@ -2,6 +2,7 @@
 
 usage: proxy_certificates.py [part ...]
 """
+import json
 import os
 import subprocess
 
@@ -68,14 +69,38 @@ def says(score: Score, title: str, front: FrontProcess, text: str) -> None:
 
 def enable_authentication(member: Member) -> None:
     """The common name of `peer.pem` and `server.pem` becomes a user with all rights."""
-    for words in ("user add root:secret", "user grant-role root root", "user add m1:secret", "user grant-role m1 root", "auth enable"):
+    for words in ("user add root:secret", "user grant-role root root", "user add m1:secret", "user grant-role m1 root", "user add limited:secret",
+                  "auth enable"):
         assert ctl(member.client, *words.split())[0] == 0, words
+
+
+def json_calls(score: Score, title: str, endpoint: str) -> None:
+    """As the console signs in. The common name of `peer.pem` is a user with all permissions, which JSON calls must never get."""
+    def call(path: str, body: dict[str, str], *headers: str) -> str:
+        return run(["curl", "-sm20", f"https://{endpoint}/v3/{path}", "-d", json.dumps(body), "--cacert", f"{HERE}/ca.pem", "--cert", f"{HERE}/peer.pem",
+                    "--key", f"{HERE}/peer-key.pem", *(word for header in headers for word in ("-H", header))])[1]
+
+    def read(*headers: str) -> str:
+        return call("kv/range", {"key": "YQ=="}, *headers)
+
+    replies: dict[str, str] = {user: call("auth/authenticate", {"name": user, "password": "secret"}) for user in ("root", "limited")}
+    if not score.check(f"a password works beside a common name at the {title}", all('"token"' in reply for reply in replies.values()), replies):
+        return
+    tokens: dict[str, str] = {user: json.loads(reply)["token"] for user, reply in replies.items()}
+    for field in ("Authorization", "Grpc-Metadata-Token"):
+        score.check(f"the token in {field} is the user", '"kvs"' in read(f"{field}: {tokens['root']}"))
+        score.check("also if the certificate names a better one", "permission denied" in read(f"{field}: {tokens['limited']}"))
+    for headers in ((), ("Authorization;",), ("Authorization: none",), ("Sec-WebSocket-Protocol: Bearer",), ("Accept:",)):
+        reply: str = read(*headers)
+        score.check(f"no read without a token: {headers}", any(text in reply for text in ("CommonName", "invalid auth token", "user name is empty")), reply)
 
 
 def rights(score: Score) -> None:
     for binary in (OURS, GO):
         member: Member = Member(binary)
         enable_authentication(member)
+        if binary == OURS:
+            json_calls(score, "member", member.endpoint)
         port: int = free_port()
         fronts: dict[str, FrontProcess] = {
             "HTTP proxy": http_proxy(member),
@@ -92,6 +117,8 @@ def rights(score: Score) -> None:
             for words in ("get a --consistency=s", "put a 2"):
                 code, _, err = run(reach + words.split())
                 score.check(f"and a client without one may not {words}", code and ("permission denied" in err or "user name is empty" in err), err)
+            if binary == OURS:
+                json_calls(score, title, front.endpoint)
             page: list[str] = ["curl", "-sf", f"https://{front.endpoint}/metrics", "--cacert", f"{HERE}/ca.pem"]
             score.check("nor may one without a certificate", run(page)[0])
             if "mirror" in title:

@@ -281,9 +281,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   }
 
   /// A client expects to be the user that its certificate names, but the gateway ignores certificates. So such a client is
-  /// refused. As etcd 3.4: embed/serve.go, accessController.
+  /// refused. As etcd 3.4: embed/serve.go, accessController, which also refuses clients with a password or a token.
   private func ignoresCertificate(of exchange: Exchange) -> Bool {
     isAuthenticationOn && acceptsCertificateUsers && !(exchange.certificateName ?? "").isEmpty
+      && !Gateway.hasOwnCredentials(exchange)
   }
 
   private static let certificateIsIgnored =
