@@ -1,23 +1,33 @@
 #!/bin/sh
-# Makes a certificate authority and certificates for servers, peers, clients and proxies in the working directory. An authority that
-# is there stays.
-# usage: sh certificates.sh HOST...
+# Creates a certificate authority (CA) and certificates for servers, peers, clients and proxies in the working directory. An existing
+# CA is kept.
+#
+# With --peer-ca, a second CA signs the peer certificate, so that no client certificate is accepted on the peer port. Once that CA
+# exists, later runs use it without the option.
+#
+# usage: sh certificates.sh [--peer-ca] HOST...
 set -eu
 requests=$(dirname "$0")
-: "${1:?usage: sh certificates.sh HOST...}"
+peer_ca=ca
+if [ -e peer-ca-key.pem ]; then peer_ca=peer-ca; fi
+if [ "${1:-}" = --peer-ca ]; then
+  peer_ca=peer-ca
+  shift
+fi
+: "${1:?usage: sh certificates.sh [--peer-ca] HOST...}"
 hosts=$(IFS=,; echo "$*")
 
 sign() {
-  kind=$1 profile=$2
-  shift 2
-  cfssl gencert -ca=ca.pem -ca-key=ca-key.pem -config="$requests/ca-config.json" -profile="$profile" "$@" "$requests/$kind.json" |
+  ca=$1 kind=$2 profile=$3
+  shift 3
+  [ -e "$ca-key.pem" ] || cfssl gencert -initca "$requests/$ca-csr.json" | cfssljson -bare "$ca"
+  cfssl gencert -ca="$ca.pem" -ca-key="$ca-key.pem" -config="$requests/ca-config.json" -profile="$profile" "$@" "$requests/$kind.json" |
     cfssljson -bare "$kind"
 }
 
-[ -e ca-key.pem ] || cfssl gencert -initca "$requests/ca-csr.json" | cfssljson -bare ca
 # Clients of a gateway on their own machine see a member's certificate at localhost.
-sign server server -hostname="$hosts,127.0.0.1,localhost"
-sign peer peer -hostname="$hosts"
-sign client client
+sign ca server server -hostname="$hosts,127.0.0.1,localhost"
+sign "$peer_ca" peer peer -hostname="$hosts"
+sign ca client client
 # A proxy is a server and a client. It has no common name, which members would take for the user of all its clients.
-sign proxy peer -hostname="$hosts,127.0.0.1,localhost"
+sign ca proxy peer -hostname="$hosts,127.0.0.1,localhost"
