@@ -543,14 +543,15 @@ client-transport-security:
   # Serve only clients that show a certificate of the trusted CA.
   client-cert-auth: false
 
-  # List of revoked client certificates (PEM or DER); read anew for every handshake.
+  # Revocation lists for client certificates (PEM or DER), each applied to its issuer; reloaded
+  # when the file changes.
   crl-file:
 
   # Names, separated by commas, of which a client's certificate must carry one.
   allowed-hostname: []
 
   # CA certificates (PEM) that vouch for clients; setting it already asks clients for
-  # certificates.
+  # certificates. Reloaded when the file changes.
   trusted-ca-file:
 
   # Show clients a certificate made and signed by the member itself.
@@ -579,13 +580,14 @@ peer-transport-security:
   # Hear only members that show a certificate of the trusted CA.
   client-cert-auth: false
 
-  # CA certificates (PEM) that vouch for other members.
+  # CA certificates (PEM) that vouch for other members. Reloaded when the file changes.
   trusted-ca-file:
 
   # Encrypt between members with self-made certificates.
   auto-tls: false
 
-  # List of revoked member certificates (PEM or DER).
+  # Revocation lists for member certificates (PEM or DER), each applied to its issuer; reloaded
+  # when the file changes.
   crl-file:
 
   # Common names, separated by commas, of which a member's certificate must carry one.

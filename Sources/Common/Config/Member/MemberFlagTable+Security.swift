@@ -21,14 +21,16 @@ extension MemberFlag {
       "Serve only clients that show a certificate of the trusted CA."),
     MemberFlag(
       "client-crl-file", .text(\.clientTLS.revocationFile), "", .security, file: .client("crl-file"),
-      "List of revoked client certificates (PEM or DER); read anew for every handshake."),
+      "Revocation lists for client certificates (PEM or DER), each applied to its issuer; reloaded when the file changes."
+    ),
     MemberFlag(
       "client-cert-allowed-hostname", .list(\.clientTLS.allowedHostnames), "", .security,
       file: .client("allowed-hostname"),
       "Names, separated by commas, of which a client's certificate must carry one."),
     MemberFlag(
       "trusted-ca-file", .text(\.clientTLS.trustedCAFile), "", .security, file: .client("trusted-ca-file"),
-      "CA certificates (PEM) that vouch for clients; setting it already asks clients for certificates."),
+      "CA certificates (PEM) that vouch for clients; setting it already asks clients for certificates. Reloaded when the file changes."
+    ),
     MemberFlag(
       "auto-tls", .bool(\.clientTLS.isAutomatic), "false", .security, file: .client("auto-tls"),
       "Show clients a certificate made and signed by the member itself."),
@@ -55,13 +57,14 @@ extension MemberFlag {
       "Hear only members that show a certificate of the trusted CA."),
     MemberFlag(
       "peer-trusted-ca-file", .text(\.peerTLS.trustedCAFile), "", .security, file: .peer("trusted-ca-file"),
-      "CA certificates (PEM) that vouch for other members."),
+      "CA certificates (PEM) that vouch for other members. Reloaded when the file changes."),
     MemberFlag(
       "peer-auto-tls", .bool(\.peerTLS.isAutomatic), "false", .security, file: .peer("auto-tls"),
       "Encrypt between members with self-made certificates."),
     MemberFlag(
       "peer-crl-file", .text(\.peerTLS.revocationFile), "", .security, file: .peer("crl-file"),
-      "List of revoked member certificates (PEM or DER)."),
+      "Revocation lists for member certificates (PEM or DER), each applied to its issuer; reloaded when the file changes."
+    ),
     MemberFlag(
       "peer-cert-allowed-cn", .list(\.peerTLS.allowedCommonNames), "", .security, file: .peer("allowed-cn"),
       "Common names, separated by commas, of which a member's certificate must carry one."),
