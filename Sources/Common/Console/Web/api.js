@@ -8,9 +8,9 @@ export class Failure extends Error {
     this.status = status
     this.code = code
   }
-  /** The request needs a user, or another one. The common name of a client certificate is no user for JSON calls. */
+  /** The request needs a user, or another one. */
   get needsSignIn() {
-    return this.status === 401 || /user name is empty|invalid auth token|revision of auth store|^CommonName of client/.test(this.message)
+    return this.status === 401 || /user name is empty|invalid auth token|revision of auth store/.test(this.message)
   }
   get isForbidden() { return /permission denied/.test(this.message) }
 }
@@ -55,6 +55,8 @@ async function request(path, options = {}) {
   const text = await reply.text()
   let problem = {}
   try { problem = JSON.parse(text) } catch { /* The pages reply in plain text. */ }
+  // The common name of a client certificate is no user for JSON calls, so this request was anonymous.
+  if (text.startsWith('CommonName of client')) problem.message = 'etcdserver: user name is empty'
   const failure = new Failure(problem.message ?? problem.error ?? (text.trim().slice(0, 300) || reply.statusText), reply.status, problem.code)
   if (failure.needsSignIn && !path.endsWith('auth/authenticate')) session.onNeeded(failure)
   throw failure
