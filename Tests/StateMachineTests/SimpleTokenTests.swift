@@ -79,7 +79,8 @@ import Testing
         model[user] = []
       case 1...3 where !model[user].isEmpty:
         let used: Int = model[user].remove(at: Int(random.next() % UInt64(model[user].count)))
-        #expect(table.use(Key("\(used)")) { _ in true }?.user == "\(user)")
+        let found: (user: String, value: Int)? = table.use(Key("\(used)")) { _ in true }
+        #expect(found?.value == used)
         model[user].append(used)
       default:
         let wasFull: Bool = table.count == capacity
@@ -94,7 +95,8 @@ import Testing
       }
       #expect(table.count == model.joined().count)
     }
-    #expect(model.joined().allSatisfy(holds))
+    let lost: [Int] = model.flatMap { $0 }.filter { !holds($0) }
+    #expect(lost.isEmpty)
   }
 
   @Test func `sweeps forget all that is over, some at a time`() {

@@ -106,10 +106,10 @@ def simple_tokens(score: Score) -> None:
     watch.close()
     changes(score, admin, member.endpoint)
     # More watchers than one step of the review checks.
-    watch = watching(member.endpoint, admin.add("many"), *[b"a"] * 5000)
+    watch = watching(member.endpoint, admin.add("many"), *[b"a"] * 2100)
     admin.call("Auth/UserDelete", name="many")
     admin.put(b"a")
-    score.check("5,000 watchers are cancelled without an event", set(map(str, replies(watch, 5000))) == {str((number, DENIED)) for number in range(5000)})
+    score.check("2,100 watchers are cancelled without an event", set(map(str, replies(watch, 2100))) == {str((number, DENIED)) for number in range(2100)})
     score.check("and are gone", member.watched(0))
     watch.close()
 

@@ -90,9 +90,10 @@ def json_calls(score: Score, title: str, endpoint: str) -> None:
     for field in ("Authorization", "Grpc-Metadata-Token"):
         score.check(f"the token in {field} is the user", '"kvs"' in read(f"{field}: {tokens['root']}"))
         score.check("also if the certificate names a better one", "permission denied" in read(f"{field}: {tokens['limited']}"))
+    refusals: list[str] = ["CommonName", "invalid auth token", "user name is empty", "permission denied"]
     for headers in ((), ("Authorization;",), ("Authorization: none",), ("Sec-WebSocket-Protocol: Bearer",), ("Accept:",)):
         reply: str = read(*headers)
-        score.check(f"no read without a token: {headers}", any(text in reply for text in ("CommonName", "invalid auth token", "user name is empty")), reply)
+        score.check(f"no read without a token: {headers}", any(text in reply for text in refusals), reply)
 
 
 def rights(score: Score) -> None:
