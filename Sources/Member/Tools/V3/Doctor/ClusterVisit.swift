@@ -23,6 +23,8 @@ final class ClusterVisit {
   private var hasSurvey: Bool = false
   /// The members of the last visit. They are asked too, so that a watch outlives its endpoints.
   private var known: [ClusterMember] = []
+  /// The endpoints are proxies with a namespace. Nil until that matters and is known.
+  private var hasNamespace: Bool?
 
   init(_ invocation: Invocation) throws(Failure) {
     self.invocation = invocation
@@ -134,6 +136,7 @@ final class ClusterVisit {
     let places = records.map(place)
     try readPages(of: &cluster.members, places)
     try askOthers(about: &cluster, places)
+    if !cluster.events.isEmpty, try isBehindNamespace(given, records) { cluster.events = [] }
     let hasWitness: Bool = records.contains(where: \.isWitness)
     for index in records.indices where hasWitness || records[index].mayBeWitness {
       try askPeerPort(of: &cluster.members[index])
@@ -142,6 +145,16 @@ final class ClusterVisit {
     if !invocation.flags.bool("no-hash"), !invocation.flags.bool("watch") {
       try readHashes(of: &cluster.members, places, omissions: &cluster.omissions)
     }
+  }
+
+  /// Events name keys, and come from the members themselves. A user of a namespace is not meant to see those of other namespaces.
+  private func isBehindNamespace(_ given: [String], _ records: [ClusterMember]) throws(Failure) -> Bool {
+    let advertised: Set<String> = Set(records.flatMap(\.clientURLs).map { ClientEndpoint($0).authority })
+    let mayBeProxies: Bool = given.allSatisfy {
+      !advertised.contains(ClientEndpoint($0).authority) && statuses[$0]?.reason == nil
+    }
+    if hasNamespace == nil, mayBeProxies { hasNamespace = try invocation.hasNamespace() }
+    return hasNamespace ?? false
   }
 
   // MARK: Members and their endpoints
