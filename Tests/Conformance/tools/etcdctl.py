@@ -72,10 +72,16 @@ def as_34(text):
     return text.replace("not empty or could not be read", "exists").replace("Error: error reading watch", "Error: Error reading watch")
 
 
+def without_second_term(text):
+    """Go's `endpoint status -w fields` prints the term twice."""
+    return re.sub(r'^("RaftIndex" : \w+\n)"RaftTerm" : \w+\n', r"\1", text, flags=re.M)
+
+
 def without_volatile(arguments, text):
     """Columns that hold indexes, sizes and hashes are compared for their presence only."""
     if arguments.startswith("alarm") and release(GO) == "3.4":  # replies have a header since 3.5
         text = re.sub(r'"header":\{[^}]*\},?|^header \{[^}]*\}\n|^"ClusterID" : N\n"MemberID" : N\n"Revision" : \d+\n"RaftTerm" : N\n', "", text)
+    text = without_second_term(text)
     if arguments.startswith(("endpoint --cluster", "endpoint status", "endpoint hashkv", "snapshot status")):
         text = re.sub(r"\b\d+\b", "N", text)
         text = re.sub(r"\b[0-9a-f]{5,8}\b", "N", text)

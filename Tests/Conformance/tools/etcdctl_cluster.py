@@ -5,7 +5,7 @@ ends, a store that is full, TLS, and directories that nobody serves. Debian's et
 usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline] ...
 """
 import concurrent.futures, re
-from etcdctl import CLEAN, V3, Place, Terminal, perform
+from etcdctl import CLEAN, V3, Place, Terminal, perform, without_second_term
 from support.lib import *
 
 need(GO, "Debian's etcd-server")
@@ -88,6 +88,7 @@ def play_cluster(tool):
         _, _, _, code, out, err = perform(tool, place, text)
         if step.startswith("move-leader {follower}") and code == 0:
             time.sleep(0.5)
+        out = without_second_term(out)
         # Members stand in the order of their ids, which are drawn; replies of all tell whose turn it was.
         tokens = sorted(re.split(r"[\n,\[\]{}]+", re.sub(r"\b\d+\b", "N", re.sub(r"\|", "\n", out))))
         # Whether the member or the client itself notices first that the time is over.

@@ -112,10 +112,11 @@ extension Printer {
       ] + (showsAll ? later : [])
     }
     let fields: [String] = list.map { endpoint, reply in
+      // The header's fields include the term. Go prints it a second time here.
       let own: String = fieldLines([
         "Version": goQuoted(reply.version), "DBSize": reply.dbSize, "Leader": reply.leader,
         "IsLearner": reply.isLearner,
-        "RaftIndex": reply.raftIndex, "RaftTerm": reply.raftTerm, "RaftAppliedIndex": reply.raftAppliedIndex,
+        "RaftIndex": reply.raftIndex, "RaftAppliedIndex": reply.raftAppliedIndex,
         "Errors": "[\(reply.errors.joined(separator: " "))]", "Endpoint": goQuoted(endpoint),
       ])
       let later: String = fieldLines([
