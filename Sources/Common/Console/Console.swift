@@ -13,13 +13,8 @@ import HTTP
 package struct ConsolePage {
   /// `--enable-console`. If it is off, its paths lead nowhere, also at a proxy whose members have the page.
   private let isOn: Bool
-  /// The proxy shows only a part of the keys, so nobody may learn of the others here.
-  private let hidesKeys: Bool
 
-  package init(isOn: Bool, hidesKeys: Bool = false) {
-    self.isOn = isOn
-    self.hidesKeys = hidesKeys
-  }
+  package init(isOn: Bool) { self.isOn = isOn }
 
   private struct File {
     /// As CShim counts them.
@@ -42,15 +37,10 @@ package struct ConsolePage {
   /// Replies with the page or one of its files. Returns false, without a reply, if the request is for something else.
   package func serve(_ exchange: Exchange) -> Bool {
     // Proxies ask for each request, so most must be told apart without making a text of their path.
-    guard exchange.target.count == 1 || exchange.target.starts(with: Self.folder) || hidesKeys,
+    guard exchange.target.count == 1 || exchange.target.starts(with: Self.folder),
       exchange.method == .get || exchange.method == .head
     else { return false }
     let path = exchange.path
-    // Decoded, as members do it.
-    if hidesKeys, Self.pagesWithKeys.contains(RequestTarget(exchange.target)?.text ?? path) {
-      PlainText.reply(exchange, 403, "this proxy shows only the keys of its name space\n")
-      return true
-    }
     guard let file = Self.files[path] else { return false }
     // Programs that ask for `/` get what etcd replies there: 404.
     if path == "/", !Self.accepts(exchange, "text/html") { return false }
@@ -72,11 +62,6 @@ package struct ConsolePage {
   }
 
   private static let folder = "/console/".bytes
-  /// Pages of members, for proxies to know.
-  private static let pagesWithKeys: Set<String> = [
-    "/console/load", "/console/space", "/console/locks", "/console/clients", "/console/deleted",
-    "/diagnosis/events",
-  ]
 
   private static func accepts(_ exchange: Exchange, _ type: String) -> Bool {
     exchange.headers.values("accept").contains { field in
