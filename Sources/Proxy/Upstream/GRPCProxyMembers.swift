@@ -83,6 +83,7 @@ package final class GRPCProxyMembers {
     var settings: TLSSettings = tls ?? TLSSettings()
     (settings.requiresEmptyCN, settings.protocols) = (false, ["http/1.1"])
     pageTLS = try TLSContext(.client, settings)
+    pageTLS?.logTrustChanges(to: log)
     return pageTLS
   }
 
