@@ -32,14 +32,14 @@ SECONDS_A_PROCESS = 600
 SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records", "peer_links", "member_replace", "followers", "doctor", "etcdctl_v2",
          "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
          "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
-         "readonly", "member_roles", "stale_connections", "namespaces", "proxy_memory", "member_metrics"]
+         "readonly", "member_roles", "stale_connections", "namespaces", "member_metrics"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.
 WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH", "acceptance --at mirror KV", "v2", "http_pages",
          "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
          "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted", "extreme_inputs", "client_ports", "start_forms", "flags",
-         "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates"]
+         "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates", "deployments", "watch_history", "formats_of_38"]
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
 MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway", "readonly-proxy",
@@ -51,9 +51,10 @@ SHORT_MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-pro
 MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in (
     "there_and_back_37", "in_place", "snapshots", "failing_ranges", "down_and_up", "upgraded", "founded", "joining", "downgraded")]
 MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
+MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
 LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts million lists locks", "packages", "migration"]
-LONG += ["kubernetes direct", "kubernetes mirrored"]
+LONG += ["proxy_memory", "kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]
 LONG += ["self_repair quiet five large", "self_repair doubtful together", "self_repair rows no_source check_flags kills", "self_repair meta_pages superseded learner witness go_leader secure descriptors"]
