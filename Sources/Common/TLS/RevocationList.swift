@@ -1,8 +1,11 @@
 import Base
 import COpenSSL
 
-/// The certificate revocation lists (CRLs) of one file. Each list applies to the certificates whose issuer has the name of the list's
-/// issuer, because serial numbers are unique only within one CA.
+/// The certificate revocation lists (CRLs) of one file.
+///
+/// Serial numbers are unique only within one CA, so a certificate is checked against the lists of its own issuer. If the file has none,
+/// its serial number is checked against all lists, as etcd does. Otherwise a certificate that etcd refuses would be admitted, such as
+/// one of an intermediate CA that is listed by the root.
 ///
 /// As etcd 3.4 (pkg/transport/listener_tls.go, checkCRL), signatures and dates of the lists are not checked: the operator provides
 /// the file. etcd reads only the first list, and compares only serial numbers.
@@ -19,8 +22,14 @@ final class RevocationList {
   deinit { for list in lists { X509_CRL_free(list) } }
 
   func revokes(_ certificate: OpaquePointer) -> Bool {
+    let own: [OpaquePointer] = lists.filter {
+      X509_NAME_cmp(X509_CRL_get_issuer($0), X509_get_issuer_name(certificate)) == 0
+    }
     var entry: OpaquePointer?
-    return lists.contains { X509_CRL_get0_by_cert($0, &entry, certificate) == 1 }
+    // OpenSSL only reads the serial number, though the C type allows writing.
+    return (own.isEmpty ? lists : own).contains {
+      X509_CRL_get0_by_serial($0, &entry, X509_get_serialNumber(certificate)) == 1
+    }
   }
 
   private func readPEM(_ bytes: Bytes, _ file: String) throws(TLSError) {
