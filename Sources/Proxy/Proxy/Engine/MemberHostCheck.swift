@@ -31,7 +31,7 @@ final class MemberHostCheck {
   /// Calls `begin` now or later, or refuses the request. What has arrived of the request by then goes to `next`.
   func pass(_ exchange: Exchange, to next: any ExchangeHandler, begin: @escaping () -> Void) {
     // Members do not check requests over TLS.
-    if members.pools.allSatisfy(\.url.scheme.isSecure) { return begin() }
+    if !members.pools.isEmpty, members.pools.allSatisfy(\.url.scheme.isSecure) { return begin() }
     let host: String = AccessControl.host(of: exchange.authority)
     guard host.utf8.count <= Limits.HTTPProxy.hostBytes else { return refuse(exchange, host) }
     let known: Verdict? = verdicts[host]

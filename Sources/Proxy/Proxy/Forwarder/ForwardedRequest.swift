@@ -295,7 +295,8 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
       if call.status == 101 {
         var head: HeaderList = fields
         head.append(ForwardedHeaders.upgradeFields)
-        if !exchange.upgrade(head) { exchange.reset(.internalError) }
+        // An HTTP/1.0 client cannot change its protocol.
+        if !exchange.upgrade(head) { end { exchange.respond(400) } }
       } else if isWholeReply, exchange.isHTTP2 {
         exchange.respondHead(call.status, fields)
       } else {
