@@ -20,11 +20,7 @@ private func output(
   of program: String, _ arguments: [String], path: String = "/x", handler: Echo = Echo(), tls: TLSContext? = nil
 ) throws -> String {
   let loop = EventLoop()
-  let free = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
-  let url = "\(tls == nil ? "http" : "https")://\(free.address)"
-  free.close()
-  let server = HTTPServer(loop, log: .silent)
-  try server.listen(EndpointURL(parsing: url), context: ServerContext(handler: handler), tls: tls)
+  let (server, url) = try serverOnFreePort(loop, handler, tls)
   server.start()
   loop.onTurnEnd = { server.flush() }
   defer {
@@ -42,6 +38,22 @@ private func output(
   tick.every(.milliseconds(10))
   withExtendedLifetime(tick) { while process.isRunning { loop.turn(waits: true) } }
   return String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+}
+
+/// Another test's socket may take the port after it was found free, so the setup tries several.
+private func serverOnFreePort(_ loop: EventLoop, _ handler: Echo, _ tls: TLSContext?, attempts: Int = 10) throws
+  -> (HTTPServer, String)
+{
+  let free = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
+  let url = "\(tls == nil ? "http" : "https")://\(free.address)"
+  free.close()
+  let server = HTTPServer(loop, log: .silent)
+  do {
+    try server.listen(EndpointURL(parsing: url), context: ServerContext(handler: handler), tls: tls)
+  } catch is ListenError where attempts > 1 {
+    return try serverOnFreePort(loop, handler, tls, attempts: attempts - 1)
+  }
+  return (server, url)
 }
 
 @Suite struct TransportTests {

@@ -1418,7 +1418,8 @@ def kills(seconds, wanted=0):
         kill_times.append(time.time())
         victim.kill()
         time.sleep(1)
-        victim.start(wait=False)
+        # On a busy machine a start takes seconds, and the next kill would leave no member.
+        victim.start()
         time.sleep(1)
     stop.set()
     for t in threads:
