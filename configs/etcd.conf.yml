@@ -374,10 +374,15 @@ proxy-share: false
 # Put in front of every key of every request.
 proxy-namespace:
 
+# Hide the leases of other namespaces, and refuse what concerns the whole cluster: compaction,
+# snapshots, maintenance, changes of members and users, and the v2 API.
+proxy-namespace-isolation: false
+
 # Never answer a serializable read with an older revision than was answered before.
 proxy-serializable-ordering: false
 
-# Key prefix under which proxies own keys, to answer linearizable reads of them alone.
+# Key prefix under which proxies own keys, to answer linearizable reads of them alone. The proxy
+# itself writes keys under this prefix and holds a lease, even if it is readonly.
 proxy-leasing-prefix:
 
 # Answer reads and watches of keys with these prefixes, separated by commas, from a copy that the
