@@ -174,6 +174,7 @@ let package = Package(
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery",
         "CShim",
       ]),
+    module("Policy", "Proxy/Policy", uses: ["Base", "Wire", "Config", "TLS", "HTTP"]),
     module("Downstream", "Proxy/Downstream", uses: ["Base", "Event", "HTTP", "Telemetry", "Transport"]),
     module(
       "TCPGateway", "Proxy/TCPGateway",
@@ -186,7 +187,7 @@ let package = Package(
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Console", "Client", "Telemetry",
         "Transport", "Storage", "V2Tree", "Watchers", "StateMachine", "Services", "Mirror", "Upstream",
-        "Downstream",
+        "Downstream", "Policy",
       ]),
     program(
       "etcd", "Member/etcd",
@@ -307,7 +308,7 @@ let package = Package(
       "ProxyTests",
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery", "StateMachine",
-        "Upstream", "Downstream", "TCPGateway", "Proxy", "MemoryNetwork",
+        "Upstream", "Downstream", "Policy", "TCPGateway", "Proxy", "MemoryNetwork",
       ]),
     tests(
       "MirrorTests",

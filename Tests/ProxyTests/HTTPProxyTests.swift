@@ -3,6 +3,7 @@ import Client
 import Event
 import HTTP
 import MemoryNetwork
+import Policy
 import Testing
 import Transport
 import Wire

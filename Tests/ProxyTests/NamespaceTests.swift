@@ -1,4 +1,5 @@
 import Base
+import Policy
 import StateMachine
 import Testing
 import Wire

@@ -1,5 +1,5 @@
 import Base
-import Proxy
+import Policy
 import Testing
 import Wire
 

@@ -152,4 +152,22 @@ def refusals(score: Score) -> None:
     says(score, "a wrong password", grpc_proxy(member, shown("proxy"), "--mirror=all", "--mirror-user=root:wrong"), "invalid user ID or password")
 
 
-Score("proxy_certificates").run([rights, refusals])
+def without_accept(score: Score) -> None:
+    """Go's JSON gateway runs a request without an Accept header as the user in the member's own certificate, if that is valid for clients."""
+    member: Member = Member(GO)
+    enable_authentication(member)
+    member.kill()
+    member.flags += files("peer")
+    member.start(wait=False)
+    front: FrontProcess = grpc_proxy(member)
+    front.wait_open()
+
+    def read() -> str:
+        reply: str = run(["curl", "-sm20", f"https://{front.endpoint}/v3/kv/range", "-d", '{"key":"YQ=="}', "-H", "Accept:",
+                          "--cacert", f"{HERE}/ca.pem", "--cert", f"{HERE}/client.pem", "--key", f"{HERE}/client-key.pem"])[1]
+        return reply if "etcdserver" in reply or '"kvs"' in reply else ""
+    reply: str = until(read)
+    score.check("the proxy's client does not become that user", "user name is empty" in reply, reply)
+
+
+Score("proxy_certificates").run([rights, without_accept, refusals])

@@ -129,6 +129,7 @@ def host_whitelist():
     member = Server(OURS)
     front = proxy(OURS, member.endpoint, "--forward-pages", "--namespace", "ns/", "--host-whitelist", "good.test")
     score.equal("the proxy's own list", [statuses(front, host) for host in ("other.test", "good.test")], [[421] * 4, [200, 200, 101, 200]])
+    score.equal("it covers the proxy's own pages", [ask(front.port, "GET", "/metrics", host=host).status for host in ("other.test", "good.test")], [421, 200])
     value = b"A" * 1_200_000
     front = proxy(OURS, member.endpoint, "--namespace", "ns/")
     score.equal("a large request waits for the check", ask(front.port, "POST", "/v3/kv/put", b'{"key":"aw==","value":"%s"}' % value).status, 200)

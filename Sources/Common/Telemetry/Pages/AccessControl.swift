@@ -64,14 +64,7 @@ package struct AccessControl {
   /// Browsers send forms and plain text to any host without a preflight request, and only hide the reply from the web page. So a
   /// foreign page's reads are served, as in etcd, but anything that may change data must be refused here.
   package func admits(_ exchange: Exchange, _ log: Log) -> Bool {
-    if !allowsAnyHost, exchange.connection?.isSecure == false {
-      let host = Self.host(of: exchange.authority)
-      if !allows(host: host) {
-        log(.warning, "rejecting HTTP request from \(goQuoted(host)) to prevent DNS rebinding attacks")
-        PlainText.reply(exchange, 421, Self.refusal(of: host))
-        return false
-      }
-    }
+    guard admitsHost(exchange, log) else { return false }
     if let fields = fields(for: exchange) { exchange.replyFields = fields }
     if exchange.method == .options {
       exchange.respond(200)
@@ -82,6 +75,16 @@ package struct AccessControl {
       return false
     }
     return true
+  }
+
+  /// Applies only `--host-whitelist`. False if the exchange has its reply already.
+  package func admitsHost(_ exchange: Exchange, _ log: Log) -> Bool {
+    guard !allowsAnyHost, exchange.connection?.isSecure == false else { return true }
+    let host = Self.host(of: exchange.authority)
+    if allows(host: host) { return true }
+    log(.warning, "rejecting HTTP request from \(goQuoted(host)) to prevent DNS rebinding attacks")
+    PlainText.reply(exchange, 421, Self.refusal(of: host))
+    return false
   }
 
   /// The host of an authority without its port. The whole text if it cannot be parsed. As etcd 3.4: pkg/httputil, GetHostname.

@@ -2,6 +2,7 @@ import Base
 import Config
 import Downstream
 import HTTP
+import Policy
 import Telemetry
 import Upstream
 import Wire

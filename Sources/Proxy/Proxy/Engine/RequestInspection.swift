@@ -1,5 +1,6 @@
 import Base
 import HTTP
+import Policy
 import Wire
 
 /// Reads a whole request that may read or write, such as a transaction, so that a readonly proxy can decide on it.

@@ -44,6 +44,10 @@ final class ForwardedHeaders {
     if member.url.scheme.isSecure, tls.hasCommonName {
       CertificateName.disclaim(&request.headers, target: isGRPC ? nil : exchange.target)
     }
+    // Without this field, the JSON gateway of a Go member acts as the user in the member's own certificate.
+    if !isGRPC, member.url.scheme.isSecure, !request.headers.contains("accept") {
+      request.headers.add("accept", "*/*")
+    }
     // The proxy may have read the body, and sends it with its own length or as a stream.
     let isRead: Bool = if case .bytes = body { true } else { isGRPC }
     if isRead, request.headers.contains("content-length") { request.headers.remove("content-length") }

@@ -1,5 +1,6 @@
 import Base
 import HTTP
+import Policy
 import Transport
 import Upstream
 import Wire

@@ -3,6 +3,7 @@ import Config
 import Console
 import Downstream
 import HTTP
+import Policy
 import Telemetry
 import Transport
 import Upstream

@@ -1,6 +1,7 @@
 import Base
 import Downstream
 import HTTP
+import Policy
 
 /// Forwards `/version` and the requests of the console at a proxy that forwards no other pages.
 final class ConsoleForwarding: ProxyPart {

@@ -1,6 +1,7 @@
 import Base
 import Client
 import HTTP
+import Policy
 import Upstream
 import Wire
 

@@ -4,6 +4,7 @@ import Config
 import Event
 import HTTP
 import Mirror
+import Policy
 import Upstream
 import Wire
 

@@ -1,6 +1,7 @@
 import Base
 import Downstream
 import HTTP
+import Policy
 import Services
 import Telemetry
 import Upstream
@@ -21,6 +22,8 @@ final class GRPCProxyDispatcher: ProxyPart {
     "etcdserverpb.Maintenance", "etcdserverpb.Auth", "v3electionpb.Election", "v3lockpb.Lock",
   ]
 
+  /// `--host-whitelist` covers the proxy's own pages too. The HTTP proxy serves its `/metrics` under any name.
+  private let checksOwnPages: Bool
   private let status: ProxyStatus
   private let mirrored: MirrorServices?
   /// Gets the calls that the mirror may answer, and those in JSON, which go on as gRPC calls. Nil where JSON goes to members as it comes.
@@ -33,6 +36,7 @@ final class GRPCProxyDispatcher: ProxyPart {
     for method in Wire.Method.all where Self.services.contains(method.service) {
       routes[Key(method.path)] = method
     }
+    checksOwnPages = parts.hasHealthPage
     status = ProxyStatus(proxy.mirror)
     mirrored = proxy.mirror.map { [status] in MirrorServices($0, status, loop: proxy.loop) }
     super.init()
@@ -96,7 +100,12 @@ final class GRPCProxyDispatcher: ProxyPart {
   private func beginOther(_ exchange: Exchange) {
     exchange.normalizeTarget()
     // The other parts check requests of browsers themselves.
-    guard let json, exchange.isForGateway else { return super.requestBegan(exchange) }
+    guard let json, exchange.isForGateway else {
+      if !checksOwnPages || proxy.forwarder.access.admitsHost(exchange, proxy.log) {
+        super.requestBegan(exchange)
+      }
+      return
+    }
     if proxy.forwarder.admits(exchange) {
       proxy.forwarder.hostCheck.pass(exchange, to: json) { json.requestBegan(exchange) }
     }

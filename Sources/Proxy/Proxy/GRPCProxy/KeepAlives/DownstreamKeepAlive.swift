@@ -1,5 +1,6 @@
 import Base
 import HTTP
+import Policy
 import Wire
 
 /// One client's stream of keep-alives. The hub sends its renewals to a member together with those of other clients.

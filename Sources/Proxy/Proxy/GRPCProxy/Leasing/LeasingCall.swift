@@ -1,5 +1,6 @@
 import Base
 import HTTP
+import Policy
 import Wire
 
 /// A call of the KV service at a proxy that owns keys. The proxy answers reads of its own keys. Writes wait until other owners have

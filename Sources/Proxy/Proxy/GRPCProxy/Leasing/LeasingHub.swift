@@ -1,6 +1,7 @@
 import Base
 import Event
 import HTTP
+import Policy
 import Wire
 
 /// `--experimental-leasing-prefix`: the proxy owns keys, and answers linearizable reads of them without a member. Other proxies and clients

@@ -1,4 +1,5 @@
 import Base
+import Policy
 import Wire
 
 /// The keys of the leasing protocol. A *leasing key* is `prefix` and the owned key. Its value is empty, and its lease is the owner's.

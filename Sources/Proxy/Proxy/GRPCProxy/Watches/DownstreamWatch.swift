@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import Mirror
+import Policy
 import Wire
 
 /// One client's stream of watches. Its watchers share watches at members with those of other clients. Watch IDs, filters, previous

@@ -1,5 +1,6 @@
 import Base
 import Event
+import Policy
 import Wire
 
 /// The stream to a member that carries the shared watches. After a break each watch goes on where it stood.

@@ -1,3 +1,4 @@
+import Policy
 import Wire
 
 /// Receives the events of its watchers.

@@ -31,7 +31,7 @@ package enum ReadOnlyRules {
   package static func isSafe(call path: String) -> Bool { repeatable.contains(path) }
 
   /// Sending the request twice has the same effect as sending it once.
-  static func isSafe(_ exchange: Exchange) -> Bool {
+  package static func isSafe(_ exchange: Exchange) -> Bool {
     if exchange.isGRPC { return isSafe(call: exchange.path) }
     switch exchange.method {
     case .head, .options: return true
@@ -65,7 +65,7 @@ package enum ReadOnlyRules {
     method(gateway: path).map { isSafe(call: $0.path) } ?? false
   }
 
-  static func method(gateway path: String) -> Wire.Method? {
+  package static func method(gateway path: String) -> Wire.Method? {
     Wire.Method.atGateway(path.hasPrefix("/v3beta/") ? "/v3/" + path.dropFirst("/v3beta/".count) : path)
   }
 

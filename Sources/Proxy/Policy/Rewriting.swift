@@ -2,10 +2,12 @@ import Base
 import Wire
 
 /// Changes the messages of one call on their way; nil leaves them as they are.
-struct Rewriting {
-  typealias Change = (UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes
-  var request: Change?
-  var reply: Change?
+package struct Rewriting {
+  package typealias Change = (UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes
+  package var request: Change?
+  package var reply: Change?
+
+  package init(request: Change? = nil, reply: Change? = nil) { (self.request, self.reply) = (request, reply) }
 }
 
 extension Rewriting {

@@ -3,44 +3,46 @@ import Wire
 
 /// `--namespace`: adds a prefix to every key in a request, and removes it from the keys in the reply.
 /// As etcd 3.4: clientv3/namespace, kv.go, watch.go, lease.go and util.go; locks and elections follow the same rule here.
-struct Namespace: Sendable {
-  let prefix: Bytes
+package struct Namespace: Sendable {
+  package let prefix: Bytes
   /// Nil unless the namespace is isolated. All leases are shared then.
-  let leases: NamespaceLeases?
+  package let leases: NamespaceLeases?
 
-  init(_ prefix: Bytes, isIsolated: Bool = false) {
+  package init(_ prefix: Bytes, isIsolated: Bool = false) {
     self.prefix = prefix
     leases = isIsolated ? NamespaceLeases(prefix) : nil
   }
 
-  var isEmpty: Bool { prefix.isEmpty }
+  package var isEmpty: Bool { prefix.isEmpty }
 
   // MARK: Keys
 
-  func into(_ key: Bytes) -> Bytes { prefix + key }
+  package func into(_ key: Bytes) -> Bytes { prefix + key }
 
   /// A range in the store. One without an end stops at the end of the name space.
-  func into(_ key: Bytes, _ end: Bytes) -> (key: Bytes, end: Bytes) {
+  package func into(_ key: Bytes, _ end: Bytes) -> (key: Bytes, end: Bytes) {
     if end.isEmpty { return (prefix + key, []) }
     return (prefix + key, end == [0] ? RangeEnd.ofPrefix(prefix) : prefix + end)
   }
 
-  func out(_ key: Bytes) -> Bytes { key.starts(with: prefix) ? Bytes(key.dropFirst(prefix.count)) : key }
+  package func out(_ key: Bytes) -> Bytes {
+    key.starts(with: prefix) ? Bytes(key.dropFirst(prefix.count)) : key
+  }
 
   // MARK: Requests
 
-  func into(_ request: inout RangeRequest) {
+  package func into(_ request: inout RangeRequest) {
     (request.key, request.rangeEnd) = into(request.key, request.rangeEnd)
   }
-  func into(_ request: inout PutRequest) { request.key = into(request.key) }
-  func into(_ request: inout DeleteRangeRequest) {
+  package func into(_ request: inout PutRequest) { request.key = into(request.key) }
+  package func into(_ request: inout DeleteRangeRequest) {
     (request.key, request.rangeEnd) = into(request.key, request.rangeEnd)
   }
-  func into(_ request: inout WatchCreateRequest) {
+  package func into(_ request: inout WatchCreateRequest) {
     (request.key, request.rangeEnd) = into(request.key, request.rangeEnd)
   }
 
-  func into(_ request: inout TxnRequest) {
+  package func into(_ request: inout TxnRequest) {
     for index in request.compare.indices {
       let compare = request.compare[index]
       (request.compare[index].key, request.compare[index].rangeEnd) = into(compare.key, compare.rangeEnd)
@@ -71,20 +73,20 @@ struct Namespace: Sendable {
 
   // MARK: Replies
 
-  func out(_ pair: inout KeyValue) { pair.key = out(pair.key) }
+  package func out(_ pair: inout KeyValue) { pair.key = out(pair.key) }
   private func out(_ pair: inout KeyValue?) { if let key = pair?.key { pair?.key = out(key) } }
   private func out(_ pairs: inout [KeyValue]) { for index in pairs.indices { out(&pairs[index]) } }
 
-  func out(_ reply: inout RangeResponse) { out(&reply.kvs) }
+  package func out(_ reply: inout RangeResponse) { out(&reply.kvs) }
   private func out(_ chunk: inout RangeStreamResponse) {
     guard var reply: RangeResponse = chunk.rangeResponse.take() else { return }
     out(&reply)
     chunk.rangeResponse = reply
   }
-  func out(_ reply: inout PutResponse) { out(&reply.prevKv) }
-  func out(_ reply: inout DeleteRangeResponse) { out(&reply.prevKvs) }
+  package func out(_ reply: inout PutResponse) { out(&reply.prevKv) }
+  package func out(_ reply: inout DeleteRangeResponse) { out(&reply.prevKvs) }
 
-  func out(_ reply: inout TxnResponse) {
+  package func out(_ reply: inout TxnResponse) {
     for index in reply.responses.indices {
       switch reply.responses[index].response {
       case .responseRange(var inner)?:
@@ -104,7 +106,7 @@ struct Namespace: Sendable {
     }
   }
 
-  func out(_ reply: inout WatchResponse) {
+  package func out(_ reply: inout WatchResponse) {
     for index in reply.events.indices {
       out(&reply.events[index].kv)
       out(&reply.events[index].prevKv)
@@ -114,7 +116,7 @@ struct Namespace: Sendable {
 
 extension Namespace {
   /// The changes to the messages of one call; none without a name space, or without keys in them.
-  func rewriting(of method: Wire.Method) -> Rewriting {
+  package func rewriting(of method: Wire.Method) -> Rewriting {
     if isEmpty { return Rewriting() }
     let keys: Rewriting = keyRewriting(of: method)
     return leases?.rewriting(of: method).around(keys) ?? keys
@@ -177,7 +179,7 @@ extension Namespace {
 
 extension UnsafeRawBufferPointer {
   /// Throws with grpc's text if the message cannot be decoded.
-  func decoded<Message: WireMessage>(_: Message.Type) throws(RPCStatus) -> Message {
+  package func decoded<Message: WireMessage>(_: Message.Type) throws(RPCStatus) -> Message {
     do throws(DecodeError) { return try Message(decoding: self) } catch {
       throw RPCStatus(.internalError, "grpc: failed to unmarshal the received message \(error)")
     }

@@ -4,14 +4,14 @@ import HTTP
 import Wire
 
 /// Decides from `RouteTable` which requests a proxy with a namespace or with leasing may pass to a member.
-struct NamespaceRules {
+package struct NamespaceRules {
   private let hasNamespace: Bool
   private let isIsolated: Bool
   private let isReadOnly: Bool
   /// Every v3 request must pass the proxy's own gateway, which adds the prefix and respects the owners of keys.
   private let forwardsOnlyKnownPages: Bool
 
-  init(_ features: ProxyFeatures) {
+  package init(_ features: ProxyFeatures) {
     hasNamespace = !features.namespace.isEmpty
     isIsolated = features.isolatesNamespace
     isReadOnly = features.isReadOnly
@@ -22,7 +22,7 @@ struct NamespaceRules {
   ///
   /// Without isolation these calls pass, as at Go's proxy. A readonly proxy is meant for less trusted clients, so it never hands out
   /// the keys of other namespaces.
-  func refusal(of method: Wire.Method) -> RPCStatus? {
+  package func refusal(of method: Wire.Method) -> RPCStatus? {
     guard isIsolated || hasNamespace && isReadOnly else { return nil }
     let scope: RouteTable.Scope = RouteTable.calls[method.path]?.scope ?? .allKeys
     return scope == .allKeys || scope == .cluster && isIsolated ? Self.refusal(method.name) : nil
@@ -37,7 +37,7 @@ struct NamespaceRules {
   ///
   /// An unknown route is not forwarded, because a member may understand it as a v3 request: a gRPC path that arrived over HTTP/1.1
   /// is a gRPC call once the proxy has put it on an HTTP/2 connection.
-  func admits(_ exchange: Exchange) -> Bool {
+  package func admits(_ exchange: Exchange) -> Bool {
     guard forwardsOnlyKnownPages else { return true }
     guard let entry = RequestTarget(exchange.target).flatMap({ RouteTable.entry(page: $0.text) }) else {
       PlainText.notFound(exchange)

@@ -7,7 +7,7 @@ extension Exchange {
   ///
   /// Members decode a path before they route it, so `/%763/kv/put` is a put to them. A proxy that decides by the path must therefore
   /// decide on this form, and forward this form. A malformed escape is left as it is: it matches no route here, and members answer 400.
-  func normalizeTarget() {
+  package func normalizeTarget() {
     let end: Int = pathCount
     guard target[..<end].contains(UInt8(ascii: "%")), let path = PercentEncoding.decoded(target[..<end]) else {
       return
@@ -16,13 +16,15 @@ extension Exchange {
   }
 
   /// The request is for the JSON gateway. Call `normalizeTarget` first.
-  var isForGateway: Bool { target.starts(with: Self.gateway) || target.starts(with: Self.formerGateway) }
+  package var isForGateway: Bool {
+    target.starts(with: Self.gateway) || target.starts(with: Self.formerGateway)
+  }
 
   /// The RPC that the request calls, over gRPC or through the JSON gateway; nil for any other request.
-  var calledMethod: Wire.Method? { isGRPC ? Wire.Method.at(path) : ReadOnlyRules.method(gateway: path) }
+  package var calledMethod: Wire.Method? { isGRPC ? Wire.Method.at(path) : ReadOnlyRules.method(gateway: path) }
 
   /// The request asks to open a WebSocket to the JSON gateway.
-  var opensWebSocket: Bool {
+  package var opensWebSocket: Bool {
     guard method == .get, !isHTTP2, isForGateway else { return false }
     if case .notRequested = WebSocket.handshake(self) { return false }
     return true

@@ -8,7 +8,7 @@ import Wire
 /// upper 23 bits are a checksum of the namespace, and the lower 40 are random. Every proxy with the same namespace therefore recognizes
 /// the same leases, also after a restart, and treats all others as if they did not exist. Changing this layout would orphan running
 /// leases.
-struct NamespaceLeases: Sendable {
+package struct NamespaceLeases: Sendable {
   private static let randomBits: Int64 = 40
   private let tag: Int64
 
@@ -17,7 +17,7 @@ struct NamespaceLeases: Sendable {
     tag = Int64(CRC32C.of(namespace) % ((1 << 23) - 1)) + 1
   }
 
-  func owns(_ id: Int64) -> Bool { id >> Self.randomBits == tag }
+  package func owns(_ id: Int64) -> Bool { id >> Self.randomBits == tag }
 
   /// Chooses the ID, unless the client has chosen one of this namespace, as it does to grant an expired lease again.
   func assignID(_ grant: inout LeaseGrantRequest) throws(RPCStatus) {
@@ -44,7 +44,7 @@ struct NamespaceLeases: Sendable {
   }
 
   /// What an isolated namespace checks and changes besides the keys.
-  func rewriting(of method: Wire.Method) -> Rewriting {
+  package func rewriting(of method: Wire.Method) -> Rewriting {
     switch method.path {
     case "/etcdserverpb.KV/Put":
       return .checking(PutRequest.self) { put throws(RPCStatus) in try check(put.lease) }
