@@ -11,6 +11,25 @@ import Wire
     func rightsReplied(_ verdict: ReadRights.Verdict) { heard(verdict) }
   }
 
+  @Test func `reads allowed while authentication was off are not remembered once it is on`() {
+    let rights = ReadRights()
+    rights.remembers = true
+    var now = Instant(nanoseconds: 0)
+    func read(_ key: String) -> ReadRights.Verdict? {
+      rights.check(key.bytes, [], token: [], now: now, Caller { _ in })
+    }
+    func answer(_ status: RPCStatus) {
+      for probe in rights.removeProbes() { rights.replied(status, to: probe.number, now: now) }
+    }
+    #expect(read("early") == nil)
+    answer(.futureRevision)
+    now = now + .seconds(2)
+    #expect(read("late") == nil)
+    answer(.userEmpty)
+    rights.isOutage = true
+    #expect(read("early") == .passOn)
+  }
+
   /// A cluster whose rights change at random, members that reply late or never, and clients that read all the time.
   @Test(arguments: 1...50)
   func `nobody reads a second after a right was taken away`(seed: UInt64) {

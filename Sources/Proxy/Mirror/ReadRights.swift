@@ -66,10 +66,22 @@ package final class ReadRights {
   package var isOutage = false
   private var remembered: Set<Read> = []
   private var openProbedAt: Instant?
+  /// Called when `wasOpen` has turned false, before any client hears a refusal.
+  package var onAuthenticationEnabled: () -> Void = {}
   /// Authentication was off at the last check.
   package var wasOpen: Bool {
     get { remembered.contains(.open) }
     set { newValue ? remember(.open) : forget(.open) }
+  }
+
+  /// Forgets everything that was allowed only because authentication was off. Call it on any evidence that it is on.
+  package func noteAuthenticationEnabled() {
+    let never: Instant = Instant(nanoseconds: .min)
+    guard wasOpen || openUntil != never else { return }
+    openUntil = never
+    (remembered, rememberedBytes) = ([], 0)
+    for (read, check) in checks where check.verdict == .allowed { removeCheck(of: read) }
+    onAuthenticationEnabled()
   }
 
   package init() {}
@@ -144,7 +156,9 @@ package final class ReadRights {
     let verdict = Self.verdict(status)
     switch verdict {
     case .allowed: if remembers { remember(read) }
-    case .refused: forget(read)
+    case .refused:
+      if read == .open { noteAuthenticationEnabled() }
+      forget(read)
     // The member may be out of reach: what it said last holds until the mirror knows more.
     case .passOn: return remembers && isRemembered(read) ? .allowed : .passOn
     }

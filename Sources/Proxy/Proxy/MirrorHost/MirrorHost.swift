@@ -36,8 +36,8 @@ final class MirrorHost {
   private let files: MirrorFiles
   private let members: MemberStates
   private let log: Log
-  /// The watch stream, and its number in the mirror.
-  private var stream: (number: UInt64, rpc: RPC)?
+  /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in.
+  private var stream: (number: UInt64, rpc: RPC?)?
   private var ticker: Timer?
   private var confirmationTimer: Timer?
   /// When the time of the last confirmation was stored.
@@ -68,7 +68,7 @@ final class MirrorHost {
     // Progress replies do not matter if each revision has an event.
     mirror.trustsProgress = options.hasAllRevisions
     rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
-    if let backend = kept { rights.wasOpen = backend.get(.meta, Self.openMark) != nil }
+    rights.wasOpen = rights.remembers && kept?.get(.meta, Self.openMark) != nil
     if kept != nil { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
   }
 
@@ -87,6 +87,8 @@ final class MirrorHost {
   }
 
   func start() {
+    removeOutdatedOpenMark()
+    rights.onAuthenticationEnabled = { [unowned self] in removeOutdatedOpenMark() }
     files.watch(on: loop) { [unowned self] in endTurn() }
     ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
     confirmationTimer = Timer(loop) { [unowned self] in tick() }
@@ -109,7 +111,7 @@ final class MirrorHost {
     isClosed = true
     ticker = nil
     confirmationTimer = nil
-    stream?.rpc.cancel()
+    closeWatch()
     members.close()
     files.close()
   }
@@ -171,7 +173,7 @@ final class MirrorHost {
     case .closeWatch(let number): if stream?.number == number { closeWatch() }
     case .requestProgress(let number):
       guard stream?.number == number else { return }
-      stream?.rpc.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
+      stream?.rpc?.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
     case .endWatchers:
       wasFollowing = false
       watches?.move { _ in true }
@@ -225,9 +227,9 @@ final class MirrorHost {
 
   /// Clients notice nothing when the mirror lacks rights, so the log says it, once.
   private func noteRefusal(_ failure: RPCFailure) {
-    guard [.userEmpty, .authFailed, .permissionDenied].contains(where: failure.means),
-      failure.status != logged.refusal
-    else { return }
+    guard [.userEmpty, .authFailed, .permissionDenied].contains(where: failure.means) else { return }
+    rights.noteAuthenticationEnabled()
+    guard failure.status != logged.refusal else { return }
     logged.refusal = failure.status
     log(
       .warning,
@@ -239,6 +241,19 @@ final class MirrorHost {
 
   private func openWatch(_ requests: [WatchCreateRequest], _ number: UInt64) {
     closeWatch()
+    guard logged.isInterrupted else { return sendWatch(requests, number) }
+    // Whatever ended the last watch may call for a new token: authentication was enabled, a member restarted, or the token expired.
+    stream = (number, nil)
+    client.signIn(deadline: loop.now + Limits.Mirror.pageTimeout, requiresLeader: true) {
+      [unownedSelf] failure in
+      guard let host = unownedSelf.target, host.stream?.number == number else { return }
+      if let failure { return host.watchEnded(number, failure) }
+      host.sendWatch(requests, number)
+    }
+  }
+
+  private func sendWatch(_ requests: [WatchCreateRequest], _ number: UInt64) {
+    if !client.token.isEmpty { rights.noteAuthenticationEnabled() }
     let rpc = client.open(
       EtcdRPC.watch, RPCOptions(requiresLeader: true),
       onMessage: { [unownedSelf] in unownedSelf.target?.received($0, number) },
@@ -250,23 +265,31 @@ final class MirrorHost {
     }
   }
 
-  private func closeWatch() { stream.take()?.rpc.cancel() }
+  private func closeWatch() { stream.take()?.rpc?.cancel() }
 
   private func received(_ message: UnsafeRawBufferPointer, _ number: UInt64) {
     guard var reply = try? WatchResponse(decoding: message) else { return }
     namespace.out(&reply)
-    if logged.isInterrupted, reply.created, !reply.canceled { log(.info, "the mirror gets changes again") }
-    logged.isInterrupted = logged.isInterrupted && !reply.created
+    if reply.canceled, reply.compactRevision == 0 {
+      if reply.cancelReason == RPCStatus.userEmpty.description { rights.noteAuthenticationEnabled() }
+      noteInterruption("a member cancelled its watch: \(reply.cancelReason)")
+    } else if reply.created, exchange(&logged.isInterrupted, with: false) {
+      log(.info, "the mirror gets changes again")
+    }
     mirror.receive(reply, from: number, now: loop.now)
   }
 
   private func watchEnded(_ number: UInt64, _ failure: RPCFailure?) {
     guard stream?.number == number else { return }
     stream = nil
-    // Log each outage once, not each attempt.
-    if let failure, !logged.isInterrupted { log(.warning, "the mirror gets no changes: \(failure)") }
-    logged.isInterrupted = true
+    noteInterruption(failure?.description)
     mirror.watchEnded(stream: number, now: loop.now)
+  }
+
+  /// Logs each outage once, not each attempt.
+  private func noteInterruption(_ reason: String?) {
+    if let reason, !logged.isInterrupted { log(.warning, "the mirror gets no changes: \(reason)") }
+    logged.isInterrupted = true
   }
 
   // MARK: Rights
@@ -318,6 +341,14 @@ final class MirrorHost {
   /// There while authentication is off.
   private static let openMark = "open".bytes
 
+  /// A process that starts during an outage serves everybody if it finds the mark, so the mark must go as soon as it is wrong.
+  private func removeOutdatedOpenMark() {
+    let backend: any Backend = mirror.store.backend
+    guard !isClosed, !rights.wasOpen, backend.get(.meta, Self.openMark) != nil else { return }
+    backend.delete(.meta, Self.openMark)
+    backend.commitAndWait()
+  }
+
   /// Stores when the state was last the newest, so that a later process knows how old it is.
   private func storeAge(isLast: Bool = false) {
     guard mirror.state == .following else { return }
@@ -327,7 +358,7 @@ final class MirrorHost {
     storedAt = loop.now
     let backend = mirror.store.backend
     backend.put(.meta, Self.confirmedAt, String(loop.wallNanoseconds - age.nanoseconds).bytes)
-    if rights.wasOpen { backend.put(.meta, Self.openMark, [1]) } else { backend.delete(.meta, Self.openMark) }
+    if rights.wasOpen { backend.put(.meta, Self.openMark, [1]) }
   }
 
   private static func age(of backend: (any DurableStore)?, _ loop: EventLoop) -> TimeSpan {

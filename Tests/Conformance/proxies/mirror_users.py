@@ -1,0 +1,95 @@
+"""A mirror while authentication is enabled, its token is lost, or its rights change.
+
+usage: mirror_users.py [part ...]
+"""
+from support.fronts import Watch, fetch, proxy, value
+from support.lib import OURS, Client, Score, Server, message, scratch, until
+
+score = Score("mirror_users")
+ANONYMOUS = ("error", 3)
+
+
+def member_with_users():
+    """Has the users root and mirror, but authentication is still off."""
+    member = Server(OURS, flags=["--bcrypt-cost", "4"])
+    client = Client(member.endpoint)
+    client.call("KV/Put", key=b"k", value=b"first")
+    for name in ("root", "mirror"):
+        client.call("Auth/UserAdd", name=name, password="pw")
+        client.call("Auth/RoleAdd", name=name)
+        client.call("Auth/UserGrantRole", user=name, role=name)
+    client.call("Auth/RoleGrantPermission", name="mirror", perm=message("Permission")(permType=0, key=b"\0", range_end=b"\0"))
+    return member, client
+
+
+def sign_in(client):
+    return (("token", client.call("Auth/Authenticate", name="root", password="pw", wait=True).token),)
+
+
+def mirror(member, data, *flags):
+    return proxy(OURS, member.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", data, *flags)
+
+
+def serves_from_its_copy(front):
+    client = Client(front.endpoint)
+
+    def answered():
+        return value(fetch("http://%s/metrics" % front.endpoint)[1], "etcd_proxy_mirror_reads_total")
+    return until(lambda: client.attempt("KV/Range", key=b"k")[0] == "ok" and answered() > 0)
+
+
+def keeps_following():
+    member, direct = member_with_users()
+    # A copy that is too old would pass reads to the member, which hides that it has stopped following.
+    front = mirror(member, scratch("proxy"), "--mirror-user", "mirror:pw", "--max-staleness", "1h")
+    score.check("the mirror serves", serves_from_its_copy(front))
+
+    def follows(event):
+        token = sign_in(direct)
+        direct.call("KV/Put", key=b"k", value=event.encode(), metadata=token)
+        client = Client(front.endpoint)
+        score.check("the copy is current after " + event, until(lambda: client.call(
+            "KV/Range", key=b"k", serializable=True, metadata=token).kvs[0].value == event.encode(), 20), front.tail())
+        watch = Watch(front.endpoint, token)
+        watch.create(b"k")
+        score.check("a watch opens after " + event, watch.next(20).created)
+        direct.call("KV/Put", key=b"k", value=b"next", metadata=token)
+        score.equal("it gets events after " + event, [each[3] for each in watch.events(1, 20)], [b"next"])
+
+    direct.call("Auth/AuthEnable")
+    follows("enabling authentication")
+    score.check("the log names the interruption", "a member cancelled its watch" in front.tail(100), front.tail())
+    direct.call("Auth/UserRevokeRole", name="mirror", role="mirror", metadata=sign_in(direct))
+    direct.call("Auth/UserGrantRole", user="mirror", role="mirror", metadata=sign_in(direct))
+    follows("a role was revoked and granted again")
+    member.kill()
+    member.start()
+    follows("a restart of the member")
+
+
+def restart_in_an_outage():
+    """A copy that was made while authentication was off must not be served to everybody once it is on."""
+    member, direct = member_with_users()
+    directories = [scratch("proxy") for _ in range(2)]
+    fronts = [mirror(member, directories[0], "--mirror-user", "mirror:pw"), mirror(member, directories[1])]
+    for index, front in enumerate(fronts):
+        score.check("the mirror serves", serves_from_its_copy(front))
+        # A clean stop records that authentication is off.
+        front.process.terminate()
+        front.process.wait(15)
+        fronts[index] = mirror(member, directories[index], *["--mirror-user", "mirror:pw"] * (index == 0))
+        score.check("it serves after a restart", serves_from_its_copy(fronts[index]))
+    direct.call("Auth/AuthEnable")
+    for front in fronts:
+        client = Client(front.endpoint)
+        score.check("anonymous reads are refused", until(lambda client=client: client.attempt("KV/Range", key=b"k")[:2] == ANONYMOUS))
+    member.kill()
+    for front, data in zip(fronts, directories, strict=True):
+        score.equal("also during an outage", Client(front.endpoint).attempt("KV/Range", key=b"k", timeout=3)[0], "error")
+        front.kill()
+        client = Client(mirror(member, data).endpoint)
+        for serializable in (False, True):
+            score.equal("and after a restart", client.attempt("KV/Range", key=b"k", serializable=serializable, timeout=6)[0], "error")
+
+
+score.run([keeps_following, restart_in_an_outage])
