@@ -148,4 +148,18 @@ def host_whitelist_in_an_outage():
     score.equal("the others", [read("other.test"), read("new.test"), read("new.test", fields=[]), read("127.0.0.1")], [421, 503, 200, 200])
 
 
-score.run([spellings, foreign_keys, isolation, host_whitelist, host_whitelist_in_an_outage])
+def host_whitelist_behind_a_proxy():
+    """The error page of a proxy that has lost its member is not the member's consent."""
+    member = Server(OURS, flags=["--host-whitelist", "127.0.0.1,good.test"])
+    middle = proxy(OURS, member.endpoint, "--forward-pages")
+    front = proxy(OURS, middle.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", scratch("proxy"))
+
+    def read(host):
+        return ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}', BROWSER, host=host).status
+    score.check("the mirror answers", until(lambda: read("good.test") == 200 and b"mirror_reads_total 0" not in ask(front.port, "GET", "/metrics").body))
+    member.kill()
+    score.check("a known name is served during the outage", until(lambda: read("good.test") == 200))
+    score.equal("an unknown name is not", read("new.test"), 503)
+
+
+score.run([spellings, foreign_keys, isolation, host_whitelist, host_whitelist_in_an_outage, host_whitelist_behind_a_proxy])

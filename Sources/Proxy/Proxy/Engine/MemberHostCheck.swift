@@ -60,7 +60,9 @@ final class MemberHostCheck {
       case .ended(let isComplete):
         // A port that serves only gRPC answers 421 as well, with another text.
         let isRefused: Bool = status == 421 && String(utf8: body).contains(AccessControl.vulnerability)
-        self?.finishCheck(of: host, isAllowed: isComplete ? !isRefused : nil)
+        // Another proxy on the way answers like this when it cannot reach a member.
+        let isAnswer: Bool = isComplete && status.map { $0 < 500 && $0 != 408 && $0 != 429 } == true
+        self?.finishCheck(of: host, isAllowed: isAnswer ? !isRefused : nil)
       }
     }
     checks[host] = (fetch, [])
