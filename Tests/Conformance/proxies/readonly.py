@@ -104,13 +104,16 @@ def tools():
     shared = [["get", "k"], ["alarm", "list"], ["auth", "status"], ["endpoint", "health"], ["endpoint", "status"], ["user", "list"], ["role", "get", "root"],
               ["member", "list"], ["lease", "list"]]
     for name, front in fronts(member).items():
-        for program, commands in ((NEWERCTL, shared), (OURCTL, shared + [["events"], ["doctor"]] + [["space"]] * ("HTTP" in name))):
+        for program, commands in ((NEWERCTL, shared), (OURCTL, shared + [["events"], ["doctor"], ["space"]])):
             def ctl(*words):
                 return run([program, "--endpoints", front.endpoint, "--user", "root:secret", "--command-timeout", "20s", *words], timeout=60)
             for words in commands:
                 code, out, err = ctl(*words)
                 # The doctor has advice for such a cluster.
                 score.check("%s: %s %s" % (name, program, words), (code == 0 or words == ["doctor"] and out) and "readonly" not in out + err, out + err)
+            if program == OURCTL and "HTTP" not in name:
+                code, _, err = ctl("space", "recover")
+                score.check("%s: space recover asks for a member's endpoint" % name, code != 0 and "--endpoints to a member" in err, err)
             code, _, err = ctl("put", "k", "other")
             score.check("%s: %s put is refused" % (name, program), code != 0 and REFUSAL[1] in err, err)
         token = json.loads(ask(front.port, "POST", "/v3/auth/authenticate", b'{"name":"root","password":"secret"}').body)["token"]

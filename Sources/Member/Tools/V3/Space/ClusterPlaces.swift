@@ -19,6 +19,8 @@ enum ClusterPlaces {
       response.map { $0.status.leader != 0 } ?? facts.map { $0.term == 0 || $0.leader != .none } ?? false
     }
     var endpoint: String { response?.endpoint ?? member.clientURLs.first ?? "" }
+    /// A gRPC proxy lists itself instead of the members, with the ID 0.
+    var isProxy: Bool { member.id == 0 }
     var isLeader: Bool { response.map { $0.status.leader == member.id } ?? false }
   }
 

@@ -42,7 +42,7 @@ private func show(_ invocation: Invocation) throws(Failure) {
   let printer = try invocation.printer()
   // Reject an unsupported output format before the keys are read.
   try printer.require(.simple, .json, .table)
-  let places = try ClusterPlaces.find(invocation).filter { !$0.member.isWitness }
+  let places: [ClusterPlaces.Place] = try visibleMembers(invocation)
   var report = SpaceReport(members: try members(invocation, places))
   if invocation.flags.bool("no-keys") {
     report.keysProblem = "--no-keys"
@@ -55,6 +55,17 @@ private func show(_ invocation: Invocation) throws(Failure) {
   let isWhole =
     places.allSatisfy { $0.response != nil } && (report.keys != nil || report.keysProblem == "--no-keys")
   if !isWhole { throw .reported }
+}
+
+private func visibleMembers(_ invocation: Invocation) throws(Failure) -> [ClusterPlaces.Place] {
+  let places: [ClusterPlaces.Place] = try ClusterPlaces.find(invocation).filter { !$0.member.isWitness }
+  guard places.contains(where: \.isProxy) else { return places }
+  for endpoint in try invocation.endpoints() {
+    guard case .success(let status) = try ClusterPlaces.status(invocation, endpoint) else { continue }
+    Output.errorLine("A gRPC proxy hides the list of members, so only the member that answered is shown.")
+    return [.init(member: ClusterMember(id: status.header?.memberID ?? 0), response: (endpoint, status))]
+  }
+  return places
 }
 
 private func members(
