@@ -117,7 +117,7 @@ package final class WatchStream {
   private func advance(_ number: Int, _ reply: WatchResponse) {
     if reply.canceled {
       if reply.compactRevision != 0 { onUpdate(number, .reply(reply)) }
-      return end(number, nil)
+      return end(number, reply.compactRevision != 0 || reply.cancelReason.isEmpty ? nil : reply.cancelReason)
     }
     if let last = reply.events.last?.kv { watches[number]?.request.startRevision = last.modRevision + 1 }
     onUpdate(number, .reply(reply))

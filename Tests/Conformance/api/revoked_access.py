@@ -8,13 +8,14 @@ import json
 import os
 import signal
 import socket
+import subprocess
 from collections.abc import Iterator
 
 import grpc
 
 from support.clusters import Cluster
 from support.fronts import Watch
-from support.lib import OURS, Client, Score, Server, message, scratch, until
+from support.lib import OURCTL, OURS, Client, Score, Server, message, scratch, until
 from support.pki import Made, make, root
 
 CHEAP: list[str] = ["--bcrypt-cost=4"]
@@ -112,6 +113,20 @@ def simple_tokens(score: Score) -> None:
     score.check("2,100 watchers are cancelled without an event", set(map(str, replies(watch, 2100))) == {str((number, DENIED)) for number in range(2100)})
     score.check("and are gone", member.watched(0))
     watch.close()
+
+
+def etcdctl_watch(score: Score) -> None:
+    member: Server = Server(OURS, flags=CHEAP)
+    admin: Admin = Admin(Client(member.endpoint))
+    admin.add("ann")
+    with subprocess.Popen([OURCTL, "--endpoints", member.endpoint, "--user", "ann:pw", "watch", "a"], stderr=subprocess.PIPE, text=True) as watch:
+        try:
+            score.check("etcdctl watches", member.watched(1))
+            admin.call("Auth/UserDelete", name="ann")
+            error: str = watch.communicate(timeout=30)[1]
+        finally:
+            watch.kill()
+    score.check("it says why the watch ended", "permission denied" in error, error)
 
 
 def failed_stream(score: Score) -> None:
@@ -267,4 +282,4 @@ def lagging_follower(score: Score) -> None:
     honest.close()
 
 
-Score("revoked_access").run([simple_tokens, failed_stream, signed_tokens, certificate_users, gateway, elections, v2, lagging_follower])
+Score("revoked_access").run([simple_tokens, etcdctl_watch, failed_stream, signed_tokens, certificate_users, gateway, elections, v2, lagging_follower])
