@@ -18,11 +18,20 @@ check_running() {
   for process in "${started[@]}"; do kill -0 "$process" 2> /dev/null || exit 1; done
 }
 
-# Waits until a read works at all these endpoints.
+# Succeeds if the endpoint answers a read. With authentication enabled, the refusal is the answer.
+answers() {
+  local output
+  output=$(env -i bin/etcdctl --endpoints "$1" --command-timeout 1s get health 2>&1) || [[ $output == *"user name is empty"* ]]
+}
+
+# Waits until all these endpoints answer.
 await() {
-  until env -i bin/etcdctl --endpoints "$1" --command-timeout 1s endpoint health &> /dev/null; do
-    check_running
-    sleep 0.2
+  local endpoint
+  for endpoint in ${1//,/ }; do
+    until answers "$endpoint"; do
+      check_running
+      sleep 0.2
+    done
   done
 }
 

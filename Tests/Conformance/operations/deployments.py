@@ -14,7 +14,7 @@ import urllib.request
 from pathlib import Path
 
 from support.clusters import Cluster, ClusterMember
-from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, need, run, scratch, until
+from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, free_port, message, need, run, scratch, until
 
 need(OURS, "our etcd")
 BINARIES: list[str] = [OURS] + [path for path in [os.environ.get("GO_ETCD_37")] if path]
@@ -210,5 +210,27 @@ def without_proc(score: Score) -> None:
     score.equal("and keeps the listening socket", sockets(), before)
 
 
+def local_cluster(score: Score) -> None:
+    """The README's cluster starts again after authentication was enabled. Its ports are fixed, so it gets its own network namespace."""
+    if run(["unshare", "--net", "true"])[0] != 0:
+        return print("SKIPPED: the README's cluster needs the permission to create a network namespace")
+    directory = Path(scratch("cluster"))
+    (directory / "bin").mkdir(parents=True)
+    (directory / "bin/etcd").symlink_to(os.path.abspath(OURS))
+    (directory / "bin/etcdctl").symlink_to(os.path.abspath(OURCTL))
+    writes = [line for line in Path(ROOT, "README.md").read_text().splitlines() if re.match(r"bin/etcdctl .*:12379 (put|user|auth) ", line)]
+    script = """cd "$1" && ip link set lo up || exit
+        for commands in "$3" ""; do
+          : > log
+          bash "$2/configs/cluster/start.sh" >> log 2>&1 &
+          for _ in $(seq 300); do grep -q Ctrl-C log && echo started && break; sleep 0.2; done
+          bash -e -c "$commands" > /dev/null && bin/etcdctl --user root:secret get greeting --print-value-only
+          kill $! && wait
+        done"""
+    _, out, err = run(["unshare", "--net", "bash", "-c", script, "-", str(directory), ROOT, "\n".join(writes)], timeout=200)
+    score.check("both starts finish, and root reads through the readonly proxy", out.split() == ["started", "hello"] * 2, out + err)
+
+
 if __name__ == "__main__":
-    Score("deployments").run([log_outputs, settings, start_script, json_forms, forced_twice, downgrade_replies, range_metric, without_proc])
+    Score("deployments").run([log_outputs, settings, start_script, json_forms, forced_twice, downgrade_replies, range_metric, without_proc,
+                              local_cluster])
