@@ -19,6 +19,8 @@ final class LeasingSession {
   private var isGranting = false
   /// The watch of the leasing keys is open. Without it the proxy must own nothing: others would ask for its keys in vain.
   private var isWatching = false
+  /// The lease of an ended session, until it is known to be revoked.
+  private var abandoned: Int64?
 
   /// Calls `onChange` with the lease when a session begins, and with nil when it ends.
   init(_ proxy: GRPCProxy, _ onChange: @escaping (Int64?) -> Void) {
@@ -119,15 +121,31 @@ final class LeasingSession {
     proxy.log(.warning, "leasing session ended", LogField("reason", reason))
     onChange(nil)
     // Revoked, so that others need not wait for its end.
-    if !isGone { revoke(lease) {} }
+    if !isGone {
+      abandoned = lease
+      revoke(lease) {}
+    }
     later(Limits.Leasing.retryInterval) { $0.begin() }
   }
 
-  private func revoke(_ lease: Int64, _ done: @escaping () -> Void) {
+  /// Revokes the lease of an ended session with the token of a writer that may be waiting for it. Once authentication is enabled, the
+  /// proxy cannot do that by itself.
+  func revokeAbandoned(as caller: HeaderList) {
+    if let abandoned { revoke(abandoned, as: caller) {} }
+  }
+
+  private func revoke(_ lease: Int64, as caller: HeaderList = HeaderList(), _ done: @escaping () -> Void) {
     proxy.client.callOnce(
-      "/etcdserverpb.Lease/LeaseRevoke", LeaseRevokeRequest(id: lease),
+      "/etcdserverpb.Lease/LeaseRevoke", LeaseRevokeRequest(id: lease), metadata: caller,
       timeout: Limits.Leasing.revokeTimeout
-    ) { _ in done() }
+    ) { [weak self] result in
+      let isGone: Bool =
+        if case .failure(let status) = result { status.message == RPCStatus.leaseNotFound.message } else {
+          true
+        }
+      if isGone, self?.abandoned == lease { self?.abandoned = nil }
+      done()
+    }
   }
 
   /// Ends the session for good, which gives every key back. Calls `done` once.

@@ -162,6 +162,7 @@ final class LeasingWriter {
       // Posted: the caller is still at work.
       self?.proxy.loop.post { [weak self] in self?.goOn() }
     }
+    if !isFree { hub.session.revokeAbandoned(as: caller) }
     // No other owner: the write met a key whose state was changing here. It is tried again, at once the first times.
     let span =
       !isFree ? Limits.Leasing.retryInterval : rounds < 4 ? TimeSpan.zero : Limits.Leasing.conflictRetryInterval
