@@ -64,6 +64,14 @@ def calls(member):
                if l.startswith("grpc_server_msg_received_total{") and 'grpc_service="etcdserverpb.KV"' in l)
 
 
+def counting(member):
+    """Returns a function that counts the member's later calls. Each of two proxies checks twice a second whether authentication is on,
+    which is not counted."""
+    began = time.monotonic()
+    before = calls(member)
+    return lambda: max(0, calls(member) - before - 2 * (int((time.monotonic() - began) * 2) + 2))
+
+
 def owned(score):
     """What is owned is read without the member, and written by whoever asks its owner."""
     for server in (GO, OURS):
@@ -80,12 +88,12 @@ def owned(score):
         score.equal("its leasing key: empty, with a lease of a minute " + name, (key.value, ttl.grantedTTL), (b"", 60))
         get(a, b"none")
         txn = transaction([(b"k", b"1")], [("get", b"k"), ("get", b"none")])
-        before = calls(member)
+        later_calls = counting(member)
         score.equal("200 reads " + name, {get(a, b"k") for _ in range(200)}, {b"1"})
         score.equal("of what is not there too " + name, {get(a, b"none") for _ in range(20)}, {None})
         replies = [a.call("KV/Txn", txn) for _ in range(20)]
         score.equal("and transactions that only read " + name, {(r.succeeded, r.responses[0].response_range.kvs[0].value) for r in replies}, {(True, b"1")})
-        score.equal("cost the member no call " + name, calls(member) - before, 0)
+        score.equal("cost the member no call " + name, later_calls(), 0)
         score.equal("and are counted " + name, figure(one, "leasing_hits_total"), 240)
         # Every field as a member answers it.
         for fields in (dict(), dict(keys_only=True), dict(count_only=True), dict(min_mod_revision=10 ** 6), dict(max_create_revision=1), dict(limit=1)):
@@ -102,9 +110,9 @@ def owned(score):
             call()
             score.equal("what is kept of a write " + name, plain(a.call("KV/Range", key=b"k").kvs[0] if a.call("KV/Range", key=b"k").kvs else txn),
                         plain(direct.call("KV/Range", key=b"k").kvs[0] if direct.call("KV/Range", key=b"k").kvs else txn))
-        before = calls(member)
+        hits = figure(one, "leasing_hits_total")
         get(a, b"k")
-        score.equal("still owned " + name, calls(member) - before, 0)
+        score.equal("still owned " + name, figure(one, "leasing_hits_total") - hits, 1)
         # Others write.
         for other, who in ((b, "ours"), (g, "Go's")):
             get(a, b"k")
