@@ -112,6 +112,7 @@ def tools():
                 # The doctor has advice for such a cluster.
                 score.check("%s: %s %s" % (name, program, words), (code == 0 or words == ["doctor"] and out) and "readonly" not in out + err, out + err)
             if program == OURCTL and "HTTP" not in name:
+                score.check("%s: space does not dial the address that the proxy advertises" % name, "retrying" not in ctl("space")[2])
                 code, _, err = ctl("space", "recover")
                 score.check("%s: space recover asks for a member's endpoint" % name, code != 0 and "--endpoints to a member" in err, err)
             code, _, err = ctl("put", "k", "other")

@@ -54,6 +54,7 @@ enum ClusterPlaces {
   }
 
   private static func findEndpoint(for place: inout Place, _ invocation: Invocation) throws(Failure) {
+    guard !place.isProxy else { return place.problem = "it is a gRPC proxy, not a member" }
     place.problem = "it has not started yet"
     for url in place.member.clientURLs {
       switch try status(invocation, url) {
