@@ -53,7 +53,7 @@ MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + c
 MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
 MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
-LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts million lists locks", "packages", "migration"]
+LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts lists locks", "packages", "migration"]
 LONG += ["proxy_memory", "kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]
@@ -65,7 +65,7 @@ LONG += ["etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages
 LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling"] + SHORT_MATRIX
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "grpc_proxy profiles", "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas",
-         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs", "night"]
+         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs", "night", "console million"]
 
 
 class Job:
