@@ -64,6 +64,8 @@ def keeps_following():
     follows("a role was revoked and granted again")
     member.kill()
     member.start()
+    # The test's own client may still hold its connection to the killed process.
+    assert until(lambda: direct.attempt("Auth/Authenticate", name="root", password="pw")[0] == "ok")
     follows("a restart of the member")
 
 
