@@ -84,6 +84,8 @@ def play_cluster(tool):
             three.members[int(step[4:]) - 1].kill()
             time.sleep(1.5)  # the others notice
             continue
+        if step.startswith("member add fourth"):
+            time.sleep(6)  # Go members add a voter only after five seconds of contact with all others.
         text = step if "--endpoints" in step else step + " --endpoints=" + all_endpoints
         _, _, _, code, out, err = perform(tool, place, text)
         if step.startswith("move-leader {follower}") and code == 0:

@@ -70,7 +70,8 @@ def pieces(*expected):
     return run_pieces
 
 
-case("WATCH-11 fragments of an event too many", create("b", "c", fragment=True), txn(then=big("b", 2, 700000)), pieces(2), silently([put("b%d" % i, "x" * 700000) for i in range(6)]), pieces(6), quiet())
+case("WATCH-11 fragments of an event too many", create("b", "c", fragment=True), txn(then=big("b", 2, 700000)), pieces(2),
+     *[step for i in range(6) for step in (silently([put("b%d" % i, "x" * 700000)]), pieces(1))], quiet())
 case("WATCH-11 fragments of history", silently([put("b%d" % i, "x" * 700000) for i in range(7)]), create("b", "c", fragment=True, start_revision=rev(1)), pieces(7), quiet(), differs="history for a watcher that is behind", ours={2: ([b"b%d" % i for i in range(7)], [False] * 4, True)})
 case("WATCH-11 fragments count what the pair before adds", silently([put("b%d" % i, "x" * 700000) for i in range(2)]), create("b", "c", fragment=True, prev_kv=True), txn(then=big("b", 2, 700000)), pieces(2), quiet())
 case("WATCH-12 whole without fragments", silently([put("b%d" % i, "x" * 700000) for i in range(2)]), create("b", "c", prev_kv=True), txn(then=big("b", 2, 700000)), pieces(2), quiet())
