@@ -22,6 +22,7 @@
 /// | `Store` | the key-value store on disk |
 /// | `Snapshot` | snapshots of the store that are sent or written |
 /// | `Peer` | other members, and the links to them |
+/// | `History` | what members remember about their history, and the quarantine |
 /// | `Page` | pages for operators: health, metrics, profiles, key prefixes |
 /// | `AccessLog` | the access log, which must neither delay requests nor fill the memory |
 /// | `Input` | files and encoded values from outside, and the log's lines |

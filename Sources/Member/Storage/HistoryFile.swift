@@ -1,0 +1,41 @@
+import Base
+
+/// `member/history`: the identity of a data directory and of the history in it, as JSON.
+///
+/// Go etcd and earlier releases ignore the file, so a member can be rolled back.
+package struct HistoryFile {
+  private let disk: any Disk
+  private let directory: String
+
+  /// - Parameter member: the `member` or `witness` folder of a data directory.
+  package init(_ disk: any Disk, member: String) {
+    self.disk = disk
+    directory = member
+  }
+
+  package var path: String { directory + "/history" }
+
+  /// Nil if the file is missing or damaged. The identity is then unknown, which is safe: it never counts as a match.
+  package func read() -> JSONValue? {
+    guard let json = (try? disk.contents(of: path)).flatMap({ try? JSONValue(parsing: $0) }),
+      let record = json["record"], json["crc"]?.uint64 == Self.checksum(record)
+    else { return nil }
+    return record
+  }
+
+  /// Durable when it returns.
+  package func write(_ record: JSONValue) throws(DiskError) {
+    let json = JSONValue(["record": record, "crc": .integer(Self.checksum(record))])
+    try disk.write(json.serialized() + "\n".bytes, to: path + ".part")
+    try disk.rename(path + ".part", to: path)
+    try disk.syncDirectory(directory)
+  }
+
+  /// For tools that read a stopped member's directory. Nil if the history is unknown.
+  package var history: History? { read()?["history"].flatMap { History(json: $0) } }
+
+  /// For tools that create a data directory from a snapshot or a backup. Its first start continues from here.
+  package func write(branch: Branch) throws(DiskError) { try write(JSONValue(["branch": branch.json])) }
+
+  private static func checksum(_ record: JSONValue) -> UInt64 { UInt64(CRC32C.of(record.serialized())) }
+}
