@@ -108,9 +108,10 @@ let package = Package(
     module("V2Tree", "Member/V2Tree", uses: ["Base", "Wire"]),
     module("Watchers", "Member/Watchers", uses: ["Base", "Wire"]),
     module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers"]),
+    module("Recovery", "Member/Recovery", uses: ["Base", "Wire", "Storage", "StateMachine"]),
     module(
       "Replica", "Member/Replica",
-      uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine"]),
+      uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Recovery"]),
     module(
       "Services", "Member/Services",
       uses: [
@@ -128,7 +129,7 @@ let package = Package(
       "Interfaces", "Member/Interfaces",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Storage", "V2Tree", "StateMachine", "Replica",
-        "Services", "Monitoring",
+        "Services", "Monitoring", "Recovery",
       ]),
     module(
       "API", "Member/API",
@@ -141,23 +142,20 @@ let package = Package(
       "Peers", "Member/Peers",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
-        "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "CShim",
+        "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "Recovery", "CShim",
       ]),
     module(
       "MemberPages", "Member/MemberPages",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
         "Raft", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "API",
-        "Peers",
-        "CShim",
+        "Peers", "Recovery", "CShim",
       ]),
     module(
       "Bootstrap", "Member/Bootstrap",
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine",
-        "Replica",
-        "Monitoring",
-        "Peers", "CShim",
+        "Replica", "Monitoring", "Peers", "Recovery", "Diagnosis", "CShim",
       ]),
     module(
       "Server", "Member/Server",
@@ -165,7 +163,7 @@ let package = Package(
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
         "Monitoring",
-        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "CShim",
+        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "CShim",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module(
@@ -247,6 +245,8 @@ let package = Package(
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage", "MemoryStore"]),
     tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
+    tests(
+      "RecoveryTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Recovery", "MemoryStore"]),
     tests("V2TreeTests", uses: ["Base", "Wire", "V2Tree", "Golden"]),
     tests("WatchersTests", uses: ["Base", "Wire", "Watchers"]),
     tests(
@@ -265,7 +265,7 @@ let package = Package(
       "MemoryMember",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "Storage", "V2Tree", "StateMachine",
-        "Replica", "Services", "Monitoring", "Interfaces", "API", "MemoryNetwork",
+        "Replica", "Services", "Monitoring", "Interfaces", "API", "MemoryNetwork", "Recovery",
       ]),
     tests(
       "MonitoringTests",
@@ -328,7 +328,7 @@ let package = Package(
       name: "simulate",
       dependencies: [
         "Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Mirror",
-        "MemoryStore",
+        "MemoryStore", "Recovery",
       ],
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),

@@ -5,9 +5,12 @@ extension ClusterFacts {
   package func findings() -> [Finding] {
     // A blocked election explains the missing leader, and the silent client port of a member that waits for one.
     var found: [Finding] = blockedElection().map { [$0] } ?? availability()
+    // A member that holds another history must not simply be restarted or replaced, as the other findings would advise.
+    let conflicts: [Finding] = historyConflicts()
+    found = conflicts + found.filter { finding in !conflicts.contains { $0.member == finding.member } }
     found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
     found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
-    found += members.compactMap(repair) + [difference()].compactMap(\.self)
+    found += members.compactMap(repair) + members.compactMap(quarantine) + [difference()].compactMap(\.self)
     found += versions() + settings() + failedChecks() + deletions()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)

@@ -97,7 +97,12 @@ extension ClusterFacts {
       switch obstacle {
       case .certificate: Finding.Step(Self.certificateRemedy(member, member.error))
       case .otherCluster where member.clientURLs.isEmpty && !member.isWitness:
-        Finding.Step("give \(member.title) \(settings), move its data directory away, and restart it")
+        Finding.Step(
+          "first check which of the two clusters has your data. Only if it is this one, give \(member.title) \(settings), "
+            + "move its data directory away, and restart it. Otherwise stop these members, and add them to the cluster of "
+            + "\(member.title) with `etcdctl member add`")
+      case .otherHistory:
+        Finding.Step("the log of \(member.title) says what each side has, and how to keep either")
       // It has taken part before, so the cluster would refuse it with an empty directory.
       case .otherCluster:
         Finding.Step("stop it, and start it with the data directory that it had in this cluster")

@@ -4,6 +4,12 @@ package enum LinkObstacle: Sendable {
   case certificate
   /// It has another cluster ID.
   case otherCluster
+  /// It has the same cluster ID, but its data is of another history or is missing.
+  case otherHistory
+
+  /// The reason that members give for `otherHistory`.
+  package static let otherHistoryText: String =
+    "history mismatch: the two members' data does not belong together"
 
   /// The reason that members give for `otherCluster`.
   package static let otherClusterText: String =
@@ -16,6 +22,8 @@ package enum LinkObstacle: Sendable {
   package init?(reason: String) {
     if reason.contains("cluster ID mismatch") {
       self = .otherCluster
+    } else if reason.contains("history mismatch") {
+      self = .otherHistory
     } else if reason.contains("x509: ") || reason.contains("tls: ") && reason.contains("certificate") {
       self = .certificate
     } else {

@@ -36,6 +36,12 @@ package struct MemberFacts: Hashable, Sendable {
   package var repair: RepairFacts?
   /// What differed between the members at the last comparison, where nobody can mend it. Nil if nothing did.
   package var difference: String?
+  /// `History.name`. Nil while the cluster has no identity.
+  package var history: String?
+  /// The members that it refuses because they hold another history.
+  package var conflicts: [Finding] = []
+  /// The notes of the replaced copies that it keeps.
+  package var quarantine: [String] = []
   /// `--backup-dir`. Nil without backups.
   package var backupTarget: String?
   package var isAuthEnabled: Bool?
@@ -121,6 +127,8 @@ extension MemberFacts: JSONRecord {
       JSONField("difference", \.difference), JSONField("lastTerm", \.lastTerm),
       JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
       JSONField("compactRevision", \.compactRevision), JSONField("backupTarget", \.backupTarget),
+      JSONField("history", \.history), JSONField("conflicts", \.conflicts),
+      JSONField("quarantine", \.quarantine),
     ]
   }
 }

@@ -1,6 +1,7 @@
 import Base
 import Config
 import Peers
+import Recovery
 import StateMachine
 import Storage
 import Wire
@@ -20,9 +21,10 @@ struct OpenedLog {
 extension Bootstrap {
   /// Makes a one-member cluster from this member's data: once until a start without the flag, and only if no other member of the
   /// cluster replies.
-  func force(_ log: OpenedLog, _ entries: inout [Entry], _ state: inout HardState, _ backend: any DurableStore)
-    throws
-  {
+  func force(
+    _ log: OpenedLog, _ entries: inout [Entry], _ state: inout HardState, _ backend: any DurableStore,
+    _ copy: inout CopyRecord
+  ) throws {
     let membership = try ForcedCluster.membership(of: log.clusterID, log.snapshot, entries)
     let others = membership.members.filter { $0.id != log.id }
     if try disk.exists(mark) { return warnOfIgnoredFlag(others) }
@@ -48,6 +50,8 @@ extension Bootstrap {
     _ = try log.wal.flush(mustSync: true)
     entries = forced.entries
     state = forced.state
+    copy.force()
+    try historyFile.write(copy.json)
     try repairFiles.write(cluster: nil)
     try repairFiles.write(damage: nil)
     try noteForced()

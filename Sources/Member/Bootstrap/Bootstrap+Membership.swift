@@ -68,30 +68,11 @@ extension Bootstrap {
         "a witness cannot be a cluster by itself: add it to a running one with `etcdctl member add \(settings.name) --witness`"
       )
     }
-    // A discovery service refuses a second registration.
-    if records.count > 1, settings.discoveryURL.isEmpty { try refuseSecondBootstrap(own, cluster) }
-    return Membership(
+    let membership = Membership(
       own: own, members: records, clusterID: MemberRecord.clusterID(of: records.map(\.id)), isNewCluster: true)
-  }
-
-  /// Refuses a member that was bootstrapped before and has lost its data: it could vote twice in one term.
-  /// As etcd 3.4: etcdserver/cluster_util.go, isMemberBootstrapped.
-  private func refuseSecondBootstrap(_ own: MemberRecord, _ cluster: InitialCluster) throws {
-    guard let found = remoteCluster.members(from: otherURLs(cluster), timeout: settings.peerDialTimeout),
-      let known = found.members.first(where: { $0.id == own.id }),
-      known.isWitness || !known.clientURLs.isEmpty
-        || settings.isWitness && hasHeardFromAll(found.members, but: own)
-    else { return }
-    throw lostData("member \(own.id.hex) has already been bootstrapped")
-  }
-
-  /// Go members keep no sign of a witness. But a cluster agrees on a version only when every member has told its own.
-  private func hasHeardFromAll(_ members: [MemberRecord], but own: MemberRecord) -> Bool {
-    settings.initialClusterVersion.isEmpty
-      && remoteCluster.clusterVersions(
-        of: members.filter { $0.id != own.id }, timeout: settings.peerDialTimeout
-      )
-      .contains { $0 > ClusterVersionPolicy.oldest }
+    // A discovery service refuses a second registration.
+    if settings.discoveryURL.isEmpty { try checkPeersOfNewCluster(membership) }
+    return membership
   }
 
   /// Joins a running cluster that this member was added to. The list of members comes from the others.
@@ -166,7 +147,7 @@ extension Bootstrap {
     }
   }
 
-  private func lostData(_ fact: String) -> BootstrapError {
+  func lostData(_ fact: String) -> BootstrapError {
     .lostData("\(fact), and its data is not in \(settings.dataDirectory)")
   }
 

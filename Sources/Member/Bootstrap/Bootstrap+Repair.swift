@@ -5,7 +5,7 @@ import Event
 import Glibc
 import Peers
 import Raft
-import Replica
+import Recovery
 import StateMachine
 import Storage
 import Wire
@@ -14,6 +14,7 @@ import Wire
 
 extension Bootstrap {
   package var repairFiles: RepairFiles { RepairFiles(disk, directory) }
+  var quarantine: Quarantine { Quarantine(disk, directory) }
 
   /// Opens the data directory, after a repair if it needs one. If there is no way, the error says how to go on.
   ///
@@ -52,37 +53,47 @@ extension Bootstrap {
     }
   }
 
-  /// Returns the reason why no member could help.
+  /// Carries out the steps of a `RepairMachine`. Returns the reason why no member could help.
   private func repair(_ damage: Damage, _ cluster: RepairFiles.Cluster) throws -> String? {
     let lock: any DiskLock = try directory.lock(disk)
     defer { lock.close() }
-    let state: HardState? = damage.isLogLost ? nil : try logRepair.intactState()
-    var deadline: Instant = clock + Limits.Repair.patience
+    let record = historyFile.read().flatMap { CopyRecord(json: $0) }
+    let own = CopyStatement(
+      member: cluster.own, cluster: cluster.id,
+      record: record ?? CopyRecord(directory: RandomID(0), isNew: false, claim: .unknown))
+    let start = damage.isLogLost ? nil : try logRepair.intactStart()
+    var machine = RepairMachine(damage, own: own, log: start.map { .init(start: $0) }, now: clock)
+    var members = cluster.members
+    var download: RaftSnapshot?
+    var step = machine.first
+    func member(_ id: MemberID) -> MemberRecord {
+      members.first { $0.id == id } ?? MemberRecord(id: id, peerURLs: [])
+    }
     while true {
-      var obstacles: [String] = []
-      let members: [MemberRecord] = presentMembers(of: cluster)
-      let sources: [MemberRecord] = members.filter { $0.id != cluster.own && !$0.isWitness }
-      // The majority may have been replaced since.
-      let majority: [MemberRecord] = sources.filter { damage.sources.contains($0.id) }
-      for source in majority.isEmpty ? sources : majority {
-        switch try fetch(from: source, cluster, members, log: state) {
-        case .success(let snapshot):
-          if majority.isEmpty, let doubt: String = doubt(about: source, among: sources) {
-            obstacles.append("\(source.shownName): \(doubt)")
-            try disk.remove(downloadPath)
-            continue
-          }
-          try adopt(snapshot, from: source, damage, cluster, keepsLog: state != nil)
-          return nil
-        case .failure(let obstacle):
-          obstacles.append("\(source.shownName): \(obstacle)")
-          if "\(obstacle)" == StateRequest.busy { deadline = clock + Limits.Repair.patience }
+      switch step {
+      case .survey(let pause):
+        usleep(UInt32(pause.milliseconds) * 1_000)
+        members = presentMembers(of: cluster)
+        let replies = members.filter { $0.id != cluster.own }.map {
+          ($0.id, remoteCluster.statement(of: $0, timeout: settings.peerDialTimeout))
         }
+        step = machine.surveyed(members, Dictionary(replies) { first, _ in first }, now: clock)
+      case .fetch(let source, let demand):
+        switch try fetch(StateRequest(of: cluster.own, demand), for: own, from: member(source)) {
+        case .success(let snapshot):
+          download = snapshot
+          step = machine.fetched(.complete(snapshot.metadata), now: clock)
+        case .failure(let obstacle): step = machine.fetched(.failed(obstacle), now: clock)
+        }
+      case .adopt(let source, let keepsLog, let record):
+        guard let download else { broken("a repair adopts a state that it has not fetched") }
+        try adopt(download, from: member(source), damage, cluster, record, keepsLog: keepsLog)
+        return nil
+      case .giveUp(let obstacles):
+        if try disk.exists(downloadPath) { try disk.remove(downloadPath) }
+        let texts = obstacles.map { "\(member($0.key).shownName): \($0.value)" }.sorted()
+        return texts.isEmpty ? "no other member has the data" : texts.joined(separator: "; ")
       }
-      if clock > deadline {
-        return obstacles.isEmpty ? "no other member has the data" : obstacles.joined(separator: "; ")
-      }
-      usleep(UInt32(Limits.Repair.retryInterval.milliseconds) * 1_000)
     }
   }
 
@@ -100,64 +111,28 @@ extension Bootstrap {
   }
 
   /// Fetches a member's raft snapshot, and its store to `downloadPath`. Changes nothing else.
-  private func fetch(
-    from source: MemberRecord, _ cluster: RepairFiles.Cluster, _ members: [MemberRecord], log state: HardState?
-  ) throws -> Result<RaftSnapshot, BootstrapError> {
-    var terms: [MemberID: UInt64] = [:]
-    let asked: [MemberID] = LostLog.votersToAsk(members.filter { !$0.isLearner }.map(\.id), own: cluster.own)
-    for voter in members where state == nil && asked.contains(voter.id) {
-      terms[voter.id] = remoteCluster.term(of: voter, timeout: settings.peerDialTimeout)
-      if terms[voter.id] == nil {
-        return .failure(.refused("a lost log needs the term of every voter, and \(voter.shownName) tells none"))
-      }
-    }
-    var obstacle: String = "its peer URL cannot be read"
+  private func fetch(_ request: StateRequest, for own: CopyStatement, from source: MemberRecord) throws
+    -> Result<RaftSnapshot, RepairObstacle>
+  {
+    var obstacle: RepairObstacle = .failed("its peer URL cannot be read")
     for url in source.peerEndpoints {
       let file: any DiskFile = try disk.open(downloadPath, .create)
       defer { file.close() }
       try file.truncate(to: 0)
       switch remoteCluster.state(
-        StateRequest(of: cluster.own, log: state), of: cluster.id, from: url, into: file,
-        dialTimeout: settings.peerDialTimeout)
+        request, for: own, from: url, into: file, dialTimeout: settings.peerDialTimeout)
       {
-      case .refused(404, _), .notUnderstood:
-        obstacle = "it runs Go etcd or an earlier release, which sends no state"
-      case .refused(_, let reason), .noAnswer(let reason): obstacle = reason
+      case .refused(404, _), .notUnderstood: obstacle = .earlierRelease
+      case .refused(_, let reason), .noAnswer(let reason):
+        obstacle = reason == StateRequest.busy ? .busy : .failed(reason)
       case .answered(let snapshot):
         try file.sync()
-        let lack: String? =
-          state == nil ? LostLog.obstacle(to: snapshot.metadata, own: cluster.own, terms: terms) : nil
-        guard let fault: String = lack ?? fault(of: snapshot) else { return .success(snapshot) }
-        obstacle = fault
+        guard let fault: String = fault(of: snapshot) else { return .success(snapshot) }
+        obstacle = .failed(fault)
       }
       try disk.remove(downloadPath)
     }
-    return .failure(.refused(obstacle))
-  }
-
-  /// A source may have damage that no compaction has found yet. Its copy here would give it a majority, so the others must not contradict it.
-  private func doubt(about source: MemberRecord, among members: [MemberRecord]) -> String? {
-    func hash(of member: MemberRecord, at revision: Int64) -> PeerHash? {
-      for url in member.peerEndpoints {
-        let outcome: CallOutcome<PeerHash> = remoteCluster.hash(
-          from: url, revision: revision, timeout: Limits.Repair.hashTimeout,
-          dialTimeout: settings.peerDialTimeout)
-        if case .answered(let found) = outcome { return found }
-      }
-      return nil
-    }
-    guard members.count > 1, let own: PeerHash = hash(of: source, at: 0) else { return nil }
-    var hashes: [MemberID: UInt64] = [source.id: UInt64(own.hash)]
-    for other in members where other.id != source.id {
-      guard let found: PeerHash = hash(of: other, at: own.revision),
-        found.compactRevision == own.compactRevision
-      else { continue }
-      hashes[other.id] = UInt64(found.hash)
-    }
-    switch Agreement(of: source.id, hashes, voters: Array(hashes.keys)) {
-    case .unanimous, .othersDiffer: return nil
-    default: return "its keys differ from those of another member, and no majority agrees with it"
-    }
+    return .failure(obstacle)
   }
 
   private func fault(of snapshot: RaftSnapshot) -> String? {
@@ -171,33 +146,44 @@ extension Bootstrap {
   /// Leaves the directory as a member does that has just received a leader's snapshot. After a crash the repair begins anew.
   private func adopt(
     _ snapshot: RaftSnapshot, from source: MemberRecord, _ damage: Damage, _ cluster: RepairFiles.Cluster,
-    keepsLog: Bool
+    _ record: CopyRecord, keepsLog: Bool
   ) throws {
     try repairFiles.write(damage: Damage(damage.reason, isLogLost: !keepsLog, sources: damage.sources))
+    try historyFile.write(record.json)
+    let now = EventLoop().wallNanoseconds
+    let stamp = try quarantine.admitStore(
+      damage.sources.isEmpty ? .damaged : .intact, reason: damage.reason, history: record.history,
+      unixSeconds: now / 1_000_000_000)
     var snapshot: RaftSnapshot = snapshot
     if settings.isWitness {
       snapshot.data = try ClusterMembership.treeForWitness(snapshot.data ?? [])
       try disk.remove(downloadPath)
     } else {
       try disk.rename(downloadPath, to: snapshots.databasePath(index: snapshot.metadata.index))
-      if try disk.exists(storePath) { try disk.rename(storePath, to: storePath + ".broken") }
       engine.removeRemains(of: storePath)
       try disk.syncDirectory(directory.snap)
     }
     if keepsLog {
       try logRepair.add(snapshot)
     } else {
-      try logRepair.replace(
-        by: snapshot, WALMetadata(nodeID: cluster.own.rawValue, clusterID: cluster.id.rawValue))
+      let metadata = WALMetadata(nodeID: cluster.own.rawValue, clusterID: cluster.id.rawValue)
+      try logRepair.replace(by: snapshot, metadata, keepingAs: Quarantine.suffix(stamp))
     }
     let place: String = keepsLog ? directory.snap : directory.wal
-    try repairFiles.noteRepair(
-      damage.reason, in: place, from: source.shownName, wallNanoseconds: EventLoop().wallNanoseconds)
+    try repairFiles.noteRepair(damage.reason, in: place, from: source.shownName, wallNanoseconds: now)
     try repairFiles.write(damage: nil)
+    let blame =
+      damage.sources.isEmpty
+      ? "Distrust the disk of \(place)" : "The old copy was intact, which points to a bug"
     log(
       .warning,
-      "repaired with the state of \(source.shownName) at index \(snapshot.metadata.index). Distrust the disk of \(place). "
-        + "The damaged files are kept as *.broken, and may be removed")
+      "repaired with the state of \(source.shownName) at index \(snapshot.metadata.index). \(blame). "
+        + "The replaced files are kept as *\(Quarantine.suffix(stamp))"
+        + (settings.isWitness ? "" : ". To get their keys back, run `\(quarantine.restoreCommand(stamp))`"))
+    for old in try record.history.map({ try quarantine.prune(keeping: stamp, of: $0) }) ?? [] {
+      log(
+        .notice, "removed the damaged copy *\(Quarantine.suffix(old)) to keep the quarantine within its bounds")
+    }
   }
 
   private static func meansLostData(_ error: any Error) -> Bool {

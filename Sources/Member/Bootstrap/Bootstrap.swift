@@ -2,8 +2,10 @@ import Base
 import CShim
 import Config
 import Discovery
+import Event
 import Peers
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -27,6 +29,7 @@ package struct MemberStart {
   package let snapshotIndex: UInt64
   package let wal: WAL
   package let files: DataFiles
+  package let copy: CopyRecord
 }
 
 /// A data directory that this process has locked.
@@ -123,6 +126,7 @@ package struct Bootstrap {
     let id = membership.own.id
     try refuseStoreWithoutLog()
     if settings.forceNewCluster { try noteForced() }
+    let copy = try createRecord(isNewCluster: membership.isNewCluster)
     let metadata = WALMetadata(nodeID: id.rawValue, clusterID: membership.clusterID.rawValue)
     let wal = try WAL.create(disk, in: directory.wal, metadata: metadata.encoded(), options: walOptions)
     announce(id, membership.clusterID)
@@ -136,7 +140,7 @@ package struct Bootstrap {
     return MemberStart(
       node: node, raftLog: raftLog, stateMachine: stateMachine, store: store, confState: node.confState,
       snapshotIndex: 0,
-      wal: wal, files: files)
+      wal: wal, files: files, copy: copy)
   }
 
   // MARK: A used directory
@@ -175,9 +179,10 @@ package struct Bootstrap {
     // Everything in the store was committed, even if the log does not say so yet. So the member serves the same data as before
     // the restart, with or without the others.
     if stored <= entries.last?.index ?? 0 { state.commit = max(state.commit, stored) }
+    var copy = try openRecord(lastTerm: entries.last?.term ?? position.term, snapshot: snapshot, stateMachine)
     if settings.forceNewCluster {
       let log = OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot)
-      try force(log, &entries, &state, store)
+      try force(log, &entries, &state, store, &copy)
     }
     let raftLog = MemoryLog()
     if let snapshot { try raftLog.apply(snapshot) }
@@ -191,7 +196,7 @@ package struct Bootstrap {
     }
     return MemberStart(
       node: node, raftLog: raftLog, stateMachine: stateMachine, store: store, confState: position.confState,
-      snapshotIndex: position.index, wal: wal, files: files)
+      snapshotIndex: position.index, wal: wal, files: files, copy: copy)
   }
 
   /// The snapshot that this start begins with. One that had to be rebuilt from Go etcd's store is saved first, because it can
@@ -277,6 +282,11 @@ package struct Bootstrap {
         .info,
         "the store of the snapshot at index \(position.index) takes the place of ours, which ends at \(index)")
       let imported = try engine.stage(image: received, path: storePath, unsafeNoSync: settings.skipsSync)
+      // The process that knew where the snapshot came from has ended.
+      if index > 0, quarantine.hasRoom(for: .unverified) {
+        try quarantine.keepUnverifiedStore(
+          history: historyFile.history, unixSeconds: EventLoop().wallSeconds, log: log)
+      }
       try imported.install()
       let backend = try imported.open {}
       backend.consistentIndex = max(backend.consistentIndex, position.index)

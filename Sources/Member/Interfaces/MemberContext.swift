@@ -2,6 +2,7 @@ import Base
 import Config
 import Event
 import Monitoring
+import Recovery
 import StateMachine
 
 /// What most parts of a member are made with. A part keeps only the properties that it uses.
@@ -10,6 +11,7 @@ package struct MemberContext {
   package let stateMachine: StateMachine
   package unowned let status: any ReplicaStatus
   package unowned let proposer: any Proposer
+  package let history: HistoryKeeper
   package let metrics: Metrics
   package let leaseClients: LeaseClients
   package let completions: Completions
@@ -20,12 +22,13 @@ package struct MemberContext {
   /// `status` and `proposer` must outlive all parts.
   package init(
     _ settings: Settings, _ stateMachine: StateMachine, status: any ReplicaStatus, proposer: any Proposer,
-    metrics: Metrics, longWork: LongWork, loop: EventLoop, log: Log
+    history: HistoryKeeper, metrics: Metrics, longWork: LongWork, loop: EventLoop, log: Log
   ) {
     self.settings = settings
     self.stateMachine = stateMachine
     self.status = status
     self.proposer = proposer
+    self.history = history
     self.metrics = metrics
     leaseClients = LeaseClients(hasLock: stateMachine.store.hasLock)
     completions = longWork.completions

@@ -7,6 +7,7 @@ import HTTP
 import Interfaces
 import Monitoring
 import Peers
+import Recovery
 import Replica
 import StateMachine
 import Telemetry
@@ -58,6 +59,7 @@ package struct MemberPages {
     let settings: Settings = member.settings
     var table: PageTable = monitoring
     table["/version"] = .get { version($0) }
+    table[History.path] = .get { history($0) }
     let survey: ClusterSurvey = ClusterSurvey(member, transport, facts: facts)
     DiagnosisPages(authorizer: authorizer, survey: survey, events: events).install(in: &table)
     events?.install(in: &table, authorizer)
@@ -138,6 +140,15 @@ package struct MemberPages {
     var headers: HeaderList = headers
     headers.add("content-type", "application/json")
     request.exchange.respond(200, headers, body: body.bytes)
+  }
+
+  /// `/history` of the client port. The peer port has the member's whole statement there.
+  private func history(_ request: PageRequest) {
+    let json = JSONValue([
+      "cluster": .string(member.status.clusterID.hex), "member": .string(member.status.id.hex),
+      "history": member.history.current?.json,
+    ])
+    request.exchange.respond(200, ["content-type": "application/json"], body: json.serialized() + "\n".bytes)
   }
 
   /// Metrics and health, which the client port and the metrics port have in common.

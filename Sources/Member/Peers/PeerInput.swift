@@ -4,6 +4,7 @@ import Event
 import Interfaces
 import Monitoring
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Storage

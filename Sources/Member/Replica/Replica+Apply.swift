@@ -1,5 +1,6 @@
 import Base
 import Raft
+import Recovery
 import StateMachine
 import Wire
 
@@ -19,6 +20,7 @@ extension Replica {
   /// Applies the next committed entry; nil when all are applied. The owner replies to `caller`.
   package func applyNext(now: Instant) -> AppliedEntry? {
     guard let entry = applying.entries.popFirst() else { return nil }
+    history.committed(entry)
     let formerVersion = stateMachine.membership.version
     let applied = stateMachine.apply(entry, now: now) { proposals.contains($0) }
     if let formerVersion, let version = stateMachine.membership.version, version < formerVersion {

@@ -1,5 +1,6 @@
 import Base
 import Raft
+import Recovery
 import StateMachine
 import Storage
 import V2Tree
@@ -269,6 +270,7 @@ extension Replica {
     backend.consistentIndex = max(backend.consistentIndex, index)
     stateMachine.store(snapshot.metadata)
     confState = snapshot.metadata.confState
+    history.installed(snapshot.metadata)
     findWitness()
     snapshots.index = index
     snapshots.isInstalling = snapshots.durable != nil || writes.arriving != nil

@@ -1,5 +1,6 @@
 import Base
 import Raft
+import Recovery
 import StateMachine
 import Storage
 import Watchers
@@ -29,6 +30,9 @@ package final class Replica {
   let entries: MemoryLog
   package let stateMachine: StateMachine
   package let releases: ClusterReleases
+  package let history: HistoryKeeper
+  /// This member's last proposal of a history, which is repeated in a later term or after its expiry.
+  var historyProposal: (term: UInt64, expiry: Instant)?
   /// Tasks for the owner, which empties this after carrying them out.
   package var output = ReplicaOutput()
 
@@ -60,11 +64,16 @@ package final class Replica {
     requestIDs = start.requestIDs
     // A late reply to an earlier process of this member must not count for this one: its index may be too old.
     reads = Reads(firstContext: requestIDs.next())
+    history = HistoryKeeper(
+      start.copy, own: id, stateMachine, releases,
+      start: LogPoint(index: start.snapshotIndex, term: start.node.log.term(at: start.snapshotIndex)),
+      lastTerm: start.node.log.term(at: start.node.log.lastIndex), edition: requestIDs.next())
     self.options = options
     self.log = log
     stateMachine.store.deletionSlice = options.deletionSlice
     if isWitness { waiters.appends = DelayedAppends(electionTicks: options.electionTicks) }
     findWitness()
+    noteCommittedEntries()
   }
 
   package var isLeader: Bool { node.role == .leader }
@@ -96,6 +105,7 @@ package final class Replica {
 
   /// Handles a message of another member. Throws if Raft refuses it. A proposal that needs a leader is kept.
   package func receive(_ message: RaftMessage, now: Instant) throws(RaftError) {
+    guard history.admits(message, term: node.term, lastIndex: node.log.lastIndex) else { return }
     // Entries would only fill the memory. The leader sends them again.
     if isStalled, message.type == .app { return }
     if message.type == .prop, mustWait(message, now: now) { return }
@@ -235,6 +245,8 @@ package struct ReplicaStart {
   package var requestIDs: RequestIDs
   /// What the other members told an earlier process.
   package var told: [MemberID: MemberRelease] = [:]
+  /// What the data directory records about itself.
+  package var copy: CopyRecord = CopyRecord(directory: RandomID(0), isNew: false, claim: .unknown)
 
   package init(
     node: Node, entries: MemoryLog, stateMachine: StateMachine, confState: ConfState, snapshotIndex: UInt64,

@@ -8,6 +8,7 @@ import Interfaces
 import Monitoring
 import Peers
 import Raft
+import Recovery
 import Replica
 import Services
 import StateMachine
@@ -81,6 +82,8 @@ extension Member {
     facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)
     facts.reliesOnWitness = reliesOnWitness
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
+    (facts.history, facts.conflicts) = (context.history.current?.name, checks.history.conflicts)
+    facts.quarantine = checks.repair.quarantine.copies.map { checks.repair.quarantine.notePath($0.stamp) }
     facts.leaderChanges = Int64(costs.activity.leaderChanges)
     facts.store = driver.isWitness ? nil : storeFacts
     facts.disk = diskFacts

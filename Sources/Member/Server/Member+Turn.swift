@@ -5,6 +5,7 @@ import Event
 import Interfaces
 import Monitoring
 import Peers
+import Recovery
 import Replica
 import Services
 import StateMachine
@@ -27,6 +28,7 @@ extension Member {
   func endTurn() {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
+    if checks.history.mustStop { stop(.failure) }
     if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {
       services.sendRenewals()

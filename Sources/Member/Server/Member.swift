@@ -8,6 +8,7 @@ import MemberPages
 import Monitoring
 import Peers
 import Raft
+import Recovery
 import Replica
 import Services
 import StateMachine
@@ -60,7 +61,8 @@ final class Member {
       start, settings, wake: wake, longWork: longWork, metrics: metrics, loop: loop, log: log)
     let own: OwnRequests = OwnRequests(driver.replica, loop: loop)
     context = MemberContext(
-      settings, state, status: driver, proposer: own, metrics: metrics, longWork: longWork, loop: loop, log: log
+      settings, state, status: driver, proposer: own, history: driver.replica.history, metrics: metrics,
+      longWork: longWork, loop: loop, log: log
     )
     costs = CostLog(metrics, seed: seed, settings: settings, loop: loop, log: log)
     changeLog = ChangeLog(driver.replica, log: log)
@@ -93,7 +95,7 @@ final class Member {
     ports = MemberPorts(context)
     ports.clients.onActivity = costs.record(client:requests:bytes:)
     checks = DataChecks(
-      context, driver, hashes, peers.transport,
+      context, driver, hashes, peers.transport, journal,
       replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
       context, driver, requests, members, services, v2API, checks, ports, peers, costs, recorder)
@@ -137,6 +139,7 @@ final class Member {
     backups?.stop()
     costs.activity.save(now: loop.now)
     recorder?.stopped(isOrderly: exit != .failure)
+    checks.history.save()
     journal.close()
     driver.close(keepsStore: exit != .failure && exit != .damaged)
   }

@@ -7,6 +7,7 @@ import Discovery
 import Event
 import Glibc
 import Peers
+import Recovery
 import Storage
 import Telemetry
 import Transport

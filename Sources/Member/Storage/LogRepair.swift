@@ -15,56 +15,57 @@ package struct LogRepair {
     self.options = options
   }
 
-  /// Term, vote and commit index of an intact log. Nil if the log is damaged or cut short.
-  package func intactState() throws(WALError) -> HardState? {
+  /// The index of the snapshot that an intact log begins at. Nil if the log is damaged or cut short.
+  package func intactStart() throws(WALError) -> UInt64? {
     do throws(WALError) {
-      let (wal, state) = try open()
+      let (wal, state, start) = try open()
       defer { try? wal.close() }
-      return state.commit <= wal.lastIndex ? state : nil
+      return state.commit <= wal.lastIndex ? start : nil
     } catch {
       if case .disk = error { throw error }
       return nil
     }
   }
 
-  /// For an intact log: keeps term, vote and the entries behind the snapshot, which must not be older than the log's commit index.
+  /// For an intact log: keeps term, vote, commit index and the entries behind the snapshot, which must not be older than `intactStart`.
   package func add(_ snapshot: RaftSnapshot) throws {
-    let (wal, state) = try open()
+    let (wal, state, _) = try open()
     let term: UInt64 = max(state.term, snapshot.metadata.term)
-    try note(snapshot, in: wal, term: term, vote: term == state.term ? state.vote : 0)
+    try note(
+      snapshot, in: wal, HardState(term: term, vote: term == state.term ? state.vote : 0, commit: state.commit))
   }
 
   /// For a lost log: sets its files aside, and begins a new one. The snapshot must meet the conditions of `LostLog`.
-  package func replace(by snapshot: RaftSnapshot, _ metadata: WALMetadata) throws {
-    try setAside(in: directory, suffix: ".wal")
-    try setAside(in: snapshots.directory, suffix: ".snap")
+  ///
+  /// - Parameter suffix: is appended to the names of the old files.
+  package func replace(by snapshot: RaftSnapshot, _ metadata: WALMetadata, keepingAs suffix: String) throws {
+    try setAside(".wal", in: directory, suffix: suffix)
+    try setAside(".snap", in: snapshots.directory, suffix: suffix)
     let wal: WAL = try WAL.create(disk, in: directory, metadata: metadata.encoded(), options: options)
     // The member may have voted in this term. A vote for itself keeps it from another one.
-    try note(snapshot, in: wal, term: snapshot.metadata.term, vote: metadata.nodeID)
+    try note(snapshot, in: wal, HardState(term: snapshot.metadata.term, vote: metadata.nodeID, commit: 0))
   }
 
-  private func open() throws(WALError) -> (WAL, HardState) {
+  private func open() throws(WALError) -> (WAL, HardState, start: UInt64) {
     let place: SnapshotMetadata = try snapshots.newest(knownToLogIn: directory)?.metadata ?? SnapshotMetadata()
     var (wal, contents): (WAL, WALContents) = try WAL.open(
       disk, in: directory, at: WALSnapshot(index: place.index, term: place.term), options: options)
     contents.state.commit = max(contents.state.commit, place.index)
-    return (wal, contents.state)
+    return (wal, contents.state, place.index)
   }
 
-  private func note(_ snapshot: RaftSnapshot, in wal: WAL, term: UInt64, vote: UInt64) throws {
+  private func note(_ snapshot: RaftSnapshot, in wal: WAL, _ state: HardState) throws {
+    var state = state
+    state.commit = max(state.commit, snapshot.metadata.index)
     try snapshots.save(snapshot)
     wal.add(WALSnapshot(index: snapshot.metadata.index, term: snapshot.metadata.term))
-    try wal.add([], state: HardState(term: term, vote: vote, commit: snapshot.metadata.index))
+    try wal.add([], state: state)
     try wal.close()
   }
 
-  /// Keeps the files of the last damage for an investigation, and no earlier ones.
-  private func setAside(in directory: String, suffix: String) throws(DiskError) {
-    let names: [String] = try disk.names(in: directory)
-    guard names.contains(where: { $0.hasSuffix(suffix) }) else { return }
-    for name in names where name.hasSuffix(suffix + ".broken") { try disk.remove(directory + "/" + name) }
-    for name in names where name.hasSuffix(suffix) {
-      try disk.rename(directory + "/" + name, to: directory + "/" + name + ".broken")
+  private func setAside(_ kind: String, in directory: String, suffix: String) throws(DiskError) {
+    for name in try disk.names(in: directory) where name.hasSuffix(kind) {
+      try disk.rename(directory + "/" + name, to: directory + "/" + name + suffix)
     }
     try disk.syncDirectory(directory)
   }

@@ -5,6 +5,7 @@ import HTTP
 import Interfaces
 import MemoryNetwork
 import Monitoring
+import Recovery
 import Services
 import StateMachine
 import Storage
@@ -68,8 +69,11 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   func context(_ settings: Settings = .defaults, loop: EventLoop = EventLoop(), log: Log = .silent)
     -> MemberContext
   {
-    MemberContext(
-      settings, stateMachine, status: self, proposer: self, metrics: metrics,
+    let history = HistoryKeeper(
+      CopyRecord(directory: RandomID(1), isNew: false, claim: .unknown), own: id, stateMachine, releases,
+      start: LogPoint(index: 0, term: 0), lastTerm: 0, edition: 0)
+    return MemberContext(
+      settings, stateMachine, status: self, proposer: self, history: history, metrics: metrics,
       longWork: LongWork(Completions(Wake())),
       loop: loop, log: log)
   }

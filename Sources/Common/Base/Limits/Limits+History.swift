@@ -9,6 +9,8 @@ extension Limits {
     package static let statementBytes: Int = 16 << 10
     /// How long a member waits for a peer's statement, and for the entry that gives the cluster its identity.
     package static let replyTimeout: TimeSpan = .seconds(2)
+    /// A member that must stop because of a conflict waits this long, so that its peers can read its statement too.
+    package static let exitDelay: TimeSpan = .seconds(1)
     /// A conflict that lasts is logged this often.
     package static let reminderInterval: TimeSpan = .seconds(60)
     /// Damaged copies that stay in quarantine. The oldest one beyond this is removed after a repair has succeeded.

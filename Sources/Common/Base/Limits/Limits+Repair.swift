@@ -19,8 +19,6 @@ extension Limits {
     package static let patience: TimeSpan = .seconds(10)
     /// Pause between two such attempts.
     package static let retryInterval: TimeSpan = .milliseconds(250)
-    /// Wait for the hash of a member's keys, by which a source is checked: enough for some GB. A member that hangs delays a repair by this.
-    package static let hashTimeout: TimeSpan = .seconds(15)
     /// The source of a repair may be silent for this long, while it commits and measures its store.
     package static let sourceSilence: TimeSpan = .seconds(60)
     /// Repairs in one run of the program. More point to a broken disk or to a bug, and the member ends at the next damage.

@@ -25,7 +25,7 @@ package final class Journal {
   }
 
   /// Runs `write` on the thread. Counts a failure in `failures`, also if too many writes wait.
-  func post(failures: AtomicCount? = nil, _ write: @escaping @Sendable (any Disk) throws -> Void) {
+  package func post(failures: AtomicCount? = nil, _ write: @escaping @Sendable (any Disk) throws -> Void) {
     guard waiting.value < Limits.Events.waitingWrites else { return failures?.add(1) ?? () }
     waiting.add(1)
     writes.post { [disk, waiting] in

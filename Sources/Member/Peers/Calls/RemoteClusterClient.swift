@@ -1,7 +1,7 @@
 import Base
-import Diagnosis
 import Event
 import HTTP
+import Recovery
 import StateMachine
 import Storage
 import TLS
@@ -63,43 +63,39 @@ package struct RemoteClusterClient {
   }
 
   /// The hash of a member's keys at a revision.
-  package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan, dialTimeout: TimeSpan? = nil)
-    -> CallOutcome<PeerHash>
-  {
-    fetch(PeerHash.page(revision: revision, timeout: timeout), at: url, dialTimeout: dialTimeout).outcome.read(
-      PeerHash.init)
+  package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> CallOutcome<PeerHash> {
+    fetch(PeerHash.page(revision: revision, timeout: timeout), at: url).outcome.read(PeerHash.init)
   }
 
-  /// A member's term. Members of Go's tell none.
-  package func term(of member: MemberRecord, timeout: TimeSpan) -> UInt64? {
+  /// What a member states about its copy, at the first of its addresses that replies.
+  package func statement(of member: MemberRecord, timeout: TimeSpan) -> CallOutcome<CopyStatement> {
+    var outcome: CallOutcome<CopyStatement> = .noAnswer("its peer URL cannot be read")
     for url in member.peerEndpoints {
-      let page: PeerPage = PeerPage("/diagnosis", timeout: timeout, limit: Limits.Diagnosis.factsBytes)
-      let outcome: CallOutcome<MemberFacts> = fetch(page, at: url).outcome.read {
-        (try? JSONValue(parsing: $0)).flatMap { MemberFacts(json: $0) }
-      }
-      if case .answered(let facts) = outcome, facts.id == member.id { return facts.term }
+      let page = PeerPage(History.path, timeout: timeout, limit: Limits.History.statementBytes)
+      outcome = fetch(page, at: url).outcome.read(CopyStatement.init(json:))
+      guard case .noAnswer = outcome else { break }
     }
-    return nil
+    return outcome
   }
 
   /// A member's raft snapshot. Its store is written to `file`.
   package func state(
-    _ request: StateRequest, of cluster: ClusterID, from url: EndpointURL, into file: any DiskFile,
+    _ request: StateRequest, for own: CopyStatement, from url: EndpointURL, into file: any DiskFile,
     dialTimeout: TimeSpan
   ) -> CallOutcome<RaftSnapshot> {
     let download: StateDownload = StateDownload(into: file)
     let post: Request = Request(
-      "POST", StateRequest.path, at: url, headers: ["x-etcd-cluster-id": cluster.hex],
+      "POST", StateRequest.path, at: url,
+      headers: ["x-etcd-cluster-id": own.cluster.hex, CopyStatement.header: own.text],
       body: .bytes(request.json))
     return wait(dialTimeout, for: { download.outcome }) {
       PeerCall($0, url, post, timeout: nil, readTimeout: Limits.Repair.sourceSilence, owner: download)
     }
   }
 
-  private func fetch(_ page: PeerPage, at url: EndpointURL, dialTimeout: TimeSpan? = nil) -> PeerTransport.Reply
-  {
+  private func fetch(_ page: PeerPage, at url: EndpointURL) -> PeerTransport.Reply {
     var reply: PeerTransport.Reply?
-    return wait(dialTimeout ?? page.timeout, for: { reply }) { dialer in
+    return wait(page.timeout, for: { reply }) { dialer in
       PeerFetch(dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit) { reply = $0 }
     }
   }

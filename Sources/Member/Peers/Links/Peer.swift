@@ -3,6 +3,8 @@ import Diagnosis
 import Event
 import HTTP
 import Monitoring
+import Recovery
+import Replica
 import Transport
 import Wire
 
@@ -85,6 +87,13 @@ final class Peer {
     writers[kind]?.close()
     writers[kind] = PeerStreamWriter(kind, exchange)
     logStream(.info, "established", "stream \(kind.name) writer")
+  }
+
+  /// Closes all streams. The readers try again, and so notice when the reason is gone.
+  func disconnect(_ reason: String) {
+    for writer in writers.values { writer.close() }
+    writers = [:]
+    for reader in readers.values where reader.isOpen { reader.fail(reason) }
   }
 
   func detach(_ exchange: Exchange) {
@@ -173,6 +182,8 @@ final class Peer {
   /// Sends a message on its stream, or by POST while there is no stream. A message that cannot be sent is dropped, and Raft
   /// gets a report.
   func send(_ message: RaftMessage) {
+    let disputes = transport.input.replica.history.disputes
+    if !disputes.isEmpty, disputes[id] != nil { return lost(LinkObstacle.otherHistoryText) }
     let kind: PeerStreamKind = message.type == .app && writers[.append] != nil ? .append : .message
     if let writer = writers[kind] {
       if !writer.send(message, transport, to: id) { overflowed() }

@@ -44,7 +44,7 @@ final class PeerPipeline {
 
   private func post(_ message: RaftMessage) {
     let url = url()
-    var headers = transport.identity.headers
+    var headers = transport.linkHeaders
     headers.add("content-type", "application/protobuf")
     let body = message.encoded()
     transport.sent(body.count, to: id)

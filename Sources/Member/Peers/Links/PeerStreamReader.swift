@@ -27,7 +27,7 @@ final class PeerStreamReader: PeerCallOwner {
   func start() {
     guard call == nil else { return }
     let identity = peer.transport.identity
-    var headers = identity.headers
+    var headers = peer.transport.linkHeaders
     headers.add("x-raft-to", peer.id.hex)
     decoder = PeerStreamDecoder(kind, from: peer.id, to: identity.id)
     status = 0
@@ -54,10 +54,14 @@ final class PeerStreamReader: PeerCallOwner {
       guard PeerIdentity.supportsStreams(headers["x-server-version"]) else {
         return fail("the stream type is unsupported by version \(headers["x-server-version"] ?? "")")
       }
+      guard peer.transport.histories.admitsReply(headers, from: peer.id) else {
+        return fail(LinkObstacle.otherHistoryText)
+      }
       isOpen = true
       peer.transport.noteRelease(of: peer.id, headers)
       peer.streamOpened(kind)
     case 410 where peer.transport.identity.isOfCluster(headers): peer.transport.input.peerSaysRemoved()
+    case 412: peer.transport.histories.noteRefusal(headers, from: peer.id)
     default: break  // the body has the reason
     }
   }
@@ -84,10 +88,11 @@ final class PeerStreamReader: PeerCallOwner {
       peer.transport.warnings.refusedByOtherCluster(peer.id, clusterID: remoteClusterID)
       return fail(LinkObstacle.otherClusterText)
     }
+    if LinkObstacle(reason: text) == .otherHistory { return fail(LinkObstacle.otherHistoryText) }
     fail("unexpected http status \(status)\(text.isEmpty ? "" : ": \(text)")")
   }
 
-  private func fail(_ reason: String) {
+  func fail(_ reason: String) {
     let isRefused = call?.isRefused ?? false
     let isRejected = call?.isRejected ?? false
     if isOpen { peer.streamLost(kind) }

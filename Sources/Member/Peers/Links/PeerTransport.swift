@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import Monitoring
+import Replica
 import Transport
 import Wire
 
@@ -13,6 +14,7 @@ package final class PeerTransport {
   let readTimeout: TimeSpan
   let log: Log
   let input: PeerInput
+  package private(set) lazy var histories: HistoryExchange = HistoryExchange(self, input.replica)
   private(set) var peers: [MemberID: Peer] = [:]
   /// Senders that this member does not know: new members whose addition is not applied here yet. They only get replies, by
   /// POST.
@@ -42,6 +44,9 @@ package final class PeerTransport {
       for peer in peers.values { peer.heartbeat() }
     }
   }
+
+  /// Of a request for a stream, or with a message or a snapshot.
+  var linkHeaders: HeaderList { histories.adding(to: identity.headers) }
 
   // MARK: Members
 

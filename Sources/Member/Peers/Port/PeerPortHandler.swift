@@ -1,6 +1,8 @@
 import Base
+import Diagnosis
 import HTTP
 import Interfaces
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -82,6 +84,14 @@ package final class PeerPortHandler: ExchangeHandler {
       guard allows(exchange, .post, "POST") else { return }
       guard identity.isOfCluster(exchange.headers) else { return refuse(exchange, 412, "cluster ID mismatch") }
       collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] in sendState($0, $1) }
+    } else if path == History.path {
+      guard allows(exchange, .get, "GET") else { return }
+      // The statement in the request only shows whether the sender has news, which this member then asks for.
+      if let from = sender(of: exchange), transport.peers[from] != nil {
+        _ = transport.histories.admitsRequest(exchange.headers, from: from)
+      }
+      exchange.userData = IgnoredBody()
+      reply(exchange, json: (network.replica.statement.text + "\n").bytes)
     } else if path.hasPrefix("/members/promote/") {
       guard allows(exchange, .post, "POST") else { return }
       collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] exchange, _ in
@@ -204,10 +214,13 @@ package final class PeerPortHandler: ExchangeHandler {
       transport.warnings.refusedStream(from: from, addressedTo: exchange.headers["x-raft-to"] ?? "")
       return refuse(exchange, 412, "to field mismatch", version)
     }
+    guard transport.histories.admitsRequest(exchange.headers, from: from) else {
+      return refuse(exchange, 412, LinkObstacle.otherHistoryText, transport.histories.adding(to: version))
+    }
     exchange.userData = IgnoredBody()
     exchange.connection?.isLink = true
     transport.noteRelease(of: from, exchange.headers)
-    exchange.sendHeaders(200, identity.streamHeaders)
+    exchange.sendHeaders(200, transport.histories.adding(to: identity.streamHeaders))
     peer.attach(exchange, kind)
   }
 
@@ -227,6 +240,11 @@ package final class PeerPortHandler: ExchangeHandler {
       return false
     }
     if let from = sender(of: exchange) {
+      // A removed member gets the reply that tells it so.
+      guard membership.isRemoved(from) || transport.histories.admitsRequest(exchange.headers, from: from) else {
+        refuse(exchange, 412, LinkObstacle.otherHistoryText)
+        return false
+      }
       addRemote(exchange, from)
       transport.noteRelease(of: from, exchange.headers)
     }
@@ -281,6 +299,12 @@ package final class PeerPortHandler: ExchangeHandler {
   private func sendState(_ exchange: Exchange, _ body: Bytes) {
     guard let request = StateRequest(json: body) else {
       return refuse(exchange, 400, "error unmarshalling request")
+    }
+    guard
+      membership[request.member] == nil
+        || transport.histories.admitsRepair(exchange.headers, of: request.member)
+    else {
+      return refuse(exchange, 412, LinkObstacle.otherHistoryText)
     }
     let sender: StateSender = StateSender(exchange, network)
     exchange.userData = sender

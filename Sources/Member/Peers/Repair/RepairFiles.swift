@@ -1,22 +1,8 @@
 import Base
 import Diagnosis
+import Recovery
 import StateMachine
 import Storage
-
-/// Why a member needs the state of another one.
-package struct Damage: Sendable {
-  package var reason: String
-  /// The log lacks what the member has acknowledged, even if its files can be read.
-  package var isLogLost: Bool
-  /// The majority that the member differs from. Empty: any other member may be the source.
-  package var sources: [MemberID]
-
-  package init(_ reason: String, isLogLost: Bool = false, sources: [MemberID] = []) {
-    self.reason = reason
-    self.isLogLost = isLogLost
-    self.sources = sources
-  }
-}
 
 /// What a repair needs when neither log nor store can be read: three small files of JSON in `member`.
 package struct RepairFiles {

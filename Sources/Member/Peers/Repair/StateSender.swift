@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import Interfaces
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -129,11 +130,10 @@ package struct StateRequest {
   /// The refusal that is worth waiting for.
   package static let busy: String = "it sends its state to another member"
 
-  /// - Parameter log: the state of the member's log; nil if that is lost.
-  package init(of member: MemberID, log: HardState?) {
+  package init(of member: MemberID, _ demand: StateDemand) {
     self.member = member
-    leastIndex = max(log?.commit ?? 0, 1)
-    needsBarrier = log == nil
+    leastIndex = demand.leastIndex
+    needsBarrier = demand.needsBarrier
   }
 
   init?(json: Bytes) {

@@ -37,7 +37,7 @@ final class SnapshotSender: PeerCallOwner {
     self.transport = transport
     self.patience = patience
     self.done = done
-    var headers = transport.identity.headers
+    var headers = transport.linkHeaders
     headers.add("content-type", "application/octet-stream")
     let request = Request(
       "POST", "/raft/snapshot", at: url, headers: headers,

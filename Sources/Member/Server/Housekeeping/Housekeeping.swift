@@ -5,6 +5,7 @@ import Event
 import Interfaces
 import Monitoring
 import Peers
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -52,8 +53,10 @@ final class Housekeeping {
     compactions = requests.compactions
     space = SpaceMonitor(member, requests.admission, storage: driver, passLeadership: members.passLeadership)
     // The cluster knows this member, and the log of earlier runs is applied: clients may come.
-    publisher = Publisher(member) {
+    publisher = Publisher(member, mayPublish: checks.history.isSettled) {
       requests.admission.recallAlarm()
+      member.history.beganServing()
+      checks.history.save()
       checks.repair.noteMembers()
       recorder?.caughtUp()
       ports.openToClients()
@@ -107,6 +110,7 @@ final class Housekeeping {
     let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
     services.tick(now: now, lacksLeader: isLeaderLost || driver.isStalledFollower)
     peers.leader.tick()
+    checks.history.tick(now: now)
     compactions.tick(now: now)
     publish()
   }

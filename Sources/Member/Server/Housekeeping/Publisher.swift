@@ -12,18 +12,21 @@ final class Publisher {
   private let membership: ClusterMembership
   private let settings: Settings
   private let log: Log
+  /// Whether the cluster's history is settled enough for clients to come.
+  private let mayPublish: () -> Bool
   /// Called once.
   private let published: () -> Void
   private var state = State.waiting
 
   private enum State { case waiting, proposed, published }
 
-  init(_ member: MemberContext, published: @escaping () -> Void) {
+  init(_ member: MemberContext, mayPublish: @escaping () -> Bool, published: @escaping () -> Void) {
     proposer = member.proposer
     status = member.status
     membership = member.stateMachine.membership
     settings = member.settings
     log = member.log
+    self.mayPublish = mayPublish
     self.published = published
   }
 
@@ -31,7 +34,9 @@ final class Publisher {
 
   /// Call it with every tick, and when entries were applied. True if it has begun to publish.
   func step() -> Bool {
-    guard state == .waiting, status.leaderID != 0, membership[status.id] != nil else { return false }
+    guard state == .waiting, status.leaderID != 0, membership[status.id] != nil, mayPublish() else {
+      return false
+    }
     state = .proposed
     if status.isLeader, membership.count == 1 {
       propose()

@@ -4,6 +4,7 @@ import Config
 import HTTP
 import Interfaces
 import Peers
+import Recovery
 import StateMachine
 import Telemetry
 import Transport
@@ -32,6 +33,7 @@ final class CorruptionCheck {
   private let hashes: HashQueue
   private let transport: PeerTransport
   private let repair: SelfRepair
+  private let history: HistoryKeeper
   private let checksAtStart: Bool
   private let log: Log
   /// `--experimental-corrupt-check-time`: each round hashes all keys.
@@ -51,6 +53,7 @@ final class CorruptionCheck {
     self.hashes = hashes
     self.transport = transport
     self.repair = repair
+    history = member.history
     checksAtStart = member.settings.initialCorruptCheck
     log = member.log
     fullRounds = Rounds(interval: member.settings.corruptCheckTime)
@@ -89,17 +92,23 @@ final class CorruptionCheck {
     }
   }
 
-  /// A member of ours that differs from the majority repairs itself. Any other difference raises the alarm.
+  private func verdict(on hashes: [MemberID: UInt64]) -> RepairVerdict {
+    let voters: [MemberID] = proposer.releases.dataVoters
+    return RepairVerdict(
+      Agreement(of: status.id, hashes, voters: voters), voters: voters, history,
+      canQuarantine: repair.canQuarantine)
+  }
+
+  /// A member of ours that differs from a proven majority repairs itself. Any other difference raises the alarm.
   private func judge(_ hashes: [MemberID: UInt64], at revision: Int64) {
-    let releases: ClusterReleases = proposer.releases
-    switch Agreement(of: status.id, hashes, voters: releases.dataVoters) {
-    case .unanimous: break
-    case .outvoted(let majority) where majority.contains(where: releases.repairs):
-      beginRepair(from: majority, at: revision)
-    case .othersDiffer(let members) where members.allSatisfy(releases.repairs) && status.isLeader:
+    switch verdict(on: hashes) {
+    case .agreed: break
+    case .repair(let majority): beginRepair(from: majority, at: revision)
+    case .othersDiffer(let members) where members.allSatisfy(proposer.releases.repairs) && status.isLeader:
       let page: PeerPage = PeerPage(
         "/members/compare?revision=\(revision)", timeout: Limits.Repair.replyTimeout)
       for member in members { transport.fetch(page, from: member) { _ in } }
+    case .keepAll(let doubt) where doubt.raisesAlarm(isLeader: status.isLeader): proposer.raiseCorruptAlarm()
     default: if status.isLeader { proposer.raiseCorruptAlarm() }
     }
   }
@@ -160,6 +169,12 @@ final class CorruptionCheck {
     let hash = try HashComputation(store: stateMachine.store, revision: 0).finish()
     var told: [MemberID: UInt64] = [status.id: UInt64(hash.hash)]
     for other in proposer.releases.members where other.id != status.id && !other.isWitness {
+      // A member of another history has no say. The conflict is reported as soon as this member runs.
+      if case .answered(let statement) = remoteCluster.statement(of: other, timeout: proposer.requestTimeout),
+        statement.member == other.id, history.hear(statement) != nil
+      {
+        continue
+      }
       for url in other.peerEndpoints {
         guard
           case .answered(let found) = remoteCluster.hash(
@@ -173,12 +188,10 @@ final class CorruptionCheck {
         break
       }
     }
-    let releases: ClusterReleases = proposer.releases
-    switch Agreement(of: status.id, told, voters: releases.dataVoters) {
-    case .unanimous: break
-    case .outvoted(let majority) where majority.contains(where: releases.repairs):
-      return beginRepair(from: majority, at: hash.hashRevision)
-    case .othersDiffer(let members) where members.allSatisfy(releases.repairs): return
+    switch verdict(on: told) {
+    case .agreed: break
+    case .repair(let majority): return beginRepair(from: majority, at: hash.hashRevision)
+    case .othersDiffer(let members) where members.allSatisfy(proposer.releases.repairs): return
     default: throw .unmapped("\(status.id.hex) found data inconsistency with peers")
     }
     log(

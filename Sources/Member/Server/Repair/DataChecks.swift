@@ -3,6 +3,7 @@ import Base
 import Bootstrap
 import Config
 import Interfaces
+import Monitoring
 import Peers
 import Replica
 import StateMachine
@@ -12,6 +13,7 @@ import Wire
 
 /// The checks of a member's data, and the repair that they lead to.
 final class DataChecks {
+  let history: HistoryUpkeep
   let repair: SelfRepair
   let digest: DigestCheck
   let corruption: CorruptionCheck
@@ -19,9 +21,10 @@ final class DataChecks {
 
   init(
     _ member: MemberContext, _ driver: ReplicaDriver, _ hashes: HashQueue, _ transport: PeerTransport,
-    replayedThrough: UInt64
+    _ journal: Journal, replayedThrough: UInt64
   ) {
-    repair = SelfRepair(member, RepairFiles(driver.files.disk, member.settings.directory))
+    history = HistoryUpkeep(member, driver.replica, transport.histories, journal)
+    repair = SelfRepair(member, driver.files.disk)
     digest = DigestCheck(member, hashes.ofCompactions, transport, repair, replayedThrough: replayedThrough)
     corruption = CorruptionCheck(member, hashes, transport, repair)
     disk = DiskCheck(member, driver, repair)
@@ -40,6 +43,7 @@ final class DataChecks {
   /// - Parameter isServing: the log of earlier runs is applied.
   func step(now: Instant, isServing: Bool) {
     if isServing { repair.noteMembers() }
+    history.retryFailedSave()
     digest.step()
     corruption.step(now: now)
     disk.step(now: now)

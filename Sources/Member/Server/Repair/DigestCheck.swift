@@ -3,6 +3,7 @@ import Event
 import HTTP
 import Interfaces
 import Peers
+import Recovery
 import StateMachine
 import Storage
 import Telemetry
@@ -10,19 +11,16 @@ import Transport
 import V2Tree
 import Wire
 
-/// After each compaction, compares this member's digest with those of the others. Every member judges itself, so it needs no leader of ours.
+/// After each compaction, compares this member's digest with those of the others, and acts as `DigestComparison` decides. Every member
+/// judges itself, so it needs no leader of ours.
 final class DigestCheck {
-  private typealias Parts = [StateDigest.Part: UInt64]
-
   let digests: StateDigests
+  private let comparison: DigestComparison
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
   private let transport: PeerTransport
   private let repair: SelfRepair
   private let log: Log
-  /// The digest that is being compared, and what the others have told so far.
-  private var current: (digest: StateDigest, others: [MemberID: Parts], rounds: Int)?
-  private var comparedIndex: UInt64 = 0
   private var awaitedReplies: Int = 0
   /// For the doctor.
   private(set) var difference: String?
@@ -36,6 +34,7 @@ final class DigestCheck {
       guard tree.isLarge else { return done(tree.digest) }
       longWork.begin({ { MetaKey.encode(tree.digest) } }, { done($0.withUnsafeBytes(MetaKey.decode) ?? 0) })
     }
+    comparison = DigestComparison(own: member.status.id, digests, member.proposer.releases, member.history)
     proposer = member.proposer
     status = member.status
     self.transport = transport
@@ -57,76 +56,60 @@ final class DigestCheck {
 
   /// Call it about once a second.
   func step() {
-    if current == nil, let newest: StateDigest = digests.newest, newest.index > comparedIndex {
-      (current, comparedIndex) = ((newest, [:], 0), newest.index)
-    }
-    guard let (digest, told, _) = current, awaitedReplies == 0 else { return }
-    let asked: [MemberID] = releases.dataVoters.filter { $0 != status.id && told[$0] == nil }
-    awaitedReplies = asked.count + 1
-    for member in asked { ask(member, for: digest) }
+    guard awaitedReplies == 0, let questions = comparison.beginRound() else { return }
+    awaitedReplies = questions.count + 1
+    for question in questions { ask(question) }
     replied()
   }
 
-  private func ask(_ member: MemberID, for digest: StateDigest) {
-    let note: (CallOutcome<Parts>) -> Void = { [unowned self] outcome in
-      if case .answered(let parts) = outcome { current?.others[member] = parts }
-      replied()
-    }
-    if releases.repairs(member) {
-      let page: PeerPage = PeerPage(
-        "/members/digest?index=\(digest.index)", timeout: Limits.Repair.replyTimeout)
-      return transport.fetch(page, from: member) { note($0.outcome.read(StateDigest.parts)) }
-    }
-    // Other members have only the hash of the keys, and may compute it for this request. So they are asked only to break a tie.
-    guard verdicts.contains(where: { $0 == (.keys, .undecided) }) else { return replied() }
-    let page: PeerPage = PeerHash.page(revision: digest.compactRevision, timeout: Limits.Repair.replyTimeout)
-    transport.fetch(page, from: member) {
-      note($0.outcome.read(PeerHash.init).read { [.keys: StateDigest.value(of: $0.hash, $0.compactRevision)] })
+  private func ask(_ question: DigestComparison.Question) {
+    switch question {
+    case .digest(let member, let index):
+      let page = PeerPage("/members/digest?index=\(index)", timeout: Limits.Repair.replyTimeout)
+      transport.fetch(page, from: member) { [unowned self] in
+        note($0.outcome.read(StateDigest.parts), of: member)
+      }
+    case .keyHash(let member, let revision):
+      let page = PeerHash.page(revision: revision, timeout: Limits.Repair.replyTimeout)
+      transport.fetch(page, from: member) { [unowned self] reply in
+        let hash = reply.outcome.read(PeerHash.init)
+        note(hash.read { [.keys: StateDigest.value(of: $0.hash, $0.compactRevision)] }, of: member)
+      }
     }
   }
 
-  private var verdicts: [(part: StateDigest.Part, agreement: Agreement)] {
-    guard let current else { return [] }
-    return current.digest.compared(with: current.others, own: status.id, voters: releases.dataVoters)
+  private func note(_ outcome: CallOutcome<DigestComparison.Parts>, of member: MemberID) {
+    if case .answered(let parts) = outcome { comparison.note(parts, of: member) }
+    replied()
   }
 
   private func replied() {
     awaitedReplies -= 1
-    guard awaitedReplies == 0, let (digest, told, rounds) = current else { return }
-    let verdicts: [(part: StateDigest.Part, agreement: Agreement)] = verdicts
-    for case (let part, .outvoted(let majority)) in verdicts where majority.contains(where: releases.repairs) {
-      let names: String = names(majority)
-      return repair.begin(
-        Damage(
-          "this member differs from \(names) in its \(part.rawValue) at index \(digest.index)",
-          sources: majority))
+    guard awaitedReplies == 0, let outcome = comparison.endRound(canQuarantine: repair.canQuarantine) else {
+      return
     }
-    let isOpen: Bool =
-      verdicts.contains { $0.agreement == .undecided }
-      || releases.dataVoters.contains { $0 != status.id && releases.repairs($0) && told[$0] == nil }
-    // A member that is down must not keep the others from comparing later digests.
-    let isWorthWaiting: Bool =
-      digests.newest?.index == digest.index || verdicts.contains { $0.agreement == .undecided } || told.isEmpty
-    if isOpen, isWorthWaiting, rounds < Limits.Repair.rounds { return current = (digest, told, rounds + 1) }
-    current = nil
-    report(verdicts, at: digest.index)
+    difference = nil
+    for case (let part, .repair(let majority)) in outcome.differences {
+      let reason =
+        "this member differs from \(names(majority)) in its \(part.rawValue) at index \(outcome.index)"
+      return repair.begin(Damage(reason, sources: majority))
+    }
+    for (part, verdict) in outcome.differences { report(verdict, part, at: outcome.index) }
   }
 
-  private func report(_ verdicts: [(part: StateDigest.Part, agreement: Agreement)], at index: UInt64) {
-    difference = nil
-    for (part, agreement) in verdicts where agreement != .unanimous {
-      if case .othersDiffer(let members) = agreement {
-        log(.warning, "\(names(members)) differs from the majority in its \(part.rawValue) at index \(index)")
-        continue
-      }
-      let text: String =
-        "the members differ in their \(part.rawValue) at index \(index), and no majority tells which is right"
+  private func report(_ verdict: RepairVerdict, _ part: StateDigest.Part, at index: UInt64) {
+    switch verdict {
+    case .agreed, .repair: break
+    case .othersDiffer(let members):
+      log(.warning, "\(names(members)) differs from the majority in its \(part.rawValue) at index \(index)")
+    case .keepAll(let doubt):
+      let text = "the members differ in their \(part.rawValue) at index \(index), and \(doubt.rawValue)"
       difference = difference ?? text
-      log(.error, text)
+      log(.error, text + ". Every copy is kept: run `etcdctl doctor`")
       // Only for the keys, as etcd's own checks. Clusters of Go's may have carried other differences for years without harm.
-      guard agreement == .noMajority, part == .keys || part == .revision, status.isLeader,
+      guard doubt.raisesAlarm(isLeader: status.isLeader), part == .keys || part == .revision,
         releases.dataVoters.allSatisfy(releases.repairs)
-      else { continue }
+      else { return }
       proposer.raiseCorruptAlarm()
     }
   }

@@ -3,12 +3,15 @@ import Config
 import Diagnosis
 import Interfaces
 import Peers
+import Recovery
 import StateMachine
 import Storage
 
 /// Keeps this member ready to repair itself, and holds the damage that makes it do so. The repair is `Bootstrap`'s, after a `Restart`.
 final class SelfRepair {
   let files: RepairFiles
+  let quarantine: Quarantine
+  private let history: HistoryKeeper
   private unowned let status: any ReplicaStatus
   private let releases: ClusterReleases
   private let log: Log
@@ -18,8 +21,10 @@ final class SelfRepair {
   private(set) var damage: Damage?
   private(set) var last: RepairFacts?
 
-  init(_ member: MemberContext, _ files: RepairFiles) {
-    self.files = files
+  init(_ member: MemberContext, _ disk: any Disk) {
+    files = RepairFiles(disk, member.settings.directory)
+    quarantine = Quarantine(disk, member.settings.directory)
+    history = member.history
     status = member.status
     releases = member.proposer.releases
     log = member.log
@@ -29,10 +34,17 @@ final class SelfRepair {
   /// Another member could send its state.
   var isPossible: Bool { cluster != nil }
 
+  /// Whether an intact copy could be kept if this member were outvoted.
+  func canQuarantine() -> Bool { isPossible && quarantine.hasRoom(for: .intact) }
+
   /// Notes the members on disk when they have changed. Call it about once a second, once the log of earlier runs is applied.
   func noteMembers() {
     let members: [MemberRecord] = releases.members
-    let hasSource: Bool = members.contains { $0.id != status.id && releases.repairs($0.id) }
+    let hasSource: Bool =
+      history.current != nil
+      && members.contains {
+        $0.id != status.id && !$0.isWitness && releases.told[$0.id]?.level ?? .none >= .third
+      }
     let present: RepairFiles.Cluster? =
       hasSource ? RepairFiles.Cluster(id: status.clusterID, own: status.id, members: members) : nil
     guard present != cluster else { return }

@@ -9,6 +9,7 @@ import Monitoring
 import Peers
 import Platform
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -36,6 +37,7 @@ final class ReplicaDriver {
   /// Replaced when a leader's snapshot is installed.
   private(set) var store: any DurableStore
   let files: DataFiles
+  private let quarantine: Quarantine
   private let logThread: LogThread
   private let reports: Mailbox<DiskReport>
   private let installs: Mailbox<InstallReport>
@@ -71,6 +73,8 @@ final class ReplicaDriver {
       node: start.node, entries: start.raftLog, stateMachine: start.stateMachine, confState: start.confState,
       snapshotIndex: start.snapshotIndex, requestIDs: requestIDs)
     parts.told = ReleasesFile(settings.directory).read()
+    parts.copy = start.copy
+    quarantine = Quarantine(start.files.disk, settings.directory)
     replica = Replica(parts, options: options, log: log)
     store = start.store
     files = start.files
@@ -304,6 +308,7 @@ final class ReplicaDriver {
       let received = try result.get().value
       let replaced = ReplacedStore(received.state, store, path: directory + "/db")
       store.close()
+      keepStoreIfInDoubt()
       try received.file.install()
       store = received.backend
       knownCommits = store.commits
@@ -321,6 +326,15 @@ final class ReplicaDriver {
     log(
       .info, "finished applying incoming snapshot at index \(index)", zap: zapLine("applied snapshot", snapshot)
     )
+  }
+
+  /// A failure here must not stop the member: the log has the snapshot already, so the store would be replaced at the next start.
+  private func keepStoreIfInDoubt() {
+    guard !replica.history.isSupersededBySnapshot, quarantine.hasRoom(for: .unverified) else { return }
+    do throws(DiskError) {
+      try quarantine.keepUnverifiedStore(
+        history: replica.history.current, unixSeconds: loop.wallSeconds, log: log)
+    } catch { log(.warning, "cannot keep the store that a snapshot replaces: \(error)") }
   }
 
   private func zapLine(_ message: String, _ snapshot: RaftSnapshot) -> ZapLine {

@@ -57,7 +57,9 @@ package struct ProtocolLevel: Hashable, Comparable, Sendable {
   package static let first: ProtocolLevel = ProtocolLevel(number: 1)
   /// Knows witnesses and priorities, compares digests, and sends its state to a member that repairs itself.
   package static let second: ProtocolLevel = ProtocolLevel(number: 2)
-  package static let current: ProtocolLevel = .second
+  /// States its history on every link, and verifies its copy while it sends it.
+  package static let third: ProtocolLevel = ProtocolLevel(number: 3)
+  package static let current: ProtocolLevel = .third
 
   package static func < (a: ProtocolLevel, b: ProtocolLevel) -> Bool { a.number < b.number }
 }

@@ -1,5 +1,5 @@
 import Base
-import Replica
+import Recovery
 import Testing
 import Wire
 

@@ -1,0 +1,96 @@
+import Base
+import Config
+import Diagnosis
+import Peers
+import Recovery
+import StateMachine
+import Storage
+import Wire
+
+// The identity of the data directory, and the checks that keep an empty one from starting a second history.
+
+extension Bootstrap {
+  var historyFile: HistoryFile { HistoryFile(disk, member: directory.member) }
+
+  private static func drawID() -> RandomID { RandomID(UInt64.random(in: 1 ... .max)) }
+
+  /// The record of an empty directory. It replaces whatever an earlier member has left there.
+  func createRecord(isNewCluster: Bool) throws(DiskError) -> CopyRecord {
+    let record = CopyRecord(
+      directory: Self.drawID(), isNew: true, claim: isNewCluster ? .bootstrapping : .unknown)
+    try historyFile.write(record.json)
+    return record
+  }
+
+  /// The record of a used directory. The running member saves it.
+  func openRecord(lastTerm: UInt64, snapshot: RaftSnapshot?, _ state: StateMachine) throws(DiskError)
+    -> CopyRecord
+  {
+    let stored = historyFile.read()
+    if stored == nil, try disk.exists(historyFile.path) {
+      log(
+        .warning, "\(historyFile.path) is damaged, so this member's history is unknown until a peer confirms it"
+      )
+    }
+    return CopyRecord(
+      stored: stored, hasRun: lastTerm > 1, restoredRevision: snapshot.map { _ in state.store.currentRevision },
+      newDirectory: Self.drawID())
+  }
+
+  /// Asks the other members of `--initial-cluster` before a new cluster is bootstrapped. Refuses if this member has taken part before,
+  /// because it could vote twice in one term, or if the new cluster would come into being beside a running one.
+  /// As etcd 3.4: etcdserver/cluster_util.go, isMemberBootstrapped, which asks only one member.
+  func checkPeersOfNewCluster(_ membership: Membership) throws {
+    var strangers: [(member: MemberRecord, found: RemoteClusterClient.Found)] = []
+    for peer in membership.members where peer.id != membership.own.id {
+      guard let found = remoteCluster.members(from: peer.peerEndpoints, timeout: settings.peerDialTimeout)
+      else {
+        continue
+      }
+      if isExpectedToHaveData(membership, by: peer, found) {
+        throw lostData("member \(membership.own.id.hex) has already been bootstrapped")
+      }
+      if found.clusterID != membership.clusterID, found.members.contains(where: { !$0.clientURLs.isEmpty }) {
+        strangers.append((peer, found))
+      }
+    }
+    // Without a quorum the new cluster can never serve, and its members only log the mismatch, as those of Go etcd do.
+    let count = membership.members.count
+    guard let (peer, found) = strangers.first, count - strangers.count > count / 2 else { return }
+    let add = EtcdctlCall()(
+      "member", "add", settings.name, "--peer-urls=" + membership.own.peerURLs.joined(separator: ","),
+      at: found.members.filter { !$0.isWitness }.flatMap(\.clientURLs))
+    throw BootstrapError.refused(
+      "cluster ID mismatch: \(peer.name) of --initial-cluster already serves the cluster \(found.clusterID.hex), and this "
+        + "start would bootstrap a second cluster, \(membership.clusterID.hex), beside it. To join the running cluster, run "
+        + "`\(add)` and start with the settings that it prints. To begin anew instead, stop \(peer.name) first")
+  }
+
+  private func isExpectedToHaveData(
+    _ membership: Membership, by peer: MemberRecord, _ found: RemoteClusterClient.Found
+  )
+    -> Bool
+  {
+    let own = membership.own
+    guard let known = found.members.first(where: { $0.id == own.id }) else { return false }
+    if !known.clientURLs.isEmpty { return true }
+    guard case .answered(let theirs) = remoteCluster.statement(of: peer, timeout: settings.peerDialTimeout)
+    else {
+      return known.isWitness || settings.isWitness && hasHeardFromAll(found.members, but: own)
+    }
+    var blank = CopyStatement(
+      member: own.id, cluster: membership.clusterID,
+      record: CopyRecord(directory: Self.drawID(), isNew: true, claim: .bootstrapping))
+    (blank.isBlank, blank.isWitness) = (true, settings.isWitness)
+    return blank.conflict(with: theirs) == .missingData(own.id)
+  }
+
+  /// Go members keep no sign of a witness. But a cluster agrees on a version only when every member has told its own.
+  private func hasHeardFromAll(_ members: [MemberRecord], but own: MemberRecord) -> Bool {
+    settings.initialClusterVersion.isEmpty
+      && remoteCluster.clusterVersions(
+        of: members.filter { $0.id != own.id }, timeout: settings.peerDialTimeout
+      )
+      .contains { $0 > ClusterVersionPolicy.oldest }
+  }
+}

@@ -1,0 +1,128 @@
+import Base
+import Diagnosis
+import HTTP
+import Recovery
+import Replica
+import StateMachine
+import Transport
+
+/// Exchanges `CopyStatement`s with the peers, and refuses links to those of another history.
+///
+/// Every link begins with both statements, so no Raft message precedes the comparison. When a statement changes later, its member asks
+/// each peer for `/history` and includes its own, and a peer that sees a new edition asks back. Only replies reach the `HistoryKeeper`:
+/// anybody can send a request in a peer's name, and must not be able to stop a member that way.
+package final class HistoryExchange {
+  private unowned let transport: PeerTransport
+  private let replica: Replica
+  /// The edition of this member's statement that each peer was told last.
+  private var told: [MemberID: UInt64] = [:]
+  /// Peers without statements that must be asked whether this member has taken part before.
+  private var silent: Set<MemberID> = []
+  private var underWay: Set<MemberID> = []
+
+  init(_ transport: PeerTransport, _ replica: Replica) {
+    self.transport = transport
+    self.replica = replica
+  }
+
+  private var keeper: HistoryKeeper { replica.history }
+
+  func adding(to headers: HeaderList) -> HeaderList {
+    var headers = headers
+    headers.add(CopyStatement.header, replica.statement.text)
+    return headers
+  }
+
+  /// The statement in the headers of a request or reply, if that is from `peer`.
+  private func statement(in headers: HeaderList, of peer: MemberID) -> CopyStatement? {
+    CopyStatement(text: headers[CopyStatement.header]).flatMap { isOf(peer, $0) ? $0 : nil }
+  }
+
+  private func isOf(_ peer: MemberID, _ statement: CopyStatement) -> Bool {
+    statement.member == peer && statement.cluster == transport.identity.clusterID
+  }
+
+  /// Whether a peer's request for a stream, or with a message or a snapshot, may be served.
+  func admitsRequest(_ headers: HeaderList, from peer: MemberID) -> Bool {
+    guard let statement = statement(in: headers, of: peer) else {
+      return keeper.statement(of: peer) != nil || admits(silent: peer)
+    }
+    if transport.peers[peer] != nil, keeper.statement(of: peer)?.edition != statement.edition {
+      told[peer] = nil
+    }
+    return replica.statement.conflict(with: statement) == nil
+  }
+
+  /// Whether a stream that this member has asked for may be used.
+  func admitsReply(_ headers: HeaderList, from peer: MemberID) -> Bool {
+    statement(in: headers, of: peer).map { keeper.hear($0) == nil } ?? admits(silent: peer)
+  }
+
+  /// Notes the statement with which a peer has refused a stream.
+  func noteRefusal(_ headers: HeaderList, from peer: MemberID) {
+    if let statement = statement(in: headers, of: peer) { keeper.hear(statement) }
+  }
+
+  /// A peer that was refused does not become acceptable by being rolled back to a release without statements.
+  private func admits(silent peer: MemberID) -> Bool {
+    if transport.peers[peer] != nil, keeper.met(silent: peer), silent.insert(peer).inserted {
+      askForMembers(peer)
+    }
+    return keeper.disputes[peer] == nil
+  }
+
+  /// Whether a member that repairs itself may get this member's state. An earlier release states nothing, and is judged by its ID.
+  func admitsRepair(_ headers: HeaderList, of member: MemberID) -> Bool {
+    guard let statement = statement(in: headers, of: member) else {
+      return keeper.disputes[member] == nil
+        && (keeper.current == nil || keeper.record.participants[member] != nil)
+    }
+    return keeper.record.sharesHistory(with: statement.record)
+      && replica.statement.conflict(with: statement) == nil
+  }
+
+  /// Asks the peers that have not seen this member's newest statement. Call it with every tick.
+  package func step() {
+    keeper.noteParticipants()
+    for (id, peer) in transport.peers where !underWay.contains(id) {
+      if silent.contains(id) {
+        askForMembers(id)
+      } else if peer.isActive, keeper.statement(of: id) != nil, told[id] != keeper.edition {
+        askForStatement(id)
+      }
+    }
+  }
+
+  private func askForStatement(_ id: MemberID) {
+    let page = PeerPage(
+      History.path, headers: adding(to: ["x-server-from": transport.identity.id.hex]),
+      timeout: Limits.History.replyTimeout, limit: Limits.History.statementBytes)
+    told[id] = keeper.edition
+    underWay.insert(id)
+    transport.fetch(page, from: id) { [unowned self] reply in
+      underWay.remove(id)
+      guard case .answered(let statement) = reply.outcome.read(CopyStatement.init(json:)), isOf(id, statement)
+      else { return told[id] = nil }
+      if keeper.hear(statement) != nil { transport.peers[id]?.disconnect(LinkObstacle.otherHistoryText) }
+    }
+  }
+
+  /// The check that a new member makes at its start, for a peer that was not reachable then.
+  private func askForMembers(_ id: MemberID) {
+    guard keeper.isBlank else { return silent = [] }
+    underWay.insert(id)
+    transport.fetch(PeerPage("/members", timeout: Limits.History.replyTimeout), from: id) {
+      [unowned self] reply in
+      underWay.remove(id)
+      var members: [MemberRecord] = []
+      switch reply.outcome.read(MemberRecord.readList) {
+      case .noAnswer: return
+      case .answered(let list): members = list
+      case .refused, .notUnderstood: break
+      }
+      silent.remove(id)
+      keeper.heard(
+        fromSilent: id, hasTakenPart: members.contains { $0.id == replica.id && !$0.clientURLs.isEmpty })
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import Base
+import Wire
+
+/// The log entry by which a cluster agrees on its history. The first one in the log wins.
+///
+/// It is a request to list the alarms, with the history in a field that no release of etcd defines. So Go etcd and our earlier releases
+/// apply it without any effect.
+package enum HistoryEntry {
+  /// Field 10, `alarm`, which proposers write first.
+  private static let firstByte: UInt8 = 10 << 3 | 2
+  private static let tag: UInt32 = 9_000 << 3 | 2
+
+  package static func data(_ history: History, requestID: UInt64) -> Bytes {
+    let request = InternalRaftRequest(body: LostLog.barrier, header: RequestHeader(id: requestID))
+    let json = history.json.serialized()
+    let field = Bytes(encoding: WireSize.varint(UInt64(tag)) + WireSize.delimited(json.count)) {
+      $0.tag(tag)
+      $0.bytes(json)
+    }
+    return request.encoded() + field
+  }
+
+  @inline(__always) static func mayBe(_ entry: Entry) -> Bool { entry.data?.first == firstByte }
+
+  package static func history(in entry: Entry) -> History? {
+    guard entry.type == .normal, mayBe(entry), let data = entry.data else { return nil }
+    let json: Bytes? = try? data.withUnsafeBytes { buffer in
+      var reader = WireReader(buffer)
+      while reader.remaining > 0 {
+        let next = try reader.tag()
+        if next == tag { return try reader.bytes() }
+        try reader.skip(next)
+      }
+      return nil
+    }
+    return json.flatMap { try? JSONValue(parsing: $0) }.flatMap { History(json: $0) }
+  }
+}

@@ -1,0 +1,302 @@
+import Base
+import StateMachine
+import Wire
+
+/// Tracks which history a running member belongs to, and keeps it from mixing with members of another one.
+///
+/// The replica feeds it entries and asks it about every message. The owner passes on what the peers state, and saves `record` when
+/// `edition` has changed. That may happen in the background: after a crash the log or a peer supplies the same facts again.
+package final class HistoryKeeper {
+  /// A peer that this member refuses.
+  package struct Dispute: Equatable, Sendable {
+    package var conflict: HistoryConflict
+    package var statement: CopyStatement
+  }
+
+  package private(set) var record: CopyRecord
+  /// Changes with `record`, except for the end of its lineage, which moves with every entry.
+  package private(set) var edition: UInt64
+  /// The copy has nothing that an elected leader wrote.
+  package private(set) var isBlank: Bool
+  /// An entry stays after its peer has stopped, until that peer states something else or is removed.
+  package private(set) var disputes: [MemberID: Dispute] = [:]
+  /// The peer that has shown that this member should have data. From then on the member takes no part.
+  package private(set) var expectedBy: MemberID?
+  /// A leader whose log contradicts the committed entries here. This also recognizes leaders that state nothing.
+  package private(set) var forkedLeader: (id: MemberID, term: UInt64)?
+  /// The peers without a dispute.
+  private var heard: [MemberID: CopyStatement] = [:]
+  /// Peers that state nothing, and whether they have confirmed that this member is new. Used only while it is blank.
+  private var silentPeers: [MemberID: Bool] = [:]
+  private var snapshotSender: MemberID = .none
+  private var installedIndex: UInt64 = 0
+  private let own: MemberID
+  private let isWitness: Bool
+  private let state: StateMachine
+  private let releases: ClusterReleases
+
+  /// - Parameters:
+  ///   - start: the snapshot that the log begins at.
+  ///   - lastTerm: of the log's last entry, committed or not.
+  ///   - edition: any number that the member's earlier processes have not used.
+  package init(
+    _ record: CopyRecord, own: MemberID, _ state: StateMachine, _ releases: ClusterReleases, start: LogPoint,
+    lastTerm: UInt64, edition: UInt64
+  ) {
+    self.record = record
+    self.own = own
+    self.state = state
+    self.releases = releases
+    self.edition = edition
+    isWitness = releases.role(of: own) == .witness
+    isBlank = lastTerm <= 1
+    self.record.lineage.move(to: start)
+    // A witness may publish no attributes, so the membership does not show that it has taken part.
+    if isWitness, !isBlank, !record.isNew { self.record.participants[own] = .some(nil) }
+  }
+
+  /// Nil while it is unknown.
+  package var current: History? { record.history }
+
+  /// A new timeline waits for its identity. Clients must wait too, so that proxies and backups never see it without one.
+  package var isPending: Bool { !isWitness && (record.claim == .bootstrapping || record.branch != nil) }
+
+  package func statement(term: UInt64) -> CopyStatement {
+    noteParticipants()
+    var statement = CopyStatement(member: own, cluster: state.membership.clusterID, record: record)
+    (statement.isBlank, statement.isWitness) = (isBlank, isWitness)
+    (statement.term, statement.edition) = (term, edition)
+    statement.revision = isWitness ? 0 : state.store.currentRevision
+    return statement
+  }
+
+  /// What a peer has stated last, if it belongs to this member.
+  package func statement(of peer: MemberID) -> CopyStatement? { heard[peer] }
+
+  private func change(_ edit: (inout CopyRecord) -> Void) {
+    let former = record
+    edit(&record)
+    if record != former { edition &+= 1 }
+  }
+
+  // MARK: The log
+
+  /// Notes a committed entry. Entries that were noted before are ignored.
+  @inline(__always) package func committed(_ entry: Entry) {
+    guard entry.index > record.lineage.end.index else { return }
+    if record.lineage.isNews(entry) || HistoryEntry.mayBe(entry) { return examine(entry) }
+    record.lineage.advance(to: entry)
+  }
+
+  @inline(never) private func examine(_ entry: Entry) {
+    let marks = record.lineage.marks
+    record.lineage.note(entry, isComplete: !isWitness)
+    if record.lineage.marks != marks { edition &+= 1 }
+    if entry.term > 1 { leaveBlank() }
+    guard let history = HistoryEntry.history(in: entry), accepts(history) else { return }
+    change { $0.claim = .known(history) }
+  }
+
+  private func leaveBlank() {
+    guard isBlank else { return }
+    (isBlank, silentPeers) = (false, [:])
+    edition &+= 1
+  }
+
+  private func accepts(_ history: History) -> Bool {
+    switch record.claim {
+    case .bootstrapping, .unknown: true
+    case .branching(let branch): branch.leads(to: history)
+    // The log of a forced cluster continues that of its parent. A member that joins may read both entries.
+    case .known(let own): history.origin == .forced && history.ancestors.first?.timeline == own.timeline
+    }
+  }
+
+  /// The history to propose now; nil if none is needed, or if another member should do it.
+  ///
+  /// Call it only when an entry of the current term is applied, so that all earlier proposals have been seen.
+  package func proposal(
+    leader: MemberID, isLinked: (MemberID) -> Bool, unixSeconds: Int64, draw: () -> UInt64
+  ) -> History? {
+    guard current == nil, !isWitness, expectedBy == nil else { return nil }
+    let leaderClaim = leader == own ? nil : heard[leader]?.record.claim
+    let revision = state.store.currentRevision
+    switch record.claim {
+    case .known: return nil
+    case .bootstrapping:
+      guard leaderClaim == nil || leaderClaim == .unknown else { return nil }
+      return History(
+        system: RandomID(draw()), timeline: RandomID(draw()), origin: .bootstrapped, beganSeconds: unixSeconds)
+    case .branching(var branch):
+      guard leaderClaim == nil || leaderClaim == .unknown else { return nil }
+      if branch.origin == .forced { (branch.revision, branch.firstRevision) = (revision, revision) }
+      return branch.history(drawn: RandomID(draw()), system: RandomID(draw()), at: unixSeconds)
+    case .unknown:
+      guard leaderClaim == nil, record.hasServed, isUnknownToAll(isLinked) else { return nil }
+      return History(
+        system: RandomID(draw()), timeline: RandomID(draw()), origin: .upgraded, firstRevision: revision,
+        beganSeconds: unixSeconds)
+    }
+  }
+
+  /// A member that is unreachable, or was rolled back to an earlier release, may hold an identity that this member never saw. A second
+  /// one would split the cluster. Go members hold none, because `etcdutl migrate` removes it.
+  private func isUnknownToAll(_ isLinked: (MemberID) -> Bool) -> Bool {
+    state.membership.ids.allSatisfy { id in
+      if id == own { return true }
+      guard let level = releases.told[id]?.level else { return record.participants[id] == nil }
+      return isLinked(id)
+        && (level == .none || level >= .third && heard[id]?.record.history == nil && heard[id] != nil)
+    }
+  }
+
+  /// The member has caught up and serves clients.
+  package func beganServing() {
+    noteParticipants()
+    change { $0.hasServed = true }
+  }
+
+  /// All voters with data had the same digest as this member at this index.
+  package func matchedAllCopies(at index: UInt64) {
+    if index > installedIndex { change { $0.isIndependent = true } }
+  }
+
+  // MARK: Snapshots
+
+  /// Whether the snapshot that is being installed is known to contain all that this copy has.
+  package var isSupersededBySnapshot: Bool {
+    guard let source = heard[snapshotSender]?.record else { return isBlank }
+    return isBlank || record.sharesHistory(with: source) && source.lineage.reachesBack(to: record.lineage)
+  }
+
+  package func installed(_ place: SnapshotMetadata) {
+    let source = heard[snapshotSender]?.record.lineage
+    installedIndex = place.index
+    change {
+      $0.lineage.move(to: LogPoint(index: place.index, term: place.term), from: source)
+      $0.isIndependent = false
+      // The snapshot may have replaced the entry with the cluster's identity.
+      if $0.history == nil, !isWitness { $0.claim = .unknown }
+    }
+    if place.term > 1 { leaveBlank() }
+  }
+
+  // MARK: Peers
+
+  /// Notes the members that the membership shows to have taken part, and forgets removed ones. Call it a few times a second.
+  package func noteParticipants() {
+    for id in state.membership.ids where record.participants[id] == nil && hasTakenPart(id) {
+      change { $0.participants[id] = .some(nil) }
+    }
+    for id in record.participants.keys where state.membership.isRemoved(id) {
+      change { $0.participants[id] = nil }
+    }
+    for id in Set(heard.keys).union(disputes.keys) where state.membership.isRemoved(id) {
+      (heard[id], disputes[id]) = (nil, nil)
+    }
+  }
+
+  private func hasTakenPart(_ id: MemberID) -> Bool {
+    if isBlank || id == own && isWitness { return false }
+    // A witness of an earlier release neither states its directory nor has to publish client URLs.
+    if let release = releases.told[id], release.role == .witness, release.level < .third { return true }
+    return state.membership[id]?.clientURLs.isEmpty == false
+  }
+
+  /// Takes in what a peer has stated. Returns the reason why the two must not be linked, if there is one.
+  ///
+  /// Pass only replies to this member's own requests: anybody can send a request in a peer's name.
+  @discardableResult
+  package func hear(_ statement: CopyStatement) -> HistoryConflict? {
+    let (peer, mine) = (statement.member, self.statement(term: 0))
+    silentPeers[peer] = nil
+    if let conflict = mine.conflict(with: statement) {
+      (heard[peer], disputes[peer]) = (nil, Dispute(conflict: conflict, statement: statement))
+      if conflict == .missingData(own) { expectedBy = peer }
+      return conflict
+    }
+    (heard[peer], disputes[peer]) = (statement, nil)
+    let theirs = statement.record
+    if current == nil, let history = theirs.history, !mine.hasTakenPart || theirs.participants[own] != nil {
+      change { $0.claim = .known(history) }
+    }
+    // With a history on one side only, it is not settled yet that the peer belongs here.
+    if !statement.isBlank, current == nil && !isBlank || record.sharesHistory(with: theirs) {
+      change { $0.participants[peer] = theirs.directory }
+    }
+    return nil
+  }
+
+  /// A peer has opened a link without a statement. Returns true if the owner must ask it whether this member has taken part before.
+  /// Its messages are dropped until `heard(fromSilent:hasTakenPart:)`.
+  package func met(silent peer: MemberID) -> Bool {
+    heard[peer] = nil
+    guard isBlank, record.isNew, record.branch == nil, silentPeers[peer] != true else { return false }
+    silentPeers[peer] = false
+    return true
+  }
+
+  package func heard(fromSilent peer: MemberID, hasTakenPart: Bool) {
+    guard isBlank else { return }
+    silentPeers[peer] = true
+    if hasTakenPart { expectedBy = peer }
+  }
+
+  /// So many voters hold another history that this member can never reach a quorum.
+  package var isOutnumbered: Bool {
+    let voters = state.membership.voters.map(\.id)
+    let lost = voters.count { id in
+      disputes[id].map { !$0.statement.isBlank && $0.conflict != .missingData(id) } ?? false
+    }
+    return lost > 0 && voters.count - lost <= voters.count / 2
+  }
+
+  /// The highest index that a peer of this history has reported as committed.
+  package var committedElsewhere: UInt64 {
+    heard.values.filter { record.sharesHistory(with: $0.record) }.map(\.record.lineage.end.index).max() ?? 0
+  }
+
+  // MARK: Messages
+
+  /// Whether Raft may see a message.
+  ///
+  /// - Parameters:
+  ///   - term: this member's current term.
+  ///   - lastIndex: of this member's log.
+  package func admits(_ message: RaftMessage, term: UInt64, lastIndex: UInt64) -> Bool {
+    let sender = MemberID(message.from)
+    if expectedBy != nil || !disputes.isEmpty && disputes[sender] != nil { return false }
+    if isBlank, silentPeers[sender] == false { return false }
+    if let leader = forkedLeader, leader.id == sender, leader.term == message.term { return false }
+    switch message.type {
+    // Raft never elects a member that lacks a committed entry, unless a majority was rolled back.
+    case .vote, .preVote: return message.index >= committedElsewhere
+    case .voteResp, .preVoteResp: return message.reject || lastIndex >= committedElsewhere
+    case .app:
+      let previous = LogPoint(index: message.index, term: message.logTerm)
+      if previous.index > record.lineage.end.index || previous == record.lineage.end { return true }
+      return admits(
+        leader: message, [previous] + message.entries.map { LogPoint(index: $0.index, term: $0.term) }, term)
+    case .snap:
+      let place = message.snapshot.metadata
+      guard admits(leader: message, [LogPoint(index: place.index, term: place.term)], term) else {
+        return false
+      }
+      if message.term >= term { snapshotSender = sender }
+      return true
+    default: return true
+    }
+  }
+
+  /// The log of a current leader contains every committed entry. That of a deposed one need not, and Raft ignores its messages.
+  private func admits(leader message: RaftMessage, _ points: [LogPoint], _ term: UInt64) -> Bool {
+    let end = record.lineage.end
+    // A term of zero stands for an entry that the leader no longer has.
+    guard message.term >= term, points.contains(where: { $0.term > 0 && $0.contradicts(end) }) else {
+      return true
+    }
+    forkedLeader = (MemberID(message.from), message.term)
+    edition &+= 1
+    return false
+  }
+}

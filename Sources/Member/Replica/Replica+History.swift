@@ -1,0 +1,37 @@
+import Base
+import Raft
+import Recovery
+import Wire
+
+// The history that this member belongs to: `HistoryKeeper` decides, and the log carries the decision.
+
+extension Replica {
+  /// What this member tells its peers about its copy.
+  package var statement: CopyStatement { history.statement(term: node.term) }
+
+  /// The log on disk has an entry of an elected leader, so no restart can make this member look new again.
+  package var hasDurableEntries: Bool { node.log.term(at: node.stableIndex) > 1 }
+
+  /// Peers may connect before the log is replayed, and the statement must already cover everything that is committed.
+  func noteCommittedEntries() {
+    let first = history.record.lineage.end.index + 1
+    guard first <= node.log.committed else { return }
+    for entry in node.log.entries(first..<node.log.committed + 1, maxBytes: .max) ?? [] {
+      history.committed(entry)
+    }
+  }
+
+  /// Proposes an identity for a cluster that has none, if that is this member's task. Call it regularly while `history.current` is nil.
+  package func proposeHistory(now: Instant, unixSeconds: Int64, draw: () -> UInt64) {
+    guard node.lead != 0, history.record.lineage.end.term == node.term,
+      node.log.applied >= history.record.lineage.end.index,
+      historyProposal.map({ $0.term != node.term || now >= $0.expiry }) ?? true,
+      let proposal = history.proposal(
+        leader: MemberID(node.lead), isLinked: isLinked, unixSeconds: unixSeconds, draw: draw)
+    else { return }
+    historyProposal = (node.term, now + Limits.History.replyTimeout)
+    let id = requestIDs.next()
+    // A proposal that fails or is lost is repeated after its expiry.
+    try? propose(HistoryEntry.data(proposal, requestID: id), id: id, by: nil, isOwn: true, now: now)
+  }
+}

@@ -1,0 +1,107 @@
+import Base
+import Config
+import Diagnosis
+import Event
+import Interfaces
+import Monitoring
+import Peers
+import Platform
+import Raft
+import Recovery
+import Replica
+import StateMachine
+import Storage
+
+/// Carries out what the `HistoryKeeper` decides: proposes the identity, saves the record, reports conflicts, and ends the member.
+final class HistoryUpkeep {
+  private let replica: Replica
+  private let exchange: HistoryExchange
+  private let journal: Journal
+  private let advice: HistoryAdvice
+  private let folder: String
+  private let loop: EventLoop
+  private let log: Log
+  private let failedSaves: AtomicCount = AtomicCount()
+  private var savedEdition: UInt64?
+  private var announced: History?
+  /// Since when the member has had a reason to stop.
+  private var doomedSince: Instant?
+  /// What was logged last about the conflicts, and when.
+  private var reported: (subjects: [String], at: Instant)?
+  /// Set when the member must stop. The reason is logged already.
+  private(set) var mustStop: Bool = false
+
+  init(_ member: MemberContext, _ replica: Replica, _ exchange: HistoryExchange, _ journal: Journal) {
+    self.replica = replica
+    self.exchange = exchange
+    self.journal = journal
+    advice = HistoryAdvice(replica, member.settings)
+    folder = member.settings.directory.member
+    loop = member.loop
+    log = member.log
+  }
+
+  private var keeper: HistoryKeeper { replica.history }
+
+  /// For the doctor.
+  var conflicts: [Finding] { advice.notices.map(\.finding) }
+
+  /// Whether the member may publish itself and serve clients. Asking also brings that about.
+  func isSettled() -> Bool {
+    propose()
+    return !keeper.isPending && replica.hasDurableEntries
+  }
+
+  /// Call it with every tick.
+  func tick(now: Instant) {
+    propose()
+    exchange.step()
+    save()
+    if let history = keeper.current, history != announced {
+      announced = history
+      log(.info, "this member's data belongs to \(HistoryAdvice.text(history))")
+    }
+    report(now: now)
+  }
+
+  private func propose() {
+    guard keeper.current == nil else { return }
+    replica.proposeHistory(now: loop.now, unixSeconds: loop.wallSeconds) { UInt64.random(in: 1 ... .max) }
+  }
+
+  /// Call it about once a second.
+  func retryFailedSave() {
+    let failures = failedSaves.value
+    guard failures > 0 else { return }
+    failedSaves.add(-failures)
+    savedEdition = nil
+  }
+
+  /// The file must never be ahead of the log: a start would take that for a log that was replaced by a restore.
+  func save() {
+    guard savedEdition != keeper.edition, keeper.isBlank || replica.hasDurableEntries else { return }
+    savedEdition = keeper.edition
+    journal.post(failures: failedSaves) { [folder, json = keeper.record.json] disk in
+      try HistoryFile(disk, member: folder).write(json)
+    }
+  }
+
+  private func report(now: Instant) {
+    // The delay lets the peers read this member's statement, so that both sides can say what happened.
+    doomedSince = keeper.expectedBy != nil || keeper.isOutnumbered ? doomedSince ?? now : nil
+    if let since = doomedSince {
+      guard now - since >= Limits.History.exitDelay, !mustStop else { return }
+      log(.critical, advice.reasonToStop)
+      return mustStop = true
+    }
+    guard !keeper.disputes.isEmpty || keeper.forkedLeader != nil else {
+      return reported = nil
+    }
+    let notices = advice.notices
+    let subjects = notices.map(\.subject)
+    guard reported.map({ $0.subjects != subjects || now - $0.at >= Limits.History.reminderInterval }) ?? true
+    else { return }
+    reported = (subjects, now)
+    for notice in notices { log(.error, notice.finding.line) }
+  }
+}
