@@ -108,7 +108,7 @@ let package = Package(
     module("V2Tree", "Member/V2Tree", uses: ["Base", "Wire"]),
     module("Watchers", "Member/Watchers", uses: ["Base", "Wire"]),
     module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers"]),
-    module("Recovery", "Member/Recovery", uses: ["Base", "Wire", "Storage", "StateMachine"]),
+    module("Recovery", "Member/Recovery", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     module(
       "Replica", "Member/Replica",
       uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Recovery"]),

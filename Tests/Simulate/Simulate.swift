@@ -4,6 +4,7 @@
 //   simulate --seed 77 [--minutes M] --loud  one of them again, with what happens
 //   simulate --seconds 60                    fresh seeds until the time is over
 //   simulate --proxies 3 --seeds 1-1000      each seed has proxies in front of the members, which mirror their keys
+//   simulate --accidents --seeds 1-1000      an operator empties, rolls back, restores and forces; also with --proxies
 //   simulate --scenes --seeds 1-40           each seed plays one of the scenes of World/Director, in turn
 import Base
 import Glibc
@@ -24,7 +25,8 @@ import Glibc
       SeedReporter.seed = seed
       let scene = arguments.playsScenes ? Scene.allCases[Int(seed % UInt64(Scene.allCases.count))] : nil
       let run = SimulatedRun(
-        seed: seed, scene: scene, proxies: arguments.proxies, minutes: arguments.minutes,
+        seed: seed, scene: scene, proxies: arguments.proxies, hasAccidents: arguments.hasAccidents,
+        minutes: arguments.minutes,
         isLoud: arguments.isLoud)
       run.go()
       summary.add(run)
@@ -50,6 +52,7 @@ struct Arguments {
   var isLoud = false
   var isVerbose = false
   var playsScenes = false
+  var hasAccidents = false
   var commit = "unknown"
 
   init() {
@@ -60,6 +63,7 @@ struct Arguments {
       case "--loud": isLoud = true
       case "--verbose": isVerbose = true
       case "--scenes": playsScenes = true
+      case "--accidents": hasAccidents = true
       case "--seed", "--seeds":
         hasSeeds = true
         let ends = (rest.popFirst() ?? "").split(separator: "-").compactMap { UInt64($0) }
@@ -88,7 +92,7 @@ struct Arguments {
 
   private func usage() -> Never {
     print(
-      "usage: simulate [--seed N | --seeds A-B] [--minutes M] [--seconds S] [--scenes] [--proxies N] [--commit C] [--verbose] [--loud]"
+      "usage: simulate [--seed N | --seeds A-B] [--minutes M] [--seconds S] [--scenes] [--accidents] [--proxies N] [--commit C] [--verbose] [--loud]"
     )
     exit(2)
   }
@@ -102,6 +106,7 @@ enum SeedReporter {
   static func install(_ arguments: Arguments) {
     options = "--minutes \(arguments.minutes)"
     if arguments.playsScenes { options += " --scenes" }
+    if arguments.hasAccidents { options += " --accidents" }
     if arguments.proxies > 0 { options += " --proxies \(arguments.proxies)" }
     for number in [SIGABRT, SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE] {
       signal(number) { SeedReporter.tell($0) }

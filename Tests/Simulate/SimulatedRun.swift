@@ -1,6 +1,7 @@
 import Base
 import MemoryStore
 import Raft
+import Recovery
 import StateMachine
 import Storage
 import Wire
@@ -11,8 +12,8 @@ final class SimulatedRun {
   private let minutes: Double
   private(set) var healedAfter: Int64 = 0
 
-  init(seed: UInt64, scene: Scene?, proxies: Int, minutes: Double, isLoud: Bool) {
-    world = World(seed: seed, scene: scene, proxies: proxies, isLoud: isLoud)
+  init(seed: UInt64, scene: Scene?, proxies: Int, hasAccidents: Bool, minutes: Double, isLoud: Bool) {
+    world = World(seed: seed, scene: scene, proxies: proxies, hasAccidents: hasAccidents, isLoud: isLoud)
     self.minutes = minutes
   }
 
@@ -21,10 +22,14 @@ final class SimulatedRun {
   /// A commit that began on a stuck disk takes up to 68 s, and a snapshot for a new member waits for it.
   private static let settlingTime: Int64 = 80_000_000_000
 
+  /// A proxy waits for the members of its former history before it follows an unrelated one.
+  private static let mirrorTime: Int64 = 120_000_000_000
+
   func go() {
     world.runFaults(seconds: Int(minutes * 60))
     let began = world.now
     world.heal()
+    if let accidents = world.accidents { return recover(from: accidents) }
     let isHealed = world.run(until: world.now + Self.healingTime) { [world] in world.isWell }
     if !isHealed {
       finding("not healed after \(Self.healingTime / 1_000_000_000) s:\n\(world.unwell)\n\(world.state)")
@@ -34,6 +39,24 @@ final class SimulatedRun {
     let isQuiet = world.run(until: world.now + Self.settlingTime) { [world] in world.isSettled }
     if !isQuiet { finding("not settled:\n\(world.unwell)\n\(world.state)") }
     world.compareMembers()
+  }
+
+  /// Whatever has happened, a restore or a new bootstrap of all members must serve, and the mirrors must follow it.
+  private func recover(from accidents: Accidents) {
+    accidents.recover()
+    let began = world.now
+    let isServing = world.run(until: began + Self.healingTime) {
+      accidents.traffic.lastAcknowledgement > began
+        && accidents.cluster.allSatisfy { $0.member?.isPublished == true }
+    }
+    expect(isServing, "no cluster after a recovery:\n\(world.state)")
+    healedAfter = world.now - began
+    accidents.traffic.isStopped = true
+    let isFollowed = world.run(until: world.now + Self.mirrorTime) { [world] in
+      guard let store = world.leader?.member?.stateMachine.store else { return false }
+      return world.proxies.allSatisfy { $0.holds(store) }
+    }
+    expect(isFollowed, "a mirror does not follow the recovered cluster:\n\(world.state)")
   }
 
   var line: String {
@@ -58,7 +81,7 @@ extension World {
       host.diskFailure = nil
       resume(host)
       // The scene has ended before a compaction showed the difference.
-      if host.isOdd { stop(host, for: Damage()) }
+      if host.isOdd, hasOneHistory { stop(host, for: Damage("odd")) }
     }
     for host in hosts where host.processes > 0 { start(host) }
   }
@@ -141,8 +164,8 @@ struct Summary {
     scenes += run.world.director?.played ?? 0
     simulatedSeconds += Double(run.world.now) / 1e9
     counts.add(run.world.counts)
-    writes += run.world.truth.writesChecked
-    reads += run.world.truth.readsChecked
+    writes += run.world.accidents?.writes.count ?? run.world.truth.writesChecked
+    reads += run.world.accidents?.writes.checks ?? run.world.truth.readsChecked
     hashes += run.world.truth.hashesCompared
     expired += run.world.truth.leases.expired
     renewed += run.world.truth.leases.renewed
@@ -155,7 +178,11 @@ struct Summary {
   func show(seconds: Double, _ arguments: Arguments) {
     let hours = simulatedSeconds / 3600
     for fault in Fault.allCases { print("  \(fault): \(counts[fault])") }
-    let idle = Fault.allCases.filter { counts[$0] == 0 && (arguments.proxies > 0 || !$0.isOfProxies) }
+    let idle = Fault.allCases.filter {
+      counts[$0] == 0
+        && (arguments.hasAccidents
+          ? $0.isOfAccidents : !$0.isOfAccidents && (arguments.proxies > 0 || !$0.isOfProxies))
+    }
     if arguments.playsScenes { print("\(scenes) scenes played to their end") }
     print(
       """

@@ -29,6 +29,11 @@ package struct CopyStatement: Equatable, Sendable {
       ?? (record.lineage.contradicts(other.record.lineage) ? .forked : nil)
   }
 
+  /// Whether this member's state may replace that of `other`: both are known to be of one history, and their logs agree.
+  package func mayRepair(_ other: CopyStatement) -> Bool {
+    record.sharesHistory(with: other.record) && conflict(with: other) == nil
+  }
+
   private func objection(to other: CopyStatement) -> HistoryConflict? {
     // Its first log entries match those of a restored member, so Raft would take its empty store for up to date.
     if isRestored, other.record.claim == .bootstrapping, !other.isWitness { return .missingData(other.member) }

@@ -242,8 +242,10 @@ package final class HistoryKeeper {
     if hasTakenPart { expectedBy = peer }
   }
 
-  /// So many voters hold another history that this member can never reach a quorum.
-  package var isOutnumbered: Bool {
+  /// The member has lost its data, or so many voters hold another history that it can never reach a quorum.
+  package var mustStop: Bool { expectedBy != nil || !disputes.isEmpty && isOutnumbered }
+
+  private var isOutnumbered: Bool {
     let voters = state.membership.voters.map(\.id)
     let lost = voters.count { id in
       disputes[id].map { !$0.statement.isBlank && $0.conflict != .missingData(id) } ?? false
@@ -252,7 +254,7 @@ package final class HistoryKeeper {
   }
 
   /// The highest index that a peer of this history has reported as committed.
-  package var committedElsewhere: UInt64 {
+  private var committedElsewhere: UInt64 {
     heard.values.filter { record.sharesHistory(with: $0.record) }.map(\.record.lineage.end.index).max() ?? 0
   }
 

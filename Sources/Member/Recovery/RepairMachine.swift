@@ -138,9 +138,9 @@ package struct RepairMachine {
   }
 
   private func adopt(_ place: SnapshotMetadata, from source: MemberID) -> Step {
-    guard let theirs = statements[source], own.record.sharesHistory(with: theirs.record),
-      own.conflict(with: theirs) == nil
-    else { broken("a repair takes the state of another history") }
+    guard let theirs = statements[source], theirs.mayRepair(own) else {
+      broken("a repair takes the state of another history")
+    }
     invariant(
       damage.sources.isEmpty || damage.sources.contains(source), "a repair takes the state of the minority")
     invariant(place.index >= leastIndex, "a repair leaves a gap between the state and the log")

@@ -10,7 +10,13 @@ extension Replica {
   package var statement: CopyStatement { history.statement(term: node.term) }
 
   /// The log on disk has an entry of an elected leader, so no restart can make this member look new again.
-  package var hasDurableEntries: Bool { node.log.term(at: node.stableIndex) > 1 }
+  private var hasDurableEntries: Bool { node.log.term(at: node.stableIndex) > 1 }
+
+  /// Whether the member may publish itself and serve clients.
+  package var isHistorySettled: Bool { !history.isPending && hasDurableEntries }
+
+  /// Nil while the record is ahead of the log on disk: a start would take that for a log that a restore has replaced.
+  package var recordToSave: CopyRecord? { history.isBlank || hasDurableEntries ? history.record : nil }
 
   /// Peers may connect before the log is replayed, and the statement must already cover everything that is committed.
   func noteCommittedEntries() {

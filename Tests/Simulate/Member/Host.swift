@@ -1,5 +1,6 @@
 import Base
 import MemoryStore
+import Recovery
 import StateMachine
 import Storage
 import Wire
@@ -10,8 +11,8 @@ final class Host {
   let record: MemberRecord
   let role: MemberRole
   /// The members it was founded with; nil where it joins a cluster that exists.
-  let founders: [MemberRecord]?
-  let disk = DiskContent(directories: Host.directories)
+  var founders: [MemberRecord]?
+  var disk = DiskContent(directories: Host.directories)
   /// Whole stores that arrived from leaders, by index: durable beside the snapshot files, as `.snap.db` files are.
   var receivedStores: [UInt64: any FrozenView] = [:]
   /// The store's file, as the last process left it.
@@ -22,7 +23,13 @@ final class Host {
   var told: [MemberID: MemberRelease] = [:]
   /// As in the file `damage`: the next process repairs the data instead of serving it.
   var damage: Damage?
-  var repair: Repair?
+  var repair: RepairProcess?
+  /// As in the file `peers`.
+  var peers: [MemberRecord] = []
+  /// As in its log. Accidents may give machines different ones.
+  var clusterID: ClusterID = ClusterID(0)
+  /// The next start has `--force-new-cluster`.
+  var isForced: Bool = false
   /// On a witness: the newest end of a log that was sent to it, whether that has arrived or not.
   var offered: LogEnd = LogEnd(term: 0, index: 0)
 
@@ -46,6 +53,7 @@ final class Host {
   private(set) var rate = 1.0
 
   static let directories = ["/data"]
+  static let directory: DataDirectory = DataDirectory("/data")
 
   init(place: Int, record: MemberRecord, role: MemberRole, founders: [MemberRecord]?) {
     self.place = place
@@ -59,6 +67,9 @@ final class Host {
   var isWitness: Bool { role == .witness }
   /// Its store has the row that `Scene.oddMember` plants.
   var isOdd: Bool { (member?.backend ?? backend).get(.authRoles, Damage.oddRole) != nil }
+  var savedRecord: CopyRecord? {
+    HistoryFile(MemoryDisk(disk), member: Self.directory.member).read().flatMap { CopyRecord(json: $0) }
+  }
   var isUp: Bool { member != nil }
   var isRunning: Bool { member != nil && pausedUntil == nil }
 

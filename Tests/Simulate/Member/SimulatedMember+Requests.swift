@@ -1,5 +1,6 @@
 import Base
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Watchers
@@ -152,13 +153,14 @@ extension SimulatedMember {
   /// Name and, as leader of a new cluster, the version. As etcd 3.4: etcdserver/server.go, publish.
   func publishIfDue() {
     guard ticks % 5 == 0, node.lead != 0 else { return }
-    if !isPublished, !isPublishing {
+    if !isPublished, !isPublishing, world.plan.hasGoMembers || replica.isHistorySettled {
       isPublishing = true
       let record = MemberRecord(
         id: id, peerURLs: [], name: host.name, clientURLs: host.isWitness ? [] : ["http://\(host.name):2379"])
       put(path: MembershipPath.attributes(id), record.attributesJSON) { [unowned self] isDone in
         isPublishing = false
         isPublished = isDone
+        if isDone { replica.history.beganServing() }
       }
     }
     if isLeader, stateMachine.membership.version == nil, !isSettingVersion {

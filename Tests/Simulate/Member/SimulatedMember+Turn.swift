@@ -1,6 +1,7 @@
 import Base
 import MemoryStore
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -37,21 +38,31 @@ extension SimulatedMember {
   private func applyCommitted(now: Instant) {
     var stored = backend.consistentIndex
     while let entry = replica.applyNext(now: now) {
-      world.watch.applied(entry.entry, by: id.rawValue)
-      if !host.isWitness { world.truth.applying(entry.entry, at: world.now) }
       if entry.entry.isCompaction { comparison.applied(entry) }
-      if entry.entry.index > stored, !host.isWitness {
-        world.truth.applied(entry.entry, revision: stateMachine.store.currentRevision, by: name)
+      if let accidents = world.accidents {
+        if !host.isWitness { tip = accidents.writes.applied(to: stateMachine.store, at: tip, by: name) }
+      } else {
+        check(entry, isNew: entry.entry.index > stored)
       }
       stored = backend.consistentIndex
       if let verdict = entry.applied.change {
-        world.truth.verdict(verdict.isAccepted, at: entry.entry.index, by: name)
         let change = verdict.change
         if verdict.isAccepted, change.type == .removeNode, change.nodeID == id.rawValue { isRemoved = true }
       }
       entry.caller?.applied(entry.applied.result)
       // As if the entry had taken long.
       if replica.hasCommitted, world.random.below(8) == 0 { replica.pauseApplying(now: now) }
+    }
+  }
+
+  private func check(_ entry: AppliedEntry, isNew: Bool) {
+    world.watch.applied(entry.entry, by: id.rawValue)
+    if !host.isWitness { world.truth.applying(entry.entry, at: world.now) }
+    if isNew, !host.isWitness {
+      world.truth.applied(entry.entry, revision: stateMachine.store.currentRevision, by: name)
+    }
+    if let verdict = entry.applied.change {
+      world.truth.verdict(verdict.isAccepted, at: entry.entry.index, by: name)
     }
   }
 
@@ -108,10 +119,16 @@ extension SimulatedMember {
     expect(
       backend.consistentIndex < index,
       "\(name): the store of \(backend.consistentIndex) gives way to an older one")
+    let isKept = !replica.history.isSupersededBySnapshot
     backend.load(store)
     isCommitScheduled = false
     install(snapshot, with: backend)
     comparison.hashes.noticeSnapshot()
+    if let writes = world.accidents?.writes {
+      let former = exchange(&tip, with: writes.opened(stateMachine.store, by: name))
+      if isKept { world.count(.storeQuarantined) }
+      return writes.replaced(former, by: tip, isKept: isKept, of: name)
+    }
     let expected = world.truth.revision(afterIndex: backend.consistentIndex)
     expect(
       stateMachine.store.currentRevision == expected,
@@ -129,7 +146,9 @@ extension SimulatedMember {
 
   private func send(_ message: RaftMessage) {
     remember(message)
-    if message.type == .app, message.to == node.witness { roleChecker.sent(toWitness: message, by: self) }
+    if message.type == .app, message.to == node.witness, world.hasOneHistory {
+      roleChecker.sent(toWitness: message, by: self)
+    }
     guard message.type == .snap else { return world.send(message, from: host, store: nil) }
     replica.sendingSnapshot()
     replica.captureState(for: MemberID(message.to)) { [unowned self] captured in
@@ -166,9 +185,14 @@ extension SimulatedMember {
     let wasLeader: Bool = isLeader
     do throws(RaftError) {
       try replica.receive(message, now: now)
-      roleChecker.received(message, by: self, wasLeader: wasLeader, formerMatch: match)
+      if world.hasOneHistory {
+        roleChecker.received(message, by: self, wasLeader: wasLeader, formerMatch: match)
+      }
     } catch {
-      invariant(error != .logCutShort, "\(id.hex): \(error)")
+      if error == .logCutShort {
+        invariant(!world.hasOneHistory, "\(id.hex): \(error)")
+        return world.stop(host, for: Damage("\(error)", isLogLost: true))
+      }
     }
     wake()
   }

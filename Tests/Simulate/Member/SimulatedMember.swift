@@ -42,7 +42,10 @@ final class SimulatedMember {
   var isPublished = false
   var isSettingVersion = false
   private(set) var watches: WatchStreams!
-  private(set) var comparison: DigestComparison!
+  private(set) var comparison: DigestCalls!
+  var histories: HistoryState = HistoryState()
+  /// In a run with accidents: the store's place in the `WriteTree`.
+  var tip: Int = 0
   var roleChecker: RoleChecker = RoleChecker()
   /// One bit for each host that has told this process its release.
   private var met: UInt64 = 0
@@ -76,7 +79,8 @@ final class SimulatedMember {
     logWriter = LogWriter(
       wal: wal, snapshots: snapshots, disk: disk, log: .silent, waitForSpace: { true },
       report: { [unowned self] in reports.append($0) })
-    comparison = DigestComparison(self)
+    comparison = DigestCalls(self)
+    if !host.isWitness { tip = world.accidents?.writes.opened(stateMachine.store, by: host.name) ?? 0 }
   }
 
   var id: MemberID { replica.id }
@@ -103,7 +107,7 @@ final class SimulatedMember {
 
   func header() -> ResponseHeader {
     ResponseHeader(
-      clusterID: world.clusterID.rawValue, memberID: id.rawValue, revision: stateMachine.store.currentRevision,
+      clusterID: host.clusterID.rawValue, memberID: id.rawValue, revision: stateMachine.store.currentRevision,
       raftTerm: node.hardState.term)
   }
 
@@ -124,7 +128,9 @@ final class SimulatedMember {
     ticks += 1
     let transferee: UInt64 = node.transferee
     replica.tick(now: now)
-    roleChecker.ticked(self, formerTransferee: transferee)
+    if world.hasOneHistory { roleChecker.ticked(self, formerTransferee: transferee) }
+    keepHistory()
+    guard host.member === self else { return }
     publishIfDue()
     writeV2KeyIfDue()
     turn()

@@ -1,6 +1,7 @@
 import Base
 import MemoryStore
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -39,8 +40,15 @@ struct Starter {
   }
 
   private func found(_ disk: MemoryDisk, _ snapshots: SnapStore) throws -> SimulatedMember {
-    expect(host.promise.acknowledged == 0, "\(host.name) finds no log and has acknowledged entries")
-    let metadata = WALMetadata(nodeID: host.record.id.rawValue, clusterID: world.clusterID.rawValue)
+    if let founders = host.founders { host.clusterID = MemberRecord.clusterID(of: founders.map(\.id)) }
+    let copy = CopyRecord(
+      directory: RandomID(world.random.next()), isNew: true,
+      claim: host.founders == nil ? .unknown : .bootstrapping)
+    try HistoryFile(disk, member: directory.member).write(copy.json)
+    expect(
+      host.promise.acknowledged == 0 || !world.hasOneHistory,
+      "\(host.name) finds no log and has acknowledged entries")
+    let metadata = WALMetadata(nodeID: host.record.id.rawValue, clusterID: host.clusterID.rawValue)
     let wal = try WAL.create(disk, in: directory.wal, metadata: metadata.encoded(), options: options)
     let raftLog = MemoryLog()
     var node = Node(config(applied: 0), store: raftLog)
@@ -62,12 +70,19 @@ struct Starter {
     let raftLog = MemoryLog()
     if let snapshot { try raftLog.apply(snapshot) }
     raftLog.append(contents.entries[...])
-    checkPromise(contents.state, raftLog)
+    if world.hasOneHistory { checkPromise(contents.state, raftLog) }
     var state = contents.state
     state.commit = max(state.commit, position.index)
     // Everything in the store was committed. Scenes do without this help: it would hide what the log has forgotten.
     if world.director == nil, host.backend.consistentIndex <= raftLog.lastIndex {
       state.commit = max(state.commit, host.backend.consistentIndex)
+    }
+    if host.isForced {
+      let forced = ForcedCluster(of: host.record.id, position.confState, contents.entries, state)
+      try wal.add(forced.appended, state: forced.state)
+      _ = try wal.flush(mustSync: true)
+      raftLog.append(forced.appended[...])
+      state = forced.state
     }
     var node = Node(
       config(applied: position.index), store: raftLog, hardState: state, confState: position.confState)
@@ -109,7 +124,7 @@ struct Starter {
       raftLog.lastIndex >= backend.consistentIndex,
       "\(host.name): the store is at \(backend.consistentIndex), the log ends at \(raftLog.lastIndex)")
     let v2 = V2Store()
-    let membership = ClusterMembership(clusterID: world.clusterID, tree: v2, backend: backend)
+    let membership = ClusterMembership(clusterID: host.clusterID, tree: v2, backend: backend)
     if let data = snapshot?.data, !data.isEmpty {
       try v2.recover(data)
       try membership.recover()
@@ -118,18 +133,34 @@ struct Starter {
     options.lessor = LessorOptions(minimumTTL: World.minimumTTL)
     options.watchProgressInterval = .seconds(10)
     let stateMachine = StateMachine(backend: backend, v2: v2, membership: membership, options: options)
-    let expected: Int64 = host.isWitness ? 1 : world.truth.revision(afterIndex: backend.consistentIndex)
-    expect(
-      stateMachine.store.currentRevision == expected,
-      "\(host.name) starts at revision \(stateMachine.store.currentRevision) with the store of entry "
-        + "\(backend.consistentIndex), which made \(expected)")
+    if world.hasOneHistory { checkRevision(of: stateMachine.store, at: backend.consistentIndex) }
     let milliseconds = world.wall(host) / 1_000_000
     var start = ReplicaStart(
       node: node, entries: raftLog, stateMachine: stateMachine,
       confState: snapshot?.metadata.confState ?? ConfState(), snapshotIndex: index,
       requestIDs: RequestIDs(member: host.record.id, unixMilliseconds: milliseconds))
     start.told = host.told
+    let file = HistoryFile(disk, member: directory.member)
+    start.copy = CopyRecord(
+      stored: file.read(), hasRun: node.log.term(at: node.log.lastIndex) > 1,
+      restoredRevision: snapshot.map { _ in stateMachine.store.currentRevision },
+      newDirectory: RandomID(world.random.next()))
+    // A start whose disk has failed meanwhile may not have read the file.
+    if disk.hasFailed { throw StartFailure(reason: "the disk has failed") }
+    if host.isForced {
+      start.copy.force()
+      try file.write(start.copy.json)
+      (host.isForced, host.peers) = (false, [])
+    }
     return SimulatedMember(start, disk, wal, snapshots, host.backend, world: world, host: host)
+  }
+
+  private func checkRevision(of store: Store, at index: UInt64) {
+    let expected: Int64 = host.isWitness ? 1 : world.truth.revision(afterIndex: index)
+    expect(
+      store.currentRevision == expected,
+      "\(host.name) starts at revision \(store.currentRevision) with the store of entry \(index), which made \(expected)"
+    )
   }
 
   var options: WALOptions {

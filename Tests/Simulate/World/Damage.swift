@@ -1,17 +1,13 @@
 import Base
 import MemoryStore
 import Raft
+import Recovery
 import Replica
 import StateMachine
+import Storage
 import Wire
 
-/// Why a member must fetch the state of another one before it serves again.
-struct Damage {
-  /// False if the log itself has to show whether it is intact.
-  var isLogLost: Bool = false
-  /// The members to fetch from; all if empty.
-  var sources: [MemberID] = []
-
+extension Damage {
   /// The name of a role that no entry has made. No simulated client notices it.
   static let oddRole: Bytes = "odd".bytes
 }
@@ -26,10 +22,18 @@ extension World {
       downFor: Int64(random.below(random.below(2) == 0 ? 3_000_000_000 : 1_000_000)))
   }
 
+  /// Gives a member a role that no entry has made. Its checksums stay valid, as after a bug.
+  func makeOdd(_ host: Host) {
+    kill(host, losesPower: false, downFor: 1_000_000)
+    host.backend.put(.authRoles, Damage.oddRole, AuthRole(name: Damage.oddRole).encoded())
+    host.backend.commitAndWait()
+    hasOddMember = true
+  }
+
   /// The member either knows that its log is lost, or finds the files unreadable.
   func loseLog(of host: Host, sources: [MemberID] = []) {
     let isKnown: Bool = random.below(2) == 0
-    stop(host, for: Damage(isLogLost: isKnown, sources: sources))
+    stop(host, for: Damage("lost log", isLogLost: isKnown, sources: sources))
     if isKnown { return }
     for file in host.disk.files(suffix: ".wal") {
       file.inode.content = Bytes(repeating: 0x55, count: file.inode.content.count)
@@ -45,7 +49,8 @@ extension World {
   /// Whether the others can elect a leader without this member, once all other faults have stopped. No repair ends otherwise.
   func canSpare(_ host: Host) -> Bool {
     guard let member: SimulatedMember = host.member, member.isPublished, !member.isRemoved, !plan.hasGoMembers,
-      hosts.allSatisfy({ $0.damage == nil }), !plan.changesMembers || admin.isAtRest
+      !host.peers.isEmpty, host.savedRecord?.history != nil, hosts.allSatisfy({ $0.damage == nil }),
+      !plan.changesMembers || admin.isAtRest
     else { return false }
     let voters: [UInt64] = member.replica.confState.voters
     let quorum: Int = voters.count / 2 + 1

@@ -1,6 +1,7 @@
 import Base
 import MemoryStore
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -15,9 +16,7 @@ extension Director {
       guard let leader: Host = readyLeader(), let odd: Host = world.pick(world.hosts.filter { $0 !== leader })
       else { return }
       second = odd
-      world.kill(odd, losesPower: false, downFor: Self.millisecond)
-      odd.backend.put(.authRoles, Damage.oddRole, AuthRole(name: Damage.oddRole).encoded())
-      odd.backend.commitAndWait()
+      world.makeOdd(odd)
       next("\(odd.name) has a role of its own")
     case 1, 2:
       guard world.now - since > 1_500 * Self.millisecond, let first else { return }
@@ -26,6 +25,12 @@ extension Director {
     case 3:
       guard let odd: Host = second else { return }
       if odd.isRunning, !odd.isOdd { return over(isPlayed: true) }
+      // Copies of another member's store have no vote until they have matched all others.
+      guard world.hosts.allSatisfy({ $0 === odd || $0.member?.replica.history.record.isIndependent == true })
+      else {
+        world.stop(odd, for: Damage("odd"))
+        return over(isPlayed: false)
+      }
       expect(
         odd.damage != nil || !odd.isOdd || world.now - since < 2_000 * Self.millisecond,
         "\(odd.name) still serves after two compactions")
@@ -38,7 +43,7 @@ extension Director {
     case 0:
       guard let leader: Host = readyLeader() else { return }
       second = world.hosts.first { $0 !== leader }
-      guard let third else { return }
+      guard let third, second?.savedRecord?.history != nil, second?.peers.isEmpty == false else { return }
       cut(leader, third, by: 1)
       propose(3, at: leader)
       next("\(third.name) is cut off from \(leader.name)")

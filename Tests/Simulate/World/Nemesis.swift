@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import Recovery
 import StateMachine
 import Wire
 
@@ -131,7 +132,7 @@ final class Nemesis {
       return BitRot(world: world, host: host).strike()
     case .logLost, .storeLost:
       guard let host: Host = below(3) == 0 ? world.leader : some, world.canSpare(host) else { return false }
-      if fault == .logLost { world.loseLog(of: host) } else { world.stop(host, for: Damage()) }
+      if fault == .logLost { world.loseLog(of: host) } else { world.stop(host, for: Damage("damaged")) }
     case .fastClock, .slowClock:
       guard let host = some else { return false }
       let share = Double(1 + below(10)) / 1000

@@ -111,12 +111,17 @@ extension World {
     guard let member = target.member, !network.isCut(flight.from, flight.to) else {
       return lost(flight.message, from: flight.from, flight.process)
     }
-    if member.stateMachine.membership.isRemoved(hosts[flight.from].record.id) {
+    if target.clusterID == hosts[flight.from].clusterID,
+      member.stateMachine.membership.isRemoved(hosts[flight.from].record.id)
+    {
       // The transport of a member that knows of the removal refuses, and the removed one stops.
       if let sender = hosts[flight.from].member, !sender.isRemoved {
         count(.toldOfRemoval)
         sender.isRemoved = true
       }
+      return lost(flight.message, from: flight.from, flight.process)
+    }
+    guard member.admits(from: hosts[flight.from], process: flight.process) else {
       return lost(flight.message, from: flight.from, flight.process)
     }
     member.meet(hosts[flight.from])

@@ -28,7 +28,7 @@ struct Plan {
   /// The last founder is a witness, and the operator may add others.
   var hasWitness: Bool
   var hasPriorities: Bool
-  private let prefersGoMembers: Bool
+  private var prefersGoMembers: Bool
 
   /// The members with data behave as Go's: they do not know the witness, tell no protocol level and repair nobody.
   var hasGoMembers: Bool { prefersGoMembers && hasWitness && !changesMembers }
@@ -60,6 +60,14 @@ struct Plan {
     hasPriorities = random.below(4) == 0
     prefersGoMembers = random.below(3) == 0
   }
+
+  /// `Accidents` has its own clients, changes of members and damage.
+  mutating func makeRoomForAccidents(_ random: inout SeededRandom) {
+    (clients, watchers, changesMembers, prefersGoMembers) = (0, 0, false, false)
+    if members == 3, !hasWitness, random.below(4) == 0 { members = 2 }
+    faults.removeAll { [.moveLeader, .logLost, .storeLost, .bitRot].contains($0) }
+    faultPace *= 2
+  }
 }
 
 /// What can happen to a cluster, and what is counted to show that it did.
@@ -84,10 +92,14 @@ enum Fault: Int, CaseIterable {
   case deletionSliced, killedInDeletion, snapshotInDeletion
   case storeFromSnapshotFile, stoppedByDisk, startRefused, leaderElected, watchCompacted, toldOfRemoval
   case witnessReliedOn, handedOver, digestCompared, logReplaced, storeReplaced, crashedInRepair
+  // Of runs with accidents.
+  case minorityEmptied, majorityEmptied, minorityRolledBack, majorityRolledBack, restored, forced, grown
+  case copyDamaged, copyMadeOdd, historyRefused, forkRefused, emptyRefused, stoppedByHistory, storeQuarantined
   // Of proxies.
   case proxyKilled, proxyCut, proxyDelayed, historyLost
   case mirrorLoaded, mirrorDiscarded, mirroredRead, oldRead, readPassedOn, mirroredWatch
 
+  var isOfAccidents: Bool { rawValue >= Fault.minorityEmptied.rawValue && !isOfProxies }
   var isOfProxies: Bool { rawValue >= Fault.proxyKilled.rawValue }
 
   static let struck: [Fault] = allCases.filter { $0.rawValue <= Fault.wallBack.rawValue || $0 == .moveLeader }

@@ -1,5 +1,7 @@
 import Base
 import Raft
+import Recovery
+import Replica
 import StateMachine
 import Storage
 import Wire
@@ -35,15 +37,21 @@ final class World {
   private(set) var admin: Admin!
   private(set) var nemesis: Nemesis!
   private(set) var director: Director?
+  private(set) var accidents: Accidents?
+  /// A member was made to differ from the others at some time.
+  var hasOddMember = false
+  /// All copies of a cluster have had that difference, so it is no longer wrong.
+  private(set) var hasOddConsensus = false
   var isHealing = false
   var nextStream = 0
 
-  init(seed: UInt64, scene: Scene? = nil, proxies: Int = 0, isLoud: Bool = false) {
+  init(seed: UInt64, scene: Scene? = nil, proxies: Int = 0, hasAccidents: Bool = false, isLoud: Bool = false) {
     self.seed = seed
     self.isLoud = isLoud
     random = SeededRandom(seed: seed)
     var plan = Plan(&random)
     scene?.arrange(&plan)
+    if hasAccidents { plan.makeRoomForAccidents(&random) }
     self.plan = plan
     network = Network(plan)
     let records = (0..<plan.members).map { World.record($0) }
@@ -53,6 +61,7 @@ final class World {
     }
     admin = Admin(self)
     nemesis = Nemesis(self)
+    if hasAccidents { accidents = Accidents(self) }
     director = scene.map { Director(self, $0) }
     clients = (0..<plan.clients).map { Client(number: $0, world: self) }
     self.proxies = (0..<proxies).map { SimulatedProxy(number: $0, world: self) }
@@ -68,8 +77,14 @@ final class World {
     var role: MemberRole = isWitness ? .witness : .usual
     if !isWitness, plan.hasPriorities, !plan.hasGoMembers { role = .data(priority: random.below(4)) }
     hosts.append(Host(place: hosts.count, record: record, role: role, founders: founders))
+    hosts[hosts.count - 1].clusterID = clusterID
     if isWitness { watch.witnesses.insert(record.id.rawValue) }
   }
+
+  /// `Truth` judges this run.
+  var hasOneHistory: Bool { accidents == nil }
+
+  func host(of id: MemberID) -> Host? { hosts.first { $0.record.id == id } }
 
   /// The hosts that clients, watchers and proxies know.
   var dataHosts: [Host] { hosts.filter { !$0.isWitness } }
@@ -83,7 +98,7 @@ final class World {
     for client in clients { agenda.add(.client(client.number), at: Int64(random.below(2_000_000_000))) }
     for watcher in watchers { agenda.add(.watcher(watcher.number), at: Int64(random.below(3_000_000_000))) }
     agenda.add(.strike, at: 2_000_000_000)
-    agenda.add(.audit, at: 3_000_000_000)
+    if let accidents { accidents.start() } else { agenda.add(.audit, at: 3_000_000_000) }
     if plan.changesMembers { agenda.add(.admin, at: 4_000_000_000) }
     run(until: now + Int64(seconds) * 1_000_000_000) { false }
   }
@@ -162,7 +177,7 @@ final class World {
 
   func start(_ host: Host) {
     guard host.member == nil, host.repair == nil, !host.isRetired else { return }
-    if let damage: Damage = host.damage { return Repair(world: self, host: host, damage).begin() }
+    if let damage: Damage = host.damage { return RepairProcess(world: self, host: host, damage).begin() }
     do {
       let member = try Starter(world: self, host: host).start()
       host.member = member
@@ -221,6 +236,7 @@ final class World {
   func ended(_ member: SimulatedMember) {
     watch.restarted(member.id.rawValue)
     member.watches.breakAll()
+    accidents?.traffic.ended(member)
   }
 
   func pause(_ host: Host, for span: Int64) {
@@ -252,10 +268,16 @@ final class World {
   // MARK: Rules
 
   func look(at member: SimulatedMember) {
+    guard hasOneHistory else { return noteOddConsensus(around: member) }
     turns += 1
     watch.check([member.node], thoroughly: turns % 64 == 0)
     if turns % 256 == 0 { watch.check(hosts.compactMap { $0.member?.node }, thoroughly: true) }
     director?.look()
+  }
+
+  private func noteOddConsensus(around member: SimulatedMember) {
+    guard hasOddMember, !hasOddConsensus, member.isLeader, member.host.isOdd else { return }
+    hasOddConsensus = member.replica.releases.dataVoters.allSatisfy { host(of: $0)?.isOdd == true }
   }
 
   /// Now and then a member hashes its keys at a revision of its choice.
@@ -276,7 +298,7 @@ final class World {
   }
 
   /// Members delete one key in a step, and clients delete more ranges. No simulated deletion reaches the usual bound.
-  var slicesDeletions: Bool { seed % 2 == 1 && director == nil }
+  var slicesDeletions: Bool { seed % 2 == 1 && director == nil && hasOneHistory }
 
   func pick<T>(_ some: [T]) -> T? { some.isEmpty ? nil : some[random.below(some.count)] }
 

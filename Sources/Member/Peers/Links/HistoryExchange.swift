@@ -77,8 +77,7 @@ package final class HistoryExchange {
       return keeper.disputes[member] == nil
         && (keeper.current == nil || keeper.record.participants[member] != nil)
     }
-    return keeper.record.sharesHistory(with: statement.record)
-      && replica.statement.conflict(with: statement) == nil
+    return replica.statement.mayRepair(statement)
   }
 
   /// Asks the peers that have not seen this member's newest statement. Call it with every tick.

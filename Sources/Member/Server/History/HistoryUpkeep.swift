@@ -49,7 +49,7 @@ final class HistoryUpkeep {
   /// Whether the member may publish itself and serve clients. Asking also brings that about.
   func isSettled() -> Bool {
     propose()
-    return !keeper.isPending && replica.hasDurableEntries
+    return replica.isHistorySettled
   }
 
   /// Call it with every tick.
@@ -77,18 +77,18 @@ final class HistoryUpkeep {
     savedEdition = nil
   }
 
-  /// The file must never be ahead of the log: a start would take that for a log that was replaced by a restore.
+  /// Writes the record in the background, if it has changed.
   func save() {
-    guard savedEdition != keeper.edition, keeper.isBlank || replica.hasDurableEntries else { return }
+    guard savedEdition != keeper.edition, let record = replica.recordToSave else { return }
     savedEdition = keeper.edition
-    journal.post(failures: failedSaves) { [folder, json = keeper.record.json] disk in
+    journal.post(failures: failedSaves) { [folder, json = record.json] disk in
       try HistoryFile(disk, member: folder).write(json)
     }
   }
 
   private func report(now: Instant) {
     // The delay lets the peers read this member's statement, so that both sides can say what happened.
-    doomedSince = keeper.expectedBy != nil || keeper.isOutnumbered ? doomedSince ?? now : nil
+    doomedSince = keeper.mustStop ? doomedSince ?? now : nil
     if let since = doomedSince {
       guard now - since >= Limits.History.exitDelay, !mustStop else { return }
       log(.critical, advice.reasonToStop)

@@ -9,18 +9,18 @@ import Wire
 /// committed stay, because the lost leader may have acknowledged them; 3.4 drops them. Use it (`--force-new-cluster`) only if
 /// the others are gone for good: one that comes back would form a second cluster with the same id.
 /// As etcd 3.4: etcdserver/raft.go, restartAsStandaloneNode and createConfigChangeEnts.
-struct ForcedCluster {
+package struct ForcedCluster {
   /// The log's entries and state afterwards.
-  private(set) var entries: [Entry]
-  private(set) var state: HardState
+  package private(set) var entries: [Entry]
+  package private(set) var state: HardState
   /// New entries, to be appended to the log on disk.
-  private(set) var appended: [Entry] = []
+  package private(set) var appended: [Entry] = []
 
   /// - Parameters:
   ///   - confState: the members as of the snapshot before `entries`.
   ///   - peerURLs: this member's peer URLs, for a log that does not know its id. A backup has such a log, since it gets an id
   ///     of its own.
-  init(
+  package init(
     of id: MemberID, _ confState: ConfState, _ entries: [Entry], _ state: HardState, peerURLs: [String] = []
   ) {
     self.entries = entries
@@ -48,7 +48,7 @@ struct ForcedCluster {
   }
 
   /// The members with their addresses, as of the end of the log.
-  static func membership(
+  package static func membership(
     of clusterID: ClusterID, _ snapshot: RaftSnapshot?, _ entries: [Entry]
   ) throws(V2RecoveryError) -> ClusterMembership {
     let tree = V2Store()
