@@ -1,0 +1,264 @@
+"""Operator accidents on real processes: members of different histories never mix, and the data of each side stays."""
+import glob
+import json
+import re
+import shlex
+import shutil
+
+from support.clusters import Cluster, ClusterMember, put_many
+from support.damage import flip_text, store_path
+from support.lib import GO, OURS, OURCTL, OURUTL, Score, Server, need, run, scratch, until
+from support.witnesses import WitnessCluster, facts, log_of
+
+need(OURS, "our etcd")
+FAST = ["--heartbeat-interval", "50", "--election-timeout", "500"]
+
+
+def history(member):
+    return json.loads(member.get("/history")).get("history")
+
+
+def count(member, prefix):
+    return member.call("KV/Range", key=prefix, range_end=prefix + b"\xff", count_only=True).count
+
+
+def start(*members):
+    for member in members:
+        member.start(wait=False)
+    for member in members:
+        member.wait_ready(40)
+
+
+def empty(*members):
+    for member in members:
+        member.kill()
+        shutil.rmtree(member.data)
+
+
+def last_words(member):
+    """The last log line that a member writes before it exits by itself with code 1. Empty if it does not."""
+    if not until(lambda: member.process.poll() is not None) or member.process.returncode != 1:
+        return ""
+    return [line for line in log_of(member).splitlines() if " C | " in line][-1]
+
+
+def doctor(*members):
+    return run([OURCTL, "--endpoints", ",".join(member.endpoint for member in members), "doctor"])
+
+
+def save(member):
+    path = scratch("snapshot")
+    code, _, errors = run([OURCTL, "--endpoints", member.endpoint, "snapshot", "save", path])
+    assert code == 0, errors
+    return path
+
+
+def restore(path, *members):
+    for member in members:
+        empty(member)
+        code, _, errors = run([OURUTL, "snapshot", "restore", path, "--data-dir", member.data, "--name", member.name,
+                               "--initial-cluster", member.cluster.initial, "--initial-cluster-token", "conformance",
+                               "--initial-advertise-peer-urls", member.peer_url])
+        assert code == 0, errors
+
+
+def force(member):
+    member.flags.append("--force-new-cluster")
+    member.start()
+    member.flags.pop()
+
+
+def filled(cluster):
+    """Writes 50 keys, and waits until every member has them."""
+    put_many(cluster.members[0], 50, b"old/")
+    assert all(count(member, b"old/") == 50 for member in cluster.members)
+    return cluster
+
+
+def stop(*members):
+    for member in members:
+        member.stop()
+
+
+def identity(score):
+    cluster = Cluster([OURS] * 3, FAST)
+    first = history(cluster.members[0])
+    score.equal("all members have one history", [history(member) for member in cluster.members], [first] * 3)
+    score.check("it was bootstrapped", first and first["origin"] == "bootstrapped" and not first["ancestors"], first)
+    learner = cluster.add(OURS, learner=True)
+    until(lambda: "ready to serve" in log_of(learner))
+    score.equal("a member that joins adopts it", history(learner), first)
+    cluster.kill()
+    start(*cluster.members[:3])
+    score.equal("it survives a power cut", history(cluster.members[1]), first)
+    empty(*cluster.members)
+    cluster.members.remove(learner)
+    start(*cluster.members)
+    score.check("the same flags bootstrap another one", history(cluster.members[0])["system"] != first["system"])
+
+
+def emptied_majority(score):
+    cluster = filled(Cluster([OURS] * 3, FAST))
+    old, *others = cluster.members
+    former = history(old)
+    stop(*cluster.members)
+    empty(*others)
+    start(*others)
+    put_many(others[0], 80, b"new/")
+    for attempt in ("first", "second"):
+        old.start(wait=False)
+        said = last_words(old)
+        score.check("the member with the data stops and names both histories at its %s start" % attempt,
+                    former["timeline"] in said and history(others[0])["timeline"] in said, said)
+    score.check("it names both ways out", "--force-new-cluster" in said and "member replace m0" in said, said)
+    code, report, _ = doctor(*others)
+    score.check("the doctor names the conflict, and does not advise a restart",
+                code != 0 and "m0 holds another history" in report and "systemctl start" not in report, report)
+    score.equal("the others go on", count(others[1], b"new/"), 80)
+    stop(*others)
+    force(old)
+    score.equal("the advice keeps all keys", (count(old, b"old/"), count(old, b"new/")), (50, 0))
+    forced = history(old)
+    score.check("a forced start begins a timeline at the last revision",
+                forced["system"] == former["system"] and forced["origin"] == "forced"
+                and forced["ancestors"] == [{"timeline": former["timeline"], "revision": 52}], forced)
+
+
+def late_objection(score):
+    """The empty member starts while nobody can object. A Go member objects too, although it states no history."""
+    for peer in (OURS, GO):
+        cluster = filled(Cluster([OURS, peer, peer], FAST))
+        lost, keeper, other = cluster.members
+        stop(*cluster.members)
+        empty(lost)
+        before = len(log_of(lost))
+        lost.start(wait=False)
+        until(lambda lost=lost, before=before: "added peer" in log_of(lost)[before:])
+        keeper.start(wait=False)
+        said = last_words(lost)
+        score.check("an empty member stops when it first reaches a peer", "is expected to have data" in said, said)
+        score.check("it has not voted", "cast MsgVote" not in log_of(lost)[before:])
+        cluster.kill()
+
+
+def rolled_back_majority(score):
+    cluster = Cluster([OURS] * 3, FAST)
+    keeper, *others = cluster.members
+    stop(*cluster.members)
+    images = [shutil.copytree(member.data, scratch("image")) for member in others]
+
+    def roll_back():
+        empty(*others)
+        for member, image in zip(others, images, strict=True):
+            shutil.copytree(image, member.data)
+    start(*cluster.members)
+    filled(cluster)
+    stop(*cluster.members)
+    roll_back()
+    start(*others)
+    # More entries than the third member has, in the same term and with the same identity.
+    put_many(others[0], 80, b"new/")
+    keeper.start(wait=False)
+    said = last_words(keeper)
+    score.check("the member with the acknowledged writes stops", "their committed logs contradict each other" in said, said)
+    roll_back()
+    start(keeper, *others)
+    score.equal("when all start together, it wins the election", [count(member, b"old/") for member in cluster.members], [50] * 3)
+
+
+def restores(score):
+    cluster = filled(WitnessCluster(flags=FAST))
+    first, second = cluster.members
+    former = history(first)
+    path = save(first)
+    put_many(first, 20, b"undone/")
+    restore(path, first, second)
+    start(first, second)
+    once = history(first)
+    score.check("members that were restored separately agree on a new timeline",
+                once == history(second) and once["system"] == former["system"]
+                and once["ancestors"] == [{"timeline": former["timeline"], "revision": 52}], once)
+    said = last_words(cluster.witness)
+    score.check("the old witness stops with advice", "move the data directory of the witness" in said, said)
+    empty(cluster.witness)
+    start(cluster.witness)
+    score.check("the advice works", until(lambda: history(cluster.witness) == once and doctor(first, second)[0] == 0), doctor(first, second)[1])
+    put_many(first, 20, b"abandoned/")
+    restore(path, first)
+    first.start(wait=False)
+    said = last_words(first)
+    score.check("a member that is restored again does not join the first attempt", "hold different histories" in said, said)
+    stop(second, cluster.witness)
+    empty(second)
+    first.start(wait=False)
+    until(lambda: log_of(first).count("added peer") > 5)
+    second.start(wait=False)
+    score.check("an empty member does not pass for a restored one", "its data is not in" in last_words(second) or "expected to have data" in log_of(second))
+
+
+def second_cluster(score):
+    running = Cluster([OURS], FAST)
+    running.members += [ClusterMember(running, name, OURS) for name in ("m1", "m2")]
+    newcomer = running.members[1].start(wait=False)
+    said = last_words(newcomer)
+    score.check("a list that names a running cluster does not bootstrap a second one", "would bootstrap a second cluster" in said, said)
+    command = shlex.split(re.search("`(.*)`", said)[1])
+    score.equal("its command adds the member", run([OURCTL] + command[1:])[0], 0)
+
+
+def quarantine(score):
+    cluster = filled(Cluster([OURS] * 3, FAST))
+    member = cluster.members[2]
+    for number in range(1, 6):
+        until(lambda: glob.glob(member.data + "/member/peers"))
+        member.call("KV/Put", key=b"round", value=b"value of round %d" % number)
+        member.stop()
+        flip_text(store_path(member), b"value of round %d" % number)
+        member.start()
+        assert facts(member)["repair"]["count"] == number
+    kept = sorted(glob.glob(member.data + "/member/snap/db.*.broken"))
+    notes = facts(member)["quarantine"]
+    score.equal("three dated copies stay, each with a note", (len(kept), len(notes)), (3, 3))
+    with open(notes[-1]) as note:
+        command = shlex.split(next(line for line in note if "etcdutl" in line))
+    command[-1] = scratch("recovered")
+    code, _, errors = run([OURUTL] + command[1:])
+    score.check("the command in the note restores the copy", code == 0, errors)
+    recovered = Server(OURS, data=command[-1])
+    score.check("with its keys", recovered.metric("etcd_debugging_mvcc_keys_total") >= 51)
+
+
+def lagging_source(score):
+    """The follower has the last entry, but cannot learn that it is committed while the leader is down."""
+    cluster = Cluster([OURS] * 2, FAST)
+    leader = cluster.leader()
+    follower = next(member for member in cluster.members if member is not leader)
+    until(lambda: glob.glob(leader.data + "/member/peers"))
+    put_many(leader, 20, b"old/")
+    follower.kill()
+    leader.stop()
+    with open(store_path(leader), "r+b") as store:
+        store.write(bytes(8192))
+    start(follower, leader)
+    score.equal("the leader is repaired, and no write is lost", (facts(leader)["repair"]["count"], count(leader, b"old/")), (1, 20))
+
+
+def stranger_as_source(score):
+    cluster = filled(Cluster([OURS] * 3, FAST))
+    old, *others = cluster.members
+    until(lambda: glob.glob(old.data + "/member/peers"))
+    old.call("KV/Put", key=b"k", value=b"a damaged value")
+    stop(*cluster.members)
+    empty(*others)
+    start(*others)
+    flip_text(store_path(old), b"a damaged value")
+    with open(store_path(old), "rb") as store:
+        before = store.read()
+    old.start(wait=False)
+    said = last_words(old)
+    with open(store_path(old), "rb") as store:
+        score.check("a damaged copy is not replaced by another history", "m1: it holds another history" in said and store.read() == before, said)
+
+
+Score("histories").run([identity, emptied_majority, late_objection, rolled_back_majority, restores, second_cluster, quarantine,
+                        lagging_source, stranger_as_source])

@@ -1,0 +1,118 @@
+import Base
+import Recovery
+import StateMachine
+import Testing
+import Wire
+
+@Suite struct HistoryKeeperTests {
+  @Test func `the first identity in the log wins`() {
+    let member = Member(1, .bootstrapping).commit(term: 2, "")
+    member.commit(term: 2, data: HistoryEntry.data(original, requestID: 1))
+    member.commit(term: 2, data: HistoryEntry.data(stranger, requestID: 2))
+    #expect(member.keeper.current == original && !member.keeper.isPending)
+  }
+
+  @Test func `other releases read the identity as a request to list the alarms`() throws {
+    let request = try InternalRaftRequest(decoding: HistoryEntry.data(original, requestID: 1))
+    #expect(request.body == LostLog.barrier)
+  }
+
+  @Test func `a forced member ignores its parent's identity when it replays the log`() throws {
+    let member = Member(1, .branching(Branch(origin: .forced, parent: original, revision: 0, firstRevision: 0)))
+    member.commit(term: 2, data: HistoryEntry.data(original, requestID: 1))
+    #expect(member.keeper.current == nil)
+    let proposal = try #require(member.proposal(leader: 1))
+    #expect(proposal.system == original.system && proposal.branchPoint(from: original.timeline) == 1)
+  }
+
+  @Test func `an upgraded cluster draws no identity while a member may hold one already`() {
+    let member = Member(1, .unknown, isNew: false, lastTerm: 2)
+    member.keeper.beganServing()
+    member.releases.note(MemberRelease(.v37), of: MemberID(2))
+    member.releases.note(MemberRelease(.v37, level: .second), of: MemberID(3))
+    #expect(member.proposal(leader: 1) == nil)
+    member.releases.note(MemberRelease(.v37, level: .third), of: MemberID(3))
+    #expect(member.proposal(leader: 1) == nil)
+    member.keeper.hear(statement(3, .unknown))
+    #expect(member.proposal(leader: 1)?.origin == .upgraded)
+  }
+
+  @Test func `a member stops only when the others leave it no quorum`() {
+    let member = Member(1, .known(original), lastTerm: 2)
+    #expect(member.keeper.hear(statement(2, .known(stranger))) == .otherHistory && !member.keeper.mustStop)
+    member.keeper.hear(statement(3, .known(stranger)))
+    #expect(member.keeper.mustStop)
+    member.keeper.hear(statement(3))
+    #expect(!member.keeper.mustStop)
+  }
+
+  @Test func `empty peers do not stop the member that has the data`() {
+    let member = Member(1, .known(original), lastTerm: 2)
+    for id: UInt64 in [2, 3] {
+      member.keeper.hear(statement(id))
+      let emptied = statement(id, .bootstrapping) { ($0.isBlank, $0.record.directory) = (true, RandomID(99)) }
+      #expect(member.keeper.hear(emptied) == .missingData(MemberID(id)))
+    }
+    #expect(!member.keeper.mustStop)
+  }
+
+  @Test func `a directory without an identity does not adopt that of a cluster it never took part in`() {
+    let member = Member(1, .unknown, isNew: false, lastTerm: 2)
+    member.state.membership.updateAttributes(of: MemberID(1), name: "m1", clientURLs: ["http://m1:2379"])
+    #expect(member.keeper.hear(statement(2)) == nil && member.keeper.current == nil)
+    #expect(member.keeper.hear(statement(2) { $0.record.hasServed = true }) == .otherHistory)
+    member.keeper.hear(statement(2) { $0.record.participants[MemberID(1)] = .some(nil) })
+    #expect(member.keeper.current == original)
+  }
+
+  @Test func `restored members belong together only if their data began alike`() {
+    func restored(_ id: UInt64, _ parent: History?, _ revision: Int64) -> CopyStatement {
+      statement(id, .branching(Branch(origin: .restored, parent: parent, revision: revision, firstRevision: revision)))
+    }
+    #expect(restored(1, original, 5).conflict(with: restored(2, nil, 5)) == nil)
+    #expect(restored(1, original, 5).conflict(with: restored(2, original, 6)) == .otherHistory)
+    #expect(restored(1, original, 5).conflict(with: restored(2, stranger, 5)) == .otherHistory)
+    #expect(restored(1, original, 5).conflict(with: statement(2)) == .otherHistory)
+    #expect(restored(1, original, 5).conflict(with: statement(2, .bootstrapping)) == .missingData(MemberID(2)))
+    #expect(restored(1, original, 5).conflict(with: statement(2, .bootstrapping) { $0.isWitness = true }) == nil)
+  }
+
+  @Test func `forked logs are recognized, and lagging ones are not`() {
+    func member(_ id: UInt64) -> Member { Member(id, .known(original)).commit(term: 2, "", "a") }
+    let ahead = member(1).commit(term: 2, "b").commit(term: 3, "", "c", "d").statement
+    #expect(ahead.conflict(with: member(2).statement) == nil)
+    #expect(ahead.conflict(with: member(2).commit(term: 2, "b").commit(term: 3, "").statement) == nil)
+    #expect(ahead.conflict(with: member(2).commit(term: 3, "").statement) == .forked)
+    #expect(ahead.conflict(with: member(2).commit(term: 2, "b", "x").statement) == .forked)
+    #expect(ahead.conflict(with: member(2).commit(term: 2, "b").commit(term: 3, "", "x").statement) == .forked)
+  }
+
+  @Test func `no vote goes to a member that lacks what a peer has committed`() {
+    let member = Member(1, .known(original)).commit(term: 2, "")
+    member.keeper.hear(Member(3, .known(original)).commit(term: 2, "", "a", "b").statement)
+    func admits(lastIndex: UInt64) -> Bool {
+      member.keeper.admits(RaftMessage(type: .vote, to: 1, from: 2, term: 3, logTerm: 2, index: lastIndex), term: 2, lastIndex: 4)
+    }
+    #expect(!admits(lastIndex: 5) && admits(lastIndex: 6))
+  }
+
+  @Test func `a leader without statements is refused when its log contradicts committed entries`() {
+    let member = Member(1, .known(original)).commit(term: 2, "", "a", "b")
+    let append = RaftMessage(type: .app, to: 1, from: 2, term: 3, logTerm: 3, index: 5)
+    let heartbeat = RaftMessage(type: .heartbeat, to: 1, from: 2, term: 3)
+    #expect(!member.keeper.admits(append, term: 2, lastIndex: 6) && !member.keeper.admits(heartbeat, term: 2, lastIndex: 6))
+  }
+
+  @Test func `a statement survives its text, and garbage is none`() {
+    let member = Member(1, .known(original)).commit(term: 2, "", "a")
+    member.keeper.hear(statement(2))
+    #expect(CopyStatement(text: member.statement.text) == member.statement)
+    for text in ["", "{}", "[1]", #"{"member":"1","cluster":"7","directory":"x"}"#] { #expect(CopyStatement(text: text) == nil) }
+  }
+
+  @Test func `a leftover record does not make a restored log pass for the old history`() {
+    let old = Member(1, .known(original)).commit(term: 2, "").keeper.record
+    let record = CopyRecord(stored: old.json, hasRun: false, restoredRevision: 8, newDirectory: RandomID(5))
+    #expect(record.history == nil && record.branch?.firstRevision == 8 && record.directory == RandomID(5))
+  }
+}
