@@ -14,7 +14,7 @@ extension ConfigInput {
 
   private static func readWholeFile(_ path: String) -> Result<Bytes, FileFailure> {
     // Stop beyond the bound: the YAML reader refuses a file that is larger than the bound.
-    let (bytes, failure) = BlockingIO.read(file: path, limit: Limits.Input.configFileBytes + 1)
+    let (bytes, failure) = PipedFiles.read(path, limit: Limits.Input.configFileBytes + 1)
     return failure.map { .failure(FileFailure($0)) } ?? .success(bytes)
   }
 

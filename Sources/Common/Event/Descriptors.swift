@@ -23,6 +23,12 @@ package func prepareDescriptors() {
   if copy >= 0 { close(copy) }
 }
 
+/// The open descriptors other than standard input, output and error, in ascending order.
+package func openDescriptors() -> [Int32] {
+  let listed: [Int32] = fileNames(inDirectory: "/proc/self/fd").compactMap { Int32($0) }
+  return (listed.isEmpty ? probeOpenDescriptors() : listed).filter { $0 > STDERR_FILENO }.sorted()
+}
+
 /// The open descriptors in ascending order, for a process without `/proc`. One `poll` reports which numbers are unused.
 package func probeOpenDescriptors() -> [Int32] {
   let count: Int = min(Int(clamping: softLimit(of: RLIMIT_NOFILE) ?? 0), Limits.Server.probedDescriptors)

@@ -8,6 +8,15 @@ import Platform
 /// table of them. The kernel knows which descriptors are listening sockets, and exec closes only those of a `Listener`.
 package enum ListeningSockets {
   private static let first: Int32 = 3
+  /// Sockets from outside of which a `Listener` has a copy. Nil unless `holdInherited` was called. Only the main thread uses it.
+  private nonisolated(unsafe) static var held: Set<Int32>?
+
+  /// From now on, a socket from outside stays open under its number when its `Listener` closes. A member that restarts for a repair needs
+  /// it again, and could not bind the address while systemd holds it.
+  package static func holdInherited() { held = [] }
+
+  /// Closes the held sockets, so that a process that is stopping queues no connections that it will never accept.
+  package static func releaseHeld() { for descriptor in held.take() ?? [] { close(descriptor) } }
 
   /// A socket from outside that is bound to this address; nil if there is none. The caller owns it.
   static func take(_ address: SocketAddress) -> Int32? {
@@ -17,7 +26,11 @@ package enum ListeningSockets {
     guard let descriptor = inherited.first(where: { fits(self.address(of: $0)) }) else { return nil }
     _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
-    return descriptor
+    guard held != nil, case let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, first), copy >= 0 else {
+      return descriptor
+    }
+    held?.insert(descriptor)
+    return copy
   }
 
   /// Closes the sockets from outside that no port uses. Their clients would wait for ever.
@@ -33,30 +46,33 @@ package enum ListeningSockets {
 
   /// Keeps all listening sockets of the process open for its next version, also when their `Listener`s close.
   package static func keep() {
-    for descriptor in openDescriptors where isListening(descriptor) { _ = fcntl(descriptor, F_DUPFD, first) }
+    for descriptor in openDescriptors() where isListening(descriptor) && held?.contains(descriptor) != true {
+      _ = fcntl(descriptor, F_DUPFD, first)
+    }
   }
 
   /// True if the next version will have a socket with this address.
   static func isKept(_ address: SocketAddress) -> Bool {
-    openDescriptors.contains { isKept($0) && self.address(of: $0) == address }
+    openDescriptors().contains { isKept($0) && self.address(of: $0) == address }
   }
 
-  /// Starts the program's present file in this process, with the same arguments. It gets the kept sockets. Returns only if that fails,
-  /// with the error.
+  /// Starts the program's present file in this process, with the same arguments. It gets the kept sockets and the `PipedFiles`.
+  /// Returns only if that fails, with the error.
   package static func startNextVersion() -> Int32 {
-    let kept = openDescriptors.filter(isKept)
+    let kept = openDescriptors().filter(isKept)
     let end = first + Int32(kept.count)
     // In two steps, because a kept socket may already have the number that another one is to get.
     for (index, descriptor) in kept.map({ fcntl($0, F_DUPFD_CLOEXEC, end) }).enumerated() {
       dup2(descriptor, first + Int32(index))
     }
-    for descriptor in openDescriptors where descriptor >= end { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
+    for descriptor in openDescriptors() where descriptor >= end { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
     setenv("LISTEN_FDS", String(kept.count), 1)
     setenv("LISTEN_PID", String(getpid()), 1)
-    var arguments: [UnsafeMutablePointer<CChar>?] = ProcessArguments.words.map { word in
-      strdup(word.map { CChar(bitPattern: $0) } + [0])
+    if let piped: Int32 = PipedFiles.export() {
+      _ = fcntl(piped, F_SETFD, 0)
+      setenv(PipedFiles.variable, String(piped), 1)
     }
-    arguments.append(nil)
+    let arguments: ExecList = execList(ProcessArguments.words)
     guard let program = arguments[0] else { return ENOENT }
     execvp(program, arguments)
     return errno
@@ -77,10 +93,5 @@ package enum ListeningSockets {
 
   private static func address(of descriptor: Int32) -> SocketAddress {
     SocketAddress.reading { getsockname(descriptor, $0, $1) }.address
-  }
-
-  private static var openDescriptors: [Int32] {
-    let listed: [Int32] = fileNames(inDirectory: "/proc/self/fd").compactMap { Int32($0) }
-    return (listed.isEmpty ? probeOpenDescriptors() : listed).filter { $0 >= first }.sorted()
   }
 }

@@ -25,3 +25,14 @@ package enum ProcessArguments {
     return String(cString: path)
   }
 }
+
+/// Arguments or environment entries as exec takes them: C strings, followed by a null pointer.
+package typealias ExecList = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
+
+/// The list is never freed.
+package func execList(_ words: [Bytes]) -> ExecList {
+  let list: ExecList = .allocate(capacity: words.count + 1)
+  for (place, word) in words.enumerated() { list[place] = strdup(word.map { CChar(bitPattern: $0) } + [0]) }
+  list[words.count] = nil
+  return list
+}

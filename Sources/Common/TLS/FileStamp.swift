@@ -26,7 +26,7 @@ struct FileStamp: Equatable {
 
 /// Reads a file of at most `Limits.Input.certificateFileBytes`.
 func readFile(_ path: String) throws(TLSError) -> Bytes {
-  let (bytes, failure) = BlockingIO.read(file: path, limit: Limits.Input.certificateFileBytes + 1)
+  let (bytes, failure) = PipedFiles.read(path, limit: Limits.Input.certificateFileBytes + 1)
   if let failure { throw TLSError(failure) }
   if bytes.count > Limits.Input.certificateFileBytes { throw TLSError("file too large", file: path) }
   return bytes

@@ -56,7 +56,10 @@ package final class ProgramSignals {
 
   private func begin(_ signal: Int32) {
     received = signal
-    guard signal == SIGUSR2 else { return Notify.stopping() }
+    guard signal == SIGUSR2 else {
+      ListeningSockets.releaseHeld()
+      return Notify.stopping()
+    }
     Notify.reloading()
     ListeningSockets.keep()
   }

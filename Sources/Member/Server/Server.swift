@@ -25,7 +25,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
   // As in Go programs: this signal has no use here and must not end the process.
   signal(SIGUSR1, SIG_IGN)
   ProgramSignals.hold()
-  let suspicion: String? = Restart.takeReason()
+  let suspicion: String? = Restart.takeReason()?.text
   let loop = EventLoop()
   let main = log.named("etcdmain")
   let isUsed = WAL.exists(SystemDisk(), in: settings.directory.wal)

@@ -39,6 +39,7 @@ func proxyLog(_ name: String, debug: Bool) -> Log {
 }
 
 prepareDescriptors()
+PipedFiles.adopt()
 var randomNumbers = SystemRandomNumberGenerator()
 switch configure(.ofThisProcess()) {
 case .exit(let code, let output, let errors):

@@ -1,31 +1,86 @@
 import Base
 import CShim
+import Event
 import Glibc
 import Platform
 
 /// Starts the program again in this process, so that `Bootstrap` repairs the data. Nothing in memory survives, whatever the damage did to it.
 ///
+/// The next program starts as this one did. It has the same arguments, the descriptors that this one inherited (such as systemd's listening
+/// sockets), and the content of files that came from pipes. It also is the same version: the program's file stays open, so a package upgrade
+/// that has replaced or removed it does not take effect in the middle of a repair.
+///
 /// The reason travels in the environment, not in a file. So a bug that looks like damage on all members does not outlast their next start.
 enum Restart {
-  private static let reasonName: String = "MEMBER_DAMAGE"
+  /// Why the previous program of this process ended.
+  enum Reason: Equatable {
+    /// The code found stored data that breaks a rule.
+    case damage(String)
+    /// A memory fault or an abort, which either a damaged page or a bug can cause. The signal is 0 if the previous program did not record it.
+    case crash(signal: Int32)
+
+    /// For the log.
+    var text: String {
+      switch self {
+      case .damage(let text): text
+      case .crash(0): "the member crashed"
+      case .crash(let signal):
+        "the member crashed with signal \(signal) (\(String(cString: strsignal(signal))))"
+      }
+    }
+
+    init?(damage: String?, crash: String?) {
+      if let signal: Int32 = crash.flatMap({ Int32($0) }) {
+        self = .crash(signal: signal)
+      } else if let damage {
+        // Release cb27cf38 reports every crash with this text.
+        self = damage.hasPrefix("a memory fault ended the member") ? .crash(signal: 0) : .damage(damage)
+      } else {
+        return nil
+      }
+    }
+  }
+
+  private static let damageName: String = "MEMBER_DAMAGE"
+  private static let crashName: String = "MEMBER_CRASH"
   private static let countName: String = "MEMBER_REPAIRS"
-  /// Read early: later the link may name a file that an upgrade has removed.
-  private static let program: String? = ProcessArguments.programPath
+  private static let programName: String = "MEMBER_PROGRAM_FD"
   private static var count: Int { ProcessEnvironment[countName].flatMap { Int($0) } ?? 0 }
 
-  /// Why the program was started again; nil after an ordinary start. Call it once, before the first thread starts.
-  static func takeReason() -> String? {
-    defer { unsetenv(reasonName) }
-    return ProcessEnvironment[reasonName]
+  /// The descriptor of the program's file; nil if it cannot be opened. Set by `takeReason`, before there are other threads.
+  private nonisolated(unsafe) static var program: Int32?
+
+  /// The environment of the next program, without the reason. It is made on first use, when the member has read all its files.
+  private static let environment: [String] = {
+    var added: [String] = ["\(countName)=\(count + 1)", "\(programName)=\(program ?? -1)"]
+    if let piped: Int32 = PipedFiles.export() {
+      cshim_restart_keep(piped)
+      added.append("\(PipedFiles.variable)=\(piped)")
+    }
+    return ProcessEnvironment.entries.filter { !$0.hasPrefix(countName + "=") } + added
+  }()
+
+  /// Returns why the program was started again, or nil after an ordinary start, and records what the next restart needs. Call it once,
+  /// before the first thread starts and before the store is opened.
+  static func takeReason() -> Reason? {
+    defer { for name in [damageName, crashName, programName] { unsetenv(name) } }
+    let reason: Reason? = Reason(damage: ProcessEnvironment[damageName], crash: ProcessEnvironment[crashName])
+    let passed: Int32? = reason == nil ? nil : ProcessEnvironment[programName].flatMap { Int32($0) }
+    if passed != nil { restoreProcessName() }
+    let descriptor: Int32 = cshim_restart_prepare(
+      passed ?? -1, ProcessArguments.programPath.flatMap { strdup($0) }, execList(ProcessArguments.words))
+    program = descriptor < 0 ? nil : descriptor
+    for inherited in openDescriptors() where fcntl(inherited, F_GETFD) == 0 { cshim_restart_keep(inherited) }
+    ListeningSockets.holdInherited()
+    return reason
   }
 
   /// From now on damaged data leads to a restart instead of a crash. The store is mapped, so a damaged page may cause a memory fault.
   static func onDamage() {
-    guard Base.onDamage == nil, let program, count < Limits.Repair.restarts else { return }
+    guard Base.onDamage == nil, isPossible else { return }
+    let list: ExecList = execList((["\(crashName)=00"] + environment).map(\.bytes))
     Base.onDamage = { now(because: "the store is damaged: \($0)") }
-    cshim_restart_after_fault(
-      strdup(program), list(ProcessArguments.words),
-      environment(reason: "a memory fault ended the member, as a damaged page of the store can cause"))
+    cshim_restart_after_crash(list, list[0]?.advanced(by: crashName.utf8.count + 1))
   }
 
   /// A member that was told to stop does not start again: its next start finds the damage. Call it once the loop handles signals.
@@ -33,20 +88,14 @@ enum Restart {
 
   /// Returns only if the program cannot be started, was too often, or is to stop.
   static func now(because reason: String) {
-    guard let program, count < Limits.Repair.restarts else { return }
-    cshim_restart(program, list(ProcessArguments.words), environment(reason: reason))
+    if isPossible { cshim_restart(execList((["\(damageName)=\(reason)"] + environment).map(\.bytes))) }
   }
 
-  private static func environment(reason: String) -> UnsafeMutablePointer<UnsafeMutablePointer<CChar>?> {
-    let others: [String] = ProcessEnvironment.entries.filter { !$0.hasPrefix(countName + "=") }
-    return list((others + ["\(reasonName)=\(reason)", "\(countName)=\(count + 1)"]).map(\.bytes))
-  }
+  private static var isPossible: Bool { program != nil && count < Limits.Repair.restarts }
 
-  /// As `execve` takes it. It is never freed.
-  private static func list(_ words: [Bytes]) -> UnsafeMutablePointer<UnsafeMutablePointer<CChar>?> {
-    let list: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?> = .allocate(capacity: words.count + 1)
-    for (place, word) in words.enumerated() { list[place] = strdup(word.map { CChar(bitPattern: $0) } + [0]) }
-    list[words.count] = nil
-    return list
+  /// Before Linux 6.14, a program that is executed by descriptor has that number as its name, so `ps` and the journal would not find it.
+  private static func restoreProcessName() {
+    guard let name: Substring = ProcessArguments.texts.first?.split(separator: "/").last else { return }
+    cshim_name_process(String(name))
   }
 }

@@ -61,12 +61,22 @@ int cshim_stack_take(int slot, struct cshim_stack *stack);
 struct cshim_place { const char *module; uint64_t offset; const char *symbol; };
 int cshim_find_place(uint64_t address, struct cshim_place *place);
 
-/// Replaces this process with a program, without its descriptors and blocked signals. Returns only if that fails.
-void cshim_restart(const char *path, char *const *arguments, char *const *environment);
+/// Records the program that a restart executes: the open file `descriptor`, or the running program if that is -1. `path` may be null. The
+/// pointers must stay valid. Returns the program's descriptor, which the next program inherits, or -1.
+int cshim_restart_prepare(int descriptor, const char *path, char *const *arguments);
+/// The next program inherits this descriptor, unless it is closed before. Call it from one thread at a time.
+void cshim_restart_keep(int descriptor);
+/// Replaces this process with the program, and closes all descriptors above 2 that are not kept. Returns only if that fails.
+void cshim_restart(char *const *environment);
 /// After SIGTERM or SIGINT, the process ends by that signal instead. Call it once the event loop handles these two.
 void cshim_restart_unless_stopped(void);
-/// Restarts after SIGSEGV or SIGBUS, and leaves a core file first. The pointers must stay valid.
-void cshim_restart_after_fault(const char *path, char *const *arguments, char *const *environment);
+/// Restarts after an abort, SIGSEGV or SIGBUS; the last two leave a core file first. The signal's number is written to `digits`, which are
+/// two characters inside `environment`. The pointers must stay valid.
+void cshim_restart_after_crash(char *const *environment, char *digits);
+/// Sets the name that `ps` shows. Call it on the main thread.
+void cshim_name_process(const char *name);
+/// An anonymous file in memory, close-on-exec; -1 on failure.
+int cshim_memory_file(const char *name);
 
 /// Starts a program of the PATH without this process's descriptors and signal settings. `output` reads its standard output and does
 /// not block. It gets a process group of its own and no input, unless it `has_terminal`. Returns 0, or the number of the error.
