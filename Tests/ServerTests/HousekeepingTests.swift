@@ -21,6 +21,7 @@ import Wire
   @Test func `a member publishes itself once there is a leader, and again after a failure`() throws {
     var settings = Settings.defaults
     settings.name = "a"
+    for member in replica.stateMachine.membership.members { replica.stateMachine.membership.add(member) }
     var published = 0
     let publisher = Publisher(replica.context(settings)) { published += 1 }
     replica.leaderID = 0

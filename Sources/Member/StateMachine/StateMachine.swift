@@ -25,9 +25,9 @@ package final class StateMachine {
   package let hub: WatchHub
   package let auth: AuthStore
   /// The rule for ranges in transactions (issue 18667). A cluster of one checks them. So does one of version
-  /// 3.7. Any other may have members of Go's that do not, and all members must follow the same rule. It depends on the membership at
-  /// the entry.
-  var skipsTopLevelRanges: Bool { membership.count > 1 && !membership.isAtLeast(.v37) }
+  /// 3.7. Any other may have members of Go's that do not, and all members must follow the same rule. Only the members
+  /// that the log has added up to the entry count: a member that joins later knows further ones while it replays the log.
+  var skipsTopLevelRanges: Bool { membership.loggedCount > 1 && !membership.isAtLeast(.v37) }
 
   /// Term of the entry at the consistent index, as far as the backend knows it.
   var storedTerm: UInt64 = 0
@@ -42,7 +42,7 @@ package final class StateMachine {
   /// password that came as clear text. `LessorOptions.persistsCheckpoints` decides whether a lease's row has its last
   /// checkpoint: members of Go's without that flag would never clear one that they got in a snapshot.
   ///
-  /// `ClusterMembership.maxLearners` does decide about entries, as in Go's etcd. So it is no option here.
+  /// `ClusterMembership.maxLearners` decides about additions that do not carry their limit, as in Go's etcd. So it is no option here.
   package struct Options: Sendable {
     package var lessor = LessorOptions()
     package var quota: Quota

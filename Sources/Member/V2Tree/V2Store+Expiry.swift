@@ -3,21 +3,21 @@ import Base
 /// An entry of the expiry queue.
 final class V2Due: Comparable {
   let at: Int64
-  /// Rises, so that equal times keep their order.
-  private let number: UInt64
   let path: String
   /// Weak: the removal of a directory does not visit the nodes below it.
   weak var node: V2Node?
 
-  init(at: Int64, number: UInt64, path: String, node: V2Node) {
-    (self.at, self.number, self.path) = (at, number, path)
+  init(at: Int64, path: String, node: V2Node) {
+    (self.at, self.path) = (at, path)
     self.node = node
   }
 
   /// False if a later entry has replaced this one, or the node was freed.
   var isCurrent: Bool { node?.due === self }
 
-  static func < (a: V2Due, b: V2Due) -> Bool { a.at != b.at ? a.at < b.at : a.number < b.number }
+  /// The path breaks ties, because a snapshot does not record the order of the writes. The order matters: a directory that expires before its
+  /// content uses up fewer indexes, and indexes become the names of in-order keys.
+  static func < (a: V2Due, b: V2Due) -> Bool { a.at != b.at ? a.at < b.at : a.path.precedesBytes(of: b.path) }
   static func == (a: V2Due, b: V2Due) -> Bool { a === b }
 }
 
@@ -65,7 +65,7 @@ extension V2Store {
   func schedule(_ node: V2Node, at path: String) {
     guard let expiry: Int64 = node.expiry else { return node.due = nil }
     dueNumber += 1
-    let due: V2Due = V2Due(at: expiry, number: dueNumber, path: path, node: node)
+    let due: V2Due = V2Due(at: expiry, path: path, node: node)
     node.due = due
     expiries.push(due)
     expiries.weed(seed: dueNumber, keeping: \.isCurrent)

@@ -39,7 +39,8 @@ final class Reconfiguration: ClusterChanges {
       try rules.checkAdd(isLearner: record.isLearner)
     }
     if let refusal { return done(.failure(refusal)) }
-    configure(record.isLearner ? .addLearnerNode : .addNode, record.id, record.json, done)
+    let context: Bytes = record.additionContext(maxLearners: membership.maxLearners)
+    configure(record.isLearner ? .addLearnerNode : .addNode, record.id, context, done)
   }
 
   private func reasonAgainst(witness: MemberRecord) -> String? {

@@ -79,7 +79,7 @@ package final class KVService: Service {
     try store.checkComparisons(of: request)
     guard request.isReadOnly else {
       try store.checkReply(of: request, requestBytes: limits.requestBytes)
-      if status.memberCount > 1 { try store.checkRanges(of: request) }
+      try store.checkRanges(of: request, checksPuts: status.memberCount == 1)
       return try requests.propose(.txn(request), for: call)
     }
     call.isReadOnlyTxn = true

@@ -39,6 +39,11 @@ extension TxnRequest {
   /// True if no branch, however nested, can write. As etcd 3.4: etcdserver/v3_server.go, isTxnReadonly.
   package var isReadOnly: Bool { success.allSatisfy(\.isReadOnly) && failure.allSatisfy(\.isReadOnly) }
 
+  /// True if a range in any branch asks for a revision. No other range can fail.
+  fileprivate var namesRevision: Bool {
+    success.contains(where: \.namesRevision) || failure.contains(where: \.namesRevision)
+  }
+
   /// True if every operation is a range that may be served locally. As etcd 3.4: etcdserver/v3_server.go,
   /// isTxnSerializable.
   package var isSerializable: Bool {
@@ -50,6 +55,14 @@ extension TxnRequest {
 }
 
 extension RequestOp {
+  fileprivate var namesRevision: Bool {
+    switch request {
+    case .requestRange(let range): range.revision != 0
+    case .requestTxn(let txn): txn.namesRevision
+    case .requestPut, .requestDeleteRange, nil: false
+    }
+  }
+
   fileprivate var isReadOnly: Bool {
     switch request {
     case .requestRange, nil: true
@@ -80,11 +93,15 @@ extension Store {
     return TxnResult(response: response, rangeError: run.rangeError)
   }
 
-  /// Checks the ranges before a transaction is proposed in a cluster. Only some members of a mixed cluster would
-  /// notice a failing range, so it must never get into the log. Puts are checked when they are applied: their lease
-  /// may have been granted a moment ago and be unknown here.
-  package func checkRanges(of request: TxnRequest) throws(RPCStatus) {
-    try checkRanges(of: request, chosenBranch(of: request))
+  /// Checks the ranges before a transaction is proposed. Only some members of a mixed cluster would notice a failing
+  /// range, so it must never get into the log, not even in a cluster of one: Go members may join later and replay it.
+  ///
+  /// - Parameter checksPuts: report the errors of puts first, as applying does. Only a member that is alone can do that. In a
+  ///   larger cluster, a lease may have been granted a moment ago and be unknown here.
+  package func checkRanges(of request: TxnRequest, checksPuts: Bool = false) throws(RPCStatus) {
+    guard request.namesRevision else { return }
+    let branch: ChosenBranch = chosenBranch(of: request)
+    try checksPuts ? check(request, branch, skipsRanges: false) : checkRanges(of: request, branch)
   }
 
   func checkRanges(of request: TxnRequest, _ branch: ChosenBranch) throws(RPCStatus) {

@@ -17,9 +17,11 @@ package final class ClusterMembership {
   var heldVersion: SemanticVersion?
   /// The version that an entry 1302 takes the cluster down to.
   var announcedTarget: SemanticVersion?
-  /// `--max-learners`. Members judge each change when they apply it, so all of them need the same number.
+  /// `--max-learners`. It applies only to additions without a limit of their own, which Go etcd and earlier releases propose.
   package var maxLearners = Limits.Raft.learners
   private var records: [MemberID: MemberRecord] = [:]
+  /// The members in `records` that came from `adopt`, and that the log has not added yet. No entry's effect may depend on them.
+  private var announced: Set<MemberID> = []
   let tree: V2Store
   private(set) var backend: (any Backend)?
 
@@ -40,6 +42,8 @@ package final class ClusterMembership {
   package var voters: [MemberRecord] { members.filter { !$0.isLearner } }
   package var ids: [MemberID] { records.keys.sorted() }
   package var count: Int { records.count }
+  /// The number of members according to the entries applied so far.
+  var loggedCount: Int { records.count - announced.count }
   package var clientURLs: [String] { records.values.flatMap(\.clientURLs).sorted() }
   package subscript(id: MemberID) -> MemberRecord? { records[id] }
   package func isRemoved(_ id: MemberID) -> Bool { removed.contains(id) }
@@ -51,11 +55,13 @@ package final class ClusterMembership {
   package func adopt(_ members: [MemberRecord], clusterID: ClusterID) {
     self.clusterID = clusterID
     records = Dictionary(members.map { ($0.id, $0) }, uniquingKeysWith: { $1 })
+    announced = Set(records.keys)
   }
 
   /// Reads members and version from the tree, after it was recovered from a snapshot. Throws if they cannot be read.
   package func recover() throws(V2RecoveryError) {
     (records, removed) = try readTree()
+    announced = []
     try recoverVersion()
   }
 
@@ -102,7 +108,10 @@ package final class ClusterMembership {
     switch change.type {
     case .addNode, .addLearnerNode:
       let (member, isPromotion) = try ClusterMembership.context(change)
-      guard isPromotion else { return try validateAddition(of: member, id: id, known) }
+      let limit: Int? = (try? JSONValue(parsing: change.context ?? []))?["maxLearners"]?.int64.map { Int($0) }
+      guard isPromotion else {
+        return try validateAddition(of: member, maxLearners: limit ?? maxLearners, known)
+      }
       guard let learner: MemberRecord = known[id] else { throw .idNotFound }
       if !learner.isLearner { throw .notLearner }
     case .removeNode:
@@ -130,9 +139,9 @@ package final class ClusterMembership {
   }
 
   private func validateAddition(
-    of member: MemberRecord, id: MemberID, _ known: [MemberID: MemberRecord]
+    of member: MemberRecord, maxLearners: Int, _ known: [MemberID: MemberRecord]
   ) throws(MembershipError) {
-    if known[id] != nil { throw .idExists }
+    if known[member.id] != nil { throw .idExists }
     try checkURLs(member, against: Array(known.values))
     if member.isLearner, known.values.count(where: \.isLearner) >= maxLearners {
       throw .tooManyLearners
@@ -159,6 +168,7 @@ package final class ClusterMembership {
 
   package func add(_ member: MemberRecord) {
     records[member.id] = member
+    announced.remove(member.id)
     let path = MembershipPath.raftAttributes(member.id)
     if (try? tree.create(path, value: member.raftAttributesJSON)) == nil { updateTree(member) }
     save(member)
@@ -166,6 +176,7 @@ package final class ClusterMembership {
 
   package func remove(_ id: MemberID) {
     records[id] = nil
+    announced.remove(id)
     removed.insert(id)
     _ = try? tree.delete(MembershipPath.member(id), isDirectory: true, recursive: true)
     _ = try? tree.create(MembershipPath.removed(id))
@@ -211,7 +222,7 @@ package final class ClusterMembership {
   /// removed members and panics at unknown ones.
   @discardableResult
   package func updateAttributes(of id: MemberID, name: String, clientURLs: [String]) -> Bool {
-    guard var member = records[id] else { return false }
+    guard var member = records[id], !announced.contains(id) else { return false }
     member.name = name
     member.clientURLs = clientURLs
     records[id] = member

@@ -68,6 +68,13 @@ package struct MemberRecord: Sendable, Equatable {
     JSONValue.object(fields + [.init("isPromote", .bool(isPromotion))]).serialized()
   }
 
+  /// The context that adds this member. That of a learner carries the proposer's `--max-learners`, so that members with another value and
+  /// tools that replay the log reach the same verdict. Go etcd and earlier releases ignore the field.
+  package func additionContext(maxLearners: Int) -> Bytes {
+    isLearner
+      ? JSONValue.object(fields + [.init("maxLearners", .integer(Int64(maxLearners)))]).serialized() : json
+  }
+
   /// Stored at `/0/members/<id>/raftAttributes`.
   var raftAttributesJSON: String { String(utf8: JSONValue.object(raftAttributes).serialized()) }
 
