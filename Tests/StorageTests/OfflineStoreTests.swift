@@ -57,7 +57,7 @@ struct OfflineStoreTests {
     #expect(try SnapshotFile(path: folder.file("db")).status().revision == GoSnapshot.revision + 1_000)
     let store = try openStore(folder.file("db"))
     let last = Revision(main: GoSnapshot.revision + 1_000)
-    #expect(row(store, last) == [1])
+    #expect(row(store, last) == [0], "an empty row that is no tombstone, as Go writes it")
     #expect(store.get(.meta, MetaKey.scheduledCompaction.bytes) == RevisionKey.encode(last, isTombstone: false))
     store.close()
   }

@@ -39,7 +39,7 @@ package final class DigestComparison {
       (current, comparedIndex) = ((newest, [:], 0), newest.index)
     }
     guard let (digest, told, _) = current else { return nil }
-    let isTied = agreements.contains { $0 == (.keys, .undecided) }
+    let isTied = digest.keysMatchHashKV && agreements.contains { $0 == (.keys, .undecided) }
     return others.filter { told[$0] == nil }.compactMap { member in
       if releases.repairs(member) { return .digest(member, index: digest.index) }
       return isTied ? .keyHash(member, revision: digest.compactRevision) : nil

@@ -26,14 +26,18 @@ package struct V2Image: Sendable {
   }
 
   /// A hash of the clients' keys, users and roles. Not of indexes and statistics: those count the member's own requests too.
+  ///
+  /// Nodes whose name had invalid UTF-8 are left out. A snapshot merges names that differ only in their invalid bytes, so members
+  /// legitimately disagree about such nodes.
   package var digest: UInt64 {
     ["1", "2"].compactMap { root.children?[V2Name($0)] }.reduce(0) { $0 &+ digest(below: $1) }
   }
 
   private func digest(below node: V2Node) -> UInt64 {
     (node.children ?? [:]).values.reduce(0) { sum, child in
-      sum &+ UInt64(CRC32C.of(child.path.bytes + [child.isDirectory ? 0 : 1] + child.value.bytes))
-        &+ digest(below: child)
+      if child.path.hasReplacementCharacter { return sum }
+      let content: Bytes = child.isDirectory ? [0] : [1] + child.value.comparableBytes
+      return sum &+ UInt64(CRC32C.of(child.path.bytes + content)) &+ digest(below: child)
     }
   }
 

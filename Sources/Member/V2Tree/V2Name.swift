@@ -38,3 +38,17 @@ extension String {
   /// True if the bytes of `prefix` come first, even if they end inside a character.
   package func startsWithBytes(of prefix: String) -> Bool { utf8.starts(with: prefix.utf8) }
 }
+
+// Go members accept invalid UTF-8. Their snapshots replace each invalid byte with U+FFFD, but Swift, when it decodes the same text from the
+// log, replaces each truncated sequence with a single one.
+extension String {
+  var hasReplacementCharacter: Bool { utf8.contains(0xEF) && unicodeScalars.contains("\u{FFFD}") }
+
+  /// The bytes with each run of U+FFFD reduced to one, which are the same however invalid UTF-8 was replaced.
+  package var comparableBytes: Bytes {
+    guard hasReplacementCharacter else { return bytes }
+    var reduced: UnicodeScalarView = UnicodeScalarView()
+    for scalar in unicodeScalars where scalar != "\u{FFFD}" || reduced.last != scalar { reduced.append(scalar) }
+    return String(reduced).bytes
+  }
+}

@@ -120,16 +120,10 @@ package final class AuthStore {
     backend.put(.authRoles, role.name, role.encoded())
   }
 
-  /// A hash of users, roles and the state. Without passwords: each member salts those that came as clear text.
+  /// A hash of users, roles and the state.
   var digest: UInt64 {
     if hashed.generation != generation {
-      var sum: UInt64 = 0
-      for user in users.values {
-        var record: AuthUser = user.record
-        record.password = []
-        sum &+= mixed(Int64(CRC32C.of(record.encoded())), 0)
-      }
-      for role in roles.values { sum &+= mixed(Int64(CRC32C.of(role.encoded())), 1) }
+      let sum: UInt64 = (users.values.map(\.record.digest) + roles.values.map(\.digest)).reduce(0, &+)
       hashed = (generation, sum)
     }
     return hashed.sum &+ mixed(Int64(bitPattern: revision), isEnabled ? 1 : 0)

@@ -8,6 +8,9 @@ package struct StateDigest: Equatable, Sendable {
   package enum Part: String, CaseIterable, Sendable {
     case revision, keys, leases, users
     case v2Keys = "v2 keys"
+
+    /// The name in a reply. A part gets a new name whenever its hash changes, so that members of other releases treat it as missing.
+    var jsonName: String { self == .revision || self == .leases ? rawValue : rawValue + " 2" }
   }
 
   package let index: UInt64
@@ -16,19 +19,22 @@ package struct StateDigest: Equatable, Sendable {
   /// A part is missing where it could not be hashed.
   package var parts: [Part: UInt64]
 
-  /// The reply to a peer.
+  /// Whether the part `keys` is also what HashKV gives. Only then may it be compared with the hash of a Go member.
+  package var keysMatchHashKV: Bool = true
+
+  /// The reply to a peer. Members of cb27cf38 read HashKV under the name `keys`, and get it where that is no different hash.
   package var json: Bytes {
-    JSONValue.object(
-      Part.allCases.compactMap { part in parts[part].map { .init(part.rawValue, .integer($0)) } }
-    )
-    .serialized()
+    var named: [(String, UInt64?)] = Part.allCases.map { ($0.jsonName, parts[$0]) }
+    if keysMatchHashKV { named.append(("keys", parts[.keys])) }
+    return JSONValue.object(named.compactMap { name, hash in hash.map { .init(name, .integer($0)) } })
+      .serialized()
   }
 
   /// Reads a peer's reply. Nil if it has no part.
   package static func parts(json: Bytes) -> [Part: UInt64]? {
     guard let value: JSONValue = try? JSONValue(parsing: json) else { return nil }
     var parts: [Part: UInt64] = [:]
-    for part in Part.allCases { parts[part] = value[part.rawValue]?.uint64 }
+    for part in Part.allCases { parts[part] = value[part.jsonName]?.uint64 }
     return parts.isEmpty ? nil : parts
   }
 }
@@ -92,9 +98,10 @@ package final class StateDigests {
     for place in slots.indices where slots[place].awaitsKeys {
       let revision: Int64 = slots[place].digest.compactRevision
       slots[place].awaitsKeys = !hashes.isSettled(revision)
-      slots[place].digest.parts[.keys] = hashes.hash(at: revision).map {
-        StateDigest.value(of: $0.hash, $0.compactRevision)
-      }
+      guard let hash: KVHash = hashes.hash(at: revision) else { continue }
+      slots[place].digest.parts[.keys] = StateDigest.value(
+        of: hash.contentHash ?? hash.hash, hash.compactRevision)
+      slots[place].digest.keysMatchHashKV = hash.contentHash == nil
     }
     return slots.filter { !$0.awaitsKeys && !$0.awaitsTree }.map(\.digest)
   }

@@ -10,6 +10,9 @@ package struct KVHash: Equatable, Sendable {
   package var currentRevision: Int64
   /// -1 if nothing was ever compacted.
   package var compactRevision: Int64
+  /// The hash without rows that carry no meaning: the marker of `--bump-revision`, and old rows that HashKV includes only because no key
+  /// exists at the revision. Nil if there are no such rows.
+  package var contentHash: UInt32?
 }
 
 /// The hash of the key space at one revision, computed in slices while the store goes on.
@@ -25,6 +28,8 @@ package final class HashComputation {
   private let precedesCompaction: Bool
   private var compactRevision: Int64
   private var crc = CRC32C()
+  /// For `KVHash.contentHash`. It branches off from `crc` at the first row that it leaves out.
+  private var contentCRC: CRC32C?
   /// Rows below this revision are hashed.
   private var next = Revision(main: 0)
   /// True if any key exists at the revision. Nil while unknown. If none exists, no row is skipped.
@@ -76,7 +81,7 @@ package final class HashComputation {
     guard findReplaced(budget: budgetRows), feed(budgetRows, keepsAny: keepsAny) else { return nil }
     return KVHash(
       hash: crc.value, hashRevision: revision, currentRevision: store.currentRevision,
-      compactRevision: compactRevision)
+      compactRevision: compactRevision, contentHash: contentCRC?.value)
   }
 
   /// Hashes everything at once. For tests and tools.
@@ -92,7 +97,7 @@ package final class HashComputation {
     if precedesCompaction || compactRevision == store.compactRevision { return }
     compactRevision = store.compactRevision
     if revision <= compactRevision { throw .compacted }
-    crc = CRC32C()
+    (crc, contentCRC) = (CRC32C(), nil)
     crc.update(Bucket.key.name.bytes)
     next = Revision(main: 0)
   }
@@ -148,8 +153,14 @@ package final class HashComputation {
       }
       left -= 1 + record.count / Limits.Range.rowBytes
       if isHashed(row, isTombstone: isTombstone, record, keepsAny: keepsAny) {
-        RevisionKey.withEncoded(row, isTombstone: isTombstone) { crc.update($0) }
+        let isContent: Bool = !record.isEmpty && (keepsAny || row.main > compactRevision)
+        if !isContent, contentCRC == nil { contentCRC = crc }
+        RevisionKey.withEncoded(row, isTombstone: isTombstone) {
+          crc.update($0)
+          if isContent { contentCRC?.update($0) }
+        }
         crc.update(record)
+        if isContent { contentCRC?.update(record) }
       }
       return true
     }

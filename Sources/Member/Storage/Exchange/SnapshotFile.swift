@@ -125,7 +125,8 @@ package final class SnapshotFile {
   ///
   /// `compactedAt` is a revision behind the newest. The restored store continues from there, with everything before
   /// it compacted, so that watchers and caches notice that history was lost. As etcd 3.4.27: v3_snapshot.go,
-  /// unsafeBumpRevision. Here the row that carries the revision is a tombstone, so that no key is created.
+  /// unsafeBumpRevision. The row that carries the revision is empty. It must be exactly Go's row, because HashKV includes it and
+  /// the members of one cluster may be restored with different tools.
   package func restore(
     to target: String, consistentIndex: UInt64, members: [MemberID: Bytes] = [:], compactedAt: Int64? = nil
   ) throws(SnapshotError) {
@@ -138,7 +139,7 @@ package final class SnapshotFile {
     if let compactedAt {
       let revision = Revision(main: compactedAt)
       meta[MetaKey.scheduledCompaction] = RevisionKey.encode(revision, isTombstone: false)
-      rows[Key(RevisionKey.encode(revision, isTombstone: true))] = Bytes()
+      rows[Key(RevisionKey.encode(revision, isTombstone: false))] = Bytes()
     }
     let records = Dictionary(uniqueKeysWithValues: members.map { (Key($0.key.hex), Optional($0.value)) })
     let changed = ChangedSource(
