@@ -39,7 +39,8 @@ SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records",
 WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH", "acceptance --at mirror KV", "v2", "http_pages",
          "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
          "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate", "extreme_inputs", "client_ports", "start_forms", "flags",
-         "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates", "deployments", "watch_history", "formats_of_38"]
+         "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates", "deployments", "watch_history", "formats_of_38",
+         "false_alarms", "repair_restarts"]
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
 MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway", "readonly-proxy",
@@ -62,7 +63,7 @@ LONG += ["leader_priority once_a_minute", "witness takeovers quiet joining besid
 # These have bounds, but they mostly wait, and keep them with a wide margin on a busy machine.
 LONG += ["recovery paused", "recovery five filled majority wiped", "console cost"]
 LONG += ["etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages @3.5", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
-LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling"] + SHORT_MATRIX
+LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling", "upgrades under_load", "upgrades with_witness"] + SHORT_MATRIX
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "grpc_proxy profiles", "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas",
          "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs", "night", "console million"]

@@ -63,11 +63,11 @@ class WitnessCluster(Cluster):
     `flags` are for all, `own` has more flags by member name (m0, m1 ..., w). Without `witness` there is none until `add_witness()`.
     In a `relayed` cluster the members in the set `cut_off` reach no peer."""
 
-    def __init__(self, binaries=(OURS, OURS), flags=(), own={}, witness=True, relayed=False, peer_scheme="http", places={}):
+    def __init__(self, binaries=(OURS, OURS), flags=(), own={}, witness=True, relayed=False, peer_scheme="http", places={}, witness_binary=OURS):
         self.flags, self.peer_scheme, self.pair = list(flags), peer_scheme, None
         self.members = [ClusterMember(self, "m%d" % i, binary, data=places.get(i), flags=own.get("m%d" % i, ())) for i, binary in enumerate(binaries)]
         self.made = len(self.members)
-        self.witness = ClusterMember(self, "w", OURS, flags=["--witness", *own.get("w", ())]) if witness else None
+        self.witness = ClusterMember(self, "w", witness_binary, flags=["--witness", *own.get("w", ())]) if witness else None
         self.cut_off = set()
         self.relays = [Switch(member) for member in self.everyone] if relayed else []
         for member in self.everyone:

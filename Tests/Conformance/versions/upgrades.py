@@ -1,6 +1,6 @@
 """Files and members of earlier releases of ours.
 
-usage: upgrades.py [files|rolling]
+usage: upgrades.py [files|cluster_files|rolling|under_load|with_witness]
        upgrades.py build    builds the last release from the history, into .originals
        upgrades.py write    writes its files to Tests/Releases
 
@@ -12,14 +12,19 @@ import os
 import shutil
 import subprocess
 import tarfile
+import threading
+import urllib.error
 
-from support import originals
-from support.clusters import Cluster
+from support import damage, originals
+from support.clusters import Cluster, ClusterMember
+from support.digests import check_no_alarm
 from support.fronts import Watch, proxy
 from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, message, plain, run, scratch, until
 from support.proxies import ask
+from support.repairs import SOON, is_healthy, repair_of
+from support.witnesses import WitnessCluster
 
-LAST_RELEASE = "b4669b76"
+LAST_RELEASE = "cb27cf38"
 RELEASES = os.path.join(ROOT, "Tests", "Releases")
 EARLIER = os.environ.get("EARLIER_ETCD", os.path.join(originals.FOLDER, LAST_RELEASE, "etcd"))
 
@@ -64,6 +69,59 @@ def content(server):
     return dict(found, users=list(client.call("Auth/UserList", metadata=signed_in(client)).users))
 
 
+class StoredMember(ClusterMember):
+    """Its paths are relative to the cluster's folder, and so is its peer URL, a unix socket. The files therefore work in any place."""
+
+    @property
+    def peer_url(self):
+        return "unix://%s:2380" % self.name
+
+    def arguments(self):
+        return ["env", "-C", self.cluster.folder] + super().arguments()
+
+
+class StoredCluster(Cluster):
+    """Three members with data and a witness, none of them started."""
+
+    def __init__(self, binary, folder):
+        self.folder, self.flags, self.pair = folder, ["--snapshot-count", "25"], None
+        self.members = [StoredMember(self, name, binary, data=name, flags=["--witness"] * (name == "w")) for name in ("m0", "m1", "m2", "w")]
+
+    def start(self, members):
+        for member in members:
+            member.start(wait=False)
+        for member in members:
+            member.wait_ready()
+
+
+def events_of(member):
+    return json.loads(member.get("/diagnosis/events"))["events"]
+
+
+def write_cluster(folder):
+    """m1 has repaired itself once. m2 has a damaged value, and has stopped with a note that its repair is due."""
+    os.makedirs(folder)
+    cluster = StoredCluster(EARLIER, folder)
+    healthy, repaired, damaged, _ = cluster.members
+    cluster.start(cluster.members)
+    for number in range(30):
+        healthy.call("KV/Put", key=b"k%d" % number, value=b"value %02d" % number)
+    assert until(lambda: len(glob.glob(folder + "/*/*/peers")) == 4)
+    for member in (repaired, damaged):
+        member.stop()
+        damage.flip_text("%s/%s/member/snap/db" % (folder, member.name), b"value 07")
+        # At the limit of repairs, a member exits instead of restarting.
+        member.env = dict(os.environ, MEMBER_REPAIRS="20") if member is damaged else None
+        member.start()
+        healthy.call("KV/Compact", revision=healthy.call("KV/Put", key=b"compaction").header.revision)
+        assert until(lambda: not member.is_up() or (repair_of(member) or {}).get("count") and is_healthy(member)), member.tail()
+    assert os.path.exists(folder + "/m2/member/damage")
+    seen = {"repair": repair_of(repaired)["reason"], "events": [event["id"] for event in events_of(healthy)]}
+    for member in reversed(cluster.up()):
+        member.stop()
+    return seen
+
+
 def write():
     place = scratch("release")
     os.makedirs(place + "/backups")
@@ -86,21 +144,28 @@ def write():
     with open(place + "/snapshot.db", "wb") as file:
         file.writelines(reply.blob for reply in client.download("Maintenance/Snapshot", message("SnapshotRequest")()))
     server.stop()
+    cluster = write_cluster(place + "/cluster")
     os.makedirs(RELEASES, exist_ok=True)
     succeed("tar", "-cJf", os.path.join(RELEASES, LAST_RELEASE + ".tar.xz"), "--sparse", "--numeric-owner", "-C", place, ".")
     with open(os.path.join(RELEASES, LAST_RELEASE + ".json"), "w") as file:
-        print(json.dumps(content(server.start()), indent=1), file=file)
+        print(json.dumps(dict(content(server.start()), cluster=cluster), indent=1), file=file)
+
+
+def unpacked():
+    """For each release: its name, a folder with its files, what it read from the single member, and what from the cluster."""
+    for archive in sorted(glob.glob(RELEASES + "/*.tar.xz")):
+        place = scratch("release")
+        with tarfile.open(archive) as packed, open(archive.replace(".tar.xz", ".json")) as file:
+            packed.extractall(place)
+            expected = json.load(file)
+        cluster = expected.pop("cluster", None)
+        yield os.path.basename(archive), place, expected, cluster
 
 
 def files(score):
     """A data directory, a snapshot, backups and a mirror of each release open with the content that it saw itself."""
-    archives = glob.glob(RELEASES + "/*.tar.xz")
-    score.check("the last release has left files", any(LAST_RELEASE in archive for archive in archives))
-    for archive in archives:
-        place, name = scratch("release"), os.path.basename(archive)
-        with tarfile.open(archive) as packed, open(archive.replace(".tar.xz", ".json")) as file:
-            packed.extractall(place)
-            expected = json.load(file)
+    score.check("the last release has left files", os.path.exists(os.path.join(RELEASES, LAST_RELEASE + ".tar.xz")))
+    for name, place, expected, _ in unpacked():
         for store in ("/snapshot.db", "/data/member/snap/db"):
             score.equal(name + ": the hash of " + store, json.loads(succeed(OURUTL, "hashkv", place + store, "-w", "json"))["hash"], expected["hash"])
         for source in ([place + "/snapshot.db"], ["--from", place + "/backups", "--bump-revision", "0"]):
@@ -114,6 +179,27 @@ def files(score):
         score.equal(name + ": the data directory", content(server), expected)
         server.stop()
         score.equal(name + ": its backups go on", succeed(OURCTL, "backup", "verify", place + "/backups").count("files read"), 1)
+
+
+def cluster_files(score):
+    """The directories of members and of a witness open with their journals and the records of their repairs."""
+    for name, place, _, seen in unpacked():
+        if not seen:
+            continue
+        cluster = StoredCluster(OURS, place + "/cluster")
+        healthy, repaired, damaged, witness = cluster.members
+        (replaced,) = glob.glob(cluster.folder + "/m1/member/snap/db.broken*")
+        size = os.path.getsize(replaced)
+        cluster.start([healthy, repaired, witness])
+        score.equal(name + ": the witness completes the quorum", healthy.call("KV/Put", key=b"new").header.revision, 34)
+        score.equal(name + ": the last repair", repair_of(repaired).get("reason"), seen["repair"])
+        score.equal(name + ": the store that it replaced is kept", os.path.getsize(replaced), size)
+        score.equal(name + ": missing events", set(seen["events"]) - {event["id"] for event in events_of(healthy)}, set())
+        damaged.start()
+        score.equal(name + ": the repair that was due is made", repair_of(damaged)["count"], 1)
+        for member in (healthy, repaired, damaged):
+            values = {pair.key: pair.value for pair in member.call("KV/Range", key=b"k", range_end=b"l").kvs}
+            score.equal("%s: the keys of %s" % (name, member.name), values, {b"k%d" % number: b"value %02d" % number for number in range(30)})
 
 
 def rolling(score):
@@ -150,4 +236,85 @@ def rolling(score):
         score.equal("step %d: one hash" % step, len(hashes), 1)
 
 
-Score("upgrades").run([files, rolling], also={"build": build, "write": write})
+class Writer(threading.Thread):
+    """Puts new keys at one member. No key is written twice, so a later write cannot hide a lost one."""
+
+    def __init__(self, member):
+        super().__init__(daemon=True)
+        self.member, self.acknowledged, self.is_stopped = member, [], threading.Event()
+        self.start()
+
+    def run(self):
+        client, number = Client(self.member.endpoint, options=SOON), 0
+        while not self.is_stopped.wait(0.005):
+            number += 1
+            key = b"load/%s/%d" % (self.member.name.encode(), number)
+            if client.attempt("KV/Put", key=key, value=key, timeout=3)[0] == "ok":
+                self.acknowledged.append(key)
+
+    def advances(self):
+        count = len(self.acknowledged)
+        return until(lambda: len(self.acknowledged) > count + 20)
+
+
+def history_of(member):
+    try:
+        return json.loads(member.get("/history")).get("history")
+    except urllib.error.HTTPError:
+        return None
+
+
+def there_and_back(score, cluster):
+    """All members are upgraded, rolled back and upgraded again, one at a time, with a compaction after each restart."""
+    everyone, first = getattr(cluster, "everyone", cluster.members), cluster.members[0]
+    first.call("Lease/LeaseGrant", ID=7, TTL=3600)
+    first.call("Auth/RoleAdd", name="reader")
+    first.call("Auth/UserAdd", name="alice", password="secret")
+    ask(first.client, "PUT", "/v2/keys/k?value=v")
+    front = proxy(OURS, [member.endpoint for member in cluster.members], "--mirror", "all", "--data-dir", scratch("mirror"))
+    writers, histories = [Writer(member) for member in cluster.members], []
+    for name, binary, order in (("upgrade", OURS, everyone), ("rollback", EARLIER, everyone), ("second upgrade", OURS, everyone[::-1])):
+        for member in order:
+            step = "%s of %s" % (name, member.name)
+            cluster.restart(member, binary)
+            score.check(step + ": every member takes writes", all(writer.advances() for writer in writers), cluster.tails())
+            first.call("Auth/RoleGrantPermission", name="reader", perm=dict(key=step.encode()))
+            check_no_alarm(score, step, cluster)
+        if binary == OURS:
+            until(lambda: all(history_of(member) for member in everyone))
+            histories += [history_of(member) for member in everyone]
+            score.check(name + ": all members report the first history", histories[0] and all(each == histories[0] for each in histories), histories)
+    for writer in writers:
+        writer.is_stopped.set()
+        writer.join()
+    acknowledged = {key for writer in writers for key in writer.acknowledged}
+    for server in cluster.members + [front]:
+        pairs = Client(server.endpoint).call("KV/Range", key=b"load/", range_end=b"load0").kvs
+        score.equal(server.endpoint + ": lost writes", acknowledged - {pair.key for pair in pairs if pair.value == pair.key}, set())
+    print("  %d acknowledged writes" % len(acknowledged))
+
+
+def under_load(score):
+    if not os.path.exists(EARLIER):
+        return print("SKIPPED: the last release is not built")
+    backups = scratch("backups")
+    os.makedirs(backups)
+    cluster = Cluster([EARLIER] * 3, ["--bcrypt-cost", "4", "--snapshot-count", "500", "--backup-dir", backups])
+    there_and_back(score, cluster)
+    expected = plain(cluster.leader().call("KV/Range", key=b"load/", range_end=b"load0"))
+    for member in cluster.members:
+        member.stop()
+    data = scratch("data")
+    succeed(OURCTL, "backup", "verify", backups)
+    succeed(OURCTL, "snapshot", "restore", "--from", backups, "--bump-revision", "0", "--data-dir", data)
+    restored = Client(Server(OURS, data=data).endpoint).call("KV/Range", key=b"load/", range_end=b"load0")
+    score.check("the backups that both releases wrote restore every key", plain(restored) == expected)
+
+
+def with_witness(score):
+    if not os.path.exists(EARLIER):
+        return print("SKIPPED: the last release is not built")
+    there_and_back(score, WitnessCluster([EARLIER] * 2, ["--bcrypt-cost", "4", "--snapshot-count", "500"], witness_binary=EARLIER))
+
+
+Score("upgrades").run([files, cluster_files, rolling, under_load, with_witness], also={"build": build, "write": write})
