@@ -88,10 +88,10 @@ package final class TokenKey {
   // MARK: Files
 
   private static func open(_ file: String) throws(TLSError) -> OpaquePointer {
-    guard let bio = BIO_new_file(file, "r") else {
-      ERR_clear_error()
-      throw TLSError("open \(file): \(systemText(errno))")
-    }
+    var content: Bytes = try readFile(file)
+    defer { OPENSSL_cleanse(&content, content.count) }
+    guard let bio = BIO_new(BIO_s_mem()) else { broken("OpenSSL gave no memory BIO") }
+    BIO_write(bio, content, Int32(content.count))
     return bio
   }
 

@@ -16,7 +16,7 @@ need(OURS, "our etcd")
 WITHOUT_PROC = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "-"]
 # The inherited descriptors push the store's descriptor above 4,096.
 START = 'ulimit -n 8000; exec 3<&0 </dev/null; for _ in {1..4200}; do exec {spare}</dev/null; done; export LISTEN_FDS=1 LISTEN_PID=$$; '
-SUBSTITUTION = 'exec "$0" --config-file <(cat "$1")'
+SUBSTITUTION = 'exec "$0" --config-file <(cat "$1") 9< <(echo secret)'
 NAMED_PIPE = 'mkfifo "$1.pipe"; cat "$1" > "$1.pipe" & exec "$0" --config-file "$1.pipe"'
 
 
@@ -68,9 +68,10 @@ def truncate_store(member: Service) -> None:
     os.truncate(damage.store_path(member), 20 * damage.PAGE)
 
 
-def repairs(score: Score, prefix: list[str], command: str, is_replaced: bool) -> None:
+def repairs(score: Score, prefix: list[str], command: str, flags: list[str], is_replaced: bool) -> None:
     cluster = Cluster([OURS] * 3, ["--bcrypt-cost", "4"])
     cluster.members[2].stop()
+    cluster.members[2].flags = flags
     member = cluster.members[2] = Service(cluster.members[2], prefix, command)
     with Trials(score, cluster) as trials:
         score.equal("systemd is notified of the start", until(member.notified), ["READY=1"])
@@ -93,13 +94,13 @@ def repairs(score: Score, prefix: list[str], command: str, is_replaced: bool) ->
 
 
 def replaced_program(score: Score) -> None:
-    repairs(score, [], SUBSTITUTION, is_replaced=True)
+    repairs(score, [], SUBSTITUTION, ["--auth-token", "jwt,sign-method=HS256,priv-key=/dev/fd/9"], is_replaced=True)
 
 
 def removed_program_without_proc(score: Score) -> None:
     if run(WITHOUT_PROC + ["true"])[0] != 0:
         return print("SKIPPED: this user cannot hide /proc")
-    repairs(score, WITHOUT_PROC, NAMED_PIPE, is_replaced=False)
+    repairs(score, WITHOUT_PROC, NAMED_PIPE, [], is_replaced=False)
 
 
 Score("repair_restarts").run([replaced_program, removed_program_without_proc])
