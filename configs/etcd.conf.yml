@@ -3,8 +3,10 @@
 #   etcd --config-file etcd.conf.yml                  starts with them
 #   etcd --config-file etcd.conf.yml --check-config   shows what they come to
 #
-# With a file, flags and ETCD_ variables are ignored. Times are nanoseconds where the flag takes a
-# duration, and milliseconds or seconds where the sentence says so. Leave out what you do not need.
+# With a file, flags and ETCD_ variables are ignored. Leave out what you do not need.
+#
+# Every time may have a unit: 500ms, 10s, 168h. Go etcd accepts only plain numbers, which are
+# nanoseconds unless the description names milliseconds or seconds.
 
 # ---- Member ----
 
@@ -111,10 +113,11 @@ raft-write-timeout: 5000000000
 backup-dir:
 
 # Time between two full snapshots; the changes between them are written all the time.
-backup-interval: 21600000000000
+backup-interval: 6h0m0s
 
-# How long every moment can be restored; older backups of this member are removed, 0 keeps all.
-backup-retention: 604800000000000
+# How long every moment can be restored, such as 168h; older backups of this member are removed, 0
+# keeps all.
+backup-retention: 168h0m0s
 
 # URL of an S3-compatible store; empty takes $AWS_ENDPOINT_URL, or Amazon's.
 backup-s3-endpoint:

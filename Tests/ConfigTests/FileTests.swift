@@ -12,7 +12,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     ("heartbeat-interval: -5", "number -5 into Go struct field configYAML.heartbeat-interval of type uint"),
     ("heartbeat-interval: true", "bool into Go struct field configYAML.heartbeat-interval of type uint"),
     (
-      "grpc-keepalive-timeout: 5s",
+      "grpc-keepalive-timeout: soon",
       "string into Go struct field configYAML.grpc-keepalive-timeout of type time.Duration"
     ),
     (

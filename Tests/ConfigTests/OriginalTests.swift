@@ -80,7 +80,7 @@ struct OriginalTests {
     "heartbeat-interval: zz", "heartbeat-interval: 1.5", "heartbeat-interval: -5", "heartbeat-interval: [1]",
     "heartbeat-interval: 1e30", "heartbeat-interval: 0", "heartbeat-interval: 0b11\nelection-timeout: 1",
     "heartbeat-interval: '5'",
-    "grpc-keepalive-timeout: 5s", "grpc-keepalive-timeout: 1.5", "auto-compaction-retention: 1", "name: [a]",
+    "grpc-keepalive-timeout: soon", "grpc-keepalive-timeout: 1.5", "auto-compaction-retention: 1", "name: [a]",
     "name: {a: b}", "name: 1.50", "name: 2001-01-01T", "name: on", "name: .5", "log-outputs: stderr",
     "log-outputs: [1]",
     "logger: capnslog\nlog-outputs: [a.log]", "client-transport-security: 5",

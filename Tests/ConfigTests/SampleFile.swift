@@ -12,8 +12,10 @@ enum SampleFile {
       #   etcd --config-file etcd.conf.yml                  starts with them
       #   etcd --config-file etcd.conf.yml --check-config   shows what they come to
       #
-      # With a file, flags and ETCD_ variables are ignored. Times are nanoseconds where the flag takes a
-      # duration, and milliseconds or seconds where the sentence says so. Leave out what you do not need.
+      # With a file, flags and ETCD_ variables are ignored. Leave out what you do not need.
+      #
+      # Every time may have a unit: 500ms, 10s, 168h. Go etcd accepts only plain numbers, which are
+      # nanoseconds unless the description names milliseconds or seconds.
 
       """
     for group in MemberFlag.Group.allCases where group != .ignored && group != .startup && group != .security {
@@ -59,7 +61,8 @@ enum SampleFile {
     switch flag.flag.goType {
     case "string": flag.defaultText.isEmpty ? "" : "'\(flag.defaultText)'"
     case "[]string": flag.defaultText.isEmpty ? "[]" : "[\(flag.defaultText)]"
-    case "time.Duration": duration(flag.defaultText)
+    // Go etcd must be able to read its own keys.
+    case "time.Duration" where flag.group != .backup: duration(flag.defaultText)
     default: flag.defaultText
     }
   }

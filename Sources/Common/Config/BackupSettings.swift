@@ -8,6 +8,8 @@ package struct BackupSettings: Hashable, Sendable {
   package var interval = TimeSpan.zero
   /// How long every moment can be restored. Zero: for ever.
   package var retention = TimeSpan.zero
+  /// A configuration file gave the retention as a number without a unit.
+  var isRetentionPlain: Bool = false
   // What is empty comes from the variables of AWS's tools.
   package var endpoint = ""
   package var region = ""
@@ -29,10 +31,28 @@ package struct BackupSettings: Hashable, Sendable {
     if target.contains("://"), !target.hasPrefix("s3://") || target.dropFirst(5).first ?? "/" == "/" {
       return "--backup-dir must be a directory or s3://BUCKET/PREFIX (set to \(goQuoted(target)))"
     }
-    if interval < .seconds(1) {
-      return "--backup-interval must be at least 1s (set to \(GoDuration.text(interval)))"
+    if interval < Limits.Backup.shortestSetting {
+      return
+        "--backup-interval must be at least 1s (set to \(GoDuration.text(interval))). Write it with a unit, such as 6h: "
+        + "a plain number in a configuration file means nanoseconds"
     }
+    return retentionFault
+  }
+
+  /// Refuses a retention that is most likely a mistake, because it would delete backups.
+  private var retentionFault: String? {
+    if retention == .zero { return nil }
     if retention < .zero { return "--backup-retention must not be negative" }
-    return nil
+    let understood: String = GoDuration.text(retention)
+    let advice: String =
+      "and would delete all older backups. Write a time such as 168h for a week, or 0 to keep all backups"
+    if isRetentionPlain, retention < Limits.Backup.shortestPlainRetention {
+      return
+        "backup-retention: \(retention.nanoseconds) has no unit, so it means nanoseconds. That is \(understood), \(advice)"
+    }
+    let isRehearsal: Bool = interval < Limits.Backup.rehearsalTime
+    let shortest: TimeSpan = isRehearsal ? Limits.Backup.shortestSetting : Limits.Backup.rehearsalTime
+    if retention >= shortest { return nil }
+    return "--backup-retention is \(understood), which is less than \(GoDuration.text(shortest)) \(advice)"
   }
 }

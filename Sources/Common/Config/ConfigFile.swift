@@ -4,7 +4,7 @@ import Base
 ///
 /// As etcd 3.4: embed/config.go, configFromFile, and sigs.k8s.io/yaml, which decodes the file as JSON. Keys ignore case,
 /// `null` keeps the default, and the first error is that of the first key in sorted order. Unlike 3.4, unknown keys are
-/// logged.
+/// logged, and every duration may have a unit.
 struct ConfigFile {
   private(set) var settings = Settings.defaults
   private(set) var notes: [ConfigNote] = []
@@ -138,12 +138,30 @@ struct ConfigFile {
     case ("string", .bool(let value)) where flag.file == .proxy: text = value ? "on" : "off"
     case ("string", _), ("bool", _), ("[]string", _): throw Self.mismatch(value.typeName, field + goType)
     case (_, .string(let word)) where flag.flag.bytes(inSize: word) != nil: text = word
+    case (_, .string(let word))
+    where flag.flag.isTime && word.first?.isNumber == true && word.last?.isLetter == true:
+      text = try Self.time(word, for: flag, path: path)
     case (_, .number(let number)):
+      if flag.name == "backup-retention" { settings.backup.isRetentionPlain = true }
       guard Self.fits(number, goType) else { throw Self.mismatch("number \(number)", field + goType) }
       text = goType == "time.Duration" ? number + "ns" : number
     default: throw Self.mismatch(value.typeName, field + goType)
     }
     try store(text, in: flag, path: path)
+  }
+
+  /// Converts a time with a unit into the form that the flag has on the command line.
+  private static func time(_ word: String, for flag: MemberFlag, path: String) throws(ConfigFailure) -> String {
+    guard let time: TimeSpan = try? GoDuration.parse(word) else {
+      throw .verifying(
+        "\(path): \(goQuoted(word)) is not a duration. Use the units ns, us, ms, s, m and h, as in 500ms, 1m30s or 168h"
+      )
+    }
+    guard case .time(_, let unit) = flag.flag.kind else { return word }
+    guard time.nanoseconds % unit.nanoseconds == 0 else {
+      throw .verifying("\(path): \(word) must be a multiple of \(GoDuration.text(unit))")
+    }
+    return String(time.nanoseconds / unit.nanoseconds)
   }
 
   /// Keeps the file's order. Unlike the command line, a file can hold an empty list.

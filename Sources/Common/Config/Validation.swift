@@ -272,6 +272,11 @@ extension ConfigReader {
         "error parsing CompactionRetention: \(goQuoted(text)) is no count of revisions (--auto-compaction-mode=revision)"
       )
     }
+    if span > .zero, span < Limits.Backup.shortestSetting {
+      throw .fatal(
+        "--auto-compaction-retention is \(GoDuration.text(span)), which is less than 1s and would discard all earlier revisions. "
+          + "Write a time such as 5m or 1h, or 0 to keep all revisions")
+    }
     return span <= .zero ? .off : .periodic(span)
   }
 

@@ -48,6 +48,21 @@ extension Limits {
     /// A restored store continues so far behind the restored revision that no client sees a revision twice: a week at 1,500 writes a
     /// second, as etcd's operations guide recommends.
     package static let skippedRevisions: Int64 = 1_000_000_000
+    /// A member without an identity waits this long for one before it writes to the target. A new cluster needs one log entry for it.
+    package static let identityTime: TimeSpan = .seconds(3)
+    /// The largest file with the history of a folder that is parsed. A real one has less than 1 kB.
+    package static let labelBytes: Int = 16 << 10
+    /// A restore gives up after this many unusable files. With more, the target itself is probably failing.
+    package static let damagedFiles: Int = 16
+    /// Two timelines that ran side by side, and were last written within this time of each other, may both still be running.
+    package static let rivalTime: TimeSpan = .seconds(60 * 60)
+    /// The shortest backup interval, backup retention and compaction period. Anything shorter is a wrong unit, such as `5ms` for `5m`.
+    package static let shortestSetting: TimeSpan = .seconds(1)
+    /// A retention below this is accepted only with a backup interval below it, as in a rehearsal. Nobody can react to a mistake that fast.
+    package static let rehearsalTime: TimeSpan = .seconds(60)
+    /// The shortest retention that a configuration file may give as a plain number, which means nanoseconds. A month that was meant as
+    /// seconds, milliseconds or microseconds is below it.
+    package static let shortestPlainRetention: TimeSpan = .seconds(60 * 60)
     /// Entries that a restore applies between two commits of its store.
     package static let restoredEntries = 10_000
     /// A file with keys has a few lines, and so has the output of `credential_process`.

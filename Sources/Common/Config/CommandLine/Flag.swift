@@ -60,6 +60,13 @@ package struct Flag<Target: Sendable>: Sendable {
     }
   }
 
+  var isTime: Bool {
+    switch kind {
+    case .time, .duration: true
+    default: false
+    }
+  }
+
   package func applyDefault(to target: inout Target) {
     if case .repeated = kind { return }
     do throws(InvalidFlagValue) { try set(defaultText, on: &target) } catch {

@@ -104,7 +104,8 @@ extension MemberFlag {
       "Time between two full snapshots; the changes between them are written all the time."),
     MemberFlag(
       "backup-retention", .duration(\.backup.retention), "168h0m0s", .backup,
-      "How long every moment can be restored; older backups of this member are removed, 0 keeps all."),
+      "How long every moment can be restored, such as 168h; older backups of this member are removed, 0 keeps all."
+    ),
     MemberFlag(
       "backup-s3-endpoint", .text(\.backup.endpoint), "", .backup,
       "URL of an S3-compatible store; empty takes $AWS_ENDPOINT_URL, or Amazon's."),
