@@ -9,6 +9,12 @@ package protocol BoltSource: AnyObject {
   /// Visits the pairs of the bucket at this index of `bucketNames` in order, beginning behind `after`, until `visit`
   /// returns false.
   func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError)
+  /// The history to record in the image. Only files that leave the cluster have one: see `HistoryStamp`.
+  var history: History? { get }
+}
+
+extension BoltSource {
+  package var history: History? { nil }
 }
 
 extension BoltReader: BoltSource {}

@@ -53,7 +53,9 @@ package final class BoltWriter {
       transaction: Self.transaction)
     let first = meta.page(number: 0)
     meta.transaction -= 1
-    return first + meta.page(number: 1)
+    var second: Bytes = meta.page(number: 1)
+    if let history: History = source.history { HistoryStamp.write(history, into: &second) }
+    return first + second
   }
 }
 

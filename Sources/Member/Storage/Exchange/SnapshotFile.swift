@@ -112,6 +112,17 @@ package final class SnapshotFile {
     return try reading { () throws(BoltError) in try V2TreeCopy(in: image) }
   }
 
+  /// The history of the member that saved the file. Nil if it is unknown, as in files of Go etcd and of earlier releases.
+  package var history: History? { (image as? BoltReader).flatMap(HistoryStamp.read) }
+
+  /// The revision at which a member starts from this file. The newest row may be lower, if a compaction removed a deletion.
+  package func currentRevision(_ status: SnapshotStatus) throws(SnapshotError) -> Int64 {
+    let compaction: Bytes? = try reading { () throws(BoltError) in
+      try image.value(.meta, MetaKey.scheduledCompaction)
+    }
+    return max(1, status.revision, compaction?.withUnsafeBytes { RevisionKey.decode($0)?.revision.main } ?? 0)
+  }
+
   private func reading<Result>(_ body: () throws(BoltError) -> Result) throws(SnapshotError) -> Result {
     do throws(BoltError) { return try body() } catch { throw .damaged(path: path, error) }
   }

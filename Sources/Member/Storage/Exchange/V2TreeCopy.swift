@@ -69,12 +69,14 @@ package struct V2TreeCopy: Sendable, Equatable {
   }
 }
 
-/// A store with its v2 keys, as clients receive it.
+/// A store with its v2 keys and its history, as clients receive it.
 package final class ExportSource: BoltSource {
   private let view: any FrozenView
   private let v2: V2TreeCopy?
+  package let history: History?
 
-  package init(_ view: any FrozenView, v2: V2TreeCopy?) {
+  package init(_ view: any FrozenView, v2: V2TreeCopy?, history: History? = nil) {
+    self.history = history
     self.view = view
     self.v2 = v2
     // The name of its bucket sorts behind those of the store.
