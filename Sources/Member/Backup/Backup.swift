@@ -5,6 +5,9 @@
 // `BackupUploader` takes them and the snapshots to a `BackupTarget`: a directory or a bucket. `BackupCleaner` removes and merges old
 // files there, and `BackupReader` reads them for a restore.
 //
+// A `BackupLabel` names the history of each chain. `BackupCatalog` chooses among the histories in a location, `BackupLineage` finds the
+// timeline of a moment, and `RestorePlanner` its files.
+//
 // It may import Base, Platform, Wire, Storage, V2Tree and Fetch. It has no threads of its own: `Server` runs it on three threads, and
 // passes the time. Only the keys for a bucket read a clock.
 

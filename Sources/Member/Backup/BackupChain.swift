@@ -10,9 +10,12 @@ package struct BackupChain: Sendable {
   package private(set) var entries: [BackupFile] = []
   /// Parts of a merged file that are not removed yet. They are not in `entries`.
   private(set) var superseded: [BackupFile] = []
+  /// Empty while the history is unknown. More than one only if two clones of a data directory labeled the folder at the same time.
+  package internal(set) var labels: Set<BackupLabel>
 
-  package init(path: String, _ files: [BackupFile]) {
+  package init(path: String, _ files: [BackupFile], labels: Set<BackupLabel> = []) {
     self.path = path
+    self.labels = labels
     snapshots = files.filter(\.isSnapshot).sorted { ($0.last, $0.through) < ($1.last, $1.through) }
     // A merged file comes before its parts.
     for file in files.filter({ !$0.isSnapshot }).sorted(by: { ($0.first, $1.last) < ($1.first, $0.last) }) {
@@ -23,15 +26,24 @@ package struct BackupChain: Sendable {
   package var isEmpty: Bool { snapshots.isEmpty && entries.isEmpty }
   package var files: [BackupFile] { snapshots + entries + superseded }
   package var through: BackupTime? { files.map(\.through).max() }
+  /// Nil if the history is unknown.
+  package var label: BackupLabel? { labels.count == 1 ? labels.first : nil }
+  /// The folders above the chain's own. Empty if the listing began below them.
+  package var cluster: String { String(path.split(separator: "/").dropLast(2).last ?? "") }
+  package var member: String { String(path.split(separator: "/").dropLast().last ?? "") }
+
+  func filter(_ isKept: (BackupFile) -> Bool) -> BackupChain {
+    BackupChain(path: path, files.filter(isKept), labels: labels)
+  }
 
   /// Mostly the newest one: then nothing is sorted, since a chain may have tens of thousands of files.
   package mutating func add(_ file: BackupFile) {
     if !file.isSnapshot, file.first > entries.last?.last ?? 0 { return entries.append(file) }
-    self = BackupChain(path: path, files.filter { $0 != file } + [file])
+    self = BackupChain(path: path, files.filter { $0 != file } + [file], labels: labels)
   }
 
   package mutating func remove(_ removed: Set<BackupFile>) {
-    self = BackupChain(path: path, files.filter { !removed.contains($0) })
+    self = filter { !removed.contains($0) }
   }
 
   /// The folder of a member: no other member has the same, and no part of it is special in a path or a URL.
@@ -43,12 +55,20 @@ package struct BackupChain: Sendable {
   /// Sorts listed paths into chains. Files that belong to no backup are left out.
   package static func chains(of paths: some Sequence<String>) -> [BackupChain] {
     var found: [String: [BackupFile]] = [:]
+    var labels: [String: Set<BackupLabel>] = [:]
     for path in paths {
       let parts = path.split(separator: "/")
-      guard let name = parts.last, let file = BackupFile(name: name) else { continue }
-      found[parts.dropLast().joined(separator: "/"), default: []].append(file)
+      guard let name = parts.last else { continue }
+      let folder: String = parts.dropLast().joined(separator: "/")
+      if let file = BackupFile(name: name) {
+        found[folder, default: []].append(file)
+      } else if let label = BackupLabel(name: name) {
+        labels[folder, default: []].insert(label)
+      }
     }
-    return found.map { BackupChain(path: $0.key, $0.value) }.sorted { $0.path < $1.path }
+    return Set(found.keys).union(labels.keys).sorted().map {
+      BackupChain(path: $0, found[$0] ?? [], labels: labels[$0] ?? [])
+    }
   }
 
   // MARK: Moments

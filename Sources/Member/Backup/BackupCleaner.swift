@@ -7,6 +7,9 @@ import Wire
 ///
 /// A merged file has the format of its parts. They are removed only after it was read back, so a kill at any step loses nothing, and
 /// the next pass continues there. A target may refuse to remove files: then nothing more is merged, since that would only add files.
+///
+/// Other chains in the member's folder may belong to another cluster with the same flags, or to another timeline that is still running.
+/// They are removed only if their label shows the member's own timeline.
 package final class BackupCleaner {
   private let target: any BackupTarget
   private let disk: any Disk
@@ -33,19 +36,22 @@ package final class BackupCleaner {
   }
 
   /// - Parameters:
-  ///   - own: the path of the chain that the member writes. The others in its folder are of its earlier data directories.
+  ///   - own: the path of the chain that the member writes.
   ///   - oldest: the first moment that must stay restorable. Nil: all.
   package func clean(_ own: String, keepingSince oldest: BackupTime?, now: BackupTime) {
     defer { try? disk.remove(scratch) }
     var failure: (any Error)?
     do {
       let objects: [BackupObject] = try target.scan(parentPath(of: own))
-      for var chain in BackupChain.chains(of: objects.map(\.path)) {
-        do {
-          if let oldest { try expire(&chain, before: oldest, isOwn: chain.path == own) }
-          if chain.path == own { try merge(chain, objects) }
-        } catch { failure = error }
+      let chains: [BackupChain] = BackupChain.chains(of: objects.map(\.path))
+      guard var current: BackupChain = chains.first(where: { $0.path == own }) else { return }
+      for chain in chains where chain.path != own {
+        do { if let oldest { try expire(chain, before: oldest, replacedBy: current) } } catch {
+          failure = error
+        }
       }
+      if let oldest { try expire(current.unneeded(since: oldest), in: &current) }
+      try merge(current, objects)
     } catch { failure = error }
     guard let failure, !stop.isRaised, now >= nextNotice else { return }
     nextNotice = now + Limits.Backup.cleanupNoticeTime
@@ -55,9 +61,21 @@ package final class BackupCleaner {
     )
   }
 
-  private func expire(_ chain: inout BackupChain, before oldest: BackupTime, isOwn: Bool) throws(BackupError) {
-    let isOver: Bool = chain.files.allSatisfy { $0.through < oldest }
-    let unneeded: [BackupFile] = isOwn ? chain.unneeded(since: oldest) : isOver ? chain.files : []
+  /// Removes the chain of an earlier data directory once all of it is too old. If the member's newest snapshot is behind that chain, as
+  /// after a rollback of the volume, the chain has the newest state of the history, and that state stays.
+  private func expire(_ chain: BackupChain, before oldest: BackupTime, replacedBy current: BackupChain)
+    throws(BackupError)
+  {
+    guard let label: BackupLabel = current.label, chain.label == label, !chain.isEmpty,
+      chain.files.allSatisfy({ $0.through < oldest }), let newest: BackupFile = current.snapshots.last
+    else { return }
+    var chain: BackupChain = chain
+    let isReplaced: Bool = chain.files.allSatisfy { $0.last <= newest.last && $0.revision <= newest.revision }
+    try expire(isReplaced ? chain.files : chain.unneeded(since: oldest), in: &chain)
+    if chain.isEmpty { try target.remove("\(chain.path)/\(label.name)") }
+  }
+
+  private func expire(_ unneeded: [BackupFile], in chain: inout BackupChain) throws(BackupError) {
     if unneeded.isEmpty { return }
     // Snapshots first: one without its entries would show as a gap.
     try remove(unneeded, from: chain.path)

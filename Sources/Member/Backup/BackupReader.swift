@@ -114,7 +114,8 @@ package final class BackupReader {
     var laterIndex: UInt64 = index
     var wall: Int64 = .min
     for file in chain.entries where file.through.nanoseconds >= time && wall <= later {
-      _ = try copy(file, in: chain.path, to: local)
+      // A member whose file cannot be read is no witness.
+      guard (try? copy(file, in: chain.path, to: local)) != nil else { return nil }
       let source: any DiskFile = try disk.open(local, .read)
       defer { source.close() }
       let reader: AppliedLogReader = AppliedLogReader(source)

@@ -14,6 +14,8 @@ package struct BackupProgress: Hashable, Sendable {
 }
 
 /// Copies a member's entries and snapshots to the target, and reads each file back. Blocks its thread.
+///
+/// A folder holds one timeline from one data directory. When either changes, the backups continue in a new folder.
 package final class BackupUploader {
   private let target: any BackupTarget
   /// Between two snapshots.
@@ -29,15 +31,21 @@ package final class BackupUploader {
   private var chain: BackupChain?
   private var copiedThrough: UInt64 = 0
   private var bytes: UInt64 = 0
+  /// The last entry that an earlier process wrote to the spool.
+  private let inherited: UInt64
+  /// Nil while it is unknown.
+  package var history: History? { didSet { if history != oldValue { chain = nil } } }
 
   /// - Parameters:
   ///   - spool: the directory of a `BackupSpool`.
   ///   - folder: of `BackupChain.folder`.
+  ///   - inherited: `BackupSpool.last` when the spool was opened.
   ///   - stop: ends a transfer that is under way.
   package init(
-    _ target: any BackupTarget, interval: TimeSpan, _ disk: any Disk, spool: String, folder: String, log: Log,
-    stop: AtomicFlag
+    _ target: any BackupTarget, interval: TimeSpan, _ disk: any Disk, spool: String, folder: String,
+    inherited: UInt64 = 0, log: Log, stop: AtomicFlag
   ) {
+    self.inherited = inherited
     self.target = target
     self.interval = interval
     self.disk = disk
@@ -111,7 +119,7 @@ package final class BackupUploader {
   ) throws(BackupError) -> BackupProgress {
     do throws(BackupError) {
       var chain = try knownChain(now: now)
-      let writer = SnapshotWriter(ExportSource(view, v2: v2))
+      let writer = SnapshotWriter(ExportSource(view, v2: v2, history: history))
       var isAtEnd = false
       bytes += try target.writeChecked("\(chain.path)/\(file.name)", stop: stop) { () throws(BackupError) in
         if isAtEnd { return nil }
@@ -140,27 +148,75 @@ package final class BackupUploader {
 
   private func knownChain(now: BackupTime) throws(BackupError) -> BackupChain {
     if let chain { return chain }
-    let path = "\(folder)/\(try chosenName())"
-    var found = try listed().first { $0.path == path } ?? BackupChain(path: path, [])
-    let newest = try onDisk(BackupSpool.closed(disk, in: spool).last)
-    let copied = found.entries.last?.last ?? 0
-    if copied > newest?.last ?? 0 {
+    let name: String = try chosenName()
+    let existing: BackupChain? = try listed().first { $0.path == "\(folder)/\(name)" }
+    var found: BackupChain = existing ?? BackupChain(path: "\(folder)/\(name)", [])
+    let waiting: [BackupFile] = try onDisk(BackupSpool.closed(disk, in: spool))
+    copiedThrough = found.entries.last?.last ?? 0
+    if existing == nil, name == lastPart(of: spool) {
+      found = try beginChain(name)
+    } else if !Self.continues(found, with: waiting) {
       // The data directory was put back from an older copy, and its log continues differently from here.
-      let name = now.name
-      try onDisk(disk.open("\(spool)/\(Self.renamePrefix)\(name)", .create).close())
+      (found, copiedThrough) = (try beginChain(now.name), 0)
       log(
         .warning,
-        "the backups have entries that this data directory does not have; they continue in \(folder)/\(name)")
-      found = BackupChain(path: "\(folder)/\(name)", [])
+        "the backups have entries that this data directory does not have; they continue in \(found.path)")
+    } else if !isOfOwnTimeline(found) {
+      try finishParent(found, with: waiting)
+      found = try beginChain(now.name)
+      log(
+        .info,
+        "the backups of the history \(history?.name ?? BackupTimeline.unknownName) begin in \(found.path)")
     }
-    copiedThrough = found.entries.last?.last ?? 0
+    if let history, found.labels.isEmpty {
+      try BackupLabel.write(history, in: found.path, of: target, stop: stop)
+      found.labels = [BackupLabel(history)]
+    }
     chain = found
     return found
   }
 
+  /// False if the newest entries in the target did not come from this spool.
+  private static func continues(_ chain: BackupChain, with waiting: [BackupFile]) -> Bool {
+    guard let end: BackupFile = chain.entries.last else { return true }
+    guard let own: BackupFile = waiting.first(where: { $0.last >= end.last }) else { return false }
+    return own.first > end.last || own.last == end.last && own.through == end.through
+  }
+
+  private func isOfOwnTimeline(_ chain: BackupChain) -> Bool {
+    if !chain.labels.isEmpty { return chain.label != nil && chain.label == history.map(BackupLabel.init) }
+    // The member wrote this chain before it had an identity. Only a forced start begins a timeline in a used data directory.
+    guard let history, history.origin == .forced else { return true }
+    return chain.files.allSatisfy { $0.through >= history.began }
+  }
+
+  /// After a forced start, gives the parent timeline the entries that the last process had not copied yet.
+  private func finishParent(_ parent: BackupChain, with waiting: [BackupFile]) throws(BackupError) {
+    guard let branch: History.Ancestor = history?.ancestors.first, branch.timeline == parent.label?.timeline
+    else {
+      return
+    }
+    for file in waiting
+    where file.last > copiedThrough && file.last <= inherited && file.revision <= branch.revision {
+      try copy(file, to: parent.path)
+      copiedThrough = file.last
+    }
+  }
+
+  /// Chooses a folder that no other member has, even if one with the same flags starts in the same millisecond. The name is kept in the
+  /// spool, where earlier releases find it too.
+  private func beginChain(_ start: String) throws(BackupError) -> BackupChain {
+    let name: String = "\(start)-\(hex16(UInt64.random(in: 0...UInt64.max)).prefix(8))"
+    let earlier: [String] = try onDisk(disk.names(in: spool)).filter { $0.hasPrefix(Self.renamePrefix) }
+    try onDisk(disk.open("\(spool)/\(Self.renamePrefix)\(name)", .create).close())
+    for file in earlier { try onDisk(disk.remove("\(spool)/\(file)")) }
+    try onDisk(disk.syncDirectory(spool))
+    return BackupChain(path: "\(folder)/\(name)", [])
+  }
+
   private static let renamePrefix = "continued-in-"
 
-  /// The chain's folder bears the name of the spool's, unless another one was needed.
+  /// The name that `beginChain` chose. A chain that an earlier release began has the name of the spool's folder.
   private func chosenName() throws(BackupError) -> String {
     let names = try onDisk(disk.names(in: spool))
     let renamed = names.last { $0.hasPrefix(Self.renamePrefix) }

@@ -13,6 +13,8 @@ package struct RestorePlan: Sendable {
   package var path: String
   package var snapshot: BackupFile
   package var entries: [BackupFile]
+  /// Files of other members that continue the log behind `entries`.
+  package private(set) var borrowed: [(folder: String, file: BackupFile)] = []
   /// The member was part of the cluster at this moment, so nothing can be missing. Otherwise it is the last state before it.
   package var isCovered: Bool = true
   /// The last time up to the moment at which the member was part of the cluster.
@@ -30,7 +32,7 @@ package struct RestorePlan: Sendable {
   /// Chooses the chain that knows the moment best. Revisions and log indexes decide before clocks, which may have been wrong.
   package init(_ moment: RestoreMoment, in chains: [BackupChain]) throws(BackupError) {
     if chains.allSatisfy(\.isEmpty) { throw BackupError("there are no backups") }
-    let clusters = Set(chains.compactMap { $0.path.split(separator: "/").dropLast(2).last })
+    let clusters = Set(chains.filter { $0.label == nil }.map(\.cluster).filter { !$0.isEmpty })
     if clusters.count > 1 {
       throw BackupError(
         "there are backups of \(clusters.count) clusters: add the folder of one to --from, "
@@ -86,8 +88,24 @@ package struct RestorePlan: Sendable {
   }
 
   /// The newest revision and entry in the files.
-  private var end: (revision: Int64, index: UInt64) {
-    (max(snapshot.revision, entries.last?.revision ?? 0), entries.last?.last ?? snapshot.last)
+  var end: (revision: Int64, index: UInt64) {
+    let last: BackupFile = borrowed.last?.file ?? entries.last ?? snapshot
+    return (max(snapshot.revision, last.revision), last.last)
+  }
+
+  /// Continues the log as far as the files of any member reach. Where possible, the borrowed files begin with the last entry so far, so
+  /// that the replay can compare the two copies of it.
+  mutating func borrow(from chains: [BackupChain]) {
+    while true {
+      let index: UInt64 = end.index
+      let offers: [(folder: String, files: [BackupFile])] = chains.map { chain in
+        (chain.path, chain.entries.filter { $0.last == index }.suffix(1) + chain.continuation(of: index))
+      }
+      guard let best = offers.max(by: { $0.files.last?.last ?? 0 < $1.files.last?.last ?? 0 }),
+        best.files.last?.last ?? 0 > index
+      else { return }
+      borrowed += best.files.map { (best.folder, $0) }
+    }
   }
 
   /// The revision that the member had for certain by the moment.

@@ -19,6 +19,7 @@ final class MaintenanceService: Service {
   private unowned let maintenance: any StoreMaintenance
   private let stateMachine: StateMachine
   private let releases: ClusterReleases
+  private let history: () -> History?
   private let authorizer: Authorizer
   private let scheduler: ResponseScheduler
   private let hashes: HashQueue
@@ -41,6 +42,7 @@ final class MaintenanceService: Service {
   ) {
     self.requests = requests
     status = member.status
+    history = { [source = member.history] in source.current }
     self.changes = changes
     self.maintenance = maintenance
     stateMachine = member.stateMachine
@@ -190,7 +192,7 @@ final class MaintenanceService: Service {
       guard !call.isFinished else { return }
       limitDownloads()
       let download = SnapshotDownload(
-        captured, call, version: storageVersion, loop: loop, metrics: metrics, log: log)
+        captured, call, history: history(), version: storageVersion, loop: loop, metrics: metrics, log: log)
       call.state = download
       snapshotCalls.append(call)
       scheduler.resume(download)

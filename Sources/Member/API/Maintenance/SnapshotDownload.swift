@@ -28,9 +28,10 @@ final class SnapshotDownload: ResponseSender {
   let reservedRows = 0
 
   init(
-    _ captured: CapturedState, _ call: ServerCall, version: String, loop: EventLoop, metrics: Metrics, log: Log
+    _ captured: CapturedState, _ call: ServerCall, history: History?, version: String, loop: EventLoop,
+    metrics: Metrics, log: Log
   ) {
-    writer = SnapshotWriter(ExportSource(captured.view, v2: captured.v2))
+    writer = SnapshotWriter(ExportSource(captured.view, v2: captured.v2, history: history))
     self.call = call
     self.version = version
     self.loop = loop

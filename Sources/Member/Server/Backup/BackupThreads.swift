@@ -19,8 +19,10 @@ final class BackupThreads: Sendable {
   }
 
   private enum CopyTask: Sendable {
-    /// The directory of the spool.
-    case begin(String)
+    /// The directory of the spool, and its last entry.
+    case begin(String, inherited: UInt64)
+    /// Nothing is copied before the first of these.
+    case identify(History?)
     case entries
     case snapshot(BackupFile, any FrozenView, V2TreeCopy)
   }
@@ -90,6 +92,7 @@ final class BackupThreads: Sendable {
   }
 
   func close(wall: Int64?) { writes.post(.close(wall: wall)) }
+  func identify(_ history: History?) { copies.post(.identify(history)) }
   func copyEntries() { copies.post(.entries) }
   func save(_ file: BackupFile, _ view: any FrozenView, _ v2: V2TreeCopy) {
     writes.post(.snapshot(file, view, v2))
@@ -139,7 +142,7 @@ final class BackupThreads: Sendable {
       SystemDisk(), in: settings.spool, metadata: settings.metadata, replayedThrough: settings.replayedThrough,
       now: cshim_realtime_now())
     spool = new
-    copies.post(.begin(new.directory))
+    copies.post(.begin(new.directory, inherited: new.last))
     return new
   }
 
@@ -150,12 +153,18 @@ final class BackupThreads: Sendable {
     var uploader: BackupUploader?
     var directory: String = ""
     var hasCleaned: Bool = false
+    var (history, isIdentified): (History?, Bool) = (nil, false)
     while let tasks = copies.waitForAll() {
       var hasEntries = false
       var hasSnapshot: Bool = false
       for task in tasks {
         switch task {
-        case .begin(let spool): (uploader, directory) = (opened(spool), spool)
+        case .begin(let spool, let inherited):
+          (uploader, directory) = (opened(spool, inherited: inherited), spool)
+          uploader?.history = history
+        case .identify(let known):
+          (history, isIdentified, hasEntries) = (known, true, true)
+          uploader?.history = known
         case .entries: hasEntries = true
         case .snapshot(let file, let view, let v2):
           copyEntries(with: uploader)
@@ -167,7 +176,7 @@ final class BackupThreads: Sendable {
         }
       }
       // One pass takes everything, however many requests there are for it.
-      if hasEntries { copyEntries(with: uploader) }
+      if hasEntries, isIdentified { copyEntries(with: uploader) }
       // Also once after the start: the last process may have ended in the middle of a merge.
       if hasSnapshot || !hasCleaned, let chain: String = uploader?.path {
         cleanups.post(CleanTask(spool: directory, chain: chain, removesOld: hasSnapshot))
@@ -182,11 +191,11 @@ final class BackupThreads: Sendable {
 
   private var now: BackupTime { BackupTime(roundingUp: cshim_realtime_now()) }
 
-  private func opened(_ spool: String) -> BackupUploader? {
+  private func opened(_ spool: String, inherited: UInt64) -> BackupUploader? {
     do throws(BackupError) {
       return BackupUploader(
         try settings.target.open(stop: stopFlag), interval: settings.interval, SystemDisk(), spool: spool,
-        folder: settings.folder, log: log, stop: stopFlag)
+        folder: settings.folder, inherited: inherited, log: log, stop: stopFlag)
     } catch {
       reports.post(.failed(error, .copying))
       return nil

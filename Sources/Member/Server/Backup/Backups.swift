@@ -16,6 +16,12 @@ final class Backups {
   private let threads: BackupThreads
   private let loop: EventLoop
   private let log: Log
+  private let history: () -> History?
+  /// Until then nothing is copied without an identity. Nil after a forced start, which always waits: its entries must not reach the folder
+  /// of the parent timeline.
+  private var identityDeadline: Instant?
+  /// What the threads were told. Nil: nothing yet.
+  private var identity: History??
   private var writer: Thread?
   private var timer: Timer?
 
@@ -48,6 +54,8 @@ final class Backups {
       log(.critical, "no backups are made: \(error)")
       return nil
     }
+    history = { [source = member.history] in source.current }
+    if !settings.forceNewCluster { identityDeadline = loop.now + Limits.Backup.identityTime }
     status.startedWall = loop.wallNanoseconds
     threads = BackupThreads(
       .init(
@@ -69,10 +77,19 @@ final class Backups {
 
   func stop() {
     timer = nil
+    identify(isWaiting: identityDeadline == nil)
     pass()
     threads.close(wall: currentWall)
     if let writer { threads.stop(writer, isReachable: status.failure == nil) }
     writer = nil
+  }
+
+  /// Tells the threads the member's history when it becomes known, or that they have to do without one.
+  private func identify(isWaiting: Bool) {
+    let current: History? = history()
+    guard identity != .some(current), current != nil || !isWaiting else { return }
+    identity = .some(current)
+    threads.identify(current)
   }
 
   // MARK: Entries
@@ -113,6 +130,7 @@ final class Backups {
     for report in threads.reports.takeAll() { received(report) }
     pass()
     let now = loop.now
+    identify(isWaiting: identityDeadline.map { now < $0 } ?? true)
     if let since = openSince, now - since >= Limits.Backup.entriesTime {
       openSince = nil
       threads.close(wall: currentWall)

@@ -15,15 +15,15 @@ import Wire
 /// Checks everything before it writes anything. As etcd 3.4: clientv3/snapshot/v3_snapshot.go, Restore.
 struct Restore {
   private let path: String
-  private let name: String
+  let name: String
   private let dataDirectory: String
   private let walDirectory: String
   private let skipsHash: Bool
   /// Added to the newest revision. If it is not 0, all revisions up to the sum are marked as compacted.
-  private let bump: Int64
-  private let clusterID: ClusterID
+  var bump: Int64
+  let clusterID: ClusterID
   /// Sorted by ID.
-  private let members: [MemberRecord]
+  let members: [MemberRecord]
   private let disk: SystemDisk = SystemDisk()
 
   /// - Parameter standardBump: used unless the flags say something else.
@@ -85,13 +85,17 @@ struct Restore {
       ("path", path), ("wal-dir", walDirectory), ("data-dir", dataDirectory), ("snap-dir", target.snap),
     ]
     Self.log("restoring snapshot", details)
-    let (file, revision) = try checkedFile()
+    let (file, status) = try checkedFile()
+    let revision: Int64 = status.revision
     for member in members { Self.log("added member", lineFields(of: member)) }
     let (bumped, isTooLarge) = revision.addingReportingOverflow(bump)
     if isTooLarge || bumped > Int64(Limits.Raft.index) {
       throw .badArguments("--bump-revision \(bump) is too large for revision \(revision)")
     }
     let v2: V2TreeCopy? = try Failure.describing { try file.v2Tree() }
+    let taken: Int64 = try Failure.describing { try file.currentRevision(status) }
+    let branch: Branch = Branch(
+      origin: .restored, parent: file.history, revision: taken, firstRevision: max(taken, bumped))
     try Failure.describing {
       let directory: NewDataDirectory = try NewDataDirectory(disk, target)
       try directory.install {
@@ -100,11 +104,13 @@ struct Restore {
           members: Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.json) }),
           compactedAt: bump > 0 ? bumped : nil)
         try writeLog(directory, v2)
+        try HistoryFile(disk, member: parentPath(of: directory.snap)).write(branch: branch)
         try writeEvent(directory, revision: revision, next: bumped + 1)
       }
     }
     let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
-    Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues)
+    let parent: [(String, String)] = branch.parent.map { [("parent-history", $0.name)] } ?? []
+    Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues + parent)
   }
 
   /// Refuses directories in use. An empty directory is accepted, because it may be a mount point.
@@ -123,12 +129,12 @@ struct Restore {
     ]
   }
 
-  private func checkedFile() throws(Failure) -> (SnapshotFile, revision: Int64) {
+  private func checkedFile() throws(Failure) -> (SnapshotFile, SnapshotStatus) {
     if access(path, R_OK) != 0 { throw Failure(.error, "open \(path): \(systemText(errno))") }
     do throws(SnapshotError) {
       let file = try SnapshotFile(path: path)
       if !skipsHash { try file.checkDigest() }
-      return (file, try file.status().revision)
+      return (file, try file.status())
     } catch {
       switch error {
       case .noDigest: throw Failure(.error, "snapshot missing hash but --skip-hash-check=false")

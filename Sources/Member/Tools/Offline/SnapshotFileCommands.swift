@@ -39,6 +39,10 @@ extension Command {
       .text(
         "at", "With --from: the moment to restore, such as 2026-12-01T03:00:00Z; without it the newest state"),
       .integer("revision", "With --from: the revision to restore, instead of a moment"),
+      .text(
+        "history",
+        "With --from: the system or timeline to restore, as `backup list` shows it; without it the timeline that ran last"
+      ),
     ] + Command.backupFlags, run: restore)
 
   package static let snapshotStatus: Command = Command(
@@ -86,7 +90,7 @@ private func restore(_ invocation: Invocation) throws(Failure) {
     Output.errorLine("--initial-memory-map-size is ignored: the store is not bbolt")
   }
   if invocation.flags.isChanged("from") { return try MomentRestore(invocation).run() }
-  for flag in ["at", "revision"] where invocation.flags.isChanged(flag) {
+  for flag in ["at", "revision", "history"] where invocation.flags.isChanged(flag) {
     throw .badArguments(
       "--\(flag) needs the place of the backups: --from DIRECTORY or --from s3://BUCKET/PREFIX")
   }

@@ -66,6 +66,12 @@ struct StoreMigration {
       }
       lowerVersion(log)
       if !isForced { try check(log, at: index) }
+      // Go etcd would not update the file, and a forced new cluster would then keep the identity of its parent.
+      let history: String = HistoryFile(SystemDisk(), member: directory.member).path
+      if try SystemDisk().exists(history) {
+        try SystemDisk().remove(history)
+        try SystemDisk().syncDirectory(directory.member)
+      }
       try directory.keepingOwner {
         try saveRaftSnapshot(log, at: index)
         try OfflineStore.export(store, setting: rows(log, at: index), emptying: [.members, .membersRemoved])

@@ -16,7 +16,7 @@ extension Command {
         long: """
           Shows the backups of each member: from when to when every moment can be restored, and what is missing between.
 
-          A member that got a new data directory begins a new row.
+          A member that got a new data directory, or began a new timeline, begins a new row. The history is shown as SYSTEM/TIMELINE.
           """, flags: backupFlags, run: list),
       Command(
         use: "verify <directory or s3://bucket/prefix>", short: "Reads all backups and checks them",
@@ -87,7 +87,7 @@ private func verify(_ invocation: Invocation) throws(Failure) {
       do {
         let local: String = directory.path + "/" + file.name
         guard let found: BackupFile = try reader.fetch(file, in: chain.path, to: local) else { continue }
-        try check(local, found)
+        try check(local, found, label: chain.label)
         try SystemDisk().remove(local)
       } catch is BackupReader.Expired {
         continue
@@ -99,6 +99,12 @@ private func verify(_ invocation: Invocation) throws(Failure) {
       }
     }
     progress.clear()
+    for label in chain.labels {
+      do throws(BackupError) { _ = try label.read(in: chain.path, of: target) } catch {
+        Output.line("\(chain.path)/\(label.name): \(error)")
+        problems += 1
+      }
+    }
     for gap in BackupRow.gaps(chain) {
       Output.line("\(chain.path): moments are missing \(gap)")
       problems += 1
@@ -108,12 +114,12 @@ private func verify(_ invocation: Invocation) throws(Failure) {
   if problems > 0 { throw Failure(.error, "\(problems) problems were found") }
 }
 
-private func check(_ path: String, _ file: BackupFile) throws {
+private func check(_ path: String, _ file: BackupFile, label: BackupLabel?) throws {
   if file.isSnapshot {
     let snapshot = try SnapshotFile(path: path)
     try snapshot.checkDigest()
     _ = try snapshot.status()
-    return
+    return try snapshot.checkHistory(is: label)
   }
   let source = try SystemDisk().open(path, .read)
   defer { source.close() }

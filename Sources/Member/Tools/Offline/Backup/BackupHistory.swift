@@ -8,14 +8,19 @@ import Storage
 import Wire
 
 /// Past states of the keys, from what `--from` names: the backups of members, or a snapshot file. One state is open at a time.
+///
+/// A state counts as a past of the cluster if the identities show that, or, where one is unknown, if the keys do.
 package final class BackupHistory {
   /// The running cluster, whose backups are wanted.
   package struct Cluster {
     let id: ClusterID
     let members: [MemberID]
     let revision: Int64
+    /// Nil if the cluster does not report one.
+    let history: History?
 
-    package init(id: ClusterID, members: [MemberID], revision: Int64) {
+    package init(id: ClusterID, members: [MemberID], revision: Int64, history: History?) {
+      self.history = history
       self.id = id
       self.members = members
       self.revision = revision
@@ -32,17 +37,35 @@ package final class BackupHistory {
   private let report: (String) throws -> Void
   private var store: Store?
   private var replay: (run: BackupReplay, directory: ScratchDirectory)?
-  private var listed: [BackupChain]?
+  private var listed: BackupLineage?
+  /// `--history`.
+  private let wanted: String
+  /// What the identities say about the open state.
+  private var kinship: Kinship = .unknown
+
+  private enum Kinship {
+    case unknown
+    /// It is the cluster's own past up to this revision.
+    case past(through: Int64)
+    case foreign(History)
+  }
 
   /// Reads nothing yet.
   package init(_ invocation: Invocation, of cluster: Cluster?, report: @escaping (String) throws -> Void) throws
   {
     place = invocation.flags.text("from")
+    wanted = invocation.flags.text("history")
     let status: DiskStatus? = try? SystemDisk().status(of: place)
     if status == nil, !place.contains("://") {
       throw Failure.badArguments("--from \(goQuoted(place)): there is no such directory or snapshot file")
     }
     target = status?.isDirectory == false ? nil : try invocation.backupTarget(place)
+    if target == nil, !wanted.isEmpty {
+      throw Failure.badArguments("--history needs backups, not a snapshot file")
+    }
+    if cluster?.history != nil, !wanted.isEmpty {
+      throw Failure.badArguments("--history needs --other-cluster: this cluster reports its own history")
+    }
     self.cluster = cluster
     self.report = report
     loop = invocation.loop
@@ -55,20 +78,28 @@ package final class BackupHistory {
 
   /// The newest revision that there is. Waits a while for `wanted`, if the members may still have to write it.
   package func newestRevision(waitingFor wanted: Int64) throws -> Int64 {
-    guard target != nil else { return try snapshotStore().currentRevision }
-    return try chains { $0.revision >= wanted }.flatMap(\.files).map(\.revision).max() ?? 0
+    guard target != nil else { return min(try snapshotStore().currentRevision, lastOwnRevision) }
+    return try lineage { $0.revision >= wanted }.newestRevision
   }
 
   /// Whether the open state has this revision in its history.
   package func holds(_ revision: Int64) -> Bool {
-    store.map { ($0.compactRevision...$0.currentRevision).contains(revision) } ?? false
+    store.map { $0.compactRevision <= revision && revision <= min($0.currentRevision, lastOwnRevision) }
+      ?? false
   }
+
+  private var lastOwnRevision: Int64 { if case .past(let revision) = kinship { revision } else { .max } }
 
   /// Opens the state at a revision.
   package func open(revision: Int64) throws {
     if holds(revision) { return }
     let opened: Store =
-      try target == nil ? snapshotStore() : replay(to: revision, in: chains { $0.revision >= revision })
+      try target == nil ? snapshotStore() : replay(to: revision, in: lineage { $0.revision >= revision })
+    if holds(revision) { return }
+    try refuseForeign()
+    if revision > lastOwnRevision {
+      throw otherCluster("this cluster left its timeline at revision \(lastOwnRevision)")
+    }
     if revision > opened.currentRevision {
       throw BackupError(
         "\(place) ends at revision \(opened.currentRevision), before \(revision): give that with --rev")
@@ -80,14 +111,13 @@ package final class BackupHistory {
 
   /// Opens the state at a time, in nanoseconds since 1970. Returns its revision.
   package func open(time: Int64) throws -> Int64 {
-    let known: [BackupChain] = try chains { $0.through.nanoseconds >= time }
-    guard let target else { broken("a time in a snapshot file") }
-    let directory: ScratchDirectory = try ScratchDirectory()
-    let plan: RestorePlan = try withExtendedLifetime(directory) {
-      try BackupReader(target).plan(.time(time), in: known, scratch: directory.path)
+    let part: BackupLineage.Part = try lineage { $0.through.nanoseconds >= time }.part(for: .time(time))
+    let (opened, plan): (Store, RestorePlan) = try replay(part, until: .time(time))
+    let revision: Int64 = opened.currentRevision
+    if revision > part.lastRevision {
+      throw otherCluster(
+        "at that time it has revision \(revision), and this cluster left its timeline at \(part.lastRevision)")
     }
-    for text in plan.disagreements { Output.errorLine("Warning: the backups disagree: \(text)") }
-    let revision: Int64 = try replay(plan, until: .time(time)).currentRevision
     if !plan.isCovered, revision < cluster?.revision ?? 0 {
       Output.errorLine("Warning: the backups lack that moment. The last one before it is \(plan.known.text)")
     }
@@ -101,14 +131,14 @@ package final class BackupHistory {
       try scan.advance(in: snapshotStore())
       return scan.newestRevision
     }
-    var (left, bound): ([BackupChain], Int64) = (try chains { _ in true }, revision)
+    var (left, bound): (BackupLineage, Int64) = (try lineage { _ in true }, revision)
     // A gap in the backups ends the search, since a newer deletion may lie in it.
-    while let plan: RestorePlan = try? RestorePlan(.revision(bound), in: left) {
-      let replayed: Store = try replay(plan, until: .revision(bound), searched: range)
+    while let part: BackupLineage.Part = left.holder(of: bound) {
+      let (replayed, plan): (Store, RestorePlan) = try replay(part, until: .revision(bound), searched: range)
       replay?.run.search?.advance(in: replayed)
       if let found: Int64 = replay?.run.search?.newestRevision { return found }
       bound = plan.snapshot.revision
-      left = left.map { BackupChain(path: $0.path, $0.entries + $0.snapshots.filter { $0.revision < bound }) }
+      left = left.keepingSnapshots(before: bound)
     }
     return nil
   }
@@ -125,7 +155,7 @@ package final class BackupHistory {
   }
 
   /// Throws unless the open state is a past of the cluster that has these pairs now: those that have not changed since must be in it.
-  /// IDs do not show that. A cluster that is made anew with the same flags has the same ones, and a proxy may add a name space.
+  /// Cluster and member IDs do not show that. A cluster that is made anew with the same flags has the same ones, and a proxy may add a name space.
   package func checkPast(of present: [KeyValue], at revision: Int64) throws {
     for pair in present where cluster != nil && pair.modRevision <= revision {
       let old: RangeResponse? = try range(RangeRequest(key: pair.key, revision: revision), byteLimit: .max)
@@ -133,18 +163,39 @@ package final class BackupHistory {
     }
   }
 
+  /// Throws unless the open state is known to be a past of the cluster. Call it after `checkPast`.
+  ///
+  /// - Parameter isConfirmed: `checkPast` has compared at least one key.
+  package func checkIdentity(isConfirmed: Bool) throws {
+    try refuseForeign()
+    guard cluster != nil, case .unknown = kinship, !isConfirmed else { return }
+    throw BackupError(
+      "\(place) may be of another cluster: \(cluster?.history == nil ? "this cluster" : "it") has no identity, and there is no "
+        + "unchanged key to compare. To write the missing keys from it anyway, add --other-cluster")
+  }
+
+  private func refuseForeign() throws {
+    guard case .foreign(let theirs) = kinship else { return }
+    throw otherCluster(
+      "it has the history \(theirs.name), and this cluster has \(cluster?.history?.name ?? "none")")
+  }
+
+  private func kinship(of theirs: History?) -> Kinship {
+    guard let own: History = cluster?.history, let theirs else { return .unknown }
+    if own.isSameTimeline(as: theirs) { return .past(through: .max) }
+    return own.branchPoint(from: theirs.timeline).map { .past(through: $0) } ?? .foreign(theirs)
+  }
+
   // MARK: Backups of members
 
   /// The backups of the cluster. They lag behind it, so this waits a while for a file that is recent enough.
-  private func chains(until isRecent: (BackupFile) -> Bool) throws -> [BackupChain] {
+  private func lineage(until isRecent: (BackupFile) -> Bool) throws -> BackupLineage {
     if let listed { return listed }
-    var found: [BackupChain] = try list()
+    var found: BackupLineage = try list()
     let end: Instant = loop.clock + Limits.Undelete.backupTime
     func isBehind(_ cluster: Cluster) -> Bool {
       // Only the file that was written last counts. One from before a restore may have higher revisions.
-      let newest: BackupFile? = found.flatMap(\.files).max {
-        ($0.through, $0.revision) < ($1.through, $1.revision)
-      }
+      let newest: BackupFile? = found.files.max { ($0.through, $0.revision) < ($1.through, $1.revision) }
       return newest.map { !isRecent($0) && $0.revision < cluster.revision } ?? true
     }
     if let cluster, isBehind(cluster) {
@@ -155,42 +206,60 @@ package final class BackupHistory {
         found = try list()
       } while isBehind(cluster) && loop.clock < end
     }
+    for text in found.warnings { Output.errorLine("Warning: \(text)") }
     listed = found
     return found
   }
 
-  private func list() throws -> [BackupChain] {
-    let all: [BackupChain] = BackupChain.chains(of: try target?.list("").map(\.path) ?? [])
+  private func list() throws -> BackupLineage {
+    guard let target else { broken("a listing of a snapshot file") }
+    let all: [BackupChain] = BackupChain.chains(of: try target.list("").map(\.path)).filter { !$0.isEmpty }
     if all.isEmpty { throw BackupError("there are no backups in \(place)") }
-    guard let cluster else { return all }
+    guard let cluster else { return try BackupCatalog(all, in: target).lineage(named: wanted) }
     // The folders are CLUSTER/MEMBER/START. Below another name, the members in the snapshot tell the cluster.
-    let own: [BackupChain] = all.filter { chain in
-      let folder: Substring = chain.path.split(separator: "/").dropLast(2).last ?? ""
-      return UInt64(folder, radix: 16).map { $0 == cluster.id.rawValue } ?? true
+    func hasOwnID(_ chain: BackupChain) -> Bool {
+      UInt64(chain.cluster, radix: 16).map { $0 == cluster.id.rawValue } ?? true
     }
-    if own.isEmpty { throw otherCluster("it has other members") }
-    return own
+    guard let history: History = cluster.history else {
+      if !all.contains(where: hasOwnID) { throw otherCluster("it has other members") }
+      return try BackupCatalog(all.filter(hasOwnID), in: target).lineage(named: wanted)
+    }
+    let catalog: BackupCatalog = BackupCatalog(all.filter { $0.label != nil || hasOwnID($0) }, in: target)
+    let own: BackupLineage = catalog.lineage(of: history)
+    if !own.files.isEmpty { return own }
+    // The members that write backups may run an earlier release. The keys then decide.
+    if catalog.timelines.contains(where: { $0.label == nil }) {
+      return try catalog.lineage(named: BackupTimeline.unknownName)
+    }
+    throw otherCluster("it has no backups of this cluster's history \(history.name)")
   }
 
   /// The oldest snapshot also serves for earlier revisions, as far as its history is not compacted.
-  private func replay(to revision: Int64, in chains: [BackupChain]) throws -> Store {
-    let oldest: Int64 = chains.flatMap(\.snapshots).map(\.revision).min() ?? 0
-    let moment: RestoreMoment = .revision(max(revision, oldest))
-    return try replay(RestorePlan(moment, in: chains), until: moment)
+  private func replay(to revision: Int64, in lineage: BackupLineage) throws -> Store {
+    let later: Int64? = lineage.files.filter { $0.isSnapshot && $0.revision > revision }.map(\.revision).min()
+    let wanted: Int64 = lineage.holder(of: revision) == nil ? later ?? revision : revision
+    if let last: BackupLineage.Part = lineage.parts.dropFirst().first, lineage.holder(of: wanted) == nil,
+      revision > last.lastRevision, last.timeline.highestRevision >= revision
+    {
+      throw otherCluster("this cluster left its timeline at revision \(last.lastRevision)")
+    }
+    return try replay(lineage.part(for: .revision(wanted)), until: .revision(wanted)).store
   }
 
-  private func replay(_ plan: RestorePlan, until moment: RestoreMoment, searched: KeyRange? = nil) throws
-    -> Store
+  private func replay(_ part: BackupLineage.Part, until moment: RestoreMoment, searched: KeyRange? = nil) throws
+    -> (store: Store, plan: RestorePlan)
   {
     guard let target else { broken("a replay of a snapshot file") }
     close()
     let directory: ScratchDirectory = try ScratchDirectory()
-    let run: BackupReplay = try BackupReplay.run(
-      plan, until: moment, from: target, in: directory.path, searched: searched, report: report)
+    let (run, plan): (BackupReplay, RestorePlan) = try BackupReplay.run(
+      moment, of: part.timeline, from: target, in: directory.path, searched: searched, report: report)
     replay = (run, directory)
-    if !plan.path.contains(cluster?.id.hex ?? "") { try checkMembers(in: run.store) }
+    let isIdentified: Bool = cluster?.history != nil && part.timeline.label != nil
+    kinship = isIdentified ? .past(through: part.lastRevision) : kinship(of: run.history)
+    if case .unknown = kinship, !plan.path.contains(cluster?.id.hex ?? "") { try checkMembers(in: run.store) }
     store = run.store
-    return run.store
+    return (run.store, plan)
   }
 
   private func close() {
@@ -207,7 +276,8 @@ package final class BackupHistory {
     if file.hasDigest { try file.checkDigest() }
     let backend: ImageBackend = try ImageBackend(file)
     let opened: Store = Store(backend: backend, leases: Lessor(backend: backend, options: LessorOptions()))
-    try checkMembers(in: opened)
+    kinship = kinship(of: file.history)
+    if case .past = kinship {} else { try checkMembers(in: opened) }
     store = opened
     return opened
   }

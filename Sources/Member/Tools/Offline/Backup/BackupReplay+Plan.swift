@@ -1,33 +1,109 @@
 import Backup
 import Base
+import CLI
 import StateMachine
 import Storage
 
 extension BackupReplay {
-  /// Fetches the files of a plan one by one, and replays them up to the moment.
+  /// A file that cannot be fetched, or is not what its name says.
+  private struct UnusableFile: Error {
+    var folder: String
+    var file: BackupFile
+    var reason: String
+  }
+
+  /// Replays a timeline up to the moment. After an unusable file it warns, and starts again with other files.
   ///
   /// - Parameters:
   ///   - scratch: an empty directory.
   ///   - searched: the range whose newest deletion `search` finds.
   ///   - report: gets the progress, and may end the work by throwing.
   static func run(
-    _ plan: RestorePlan, until moment: RestoreMoment, from target: any BackupTarget, in scratch: String,
+    _ moment: RestoreMoment, of timeline: BackupTimeline, from target: any BackupTarget, in scratch: String,
     searched: KeyRange? = nil, report: (String) throws -> Void
+  ) throws -> (BackupReplay, RestorePlan) {
+    var planner: RestorePlanner = try RestorePlanner(
+      moment, in: timeline, BackupReader(target), scratch: scratch)
+    for text in planner.plan.disagreements { Output.errorLine("Warning: the backups disagree: \(text)") }
+    let directory: String = scratch + "/replay"
+    while true {
+      try SystemDisk().removeTree(directory)
+      try SystemDisk().makeDirectories(directory)
+      do {
+        let reader: BackupReader = BackupReader(target)
+        let replay: BackupReplay = try open(
+          planner.plan, timeline.label, until: moment, reader, in: directory, report)
+        replay.search = searched.map { DeletionScan($0, in: replay.store) }
+        try replay.applyEntries(of: planner.plan, reader, in: directory, report)
+        return (replay, planner.plan)
+      } catch let unusable as UnusableFile {
+        // An interruption ends a transfer too.
+        try report("")
+        let path: String = "\(target.text)/\(unusable.folder)/\(unusable.file.name)"
+        let fault: String = "\(path) cannot be used: \(unusable.reason)"
+        let loss: String? = try planner.avoid(unusable.file, in: unusable.folder, fault: fault)
+        Output.errorLine(
+          "Warning: \(fault). Falling back to \(planner.plan.path)/\(planner.plan.snapshot.name)")
+        if let loss { Output.errorLine("Warning: \(loss)") }
+      }
+    }
+  }
+
+  private static func open(
+    _ plan: RestorePlan, _ label: BackupLabel?, until moment: RestoreMoment, _ reader: BackupReader,
+    in directory: String, _ report: (String) throws -> Void
   ) throws -> BackupReplay {
-    let reader: BackupReader = BackupReader(target)
-    let snapshot: String = scratch + "/snapshot.db"
-    _ = try reader.fetch(plan.snapshot, in: plan.path, to: snapshot) {
-      try report("\(sizeText($0)) of the snapshot")
+    let local: String = directory + "/snapshot.db"
+    let (file, v2): (SnapshotFile, V2TreeCopy) = try using(plan.snapshot, in: plan.path) {
+      _ = try reader.fetch(plan.snapshot, in: plan.path, to: local) {
+        try report("\(sizeText($0)) of the snapshot")
+      }
+      let file: SnapshotFile = try SnapshotFile(path: local)
+      try file.checkDigest()
+      try file.checkHistory(is: label)
+      guard let v2: V2TreeCopy = try file.v2Tree() else {
+        throw BackupError("it is no snapshot of --backup-dir: restore it by its file name, without --from")
+      }
+      return (file, v2)
     }
-    let replay: BackupReplay = try BackupReplay(snapshot, in: scratch, until: moment, through: plan.witnessed)
-    replay.search = searched.map { DeletionScan($0, in: replay.store) }
-    for (number, file) in plan.entries.enumerated() where !replay.isFinished {
-      try report("replaying file \(number + 1) of \(plan.entries.count)")
-      let local: String = scratch + "/" + file.name
-      guard let found: BackupFile = try reader.fetch(file, in: plan.path, to: local) else { continue }
-      try replay.apply(local, found)
-      try SystemDisk().remove(local)
+    return try BackupReplay(file, v2, in: directory, until: moment, through: plan.witnessed)
+  }
+
+  /// Fetches the files one by one. Closes the store after an error.
+  private func applyEntries(
+    of plan: RestorePlan, _ reader: BackupReader, in directory: String, _ report: (String) throws -> Void
+  ) throws {
+    let steps: [(folder: String, file: BackupFile)] = plan.entries.map { (plan.path, $0) } + plan.borrowed
+    do {
+      for (number, step) in steps.enumerated() where !isFinished {
+        try report("replaying file \(number + 1) of \(steps.count)")
+        let local: String = directory + "/" + step.file.name
+        try Self.using(step.file, in: step.folder) {
+          guard let found: BackupFile = try reader.fetch(step.file, in: step.folder, to: local) else { return }
+          try apply(local, found)
+          try SystemDisk().remove(local)
+        }
+      }
+    } catch {
+      close()
+      throw error
     }
-    return replay
+  }
+
+  /// Attributes the errors of `body` to a file of the backups. Those of the local disk would recur with any other file.
+  private static func using<Value>(_ file: BackupFile, in folder: String, _ body: () throws -> Value) throws
+    -> Value
+  {
+    do { return try body() } catch let error as DiskError { throw error } catch {
+      throw UnusableFile(folder: folder, file: file, reason: "\(error)")
+    }
+  }
+}
+
+extension SnapshotFile {
+  /// Throws if the snapshot lies in the folder of another history.
+  func checkHistory(is label: BackupLabel?) throws(BackupError) {
+    guard let label, let history, BackupLabel(history) != label else { return }
+    throw BackupError("it has the history \(history.name), but its folder has \(label.text)")
   }
 }

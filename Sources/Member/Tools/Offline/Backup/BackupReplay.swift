@@ -14,6 +14,10 @@ final class BackupReplay {
   private let backend: any DurableStore
   private let state: StateMachine
   private var last: UInt64
+  /// The last applied entry, to compare with another member's copy of it.
+  private var lastEntry: Entry?
+  /// That of the snapshot.
+  let history: History?
   /// Wall time of the last applied entries; 0 if there are none.
   private var lastTime: Int64 = 0
   private(set) var appliedCount = 0
@@ -24,20 +28,18 @@ final class BackupReplay {
   var store: Store { state.store }
 
   /// - Parameters:
-  ///   - snapshot: a file with a v2 bucket, which also has the members of the cluster.
+  ///   - file: its digest was checked.
+  ///   - v2: that of the file, which also has the members of the cluster.
   ///   - directory: for the store.
   ///   - through: an entry that another member had applied by the moment; 0 if none is known.
-  init(_ snapshot: String, in directory: String, until moment: RestoreMoment, through: UInt64) throws {
+  init(
+    _ file: SnapshotFile, _ v2: V2TreeCopy, in directory: String, until moment: RestoreMoment, through: UInt64
+  ) throws {
     self.moment = moment
     self.through = through
-    let file = try SnapshotFile(path: snapshot)
-    try file.checkDigest()
-    guard let v2 = try file.v2Tree() else {
-      throw BackupError(
-        "\(lastPart(of: snapshot)) is no snapshot of --backup-dir: restore it by its file name, without --from")
-    }
+    history = file.history
     let store: any StagedStore = try defaultStoreEngine.stage(
-      image: snapshot, path: directory + "/db", unsafeNoSync: true)
+      image: file.path, path: directory + "/db", unsafeNoSync: true)
     try store.install()
     backend = try store.open {}
     let tree = V2Store()
@@ -72,6 +74,11 @@ final class BackupReplay {
         state.v2.unixNow = mark.wall
       case .entry(let entry):
         newest = entry.index
+        if entry.index == last, let lastEntry,
+          lastEntry.term != entry.term || lastEntry.data ?? [] != entry.data ?? []
+        {
+          throw BackupError("\(file.name) continues another log: its entry \(last) differs")
+        }
         try apply(entry)
         if isFinished { return }
       }
@@ -90,7 +97,7 @@ final class BackupReplay {
       throw BackupError("entries \(last + 1) to \(entry.index - 1) are missing in the backup")
     }
     _ = state.apply(entry, now: Instant(nanoseconds: 0)) { _ in false }
-    last = entry.index
+    (last, lastEntry) = (entry.index, entry)
     appliedCount += 1
     if store.isCompacting {
       search?.advance(in: store)
@@ -103,15 +110,16 @@ final class BackupReplay {
 
   var lastTimeField: [(String, String)] { lastTime == 0 ? [] : [("last-change", V2Time.text(lastTime))] }
 
-  /// Writes the state as a snapshot file, and returns its revision.
-  func finish(to path: String) throws -> Int64 {
+  /// Writes the state as a snapshot file of the given history, and returns its revision.
+  func finish(to path: String, history: History?) throws -> Int64 {
     backend.commitAndWait()
     let revision = state.store.currentRevision
     if case .revision(let wanted) = moment, revision != wanted {
       throw BackupError("the backup has revision \(revision) and not \(wanted)")
     }
     let v2 = V2TreeCopy(keyCount: state.v2.clientKeyCount ?? 0, tree: state.v2.save())
-    try SnapshotWriter(ExportSource(backend.frozenView(), v2: v2)).write(to: path, withDigest: true)
+    try SnapshotWriter(ExportSource(backend.frozenView(), v2: v2, history: history)).write(
+      to: path, withDigest: true)
     backend.close()
     return revision
   }

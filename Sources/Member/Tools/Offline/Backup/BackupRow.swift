@@ -13,6 +13,7 @@ struct BackupRow {
   }
 
   private var revision: Int64 { chain.files.map(\.revision).max() ?? 0 }
+  private var history: String { chain.label?.text ?? BackupTimeline.unknownName }
 
   /// `between A and B`, for each pair of spans.
   static func gaps(_ chain: BackupChain) -> [String] {
@@ -25,14 +26,14 @@ struct BackupRow {
       spans.isEmpty ? "no snapshot yet, so nothing can be restored" : spans.joined(separator: ", ")
     let gaps = Self.gaps(chain).map { "\n  moments are missing \($0)" }.joined()
     return
-      "\(chain.path): \(restorable); revision \(revision), \(chain.snapshots.count) snapshots, \(sizeText(bytes))\(gaps)"
+      "\(chain.path): \(restorable); revision \(revision), \(chain.snapshots.count) snapshots, \(sizeText(bytes)), history \(history)\(gaps)"
   }
 
-  static let header = ["member", "from", "to", "revision", "snapshots", "size"]
+  static let header = ["member", "from", "to", "revision", "snapshots", "size", "history"]
 
   /// A row for each span.
   var cells: [[String]] {
-    let rest = ["\(revision)", "\(chain.snapshots.count)", sizeText(bytes)]
+    let rest = ["\(revision)", "\(chain.snapshots.count)", sizeText(bytes), history]
     if chain.spans.isEmpty { return [[chain.path, "", ""] + rest] }
     return chain.spans.map { [chain.path, $0.lowerBound.text, $0.upperBound.text] + rest }
   }
@@ -43,7 +44,7 @@ struct BackupRow {
     }
     return JSONValue([
       "path": .string(chain.path), "moments": .array(moments), "revision": .integer(revision),
-      "snapshots": .integer(chain.snapshots.count), "bytes": .integer(bytes),
+      "snapshots": .integer(chain.snapshots.count), "bytes": .integer(bytes), "history": .string(history),
     ])
   }
 }

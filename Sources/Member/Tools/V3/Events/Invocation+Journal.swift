@@ -36,6 +36,14 @@ extension Invocation {
     }
   }
 
+  /// The history of the cluster with this ID. Nil if it has none yet, or if the endpoints do not report one.
+  func history(of cluster: ClusterID) throws(Failure) -> History? {
+    guard case .answered(let json) = try page(History.path),
+      json["cluster"]?.string.flatMap({ UInt64($0, radix: 16) }) == cluster.rawValue
+    else { return nil }
+    return json["history"].flatMap { History(json: $0) }
+  }
+
   /// Whether the endpoints are proxies of ours with a name space. Nil if they do not tell.
   func hasNamespace() throws(Failure) -> Bool? {
     switch try page("/diagnosis/events") {

@@ -36,6 +36,9 @@ extension Command {
       .bool(
         "other-cluster",
         "--from is of another cluster, or from before a restore: write only missing keys, from it alone"),
+      .text(
+        "history",
+        "If --from has backups of several clusters: the system or timeline to use, as `backup list` shows it"),
       Invocation.yesFlag,
     ] + Command.backupFlags, isOurs: true, run: runUndelete)
 }
@@ -90,7 +93,7 @@ struct UndeleteOptions {
     // Only the revisions of the same cluster tell an overwritten key from one that was created anew.
     writesOverwritten =
       (flags.isChanged("at") || flags.isChanged("rev")) && !flags.bool("only-deleted") && !isOtherCluster
-    for name in ["other-cluster"] + Command.backupFlags.map(\.name)
+    for name in ["other-cluster", "history"] + Command.backupFlags.map(\.name)
     where flags.isChanged(name) && !flags.isChanged("from") {
       throw .badArguments("--\(name) needs --from")
     }

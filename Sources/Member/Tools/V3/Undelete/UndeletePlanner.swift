@@ -57,10 +57,12 @@ final class UndeletePlanner {
     } catch  where interruption.isRaised { throw Failure(.interrupted, "interrupted: nothing was written") }
   }
 
-  private func cluster(_ list: MemberListResponse?) -> BackupHistory.Cluster {
+  private func cluster(_ list: MemberListResponse?) throws -> BackupHistory.Cluster {
     // The member that replied is known in any case.
     let members: [MemberID] = ([header.memberID] + (list?.members.map(\.id) ?? [])).map { MemberID($0) }
-    return BackupHistory.Cluster(id: ClusterID(header.clusterID), members: members, revision: header.revision)
+    let id: ClusterID = ClusterID(header.clusterID)
+    return BackupHistory.Cluster(
+      id: id, members: members, revision: header.revision, history: try invocation.history(of: id))
   }
 
   private func report(_ text: String) throws {
@@ -216,14 +218,22 @@ final class UndeletePlanner {
       throw Failure(
         .error, "\(backup.place) is compacted at the deletion: give --rev \(plan.revision) --only-deleted")
     }
+    try verify(backup, at: plan.revision)
+    plan.backup = backup.place
+  }
+
+  /// Throws unless the open state is a past of this cluster.
+  private func verify(_ backup: BackupHistory, at revision: Int64) throws {
+    var isConfirmed: Bool = false
     // The range may be empty now, so other keys are sampled too, if the user may read them.
     for range in [options.range, KeyRange([0], RangeEnd.open)] {
       var sample: PairCursor = PairCursor(range, at: 0)
       if (try? sample.first(invocation)) != nil {
-        try backup.checkPast(of: Array(sample.page), at: plan.revision)
+        try backup.checkPast(of: Array(sample.page), at: revision)
+        isConfirmed = isConfirmed || sample.page.contains { $0.modRevision <= revision }
       }
     }
-    plan.backup = backup.place
+    try backup.checkIdentity(isConfirmed: isConfirmed)
   }
 
   private func step(_ old: KeyValue, _ present: KeyValue?) throws -> UndeletePlan.Step? {
