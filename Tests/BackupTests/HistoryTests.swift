@@ -169,6 +169,8 @@ private func refusal(_ body: () throws -> Any?) -> String {
     try target.add("c/m/s", history(10), 1...9, start: 0)
     target.files["c/m/s/" + target.chains[0].entries[3].name] = nil
     #expect(refusal { try planner(.newest) }.contains("--revision 4"))
+    #expect(refusal { try planner(.time(at(7).nanoseconds)) }.contains("--revision 4"))
+    #expect(try planner(.time(at(3).nanoseconds + 1)).plan.disagreements.count == 1)
     try target.add("c/other/s", history(10), 1...6, start: 0)
     #expect(try planner(.newest).plan.end.revision == 9)
   }

@@ -114,9 +114,8 @@ package struct BackupCatalog {
   private func refuseTwins(in timeline: BackupTimeline) throws(BackupError) {
     let chains: [BackupChain] = timeline.chains.filter { !$0.snapshots.isEmpty }
     for (place, chain) in chains.enumerated() {
-      let own: BackupTimeline = BackupTimeline(chains: [chain])
       for other in chains[..<place] where parentPath(of: other.path) == parentPath(of: chain.path) {
-        guard own.times.overlaps(BackupTimeline(chains: [other]).times) else { continue }
+        guard chain.overlaps(other) else { continue }
         throw BackupError(
           "\(other.path) and \(chain.path) were written at the same time, by two clusters with the same flags and without an "
             + "identity. Add the folder of one to --from; `etcdctl backup list` shows their times and revisions"

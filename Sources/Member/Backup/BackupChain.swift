@@ -32,6 +32,20 @@ package struct BackupChain: Sendable {
   package var cluster: String { String(path.split(separator: "/").dropLast(2).last ?? "") }
   package var member: String { String(path.split(separator: "/").dropLast().last ?? "") }
 
+  /// When the member began this chain: the time in the folder's name, or else that of the oldest snapshot.
+  var start: BackupTime? {
+    path.split(separator: "/").last.flatMap { BackupTime(name: $0.prefix { $0 != "-" }) }
+      ?? snapshots.map(\.through).min()
+  }
+
+  /// Whether each chain was still being written after the other one had begun.
+  func overlaps(_ other: BackupChain) -> Bool {
+    guard let start, let through, let otherStart = other.start, let otherEnd = other.through else {
+      return false
+    }
+    return start < otherEnd && otherStart < through
+  }
+
   func filter(_ isKept: (BackupFile) -> Bool) -> BackupChain {
     BackupChain(path: path, files.filter(isKept), labels: labels)
   }

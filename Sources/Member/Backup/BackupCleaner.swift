@@ -62,7 +62,7 @@ package final class BackupCleaner {
   }
 
   /// Removes the chain of an earlier data directory once all of it is too old. If the member's newest snapshot is behind that chain, as
-  /// after a rollback of the volume, the chain has the newest state of the history, and that state stays.
+  /// after a rollback of the volume, or if a clone of the member wrote it, its newest state stays.
   private func expire(_ chain: BackupChain, before oldest: BackupTime, replacedBy current: BackupChain)
     throws(BackupError)
   {
@@ -70,7 +70,9 @@ package final class BackupCleaner {
       chain.files.allSatisfy({ $0.through < oldest }), let newest: BackupFile = current.snapshots.last
     else { return }
     var chain: BackupChain = chain
-    let isReplaced: Bool = chain.files.allSatisfy { $0.last <= newest.last && $0.revision <= newest.revision }
+    let isReplaced: Bool =
+      !chain.overlaps(current)
+      && chain.files.allSatisfy { $0.last <= newest.last && $0.revision <= newest.revision }
     try expire(isReplaced ? chain.files : chain.unneeded(since: oldest), in: &chain)
     if chain.isEmpty { try target.remove("\(chain.path)/\(label.name)") }
   }

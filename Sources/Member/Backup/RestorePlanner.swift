@@ -29,6 +29,7 @@ package struct RestorePlanner {
         try reader.plan(moment, in: chains, scratch: scratch)
       }
     if moment == .newest { try Self.complete(&first, chains, isOneLog: isOneLog) }
+    if case .time(let time) = moment { try Self.bridge(&first, to: time, chains, isOneLog: isOneLog) }
     (wanted, plan) = (first, first)
   }
 
@@ -55,6 +56,25 @@ package struct RestorePlanner {
     throw BackupError(
       "the backups reach revision \(highest), but entries are missing after revision \(plan.end.revision). "
         + "To restore that older state, add --revision \(plan.end.revision)")
+  }
+
+  /// If entries are missing where the plan ends, takes them from other members. Throws if some that were applied before the time remain
+  /// missing, and warns if that cannot be told.
+  private static func bridge(_ plan: inout RestorePlan, to time: Int64, _ chains: [BackupChain], isOneLog: Bool)
+    throws(BackupError)
+  {
+    let end: (revision: Int64, index: UInt64) = plan.end
+    guard !plan.isCovered, let own: BackupChain = chains.first(where: { $0.path == plan.path }),
+      let next: BackupFile = own.entries.first(where: { $0.last > end.index }), next.first - 1 > end.index
+    else { return }
+    if isOneLog { plan.borrow(from: chains) }
+    if plan.end.index >= next.last { return plan.isCovered = true }
+    let gap: String = "entries are missing in \(own.path) after revision \(plan.end.revision)"
+    guard next.from.nanoseconds > time else {
+      throw BackupError(
+        "\(gap). To restore that older state, give --revision \(plan.end.revision) instead of --at")
+    }
+    plan.disagreements.append("\(gap), and may have been applied before that time")
   }
 
   /// Replaces `plan` by one that does not need this file. Returns a warning if the new plan lacks entries that changed no v3 key.

@@ -156,16 +156,24 @@ package final class BackupHistory {
 
   /// Throws unless the open state is a past of the cluster that has these pairs now: those that have not changed since must be in it.
   /// Cluster and member IDs do not show that. A cluster that is made anew with the same flags has the same ones, and a proxy may add a name space.
-  package func checkPast(of present: [KeyValue], at revision: Int64) throws {
-    for pair in present where cluster != nil && pair.modRevision <= revision {
-      let old: RangeResponse? = try range(RangeRequest(key: pair.key, revision: revision), byteLimit: .max)
-      if old?.kvs != [pair] { throw otherCluster("the unchanged key \(goQuoted(pair.key)) differs in it") }
+  ///
+  /// - Returns: whether at least one of the pairs is in it. One that changed after `revision` counts too, but need not be there.
+  package func checkPast(of present: [KeyValue], at revision: Int64) throws -> Bool {
+    var isConfirmed: Bool = false
+    for pair in present where cluster != nil && holds(max(pair.modRevision, revision)) {
+      let request: RangeRequest = RangeRequest(key: pair.key, revision: max(pair.modRevision, revision))
+      if try range(request, byteLimit: .max)?.kvs == [pair] {
+        isConfirmed = true
+      } else if pair.modRevision <= revision {
+        throw otherCluster("the unchanged key \(goQuoted(pair.key)) differs in it")
+      }
     }
+    return isConfirmed
   }
 
   /// Throws unless the open state is known to be a past of the cluster. Call it after `checkPast`.
   ///
-  /// - Parameter isConfirmed: `checkPast` has compared at least one key.
+  /// - Parameter isConfirmed: `checkPast` has found a pair of the cluster in it.
   package func checkIdentity(isConfirmed: Bool) throws {
     try refuseForeign()
     guard cluster != nil, case .unknown = kinship, !isConfirmed else { return }

@@ -228,9 +228,8 @@ final class UndeletePlanner {
     // The range may be empty now, so other keys are sampled too, if the user may read them.
     for range in [options.range, KeyRange([0], RangeEnd.open)] {
       var sample: PairCursor = PairCursor(range, at: 0)
-      if (try? sample.first(invocation)) != nil {
-        try backup.checkPast(of: Array(sample.page), at: revision)
-        isConfirmed = isConfirmed || sample.page.contains { $0.modRevision <= revision }
+      if (try? sample.first(invocation)) != nil, try backup.checkPast(of: Array(sample.page), at: revision) {
+        isConfirmed = true
       }
     }
     try backup.checkIdentity(isConfirmed: isConfirmed)
