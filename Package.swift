@@ -136,7 +136,7 @@ let package = Package(
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
         "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces",
-        "CCrypt",
+        "Recovery", "CCrypt",
       ]),
     module(
       "Peers", "Member/Peers",

@@ -48,8 +48,6 @@ extension Limits {
     /// A restored store continues so far behind the restored revision that no client sees a revision twice: a week at 1,500 writes a
     /// second, as etcd's operations guide recommends.
     package static let skippedRevisions: Int64 = 1_000_000_000
-    /// A member without an identity waits this long for one before it writes to the target. A new cluster needs one log entry for it.
-    package static let identityTime: TimeSpan = .seconds(3)
     /// The largest file with the history of a folder that is parsed. A real one has less than 1 kB.
     package static let labelBytes: Int = 16 << 10
     /// A restore gives up after this many unusable files. With more, the target itself is probably failing.

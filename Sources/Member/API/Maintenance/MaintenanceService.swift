@@ -4,6 +4,7 @@ import HTTP
 import Interfaces
 import Monitoring
 import Platform
+import Recovery
 import Services
 import StateMachine
 import Storage
@@ -19,7 +20,7 @@ final class MaintenanceService: Service {
   private unowned let maintenance: any StoreMaintenance
   private let stateMachine: StateMachine
   private let releases: ClusterReleases
-  private let history: () -> History?
+  private let history: HistoryKeeper
   private let authorizer: Authorizer
   private let scheduler: ResponseScheduler
   private let hashes: HashQueue
@@ -42,7 +43,7 @@ final class MaintenanceService: Service {
   ) {
     self.requests = requests
     status = member.status
-    history = { [source = member.history] in source.current }
+    history = member.history
     self.changes = changes
     self.maintenance = maintenance
     stateMachine = member.stateMachine
@@ -192,7 +193,8 @@ final class MaintenanceService: Service {
       guard !call.isFinished else { return }
       limitDownloads()
       let download = SnapshotDownload(
-        captured, call, history: history(), version: storageVersion, loop: loop, metrics: metrics, log: log)
+        captured, call, history: history.current, version: storageVersion, loop: loop, metrics: metrics,
+        log: log)
       call.state = download
       snapshotCalls.append(call)
       scheduler.resume(download)

@@ -4,6 +4,7 @@ import Config
 import Event
 import Interfaces
 import Platform
+import Recovery
 import Replica
 import StateMachine
 import Storage
@@ -16,10 +17,7 @@ final class Backups {
   private let threads: BackupThreads
   private let loop: EventLoop
   private let log: Log
-  private let history: () -> History?
-  /// Until then nothing is copied without an identity. Nil after a forced start, which always waits: its entries must not reach the folder
-  /// of the parent timeline.
-  private var identityDeadline: Instant?
+  private let history: HistoryKeeper
   /// What the threads were told. Nil: nothing yet.
   private var identity: History??
   private var writer: Thread?
@@ -54,8 +52,7 @@ final class Backups {
       log(.critical, "no backups are made: \(error)")
       return nil
     }
-    history = { [source = member.history] in source.current }
-    if !settings.forceNewCluster { identityDeadline = loop.now + Limits.Backup.identityTime }
+    history = member.history
     status.startedWall = loop.wallNanoseconds
     threads = BackupThreads(
       .init(
@@ -77,19 +74,19 @@ final class Backups {
 
   func stop() {
     timer = nil
-    identify(isWaiting: identityDeadline == nil)
+    identify()
     pass()
     threads.close(wall: currentWall)
     if let writer { threads.stop(writer, isReachable: status.failure == nil) }
     writer = nil
   }
 
-  /// Tells the threads the member's history when it becomes known, or that they have to do without one.
-  private func identify(isWaiting: Bool) {
-    let current: History? = history()
-    guard identity != .some(current), current != nil || !isWaiting else { return }
-    identity = .some(current)
-    threads.identify(current)
+  /// Tells the threads the member's history, or that it is unknown. A new timeline copies nothing until it has its identity: after a forced
+  /// start, its entries must not reach the folder of the parent.
+  private func identify() {
+    guard !history.isPending, identity != .some(history.current) else { return }
+    identity = .some(history.current)
+    threads.identify(history.current)
   }
 
   // MARK: Entries
@@ -130,7 +127,7 @@ final class Backups {
     for report in threads.reports.takeAll() { received(report) }
     pass()
     let now = loop.now
-    identify(isWaiting: identityDeadline.map { now < $0 } ?? true)
+    identify()
     if let since = openSince, now - since >= Limits.Backup.entriesTime {
       openSince = nil
       threads.close(wall: currentWall)

@@ -52,27 +52,16 @@ package enum LegacyBackup {
     } else {
       try OfflineStore.writeEmpty(to: store, consistentIndex: state.commit)
     }
-    try writeBranch(disk, source, target, withKeys: withKeys)
+    // The forced start sets the revisions, once it has replayed the log.
+    let parent: History? = HistoryFile(disk, member: source.member).history
+    try HistoryFile(disk, member: parentPath(of: target.snap)).write(
+      branch: Branch(origin: .forced, parent: parent, revision: 0, firstRevision: 0))
     var randomNumbers = SystemRandomNumberGenerator()
     let metadata = WALMetadata(nodeID: randomNumbers.next(), clusterID: randomNumbers.next())
     let copy = try WAL.create(disk, in: target.wal, metadata: metadata.encoded())
     _ = try copy.append(kept.entries, state: state)
     _ = try copy.saveSnapshot(start)
     try copy.close()
-  }
-
-  /// Records where the copy comes from. A copy without the v3 keys shares no revision with its source.
-  private static func writeBranch(
-    _ disk: SystemDisk, _ source: DataDirectory, _ target: NewDataDirectory, withKeys: Bool
-  ) throws {
-    var revision: Int64 = 1
-    if withKeys {
-      let store: SnapshotFile = try SnapshotFile(path: target.snap + "/db")
-      revision = try store.currentRevision(store.status())
-    }
-    let parent: History? = HistoryFile(disk, member: source.member).history
-    try HistoryFile(disk, member: parentPath(of: target.snap)).write(
-      branch: Branch(origin: .restored, parent: parent, revision: revision, firstRevision: revision))
   }
 }
 
