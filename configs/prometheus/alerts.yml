@@ -227,6 +227,15 @@ groups:
           summary: "{{ $labels.instance }} found its data damaged and repaired it within the last day."
           description: It serves again, but its disk may be failing. `etcdctl doctor` names the cause and the directory.
 
+      - alert: etcdHistoryConflict
+        expr: etcd_server_history_conflicts{job=~".*etcd.*"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdhistoryconflict
+          summary: "{{ $labels.instance }} refuses a member whose data is missing or belongs to another history."
+          description: The running members may lack data that the refused one has. `etcdctl doctor` shows both sides.
+
       - alert: etcdSlowApplies
         expr: increase(etcd_server_slow_apply_total{job=~".*etcd.*"}[10m]) > 10
         for: 10m

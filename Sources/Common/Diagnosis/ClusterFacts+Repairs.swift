@@ -10,9 +10,15 @@ extension ClusterFacts {
     let time: String = CivilTime(unixSeconds: Int(repair.time.seconds)).text(decimals: 0)
     let source: String = repair.source.isEmpty ? "" : " with the state of \(repair.source)"
     let earlier: String = repair.count > 1 ? ". That was its repair number \(repair.count)" : ""
+    let text: String = "repaired itself at \(time)\(source): \(repair.reason)\(earlier)"
+    if repair.directory.isEmpty {
+      return Finding(
+        .warning, .repair, member: member.title, text,
+        remedy: Finding.Step(
+          "its copy was intact, so the cause is probably a bug. Keep the quarantined copy, and report it"))
+    }
     return Finding(
-      .warning, .repair, member: member.title,
-      "repaired itself at \(time)\(source): \(repair.reason)\(earlier)",
+      .warning, .repair, member: member.title, text,
       remedy: Self.onMachine(
         of: member, "distrust the disk of \(repair.directory), and look for its errors",
         run: "journalctl -k -p warning"),

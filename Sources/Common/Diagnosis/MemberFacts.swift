@@ -91,7 +91,7 @@ package struct RepairFacts: Hashable, Sendable {
   /// Time since 1970.
   package var time: TimeSpan = .zero
   package var reason: String = ""
-  /// Where the damage was.
+  /// Where the damage was. Empty if the copy was intact, and differed from the majority.
   package var directory: String = ""
   /// The member that sent its state. Empty if none was needed.
   package var source: String = ""

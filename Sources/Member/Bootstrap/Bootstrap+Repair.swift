@@ -18,10 +18,10 @@ extension Bootstrap {
 
   /// Opens the data directory, after a repair if it needs one. If there is no way, the error says how to go on.
   ///
-  /// - Parameter suspicion: the damage that ended this process's earlier program.
-  package func openOrRepair(suspicion: String? = nil) throws -> MemberStart {
+  /// - Parameter found: the damage that ended this process's earlier program. A crash is none: only the verification of the store decides.
+  package func openOrRepair(found: String? = nil) throws -> MemberStart {
     let damage: Damage
-    if !isForced, let known: Damage = repairFiles.damage ?? suspicion.map({ Damage($0) }) {
+    if !isForced, let known: Damage = repairFiles.damage ?? found.map({ Damage($0) }) {
       damage = known
     } else {
       do {
@@ -41,7 +41,9 @@ extension Bootstrap {
       throw BootstrapError.refused(
         "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(repairAdvice())")
     }
-    return try open()
+    var start: MemberStart = try open()
+    start.isRepaired = true
+    return start
   }
 
   /// Only where a repair can follow: any other member serves what it can still read.
@@ -169,7 +171,7 @@ extension Bootstrap {
       let metadata = WALMetadata(nodeID: cluster.own.rawValue, clusterID: cluster.id.rawValue)
       try logRepair.replace(by: snapshot, metadata, keepingAs: Quarantine.suffix(stamp))
     }
-    let place: String = keepsLog ? directory.snap : directory.wal
+    let place: String = !damage.sources.isEmpty ? "" : keepsLog ? directory.snap : directory.wal
     try repairFiles.noteRepair(damage.reason, in: place, from: source.shownName, wallNanoseconds: now)
     try repairFiles.write(damage: nil)
     let blame =

@@ -30,6 +30,8 @@ package struct MemberStart {
   package let wal: WAL
   package let files: DataFiles
   package let copy: CopyRecord
+  /// This start has replaced the data by that of another member.
+  package var isRepaired: Bool = false
 }
 
 /// A data directory that this process has locked.

@@ -31,6 +31,7 @@ extension Member {
     snapshot.isWitness = driver.isWitness
     snapshot.reliesOnWitness = reliesOnWitness
     snapshot.repairs = UInt64(clamping: checks.repair.last?.count ?? 0)
+    snapshot.historyConflicts = checks.history.conflicts.count
     snapshot.committedIndex = driver.committedIndex
     snapshot.appliedIndex = driver.appliedIndex
     snapshot.pendingProposals = driver.replica.proposals.count

@@ -25,7 +25,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
   // As in Go programs: this signal has no use here and must not end the process.
   signal(SIGUSR1, SIG_IGN)
   ProgramSignals.hold()
-  let suspicion: String? = Restart.takeReason()?.text
+  let restartReason: Restart.Reason? = Restart.takeReason()
   let loop = EventLoop()
   let main = log.named("etcdmain")
   let isUsed = WAL.exists(SystemDisk(), in: settings.directory.wal)
@@ -59,8 +59,12 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     bootstrap.onCommitted = { wake.signal() }
     let isForced: Bool = bootstrap.isForced
     if bootstrap.repairFiles.cluster != nil, !isForced { Restart.onDamage() }
+    let start: MemberStart = try bootstrap.openOrRepair(found: restartReason?.damage)
+    if case .crash? = restartReason {
+      reportCrash(restartReason?.text ?? "", isRepaired: start.isRepaired, main)
+    }
     member = Member(
-      try bootstrap.openOrRepair(suspicion: suspicion), settings, tokens, tls, seed: seed, wake: wake,
+      start, settings, tokens, tls, seed: seed, wake: wake,
       loop: loop,
       log: log.named("etcdserver"))
     member.ports.clients.onRequestEnd = accessLog?.record
@@ -93,6 +97,17 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
   }
   if member.exit == .failure || member.exit == .damaged { return .ended(.code(1)) }
   return .ended(signals.end)
+}
+
+/// A damaged page of the mapped store can cause a crash, and so can a bug. The start has verified the store, which tells the two apart.
+private func reportCrash(_ text: String, isRepaired: Bool, _ log: Log) {
+  guard !isRepaired else {
+    return log(.error, "\(text), probably because of the damage that was just repaired")
+  }
+  log(
+    .critical,
+    "\(text). Its store is intact, so this is a bug or a fault of the memory, not of the disk. The member goes on with its own data. "
+      + "Please report the crash, with the core file if there is one")
 }
 
 /// How a member ended.

@@ -102,6 +102,10 @@ extension MetricFamily {
       "etcd_server_repairs_total",
       "The total number of times that this member has repaired its data directory.",
       \.repairs),
+    .gauge(
+      "etcd_server_history_conflicts",
+      "The number of peers that this member refuses because their data is missing or belongs to another history.",
+      \.historyConflicts),
   ]
 
   private static let healthFamilies: [MetricFamily] = [

@@ -19,6 +19,8 @@ enum Restart {
     /// A memory fault or an abort, which either a damaged page or a bug can cause. The signal is 0 if the previous program did not record it.
     case crash(signal: Int32)
 
+    var damage: String? { if case .damage(let text) = self { text } else { nil } }
+
     /// For the log.
     var text: String {
       switch self {
