@@ -9,6 +9,7 @@ EARLIER_ETCD names the `etcd` of the last release, if it is built already.
 import glob
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import tarfile
@@ -195,9 +196,13 @@ def cluster_files(score):
         score.equal(name + ": the last repair", repair_of(repaired).get("reason"), seen["repair"])
         score.equal(name + ": the store that it replaced is kept", os.path.getsize(replaced), size)
         score.equal(name + ": missing events", set(seen["events"]) - {event["id"] for event in events_of(healthy)}, set())
-        damaged.start()
-        score.equal(name + ": the repair that was due is made", repair_of(damaged)["count"], 1)
-        for member in (healthy, repaired, damaged):
+        # Its directory has no identity, so nothing proves that the others hold the same history.
+        store = pathlib.Path(cluster.folder, "m2/member/snap/db")
+        before = store.read_bytes()
+        score.equal(name + ": a member whose repair is due does not serve", damaged.start(wait=False).process.wait(60), 1)
+        score.check(name + ": it says why", all(text in damaged.tail(1) for text in ("differs from m0, m1", "history is unknown")), damaged.tail())
+        score.check(name + ": and keeps its store", store.read_bytes() == before)
+        for member in (healthy, repaired):
             values = {pair.key: pair.value for pair in member.call("KV/Range", key=b"k", range_end=b"l").kvs}
             score.equal("%s: the keys of %s" % (name, member.name), values, {b"k%d" % number: b"value %02d" % number for number in range(30)})
 
