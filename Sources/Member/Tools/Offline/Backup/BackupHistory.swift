@@ -246,10 +246,10 @@ package final class BackupHistory {
   private func replay(to revision: Int64, in lineage: BackupLineage) throws -> Store {
     let later: Int64? = lineage.files.filter { $0.isSnapshot && $0.revision > revision }.map(\.revision).min()
     let wanted: Int64 = lineage.holder(of: revision) == nil ? later ?? revision : revision
-    if let last: BackupLineage.Part = lineage.parts.dropFirst().first, lineage.holder(of: wanted) == nil,
-      revision > last.lastRevision, last.timeline.highestRevision >= revision
+    if let parent: BackupLineage.Part = lineage.parts.dropFirst().first, revision > parent.lastRevision,
+      revision < lineage.parts[0].timeline.history?.firstRevision ?? 0
     {
-      throw otherCluster("this cluster left its timeline at revision \(last.lastRevision)")
+      throw otherCluster("this cluster left its timeline at revision \(parent.lastRevision)")
     }
     return try replay(lineage.part(for: .revision(wanted)), until: .revision(wanted)).store
   }
