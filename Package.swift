@@ -102,8 +102,10 @@ let package = Package(
       "Discovery", "Discovery",
       uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "Client", "Fetch", "CResolver", "CShim"]),
     module("Raft", "Member/Raft", uses: ["Base", "Wire"]),
+    module("Checksums", "Member/Checksums", uses: ["Base"]),
     module(
-      "Storage", "Member/Storage", uses: ["Base", "Platform", "Wire", "COpenSSL", "CLMDB", "CShim"],
+      "Storage", "Member/Storage",
+      uses: ["Base", "Platform", "Wire", "Checksums", "COpenSSL", "CLMDB", "CShim"],
       exclude: ["LMDB/CLMDB"]),
     module("V2Tree", "Member/V2Tree", uses: ["Base", "Wire"]),
     module("Watchers", "Member/Watchers", uses: ["Base", "Wire"]),
@@ -243,7 +245,7 @@ let package = Package(
     support("MemoryStore", uses: ["Base", "Storage"]),
     tests("BackupTests", uses: ["Base", "Platform", "Wire", "Storage", "Backup"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
-    tests("StorageTests", uses: ["Base", "Platform", "Wire", "Storage", "MemoryStore"]),
+    tests("StorageTests", uses: ["Base", "Platform", "Wire", "Checksums", "Storage", "MemoryStore"]),
     tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
     tests(
       "RecoveryTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Recovery", "MemoryStore"]),

@@ -11,12 +11,17 @@ struct BackendFaultTests {
     let path = folder.file("db")
     var reports: [CommitThread.Report] = []
     do {
-      let thread = CommitThread(
-        try LMDBEnvironment(path: path, unsafeNoSync: false, mapBytes: 1 << 20), onReport: {})
+      let environment: LMDBEnvironment = try LMDBEnvironment(path: path, unsafeNoSync: false, mapBytes: 1 << 20)
+      let verified: VerifiedRows = VerifiedRows(try LMDBInventory.take(environment))
+      environment.beginEmpty()
+      let thread = CommitThread(environment, onReport: {})
       for (main, bytes) in [(2, 1_000), (3, 3_000_000)] {
         let batch = Batch()
-        batch.appendRow(
-          Revision(main: Int64(main)), isTombstone: false, record: Bytes(repeating: 1, count: bytes))
+        let (revision, record): (Revision, Bytes) = (
+          Revision(main: Int64(main)), Bytes(repeating: 1, count: bytes)
+        )
+        batch.appendRow(revision, isTombstone: false, record: record)
+        verified.append(record, at: revision, isTombstone: false, to: &batch.checksums)
         thread.post(.commit(batch))
       }
       thread.stop()

@@ -97,7 +97,10 @@ struct LMDBImageTests {
   }
 
   private func passesAudit(_ bytes: Bytes) -> Bool {
-    bytes.withUnsafeBytes { (try? LMDBAudit.check(file: $0)) != nil }
+    bytes.withUnsafeBytes { file in
+      guard let meta: LMDBMeta = try? LMDBAudit.newestMeta(in: file) else { return false }
+      return (try? LMDBAudit.check(LMDBPages(bytes: file, pageBytes: meta.pageBytes), meta)) != nil
+    }
   }
 
   @Test func `a store passes its audit after each commit, and after a defragmentation`() throws {
@@ -116,19 +119,18 @@ struct LMDBImageTests {
       guard main % 10 == 0 else { continue }
       store.commitAndWait()
       #expect(passesAudit(try folder.read("db")), "at revision \(main)")
-      store.frozenView().verify()
+      #expect(store.frozenView().verify() == .intact)
     }
     store.close()
     try defaultStoreEngine.defragment(path: folder.file("db"))
     #expect(passesAudit(try folder.read("db")))
   }
 
-  @Test func `a changed byte fails the audit, unless it changes only values of rows or nothing`() throws {
+  @Test func `a changed byte fails the audit, unless it changes nothing`() throws {
     let folder: TemporaryFolder = TemporaryFolder()
     try filled(folder.file("db")).close()
     let whole: Bytes = try folder.read("db")
-    var expected: [String: [[Bytes]]] = try pairs(LMDBImage(BoltFile(copying: whole)))
-    let rows: Int? = expected.removeValue(forKey: "key")?.count
+    let expected: [String: [[Bytes]]] = try pairs(LMDBImage(BoltFile(copying: whole)))
     var random: SeededRandom = SeededRandom(seed: 7)
     var refusals: Int = 0
     for _ in 0..<100 {
@@ -139,8 +141,7 @@ struct LMDBImageTests {
         refusals += 1
         continue
       }
-      var found: [String: [[Bytes]]] = try pairs(LMDBImage(BoltFile(copying: bytes)))
-      #expect(found.removeValue(forKey: "key")?.count == rows, "byte \(place)")
+      let found: [String: [[Bytes]]] = try pairs(LMDBImage(BoltFile(copying: bytes)))
       #expect(found == expected, "byte \(place)")
     }
     #expect(refusals > 0)
@@ -150,16 +151,17 @@ struct LMDBImageTests {
     let folder: TemporaryFolder = TemporaryFolder()
     let store: LMDBBackend = try filled(folder.file("db"))
     store.put(.authUsers, "ann".bytes, Bytes(repeating: 0xA7, count: 16))
-    store.close()
-    var bytes: Bytes = try folder.read("db")
+    store.commitAndWait()
+    let bytes: Bytes = try folder.read("db")
     #expect(passesAudit(bytes))
     let place: Int = try #require(bytes.indices.first { bytes[$0...].starts(with: [0xA7, 0xA7, 0xA7, 0xA7]) })
-    bytes[place] = 0
-    #expect(!passesAudit(bytes))
-    let damaged: LMDBBackend = try openStore(folder.write(bytes, "damaged"))
-    damaged.put(.authUsers, "ann".bytes, [1])
-    damaged.close()
-    #expect(!passesAudit(try folder.read("damaged")))
+    let file: any DiskFile = try SystemDisk().open(folder.file("db"), .write)
+    defer { file.close() }
+    try file.write([0], at: place)
+    #expect(!passesAudit(try folder.read("db")))
+    store.put(.authUsers, "ann".bytes, [1])
+    store.close()
+    #expect(!passesAudit(try folder.read("db")))
   }
 
   @Test func `no changed byte and no length makes the reader trap or turn in circles`() throws {

@@ -41,7 +41,7 @@ import Wire
   }
 
   @Test func `an intact log keeps its vote and the entries behind the snapshot`() throws {
-    #expect(try repair.intactState() == HardState(term: 2, vote: 7, commit: 2))
+    #expect(try repair.intactStart() == 0)
     try repair.add(snapshot(index: 3, term: 1))
     let found = try contents()
     #expect(found.entries.map(\.index) == [4, 5] && found.state == HardState(term: 2, vote: 7, commit: 3))
@@ -55,17 +55,18 @@ import Wire
 
   @Test func `a new log cannot vote in the term of its snapshot, and the damaged one is kept`() throws {
     try damage()
-    #expect(try repair.intactState() == nil)
-    try repair.replace(by: snapshot(index: 9, term: 2), WALMetadata(nodeID: 4, clusterID: 5))
+    #expect(try repair.intactStart() == nil)
+    try repair.replace(
+      by: snapshot(index: 9, term: 2), WALMetadata(nodeID: 4, clusterID: 5), keepingAs: ".broken")
     #expect(try contents().state == HardState(term: 2, vote: 4, commit: 9))
     #expect(try disk.names(in: directory).count { $0.hasSuffix(".wal.broken") } == 1)
   }
 
   @Test func `a new file and a snapshot in it make a damaged file needless`() throws {
     let (wal, _) = try WAL.open(disk, in: directory, at: WALSnapshot(), options: smallFiles())
-    #expect(WAL.damage(disk, in: directory, from: 0) == nil)
+    _ = try WAL.scrub(disk, in: directory, from: 0, to: wal.end)
     try damage()
-    #expect(WAL.damage(disk, in: directory, from: 0) != nil)
+    #expect(throws: WALError.self) { try WAL.scrub(disk, in: directory, from: 0, to: wal.end) }
     let writer = LogWriter(
       wal: wal, snapshots: snapshots, disk: disk, log: .silent, waitForSpace: { true }, report: { _ in })
     let write = DiskTask.write(
@@ -73,6 +74,7 @@ import Wire
       mustSync: true)
     #expect(writer.perform([.beginFile, write, .snapshot(snapshot(index: 6, term: 2))]))
     writer.close()
-    #expect(try WAL.damage(disk, in: directory, from: 6) == nil && contents().state.commit == 6)
+    #expect(
+      try WAL.scrub(disk, in: directory, from: 6, to: wal.end).recordsSnapshot && contents().state.commit == 6)
   }
 }

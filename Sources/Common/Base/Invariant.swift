@@ -23,9 +23,13 @@ package func broken(_ rule: String, file: StaticString = #fileID, line: UInt = #
 /// Gets the reason of `damaged`, on any thread. A member that can repair itself sets it once, and does not return from it.
 package nonisolated(unsafe) var onDamage: (@Sendable (String) -> Void)?
 
+/// Gets the reason of `damaged` if no repair follows, on any thread. It tells the operator what to do, and does not return.
+package nonisolated(unsafe) var onFatalDamage: (@Sendable (String) -> Void)?
+
 /// Reports stored data that breaks a rule. It stops the process like a broken invariant, unless the member can repair itself.
 @inline(never)
 package func damaged(_ rule: String, file: StaticString = #fileID, line: UInt = #line) -> Never {
   onDamage?(rule)
+  onFatalDamage?(rule)
   broken(rule, file: file, line: line)
 }

@@ -108,6 +108,9 @@ extension RPCStatus {
   package static let timeoutDiskFull: RPCStatus = etcd(
     .unavailable, "request timed out, this member's disk is full")
   package static let corrupt = etcd(.dataLoss, "corrupt cluster")
+  /// Go etcd has no such error: it does not verify what it reads.
+  package static let damagedValue = etcd(
+    .dataLoss, "the request needs a value that is damaged on this member's disk")
 
   // MARK: Downgrades (as 3.5)
 

@@ -36,12 +36,14 @@ extension Bootstrap {
     try refuseWhileOthersReply(others, log.clusterID)
     let confState = log.snapshot?.metadata.confState ?? ConfState()
     let urls = settings.advertisePeerURLs.map(\.text)
-    let forced = ForcedCluster(of: log.id, confState, entries, state, peerURLs: urls)
-    if let end = entries.last?.index, backend.consistentIndex > end {
-      // Backups of 3.4 leave out entries, but their stores keep the old index. New entries up to that index would be skipped as
+    let end: UInt64 = entries.last?.index ?? log.snapshot?.metadata.index ?? 0
+    if backend.consistentIndex > end {
+      // The log has lost entries, or is a backup of 3.4, which leaves some out. New entries up to the store's index would be skipped as
       // applied.
       backend.renumber(consistentIndex: end)
+      state.commit = max(state.commit, end)
     }
+    let forced = ForcedCluster(of: log.id, confState, entries, state, peerURLs: urls)
     self.log(
       .warning,
       "forcing restart of member \(log.id.hex) in cluster \(log.clusterID.hex) at commit index \(forced.state.commit)"
@@ -90,7 +92,7 @@ extension Bootstrap {
 
   /// Refuses while another member of this cluster replies. A backup has a cluster id of its own, so the cluster that it was
   /// made from may keep running.
-  private func refuseWhileOthersReply(_ others: [MemberRecord], _ clusterID: ClusterID) throws {
+  func refuseWhileOthersReply(_ others: [MemberRecord], _ clusterID: ClusterID) throws {
     for other in others {
       let urls = other.peerEndpoints
       guard let found = remoteCluster.members(from: urls, timeout: settings.peerDialTimeout),

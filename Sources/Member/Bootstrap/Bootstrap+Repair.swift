@@ -27,6 +27,8 @@ extension Bootstrap {
       do {
         try verifyStore()
         return try open()
+      } catch BootstrapError.lostLog(let reason) {
+        damage = Damage(reason, isLogLost: true)
       } catch  where Self.meansLostData(error) { damage = Damage("\(error)") }
     }
     // A log that is missing altogether may be on a disk that is not mounted. A repair notes the loss before it moves a log.

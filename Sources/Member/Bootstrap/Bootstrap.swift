@@ -32,6 +32,8 @@ package struct MemberStart {
   package let copy: CopyRecord
   /// This start has replaced the data by that of another member.
   package var isRepaired: Bool = false
+  /// The store was salvaged, or has entries that the log has lost.
+  package var storeDiffersFromLog: Bool = false
 }
 
 /// A data directory that this process has locked.
@@ -75,6 +77,7 @@ package struct Bootstrap {
     self.log = log
     remoteCluster = RemoteClusterClient(tls: peerTLS, log: log)
     walOptions.syncs = !settings.skipsSync
+    walOptions.marksSyncs = true
     walOptions.log = settings.isWitness ? log.named("wal").quiet : log.named("wal")
     if settings.isWitness { walOptions.segmentBytes = Limits.Witness.segmentBytes }
     walOptions.now = { Instant(nanoseconds: cshim_monotonic_now()) }
@@ -152,8 +155,7 @@ package struct Bootstrap {
     try refuseLaterCluster()
     let snapshot: RaftSnapshot? = try startingSnapshot(files.snapshots)
     let position = snapshot?.metadata ?? SnapshotMetadata()
-    let (wal, contents) = try WAL.open(
-      disk, in: directory.wal, at: WALSnapshot(index: position.index, term: position.term), options: walOptions)
+    let (wal, contents) = try openLog(at: position)
     if let copy = contents.brokenCopy {
       log(.warning, "the end of the log was torn and has been cut off; a copy of the file is \(copy)")
     }
@@ -166,6 +168,7 @@ package struct Bootstrap {
         .info, "restarting local member", LogField("cluster-id", clusterID.hex),
         LogField("local-member-id", id.hex), LogField("commit-index", contents.state.commit)))
     try check(contents, behind: snapshot?.metadata)
+    let isSalvaged: Bool = try isForced && salvageStore(of: id, in: clusterID, snapshot, contents.entries)
     try installReceivedStore(files.snapshots, position)
     let (store, stateMachine) = try openStateMachine(clusterID: clusterID, snapshot: snapshot)
     let stored = store.consistentIndex
@@ -186,6 +189,8 @@ package struct Bootstrap {
       let log = OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot)
       try force(log, &entries, &state, store, &copy)
     }
+    try renumberIfAlone(
+      store, OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot), entries, &state)
     let raftLog = MemoryLog()
     if let snapshot { try raftLog.apply(snapshot) }
     raftLog.append(entries[...])
@@ -198,7 +203,8 @@ package struct Bootstrap {
     }
     return MemberStart(
       node: node, raftLog: raftLog, stateMachine: stateMachine, store: store, confState: position.confState,
-      snapshotIndex: position.index, wal: wal, files: files, copy: copy)
+      snapshotIndex: position.index, wal: wal, files: files, copy: copy,
+      storeDiffersFromLog: isSalvaged || store.consistentIndex < stored)
   }
 
   /// The snapshot that this start begins with. One that had to be rebuilt from Go etcd's store is saved first, because it can
@@ -329,14 +335,16 @@ package struct Bootstrap {
   /// As etcd 3.5: etcdserver/server.go, maybeDefragBackend.
   private func openStore() throws -> any DurableStore {
     func open() throws -> any DurableStore {
-      try engine.open(
-        path: storePath, unsafeNoSync: settings.skipsSync, log: log.named("mvcc/backend"),
-        onCommitted: onCommitted)
+      do throws(BackendError) {
+        return try engine.open(
+          path: storePath, unsafeNoSync: settings.skipsSync, log: log.named("mvcc/backend"),
+          onCommitted: onCommitted)
+      } catch { throw explained(error) }
     }
     let backend = try open()
     let threshold = Int64(clamping: settings.defragmentThresholdMegabytes).multipliedReportingOverflow(
       by: 1 << 20)
-    guard settings.defragmentThresholdMegabytes > 0 else { return backend }
+    guard settings.defragmentThresholdMegabytes > 0, !backend.isolatesDamage else { return backend }
     let isWorthIt =
       !threshold.overflow && backend.sizeBytes - backend.sizeInUseBytes >= threshold.partialValue
     log(
@@ -387,11 +395,13 @@ package enum BootstrapError: Error, CustomStringConvertible {
   case refused(String)
   /// The data of a member that its cluster knows is lost or damaged.
   case lostData(String)
+  /// The same, and the log lacks entries that were durable, even where its files can be read.
+  case lostLog(String)
   case discovery(DiscoveryFailure)
 
   package var description: String {
     switch self {
-    case .refused(let text), .lostData(let text): text
+    case .refused(let text), .lostData(let text), .lostLog(let text): text
     case .discovery(let failure): "failed to join discovery cluster (\(failure))"
     }
   }

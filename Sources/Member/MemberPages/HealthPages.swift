@@ -63,6 +63,7 @@ final class HealthPages {
 
   private func problem(excluding excluded: Set<String>, isLocal: Bool) -> String? {
     for alarm in alarms.active() where !excluded.contains(alarm.kindName) { return "ALARM \(alarm.kindName)" }
+    if metrics.scrub.isStoreDamaged, !excluded.contains("CORRUPT") { return "STORE DAMAGED" }
     return isLocal || replica.leaderID != 0 ? nil : "RAFT NO LEADER"
   }
 
@@ -146,7 +147,8 @@ final class HealthPages {
 
   private func problem(_ check: Check, readProblem: String?) -> String? {
     switch check {
-    case .dataCorruption: alarms.isActive(.corrupt) ? "alarm activated: CORRUPT" : nil
+    case .dataCorruption where alarms.isActive(.corrupt): "alarm activated: CORRUPT"
+    case .dataCorruption: metrics.scrub.isStoreDamaged ? "the store is damaged" : nil
     // It needs no other member, so this reply proves it.
     case .serializableRead: nil
     case .linearizableRead: readProblem

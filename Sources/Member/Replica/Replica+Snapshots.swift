@@ -18,6 +18,8 @@ struct SnapshotProgress {
   var replacesLog = false
   /// The next snapshot is due when an entry behind this one is applied.
   var dueAfter: UInt64 = .max
+  /// That snapshot sets `replacesLog`.
+  var replacesLogWhenDue: Bool = false
   /// Members and term as of `index`, while a snapshot is being saved.
   var confState = ConfState()
   var term: UInt64 = 0
@@ -83,7 +85,10 @@ extension Replica {
         LogField("local-member-snapshot-index", snapshots.index)))
     snapshots.isSaving = true
     snapshots.logBytes = 0
-    if applied > snapshots.dueAfter { snapshots.dueAfter = .max }
+    if applied > snapshots.dueAfter {
+      snapshots.dueAfter = .max
+      if exchange(&snapshots.replacesLogWhenDue, with: false) { snapshots.replacesLog = true }
+    }
     snapshots.index = applied
     snapshots.confState = confState
     snapshots.term = appliedTerm(applied)
@@ -97,6 +102,11 @@ extension Replica {
     snapshots.dueAfter = node.log.lastIndex
     // Without it, the next write of a client brings the snapshot.
     try? proposeOwn(LostLog.barrier, id: requestIDs.next(), by: nil, now: now)
+  }
+
+  /// For a store that is not what its log would produce. A snapshot replaces the log, so that a member that joins gets the store.
+  package func replaceLogOnceApplied() {
+    (snapshots.dueAfter, snapshots.replacesLogWhenDue) = (node.log.lastIndex, true)
   }
 
   /// `data` is the v2 store as of `index`.

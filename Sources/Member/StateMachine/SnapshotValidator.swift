@@ -11,6 +11,7 @@ package enum SnapshotValidator {
     let tree = V2Store()
     try tree.recover(snapshot.data ?? [])
     try ClusterMembership(clusterID: ClusterID(0), tree: tree, backend: nil).recover()
+    try image.checkStamp(of: snapshot)
     try image.check()
     try image.checkContent()
   }

@@ -120,6 +120,7 @@ package final class StateMachine {
       return applyV2(old)
     }
     if case .v2(let old)? = request.body { return applyV2(old) }
+    let damagedReads: Int = store.damagedReads
     let id = request.id != 0 ? request.id : request.header?.id ?? 0
     guard let body = request.body, !applyMembership(body) else {
       return Applied(requestID: id, result: .nothing)
@@ -129,9 +130,15 @@ package final class StateMachine {
     do throws(RPCStatus) {
       if auth.isEnabled { try permit(body, request.header) }
       result = try apply(body, now: now, needsReply: needsReply(id))
-    } catch { result = .failed(error) }
+    } catch {
+      // Other members have applied this entry. Skipping it would make this copy differ from theirs.
+      if error == .damagedValue, membership.members.count(where: { !$0.isWitness }) > 1 {
+        damaged("an entry of the log depends on a damaged value")
+      }
+      result = .failed(error)
+    }
     publishChanges()
-    return Applied(requestID: id, result: result)
+    return Applied(requestID: id, result: store.damagedReads == damagedReads ? result : .failed(.damagedValue))
   }
 
   private func publishChanges() {

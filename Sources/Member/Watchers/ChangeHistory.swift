@@ -6,7 +6,7 @@ package protocol ChangeHistory {
   var completeRevision: Int64 { get }
   /// Visits the changes from `from` to the end of revision `through` in order, until `visit` returns false.
   func scan(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool)
-  /// The record that a change replaced. Empty if the key did not exist, nil if the record is compacted.
+  /// The record that a change replaced. Empty if the key did not exist, nil if the record is compacted or damaged.
   func previousRecord(of change: Change) -> Bytes?
 }
 
@@ -17,13 +17,15 @@ package struct StoredChange {
   private let isCreate: Bool
   let key: UnsafeRawBufferPointer
   private let record: UnsafeRawBufferPointer
+  /// The row is damaged. Its key is empty unless that part is intact.
+  let isDamaged: Bool
 
   package init(
     revision: Revision, isDelete: Bool, isCreate: Bool, key: UnsafeRawBufferPointer,
-    record: UnsafeRawBufferPointer
+    record: UnsafeRawBufferPointer, isDamaged: Bool = false
   ) {
     (self.revision, self.isDelete, self.isCreate) = (revision, isDelete, isCreate)
-    (self.key, self.record) = (key, record)
+    (self.key, self.record, self.isDamaged) = (key, record, isDamaged)
   }
 
   package var copied: Change {

@@ -44,7 +44,11 @@ extension WatchHub {
   /// Gives the event to the cohorts that want it. Returns the number of cohorts that watch its key.
   private func collect(_ stored: StoredChange, from history: some ChangeHistory, for batch: WatchBatch) -> Int {
     hits.removeAll(keepingCapacity: true)
-    batch.index.match(stored.key, into: &hits)
+    if stored.isDamaged, stored.key.isEmpty {
+      hits += batch.cohorts.indices.map { Int32($0) }
+    } else {
+      batch.index.match(stored.key, into: &hits)
+    }
     let main: Int64 = stored.revision.main
     var (plain, paired): (Bytes?, Bytes?) = (nil, nil)
     for hit in hits {
@@ -57,7 +61,7 @@ extension WatchHub {
       if wantsPair, paired == nil { paired = WatchEvent(stored.copied, history.previousRecord)?.encoded }
       if !wantsPair, plain == nil { plain = WatchEvent(stored.copied).encoded }
       batch.noteMatch(cohort)
-      if let event: Bytes = wantsPair ? paired : plain {
+      if !stored.isDamaged, let event: Bytes = wantsPair ? paired : plain {
         append(event, of: main, to: cohort, of: batch)
       } else {
         // The client may watch again from the revision in this message. It must be newer than the one that failed.

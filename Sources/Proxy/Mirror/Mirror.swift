@@ -147,6 +147,9 @@ package final class Mirror {
     }
     fetchNextPage()
     stopIfTooLarge(now: now)
+    if store.damagedReads > 0, !isContradicted, state != .stopped {
+      discardState(because: "the mirror's file is damaged", now: now)
+    }
     store.backend.endTurn()
     return isCutting || hub.hasCatchingUp
   }

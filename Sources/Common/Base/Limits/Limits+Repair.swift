@@ -11,7 +11,7 @@ extension Limits {
     package static let replyTimeout: TimeSpan = .seconds(2)
     /// The check of log and store pauses this many times as long as it took, so it uses a hundredth of a processor at most.
     package static let checkPauseFactor: Int64 = 100
-    /// Attempts of that check to read the store's meta pages between two commits. Then it waits for the next compaction.
+    /// Attempts of that check to read the store's meta pages between two commits. Then it gives up until its next run.
     package static let metaReads: Int = 10
     /// Pause between two such attempts: about a commit's sync.
     package static let metaReadPause: TimeSpan = .milliseconds(5)

@@ -30,6 +30,15 @@ uint32_t cshim_crc32c_table(uint32_t crc, const void *bytes, size_t count) {
 __attribute__((target("sse4.2")))
 static uint32_t hardware_crc32c(uint32_t crc, const uint8_t *p, size_t n) {
   uint64_t c = (uint32_t)~crc;
+  // Every row that is read from the store passes here. Unrolled, a word costs about one instruction.
+  for (; n >= 64; p += 64, n -= 64) {
+#pragma GCC unroll 8
+    for (int offset = 0; offset < 64; offset += 8) {
+      uint64_t word;
+      memcpy(&word, p + offset, 8);
+      c = __builtin_ia32_crc32di(c, word);
+    }
+  }
   while (n >= 8) {
     uint64_t word;
     memcpy(&word, p, 8);

@@ -18,7 +18,8 @@ package struct MetricFamily: Sendable {
   private let write: @Sendable (MetricsSnapshot, inout MetricsText) -> Void
 
   static let all: [MetricFamily] =
-    serverFamilies + diskFamilies + storeFamilies + watchAndLeaseFamilies + networkFamilies + callFamilies
+    serverFamilies + diskFamilies + scrubFamilies + storeFamilies + watchAndLeaseFamilies + networkFamilies
+    + callFamilies
     + processFamilies
 
   /// The body of `/metrics`.

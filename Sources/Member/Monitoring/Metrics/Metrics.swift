@@ -42,6 +42,7 @@ package final class Metrics {
   /// A whole store received from a leader.
   package var snapStoreSync = Histogram(.sync)
   package var snapStoreSave = Histogram(.snapshotFile)
+  package var scrub: ScrubFigures = ScrubFigures()
   // Key space.
   package var hash = Histogram(.hash)
   package var hashAtRevision = Histogram(.hash)

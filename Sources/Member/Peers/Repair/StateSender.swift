@@ -74,7 +74,8 @@ final class StateSender {
         "sending the state at index \(captured.snapshot.metadata.index) to member \(member.hex), which repairs itself"
       )
       let snapshot: Bytes = captured.snapshot.encoded()
-      (writer, head) = (SnapshotWriter(captured.view), MetaKey.encode(UInt64(snapshot.count)) + snapshot)
+      writer = SnapshotWriter(captured.view, sentWith: captured.snapshot)
+      head = MetaKey.encode(UInt64(snapshot.count)) + snapshot
       resume()
     }
   }

@@ -33,7 +33,7 @@ final class SnapshotSender: PeerCallOwner {
     done: @escaping (String?) -> Void
   ) {
     self.message = message
-    writer = SnapshotWriter(view)
+    writer = SnapshotWriter(view, sentWith: message.snapshot)
     self.transport = transport
     self.patience = patience
     self.done = done

@@ -17,7 +17,7 @@ final class DataChecks {
   let repair: SelfRepair
   let digest: DigestCheck
   let corruption: CorruptionCheck
-  private let disk: DiskCheck
+  let disk: DiskCheck
 
   init(
     _ member: MemberContext, _ driver: ReplicaDriver, _ hashes: HashQueue, _ transport: PeerTransport,
@@ -46,6 +46,6 @@ final class DataChecks {
     history.retryFailedSave()
     digest.step()
     corruption.step(now: now)
-    disk.step(now: now)
+    disk.step(now: now, isServing: isServing)
   }
 }

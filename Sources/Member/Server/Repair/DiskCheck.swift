@@ -2,67 +2,143 @@ import Base
 import Config
 import Event
 import Interfaces
+import Monitoring
 import Peers
+import Platform
+import Raft
 import Replica
+import StateMachine
 import Storage
 import Synchronization
 
-/// After a compaction, reads on a thread what no digest covers: the log and the snapshot that the next start needs, and the store's own index.
+/// Scrubs this member's files in the background, and acts on damage that a scrub, a read or a copy has found.
+///
+/// A scrub reads at full speed, because the store cannot reuse pages while it runs. The pause behind it bounds the average cost.
 final class DiskCheck {
-  private static let ofLog: String = "the log is damaged: "
-
   private let driver: ReplicaDriver
   private let repair: SelfRepair
-  private let longWork: LongWork
+  private let alarm: DamageAlarm
+  private let completions: Completions
+  private let metrics: Metrics
   private let directory: DataDirectory
   private let loop: EventLoop
   private let log: Log
-  /// Set at each compaction.
+  /// The next scrub need not wait for `Limits.Scrub.interval`. Set at each compaction.
   var isDue: Bool = false
-  /// Nil while a check runs.
-  private var pausedUntil: Instant? = Instant(nanoseconds: 0)
+  /// The bounds on the cost allow a scrub from `earliest` on. Nil while one runs.
+  private var next: (earliest: Instant, regular: Instant)?
+  /// Callers of `verifyNow` whose scrub has not begun.
+  private var waiting: [(Bool) -> Void] = []
+  /// Damage of the WAL is being mended until there is a snapshot behind this index.
+  private var mendedThrough: UInt64?
 
   init(_ member: MemberContext, _ driver: ReplicaDriver, _ repair: SelfRepair) {
     self.driver = driver
     self.repair = repair
-    // Not the member's: clients wait for that.
-    longWork = LongWork(member.completions)
     directory = member.settings.directory
+    alarm = DamageAlarm(member, storePath: directory.snap + "/db")
+    completions = member.completions
+    metrics = member.metrics
     loop = member.loop
     log = member.log
+    // The start has just verified everything.
+    next = (loop.clock, loop.clock + Limits.Scrub.interval)
+    watchStore()
+  }
+
+  /// Scrubs now, whatever the pause, and calls `done` on the loop. The verdict is about the store; a damaged WAL does not change what was
+  /// applied. If the store is damaged, the repair or the alarm has begun by then.
+  func verifyNow(_ done: @escaping (_ isIntact: Bool) -> Void) {
+    waiting.append(done)
+    if next != nil { begin() }
   }
 
   /// Call it about once a second.
-  func step(now: Instant) {
-    guard isDue, let until: Instant = pausedUntil, now >= until else { return }
-    (isDue, pausedUntil) = (false, nil)
-    var began: Instant = now
-    longWork.begin { [unowned self] in
-      began = loop.clock
-      // Damage in the store ends the process, which helps only a member that can repair itself.
-      let view: Mutex<(any FrozenView)?> = Mutex(repair.isPossible ? driver.frozenView() : nil)
-      return { [wal = directory.wal, snap = directory.snap, index = driver.replica.snapshotIndex] in
-        // Let go at once: while a view is open, the store reuses no page.
-        view.withLock { $0.take() }?.verify()
-        if case .damaged(let damage, let path, let offset)? = WAL.damage(SystemDisk(), in: wal, from: index) {
-          return "\(Self.ofLog)\(damage.rawValue) at offset \(offset) of \(path)".bytes
-        }
-        let damage: SnapError? = SnapStore(SystemDisk(), directory: snap).damage(at: index)
-        return damage.map { "the snapshot is damaged: \($0)".bytes } ?? []
-      }
-    } _: { [unowned self] damage in
-      pausedUntil = loop.clock + (loop.clock - began) * Limits.Repair.checkPauseFactor
-      if !damage.isEmpty { mendLog(String(utf8: damage)) }
+  ///
+  /// - Parameter isServing: the log of earlier runs is applied.
+  func step(now: Instant, isServing: Bool) {
+    watchStore()
+    if isServing, !repair.isPossible { alarm.step() }
+    guard let (earliest, regular) = next, !waiting.isEmpty || now >= earliest && (isDue || now >= regular)
+    else { return }
+    begin()
+  }
+
+  private func watchStore() {
+    driver.store.isolatesDamage = !repair.isPossible
+    if let rule: String = driver.store.takeDamage() { storeIsDamaged(rule) }
+  }
+
+  // MARK: A scrub
+
+  private func begin() {
+    (isDue, next) = (false, nil)
+    metrics.scrub.isRunning = true
+    let callers: [(Bool) -> Void] = exchange(&waiting, with: [])
+    let (began, storeBytes): (Instant, Int) = (loop.clock, Int(driver.store.sizeInUseBytes))
+    let generation: Int = driver.replica.stateMachine.store.generation
+    let report: @Sendable (Scrub) -> Void = completions.sender { [unowned self] scrub in
+      schedule(after: scrub, bytes: storeBytes + scrub.logBytes, began: began)
+      // The verdict on a store that a leader's snapshot has replaced meanwhile means nothing.
+      settle(generation == driver.replica.stateMachine.store.generation ? scrub.store : .unknown, callers)
+      settleLog(scrub)
+    }
+    let view: Mutex<(any FrozenView)?> = Mutex(driver.frozenView())
+    _ = Thread(name: "etcd-scrub") {
+      [wal = directory.wal, snap = directory.snap, end = driver.logEnd, index = driver.replica.snapshotIndex] in
+      let verify: () -> StoreVerdict = { view.withLock { $0.take() }?.verify() ?? .unknown }
+      report(Scrub(verifyStore: verify, wal: wal, end: end, snap: snap, snapshotIndex: index))
     }
   }
 
-  /// The running member has everything in memory and in its store, so it needs no other member.
-  private func mendLog(_ reason: String) {
-    let place: String = reason.hasPrefix(Self.ofLog) ? directory.wal : directory.snap
+  private func schedule(after scrub: Scrub, bytes: Int, began: Instant) {
+    let forBytes: TimeSpan = .milliseconds(Int64(bytes / (Limits.Scrub.bytesPerSecond / 1_000)))
+    let pause: TimeSpan = max(forBytes, scrub.processorTime * Limits.Repair.checkPauseFactor)
+    next = (loop.clock + pause, loop.clock + Limits.Scrub.interval)
+    metrics.scrub.isRunning = false
+    metrics.scrub.bytes += UInt64(bytes)
+    guard scrub.store != .unknown, scrub.obstacle == nil else { return }
+    metrics.scrub.passes += 1
+    (metrics.scrub.lastEndSeconds, metrics.scrub.lastDuration) = (
+      loop.wallNanoseconds / 1_000_000_000, loop.clock - began
+    )
+  }
+
+  private func settle(_ verdict: StoreVerdict, _ callers: [(Bool) -> Void]) {
+    switch verdict {
+    case .intact: alarm.clear()
+    case .damaged(let rule): storeIsDamaged(rule)
+    case .unknown:
+      isDue = true
+      return waiting += callers
+    }
+    for done in callers { done(verdict == .intact) }
+  }
+
+  private func storeIsDamaged(_ rule: String) {
+    guard repair.isPossible else { return alarm.raise(rule) }
+    repair.begin(Damage("\(BackendError.damaged(path: directory.snap + "/db", rule: rule))"))
+  }
+
+  /// The running member has everything in memory and in its store, so it needs no other member to replace its log.
+  private func settleLog(_ scrub: Scrub) {
+    if let obstacle: DiskError = scrub.obstacle { log(.debug, "the log was not scrubbed: \(obstacle)") }
+    // After a newer snapshot the files that were read are not needed, and may have been purged.
+    guard let finding: Scrub.Finding = scrub.finding, scrub.snapshotIndex == driver.replica.snapshotIndex,
+      !metrics.isApplyingSnapshot, mendedThrough.map({ scrub.snapshotIndex > $0 }) ?? true
+    else { return }
+    var place: String = directory.snap
+    if case .log = finding {
+      place = directory.wal
+      metrics.scrub.logFindings += 1
+    } else {
+      metrics.scrub.snapshotFindings += 1
+    }
     log(
-      .error,
-      "\(reason). Nothing is lost: a new file and a snapshot replace it. Distrust the disk of \(place)")
+      .error, "\(finding). Nothing is lost: a new file and a snapshot replace it. Distrust the disk of \(place)"
+    )
+    mendedThrough = driver.replica.node.log.lastIndex
     driver.replica.supersedeLog(now: loop.now)
-    repair.noteRepair(reason, in: place, wallNanoseconds: loop.wallNanoseconds)
+    repair.noteRepair("\(finding)", in: place, wallNanoseconds: loop.wallNanoseconds)
   }
 }

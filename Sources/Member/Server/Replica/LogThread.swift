@@ -7,6 +7,7 @@ import Storage
 ///
 /// While the thread has nothing to do, the loop may write itself (`writeAtOnce`).
 final class LogThread {
+  let end: WALEnd
   private let writer: TransferBox<LogWriter>
   /// Tasks that the thread has not finished. While there are any, only the thread uses the writer.
   private let unfinished = AtomicCount()
@@ -28,6 +29,7 @@ final class LogThread {
         wal: wal, snapshots: snapshots, disk: disk, log: log, waitForSpace: waitForSpace, report: report,
         runAside: purges.value.run))
     self.writer = writer
+    end = wal.end
     thread = Thread(name: "etcd-disk") { [tasks, unfinished] in
       while let waiting = tasks.waitForAll() {
         guard writer.value.perform(waiting) else { return purges.value.finish() }

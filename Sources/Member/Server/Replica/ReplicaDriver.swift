@@ -76,6 +76,7 @@ final class ReplicaDriver {
     parts.copy = start.copy
     quarantine = Quarantine(start.files.disk, settings.directory)
     replica = Replica(parts, options: options, log: log)
+    if start.storeDiffersFromLog { replica.replaceLogOnceApplied() }
     store = start.store
     files = start.files
     reports = Mailbox(onFirst: { wake.signal() })
@@ -222,6 +223,7 @@ final class ReplicaDriver {
   }
 
   func post(_ task: DiskTask) { logThread.post(task) }
+  var logEnd: WALEnd { logThread.end }
 
   private func reapCommit() {
     store.reapCommit()

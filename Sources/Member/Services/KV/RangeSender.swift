@@ -12,6 +12,9 @@ final class RangeSender: ResponseSender {
   private let computation: any SlicedReply
   /// The same computation, if the call is a stream.
   private let streamed: RangeComputation?
+  private let store: Store
+  /// `Backend.damagedReads` at the beginning of the current step.
+  private var damagedReads: Int = 0
   private let loop: EventLoop
   private unowned let accounting: any ReadAccounting
   /// Time on the event loop in all steps so far.
@@ -23,8 +26,9 @@ final class RangeSender: ResponseSender {
 
   init(
     _ query: ReadQuery, _ computation: any SlicedReply, _ call: ServerCall, _ accounting: any ReadAccounting,
-    _ loop: EventLoop
+    _ store: Store, _ loop: EventLoop
   ) {
+    self.store = store
     self.query = query
     self.computation = computation
     streamed = call.method.kind == .unary ? nil : computation as? RangeComputation
@@ -36,9 +40,11 @@ final class RangeSender: ResponseSender {
   func step() -> SendProgress {
     if call.isFinished { return .done }
     let began = loop.clock
+    damagedReads = store.damagedReads
     do throws(RPCStatus) {
       let progress: SendProgress =
         if let streamed { try sendChunk(of: streamed) } else { try byteCount == nil ? measure() : write() }
+      try store.requireIntactReads(since: damagedReads)
       took = took + (loop.clock - began)
       if case .done = progress { accounting.record(query, bytes: byteCount ?? 0, took: took) }
       return progress
@@ -51,6 +57,7 @@ final class RangeSender: ResponseSender {
 
   private func measure() throws(RPCStatus) -> SendProgress {
     guard let count = try computation.measure(rows: Limits.Range.stepRows) else { return .ready }
+    try store.requireIntactReads(since: damagedReads)
     guard count <= Limits.Request.replyBytes else { throw .sendTooLarge(count) }
     byteCount = count
     call.beginMessage(length: count)
@@ -61,9 +68,12 @@ final class RangeSender: ResponseSender {
     guard call.exchange.canSend else { return .blocked }
     var isComplete = false
     try call.sendPiece { (output) throws(RPCStatus) in
+      let start: Int = output.count
+      defer { discardIfDamaged(&output, from: start) }
       isComplete = try computation.write(
         rows: Limits.Range.stepRows, bytes: stepBytes, splitsRows: call.json == nil, to: &output)
     }
+    try store.requireIntactReads(since: damagedReads)
     guard isComplete else { return .ready }
     call.finish(sent: byteCount ?? 0)
     return .done
@@ -75,17 +85,29 @@ final class RangeSender: ResponseSender {
     let bytes: Int = stepBytes
     var isLast: Bool = false
     if range.isInRow {
-      call.sendPiece { isLast = range.writeChunk(bytes: bytes, to: &$0) }
+      call.sendPiece { isLast = writeChunk(of: range, bytes: bytes, to: &$0) }
     } else {
       let length: Int = call.sendChunk { output in
-        isLast = range.writeChunk(bytes: bytes, to: &output)
+        isLast = writeChunk(of: range, bytes: bytes, to: &output)
         return range.restOfChunk
       }
       byteCount = (byteCount ?? 0) + length
     }
+    try store.requireIntactReads(since: damagedReads)
     guard isLast else { return .ready }
     call.finish()
     return .done
+  }
+
+  private func writeChunk(of range: RangeComputation, bytes: Int, to output: inout ByteWriter) -> Bool {
+    let start: Int = output.count
+    defer { discardIfDamaged(&output, from: start) }
+    return range.writeChunk(bytes: bytes, to: &output)
+  }
+
+  /// The output goes to the client even if the call fails afterwards.
+  private func discardIfDamaged(_ output: inout ByteWriter, from start: Int) {
+    if store.damagedReads != damagedReads { output.truncate(to: start) }
   }
 
   private var stepBytes: Int {

@@ -59,8 +59,10 @@ package final class Responder {
       return try scheduler.begin(range, call)
     }
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
+    let damagedReads: Int = store.damagedReads
     let isWhole = try store.appendRangeResponse(
       range, header: status.header(), byteLimit: replyBytes(call), to: &scratch)
+    try store.requireIntactReads(since: damagedReads)
     guard isWhole else { return try scheduler.begin(range, call) }
     scratch.withUnsafeBytes { call.method.kind == .unary ? call.reply(encoded: $0) : call.reply(onlyChunk: $0) }
     noteRead(.range(range), bytes: scratch.count, took: loop.clock - began)

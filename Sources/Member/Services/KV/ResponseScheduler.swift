@@ -60,7 +60,7 @@ package final class ResponseScheduler {
   }
 
   private func begin(_ query: ReadQuery, _ computation: any SlicedReply, _ call: ServerCall) {
-    let sender = RangeSender(query, computation, call, accounting, loop)
+    let sender = RangeSender(query, computation, call, accounting, store, loop)
     call.state = sender
     let rows = computation.heldRows
     if rows > 0, reservedRows > 0, reservedRows + rows > Limits.Range.sortedRows {

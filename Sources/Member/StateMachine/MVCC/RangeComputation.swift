@@ -141,7 +141,9 @@ package final class RangeComputation: SlicedReply {
     if isWhole, !isDeletion { store.appendEnd(plan, to: &output) }
     byteCount -= output.count - before
     guard isWhole else { return false }
-    if byteCount != 0 { damaged("a range was measured \(byteCount) bytes longer than it is") }
+    if byteCount != 0, store.damagedReads == 0 {
+      damaged("a range was measured \(byteCount) bytes longer than it is")
+    }
     stage = .finished
     return true
   }

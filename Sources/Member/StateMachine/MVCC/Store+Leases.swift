@@ -46,6 +46,10 @@ extension Store {
   /// Detaches a key from the lease that its record at `revision` names, unless that is `kept`. The lease may be gone.
   func detach(_ key: UnsafeRawBufferPointer, recordAt revision: Revision, unless kept: LeaseID = .none) {
     let lease: LeaseID = lease(at: revision)
+    if lease == .none, damagedReads > 0 {
+      // The row is damaged, so any lease may have the key.
+      return leasedKeys.parts.flatMap(\.keys).forEach { leasedKeys[$0]?.remove(key) }
+    }
     if lease == .none { damaged("the record at \(revision) is indexed with a lease and has none") }
     if lease != kept { leasedKeys[lease]?.remove(key) }
   }

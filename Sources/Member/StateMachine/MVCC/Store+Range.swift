@@ -50,6 +50,7 @@ extension Store {
     if request.sortTarget == .value, !request.countOnly, rowBytes(request, below: bytes) > bytes {
       throw .appliedReplyTooLarge
     }
+    let before: Int = damagedReads
     let plan = try plan(request)
     var response = RangeResponse(
       header: ResponseHeader(revision: plan.revision), more: plan.more, count: Int64(plan.count))
@@ -63,6 +64,7 @@ extension Store {
       }
       if bytes < 0 { throw .appliedReplyTooLarge }
     }
+    try requireIntactReads(since: before)
     return response
   }
 

@@ -84,7 +84,9 @@ extension Store {
   package func txn(_ request: TxnRequest, rules: TxnRules, into changes: inout [Change]) throws(RPCStatus)
     -> TxnResult
   {
+    let before: Int = damagedReads
     let branch = chosenBranch(of: request)
+    try requireIntactReads(since: before)
     try check(request, branch, skipsRanges: rules.skipsTopLevelRanges)
     var run = TxnRun(rules: rules)
     var response = perform(request, branch, &run, into: &changes)
@@ -141,11 +143,7 @@ extension Store {
 
   /// As etcd 3.4: checkRequestPut. Outside transactions, the two checks come in the other order.
   private func checkPutInTxn(_ request: PutRequest) throws(RPCStatus) {
-    if request.ignoreValue || request.ignoreLease,
-      request.key.withUnsafeBytes({ index.current($0) }) == nil
-    {
-      throw .keyNotFound
-    }
+    if request.ignoreValue || request.ignoreLease { try checkKeptRow(request.key) }
     if request.lease != 0, !leases.exists(LeaseID(request.lease)) { throw .leaseNotFound }
   }
 

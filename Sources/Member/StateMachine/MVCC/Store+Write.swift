@@ -83,7 +83,22 @@ extension Store {
   func checkPut(_ request: PutRequest) throws(RPCStatus) {
     if request.lease != 0, !leases.exists(LeaseID(request.lease)) { throw .leaseNotFound }
     guard request.ignoreValue || request.ignoreLease else { return }
-    if request.key.withUnsafeBytes({ index.current($0) }) == nil { throw .keyNotFound }
+    try checkKeptRow(request.key)
+  }
+
+  /// For a put that keeps the value or the lease of its key.
+  func checkKeptRow(_ key: Bytes) throws(RPCStatus) {
+    let before: Int = damagedReads
+    if currentRecord(key) == nil { throw .keyNotFound }
+    try requireIntactReads(since: before)
+  }
+
+  /// See `Backend.damagedReads`.
+  package var damagedReads: Int { backend.damagedReads }
+
+  /// Throws if a read has met a damaged row since `damagedReads` had this value.
+  package func requireIntactReads(since count: Int) throws(RPCStatus) {
+    if damagedReads != count { throw .damagedValue }
   }
 
   /// Puts one key in the current transaction. Returns the replaced record if the request wants it.

@@ -1,4 +1,5 @@
 import Base
+import Checksums
 
 /// Receives one pair of a scan. Returns false to end the scan.
 package typealias PairVisitor = (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
@@ -49,6 +50,9 @@ package protocol Backend: AnyObject {
     -> Bool
   /// Visits rows with `from <= revision <= through` in ascending order until `visit` returns false.
   func scanRows(from: Revision, through: Revision, _ visit: RowVisitor)
+  /// Number of times that a read has met a damaged row, and got a record without a value in its place. A caller that sees it grow must
+  /// discard what it has read. Always 0 without `DurableStore.isolatesDamage`.
+  var damagedReads: Int { get }
   /// Deletes a row (compaction). Unknown rows are ignored.
   func deleteRow(_ revision: Revision, isTombstone: Bool)
 
@@ -99,13 +103,31 @@ package protocol FrozenView: AnyObject, Sendable {
   /// Visits the pairs of the bucket in key order, beginning behind `after` (nil: with the first), until `visit`
   /// returns false. Keys of `.key` are in etcd's format of 17 or 18 bytes.
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor)
-  /// Reports by `damaged` what `StoreEngine.verify` would find in the store's newest commit.
-  func verify()
+  /// The checksums of what was written up to this view. Nil if the view is in memory.
+  var checksums: StoreChecksums? { get }
+  /// Checks the store's newest commit, as `StoreEngine.verify` does. Reads all of it.
+  func verify() -> StoreVerdict
+  /// Tells the store's owner of damage that a reader has found: see `DurableStore.takeDamage`.
+  func note(damage rule: String)
+}
+
+/// The result of verifying a store that is in use.
+package enum StoreVerdict: Equatable, Sendable {
+  case intact
+  case damaged(rule: String)
+  /// No commit stayed the newest long enough to be checked.
+  case unknown
+}
+
+extension Backend {
+  package var damagedReads: Int { 0 }
 }
 
 extension FrozenView {
-  /// Without an index there is nothing to verify.
-  package func verify() {}
+  // Without a file there is nothing to verify.
+  package var checksums: StoreChecksums? { nil }
+  package func verify() -> StoreVerdict { .intact }
+  package func note(damage rule: String) {}
 
   /// Visits every pair of the bucket in key order until `visit` returns false.
   package func scan(_ bucket: Bucket, _ visit: PairVisitor) { scan(bucket, after: nil, visit) }

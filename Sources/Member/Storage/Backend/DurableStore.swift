@@ -21,9 +21,24 @@ package protocol DurableStore: Backend {
   /// store unchanged.
   func takeDefragmentResult() -> Result<Void, BackendError>?
 
+  /// What happens when a read meets a damaged row. False: it calls `damaged`, and the process ends or restarts. True: see `damagedReads`.
+  /// A store that is opened with damaged values begins with true, any other with false.
+  var isolatesDamage: Bool { get set }
+  /// Damage that was found since the last call, on any thread: at the start, by a read, or by a copy. Nil if there was none.
+  func takeDamage() -> String?
+
   /// Sets the index after the log was numbered anew. It may fall. Durable when it returns.
   func renumber(consistentIndex: UInt64)
   /// Makes everything durable and closes the store. Frozen views stay readable. With a full disk it does not wait for
   /// space: the log has the missing writes. The store must not be used afterwards.
   func close()
+}
+
+extension DurableStore {
+  // Without a file there is no damage.
+  package var isolatesDamage: Bool {
+    get { false }
+    set {}
+  }
+  package func takeDamage() -> String? { nil }
 }

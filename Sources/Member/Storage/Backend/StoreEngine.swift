@@ -7,6 +7,9 @@ package protocol StoreEngine: Sendable {
   /// Opens the store at `path`, whose directory must exist. A missing store is created, with all ten buckets. A bbolt
   /// file of a Go member is converted. Refused while another process has it open.
   ///
+  /// The whole store is verified first, and a damaged one is refused. There is one exception: if only values of rows are damaged, the
+  /// store opens, refuses those rows, and reports that by `takeDamage`.
+  ///
   /// `onCommitted` may run on any thread, after each commit and at the end of a defragmentation. It should only wake
   /// the loop, which then calls `reapCommit`.
   func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
@@ -19,9 +22,14 @@ package protocol StoreEngine: Sendable {
 
   /// True if there is a store of this engine at `path`.
   func hasStore(at path: String) throws(BackendError) -> Bool
-  /// Throws `damaged` if a store of this engine has damage that its own structure shows. Reads all of it.
+  /// Throws `damaged` if a store of this engine has damage that its structure or its checksums show. Reads all of it.
   func verify(path: String) throws(BackendError)
-  /// Rewrites a store of this engine densely. A crash leaves the old store or the new one.
+  /// The index of the last entry that this program has applied to the store. The log had that entry on disk before. 0 if unknown, as in a
+  /// store that another member has written.
+  func lastAppliedIndex(path: String) -> UInt64
+  /// Replaces a damaged store by a copy of what can be read, with new checksums, and keeps the damaged file. Only a person may ask for it.
+  func salvage(path: String) throws(BackendError) -> Salvage
+  /// Rewrites a store of this engine densely. A crash leaves the old store or the new one. A damaged store is refused.
   func defragment(path: String) throws(BackendError)
   /// Reads a copy of a store, which may be damaged. Nil if the file has another format.
   func image(of file: BoltFile, path: String) throws(SnapshotError) -> (any StoreImage)?
@@ -40,6 +48,8 @@ package protocol StagedStore: AnyObject, Sendable {
 extension StoreEngine {
   /// Without a structure on disk there is nothing to verify.
   package func verify(path: String) throws(BackendError) {}
+  package func lastAppliedIndex(path: String) -> UInt64 { 0 }
+  package func salvage(path: String) throws(BackendError) -> Salvage { throw .foreign(path: path) }
 
   /// As `stage`, but waits on a full disk: once the log has a snapshot, its store must follow. `waits` hears of each
   /// failed attempt.

@@ -6,5 +6,8 @@ package struct BoltError: Error, Equatable, CustomStringConvertible {
     self.page = page
     self.rule = rule
   }
-  package var description: String { "page \(page): \(rule)" }
+  /// For a checksum that covers many pages.
+  init(content rule: String) { self.init(page: .max, rule) }
+  var isOfContent: Bool { page == .max }
+  package var description: String { isOfContent ? rule : "page \(page): \(rule)" }
 }

@@ -16,6 +16,7 @@ extension BoltReader {
     // Inline pages are not counted, but their rules hold as well.
     for bucket in bucketNames.indices { try scan(bucket) { _, _ in true } }
     if meta.freeList != BoltPage.noFreeList { try checkFreeList(use) }
+    try checkStamp()
   }
 
   private func checkFreeList(_ use: PageUse) throws(BoltError) {

@@ -9,6 +9,7 @@ package final class BoltWriter {
   private let source: any BoltSource
   private var counting: BoltPass = BoltPass(writes: false)
   private var writing: BoltPass = BoltPass(writes: true)
+  private let snapshotChecksum: UInt32?
   private var isCounted = false
   private var isWritten = false
 
@@ -18,7 +19,12 @@ package final class BoltWriter {
   /// it, so that an unchanged image can be recognised.
   static let transaction: UInt64 = 2
 
-  package init(_ source: any BoltSource) { self.source = source }
+  /// - Parameter snapshotChecksum: if set, the image gets a `TransferStamp`.
+  package init(_ source: any BoltSource, snapshotChecksum: UInt32? = nil) {
+    self.source = source
+    self.snapshotChecksum = snapshotChecksum
+    if snapshotChecksum != nil { counting.content = CRC32C() }
+  }
 
   /// Counts about `pairs` more pairs. True when `imageBytes` is known.
   package func count(pairs: Int = .max) throws(BoltError) -> Bool {
@@ -51,11 +57,17 @@ package final class BoltWriter {
     var meta = BoltMeta(
       pageBytes: UInt32(Self.pageBytes), root: counting.root, highWater: counting.pages.next,
       transaction: Self.transaction)
-    let first = meta.page(number: 0)
+    let first = stamped(meta.page(number: 0))
     meta.transaction -= 1
-    var second: Bytes = meta.page(number: 1)
+    var second: Bytes = stamped(meta.page(number: 1))
     if let history: History = source.history { HistoryStamp.write(history, into: &second) }
     return first + second
+  }
+
+  private func stamped(_ page: Bytes) -> Bytes {
+    guard let snapshotChecksum, let content: CRC32C = counting.content else { return page }
+    let stamp: Bytes = TransferStamp(content: content.value, snapshot: snapshotChecksum).bytes
+    return page[..<TransferStamp.offset] + stamp + page[(TransferStamp.offset + stamp.count)...]
   }
 }
 
@@ -64,6 +76,8 @@ private struct BoltPass {
   var pages: BoltOutput
   private(set) var root: UInt64 = 0
   private(set) var isBegun = false
+  /// Of all pairs so far, for a `TransferStamp`. Nil if none is wanted.
+  var content: CRC32C?
 
   private var bucket = 0
   private var lastKey: Bytes?
@@ -82,6 +96,10 @@ private struct BoltPass {
       var isFull = false
       try source.scan(bucket, after: lastKey) { key, value in
         tree.add(flags: 0, key, value, &pages)
+        if var crc: CRC32C = content {
+          TransferStamp.add(key, value, to: &crc)
+          content = crc
+        }
         left -= 1
         isFull = left <= 0 || pages.output.count >= bytes
         if isFull { lastKey = Bytes(key) }
@@ -100,6 +118,7 @@ private struct BoltPass {
     // The root page, 0 if the leaf follows inline, and the bucket's sequence.
     value.append(u64: image == nil ? tree.finish(&pages) : 0)
     value.append(u64: 0)
+    content?.update(name)
     tops.append((name, value + (image ?? [])))
     tree = BoltTree()
     bucket += 1

@@ -2,6 +2,7 @@ import Base
 import CShim
 import Glibc
 import Platform
+import Wire
 
 /// Makes the bbolt image of a store in chunks, with its SHA-256, for `etcdctl snapshot save` and for peers.
 ///
@@ -18,6 +19,10 @@ package final class SnapshotWriter {
 
   package init(_ source: any BoltSource) { writer = BoltWriter(source) }
   package convenience init(_ view: any FrozenView) { self.init(ExportSource(view, v2: nil)) }
+  /// For another member, which gets `snapshot` with it. The image has checksums of both.
+  package init(_ view: any FrozenView, sentWith snapshot: RaftSnapshot) {
+    writer = BoltWriter(ExportSource(view, v2: nil), snapshotChecksum: TransferStamp.checksum(of: snapshot))
+  }
 
   /// Counts about `pairs` more pairs. True when the size is known. A million rows take about a tenth of a second.
   package func count(pairs: Int = .max) throws(BoltError) -> Bool { try writer.count(pairs: pairs) }

@@ -70,22 +70,23 @@ package struct V2TreeCopy: Sendable, Equatable {
 }
 
 /// A store with its v2 keys and its history, as clients receive it.
+/// A scan throws if the store is damaged, before the last pages of an image are written.
 package final class ExportSource: BoltSource {
-  private let view: any FrozenView
+  private var store: VerifiedScan
   private let v2: V2TreeCopy?
   package let history: History?
 
   package init(_ view: any FrozenView, v2: V2TreeCopy?, history: History? = nil) {
     self.history = history
-    self.view = view
+    store = VerifiedScan(view)
     self.v2 = v2
     // The name of its bucket sorts behind those of the store.
     bucketNames = Bucket.allCases.map { $0.name.bytes } + (v2 == nil ? [] : [V2TreeCopy.bucket])
   }
 
   package let bucketNames: [Bytes]
-  package func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) {
-    if bucket < Bucket.allCases.count { return view.scan(Bucket.allCases[bucket], after: after, visit) }
+  package func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
+    if bucket < Bucket.allCases.count { return try store.scan(Bucket.allCases[bucket], after: after, visit) }
     v2?.visit(after: after, visit)
   }
 }

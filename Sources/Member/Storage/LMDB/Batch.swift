@@ -1,4 +1,5 @@
 import Base
+import Checksums
 import Glibc
 
 /// Writes that are not durable yet. The loop collects them until it passes them to the commit thread.
@@ -36,6 +37,8 @@ final class Batch: @unchecked Sendable {
   private(set) var operations = 0
   /// Approximate size of the rows in the file.
   private(set) var estimatedBytes = 0
+  /// What the appended and deleted rows add to the checksums of the store.
+  var checksums: StoreChecksums = StoreChecksums()
   private var arena = Arena()
 
   deinit { free(rowMemory.baseAddress) }
@@ -97,6 +100,7 @@ final class Batch: @unchecked Sendable {
     for place in changes.indices where !changes[place].isEmpty { changes[place] = [:] }
     operations = 0
     estimatedBytes = 0
+    checksums = StoreChecksums()
     arena.reset()
   }
 

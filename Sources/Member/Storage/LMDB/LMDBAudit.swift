@@ -1,7 +1,8 @@
 import Base
+import Checksums
 
-/// Checks all of one commit that LMDB trusts without a check: headers, branch keys, counts and the list of free pages. It also compares the
-/// `LMDBSeal`. A bad page gives a `BoltError`, never a trap.
+/// Checks all of one commit that LMDB trusts without a check: headers, branch keys, counts and the list of free pages. It also computes the
+/// checksums of the content. A bad page gives a `BoltError`, never a trap.
 struct LMDBAudit {
   private typealias Slice = UnsafeRawBufferPointer
   private typealias Visit = (_ key: Slice, _ value: Slice) throws(BoltError) -> Void
@@ -29,10 +30,12 @@ struct LMDBAudit {
   /// One bit for each page that is in a tree or free.
   private var claimed: [UInt64]
 
-  /// The newest commit of a file that nobody writes.
-  static func check(file bytes: UnsafeRawBufferPointer) throws(BoltError) {
-    let meta: LMDBMeta = try newestMeta(in: bytes)
-    try check(LMDBPages(bytes: bytes, pageBytes: meta.pageBytes), meta)
+  /// The checksums of a commit whose structure is intact.
+  struct Content {
+    /// Computed from the file.
+    var found: StoreChecksums = StoreChecksums()
+    /// Nil if an earlier release wrote the commit.
+    var stored: StoreChecksums?
   }
 
   /// - Parameter head: at least the two meta pages.
@@ -44,50 +47,73 @@ struct LMDBAudit {
     return both[0]
   }
 
-  static func check(_ pages: LMDBPages, _ meta: LMDBMeta) throws(BoltError) {
+  /// Throws if the structure is damaged, or the content does not match the commit's checksums.
+  @discardableResult
+  static func check(_ pages: LMDBPages, _ meta: LMDBMeta) throws(BoltError) -> Content {
+    let content: Content = try read(pages, meta, into: nil)
+    if let difference: String = content.stored.flatMap(content.found.difference) {
+      throw BoltError(content: difference)
+    }
+    return content
+  }
+
+  /// Throws if the structure is damaged.
+  ///
+  /// - Parameter rows: gets the checksum of each row.
+  static func read(_ pages: LMDBPages, _ meta: LMDBMeta, into rows: RowTable?) throws(BoltError) -> Content {
     // Free pages at the end may never have been written. The list of free pages needs eight bytes for each.
     guard meta.lastPage >= 1, meta.lastPage < UInt64(pages.bytes.count / 8) else { throw beyondTheEnd }
     var audit: LMDBAudit = LMDBAudit(
       pages: pages, meta: meta, claimed: [UInt64](repeating: 0, count: Int(meta.lastPage / 64) + 1))
-    try audit.checkTables()
+    let content: Content = try audit.checkTables(rows)
     try audit.checkFreePages()
     guard meta.lastPage < pages.count || audit.isClaimed(meta.lastPage) else { throw beyondTheEnd }
+    return content
   }
 
   private static var beyondTheEnd: BoltError { BoltError(page: 0, "the last page is outside the file") }
 
-  private mutating func checkTables() throws(BoltError) {
+  private mutating func checkTables(_ rows: RowTable?) throws(BoltError) -> Content {
     var tables: [Bytes: LMDBTable] = [:]
     try walk(Tree(table: meta.tables, pairFlags: LMDBPages.tableFlag)) {
       [meta] (name, value) throws(BoltError) in
       guard let table: LMDBTable = LMDBTable(value) else { throw BoltError(page: meta.tables.root, "no table") }
       tables[Bytes(name)] = table
     }
-    let names: [String] = Bucket.allCases.map(\.name) + [LongKey.table, LMDBSeal.table]
-    var sum: UInt64 = 0
-    var seal: LMDBSeal?
-    var hasVersion: Bool = meta.transaction == 0
     // The first commit of a store makes all tables.
-    for name in names where meta.transaction > 0 {
+    guard meta.transaction > 0 else { return Content() }
+    func tree(_ name: String) throws(BoltError) -> Tree {
       guard let table: LMDBTable = tables[name.bytes] else { throw BoltError(page: 0, "no table \(name)") }
-      let isRows: Bool = name == Bucket.key.name
-      try walk(Tree(table: table)) { (key, value) throws(BoltError) in
-        if isRows {
-          guard LMDBImage.isRow(key, value) else {
-            throw BoltError(page: table.root, "a row of another revision")
-          }
-        } else if name != LMDBSeal.table {
-          sum &+= LMDBSeal.term(key, value)
-        } else if key.elementsEqual(LMDBSeal.key) {
-          seal = LMDBSeal(value)
-        } else if key.elementsEqual("version".utf8) {
-          hasVersion = true
-        }
-      }
+      return Tree(table: table)
     }
-    guard hasVersion else { throw BoltError(page: 0, "the store has no version") }
-    if let seal, seal.transaction == meta.transaction, seal.sum != sum {
-      throw BoltError(page: 0, "a wrong checksum of leases, users, members, alarms and indexes")
+    let format: LMDBFormat = try readFormat(tree(LMDBSeal.table))
+    var content: Content = Content(stored: format.checksums)
+    for bucket in Bucket.allCases where bucket != .key {
+      try walk(tree(bucket.name)) { content.found.add(StoreChecksums.term($0, $1), to: bucket) }
+    }
+    try walk(tree(LongKey.table)) { content.found.add(StoreChecksums.term($0, $1), to: LongKey.bucket(of: $0)) }
+    try format.checkSeal(content.found)
+    try checkRows(tree(Bucket.key.name), rows, &content)
+    return content
+  }
+
+  private mutating func readFormat(_ tree: Tree) throws(BoltError) -> LMDBFormat {
+    var format: LMDBFormat = LMDBFormat(transaction: meta.transaction)
+    try walk(tree) { (key, value) throws(BoltError) in try format.read(key, value) }
+    guard format.hasVersion else { throw BoltError(page: 0, "the store has no version") }
+    return format
+  }
+
+  private mutating func checkRows(_ tree: Tree, _ rows: RowTable?, _ content: inout Content) throws(BoltError) {
+    let hasChecksums: Bool = content.stored != nil
+    try walk(tree) { (key, record) throws(BoltError) in
+      // Without checksums, a row's own revision is all that shows a misplaced one. A mirror's copied rows have no revision.
+      guard let (revision, isTombstone) = RevisionKey.decode(key),
+        hasChecksums || revision.main == 0 || LMDBImage.isRow(key, record)
+      else { throw BoltError(page: tree.table.root, "a row of another revision") }
+      let checksum: RowChecksum = RowChecksum(record, isTombstone: isTombstone)
+      content.found.add(checksum, at: revision)
+      rows?.append(checksum, at: revision)
     }
   }
 

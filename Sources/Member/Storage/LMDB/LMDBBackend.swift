@@ -1,4 +1,5 @@
 import Base
+import Checksums
 import Glibc
 import Platform
 import Synchronization
@@ -17,6 +18,7 @@ final class LMDBBackend: DurableStore {
     guard let openReader else { broken("the store is used after it was closed") }
     return openReader
   }
+  private let verified: VerifiedRows
   private var running = Batch()
   /// Sealed, and passed to the commit thread. It is read until the loop has received the report.
   private var committing: Batch?
@@ -37,10 +39,20 @@ final class LMDBBackend: DurableStore {
   private(set) var isDefragmenting = false
   private var defragmentResult: Result<Void, BackendError>?
 
-  init(_ environment: LMDBEnvironment, unsafeNoSync: Bool, onCommitted: @escaping @Sendable () -> Void)
+  /// - Parameter inventory: from an audit before the environment was opened, if there was one.
+  init(
+    _ environment: LMDBEnvironment, _ inventory: LMDBInventory? = nil, unsafeNoSync: Bool,
+    onCommitted: @escaping @Sendable () -> Void
+  )
     throws(BackendError)
   {
     self.unsafeNoSync = unsafeNoSync
+    let isCurrent: Bool = inventory?.checksums.transaction == UInt64(environment.lastTransaction)
+    let inventory: LMDBInventory =
+      if let inventory, isCurrent { inventory } else { try LMDBInventory.take(environment) }
+    environment.baseline.withLock { $0 = inventory.checksums }
+    if inventory.suspects != nil { environment.note(damage: StoreChecksums.mismatch(in: [.key])) }
+    verified = VerifiedRows(inventory)
     let reader = try LMDBReader(environment)
     openReader = reader
     lastRevision = reader.lastRevision ?? Revision(main: -1)
@@ -67,10 +79,12 @@ final class LMDBBackend: DurableStore {
     if revision <= lastRevision { damaged("row \(revision) appended after \(lastRevision)") }
     lastRevision = revision
     running.appendRow(revision, isTombstone: isTombstone, record: record)
+    verified.append(record, at: revision, isTombstone: isTombstone, to: &running.checksums)
   }
 
   func deleteRow(_ revision: Revision, isTombstone: Bool) {
-    running.deleteRow(revision, isTombstone: isTombstone)
+    let removed: RowChecksum? = verified.remove(at: revision, from: &running.checksums)
+    running.deleteRow(revision, isTombstone: removed?.isTombstone ?? isTombstone)
   }
 
   func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) {
@@ -112,9 +126,10 @@ final class LMDBBackend: DurableStore {
         return true
       }
     }
-    guard let row = Unmanaged.passUnretained(reader)._withUnsafeGuaranteedRef({ $0.row(at: revision) }) else {
-      return false
+    let stored = Unmanaged.passUnretained(reader)._withUnsafeGuaranteedRef { reader in
+      Unmanaged.passUnretained(verified)._withUnsafeGuaranteedRef { $0.row(at: revision, reader) }
     }
+    guard let row = stored else { return false }
     body(row.record, row.isTombstone)
     return true
   }
@@ -126,13 +141,10 @@ final class LMDBBackend: DurableStore {
     let firstAbove = committing?.rows.first?.revision ?? running.rows.first?.revision
     var goesOn = true
     if firstAbove.map({ from < $0 }) ?? true {
-      reader.seek(from: from) { key, record in
-        if key.revision > through { return false }
-        if let firstAbove, key.revision >= firstAbove { return false }
-        if running.hides(key.revision) || committing?.hides(key.revision) == true { return true }
-        goesOn = visit(key.revision, key.isTombstone, record)
-        return goesOn
-      }
+      goesOn = verified.scan(
+        from: from, reader,
+        while: { revision in revision <= through && firstAbove.map { revision < $0 } ?? true },
+        isDeleted: { running.hides($0) || committing?.hides($0) == true }, visit)
     }
     for batch in [committing, running] {
       guard goesOn, let batch else { continue }
@@ -166,6 +178,7 @@ final class LMDBBackend: DurableStore {
       stored.append((Bytes(key), Bytes(value)))
       return true
     }
+    if let rule: String = reader.scanFailure { damaged(rule) }
     var changes = committing?.changes[Int(bucket.rawValue)] ?? [:]
     changes.merge(running.changes[Int(bucket.rawValue)]) { _, later in later }
     if bucket == .meta, index > 0 { changes[MetaKey.consistentIndex] = .put(MetaKey.encode(index)) }
@@ -174,6 +187,13 @@ final class LMDBBackend: DurableStore {
     for case (let key, .put(let value)) in changes { stored.append((key.bytes, value)) }
     return stored.sorted { compareBytes($0.key, $1.key) < 0 }
   }
+
+  var damagedReads: Int { verified.damagedReads }
+  var isolatesDamage: Bool {
+    get { verified.isolatesDamage }
+    set { verified.isolatesDamage = newValue }
+  }
+  func takeDamage() -> String? { reader.environment.takeDamage() }
 
   func endTurn() { reader.rest() }
 
@@ -251,7 +271,7 @@ final class LMDBBackend: DurableStore {
     // After a failed commit the state of the file is unknown until it is opened again, so the process stops.
     case .failed(let error):
       // A damaged list of free pages, for example, makes LMDB write far outside the file.
-      if onDamage != nil { (try? LMDBView(reader.environment))?.verify() }
+      if case .damaged(let rule)? = (try? LMDBView(reader.environment))?.verify() { damaged(rule) }
       broken("the store could not be made durable: \(error)\(error.remedy)")
     }
   }

@@ -10,8 +10,12 @@ struct LMDBEngine: StoreEngine {
   func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
     throws(BackendError) -> any DurableStore
   {
+    // Before LMDB sees the file: it follows a damaged page into a memory fault.
+    let inventory: LMDBInventory? = try reading(path) { (pages, meta) throws(BoltError) in
+      LMDBImage.isOfAnotherProgram(pages, meta) ? nil : try LMDBInventory(pages, meta)
+    }
     let environment = try LMDBFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
-    return try LMDBBackend(environment, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
+    return try LMDBBackend(environment, inventory, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
   }
 
   func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore {
@@ -23,20 +27,33 @@ struct LMDBEngine: StoreEngine {
   }
 
   func verify(path: String) throws(BackendError) {
-    guard try hasStore(at: path) else { return }
+    _ = try reading(path) { (pages, meta) throws(BoltError) in try LMDBAudit.check(pages, meta) }
+  }
+
+  func lastAppliedIndex(path: String) -> UInt64 { (try? reading(path, LMDBImage.lastAppliedIndex)) ?? 0 }
+
+  func salvage(path: String) throws(BackendError) -> Salvage { try LMDBSalvage.run(path: path) }
+
+  /// Calls `body` with the newest commit of a store that nobody has open. Nil if there is no store that this release can read.
+  private func reading<Result>(_ path: String, _ body: (LMDBPages, LMDBMeta) throws(BoltError) -> Result?)
+    throws(BackendError) -> Result?
+  {
+    guard try hasStore(at: path) else { return nil }
     let lock: Int32 = try lockFile(at: path)
     defer { close(lock) }
     let file: BoltFile = try BoltFile(path: path)
+    defer { withExtendedLifetime(file) {} }
     // `open` refuses the store of a later release. Where only the first meta page claims that, it is damaged.
     let isLater: Bool = (try? LMDBImage.checkVersion(file.bytes, path)) == nil
-    if isLater, LMDBMeta.newestFirst(in: file.bytes).count != 1 { return }
-    do throws(BoltError) { try LMDBAudit.check(file: file.bytes) } catch {
-      throw .damaged(path: path, rule: error.description)
-    }
-    withExtendedLifetime(file) {}
+    if isLater, LMDBMeta.newestFirst(in: file.bytes).count != 1 { return nil }
+    do throws(BoltError) {
+      let meta: LMDBMeta = try LMDBAudit.newestMeta(in: file.bytes)
+      return try body(LMDBPages(bytes: file.bytes, pageBytes: meta.pageBytes), meta)
+    } catch { throw .damaged(path: path, rule: error.description) }
   }
 
   func defragment(path: String) throws(BackendError) {
+    try verify(path: path)
     let view: LMDBView = try LMDBView(LMDBEnvironment(path: path, unsafeNoSync: false))
     try LMDBFile.replace(with: LMDBFile.copy(view, path: path, unsafeNoSync: false, unless: AtomicFlag()))
     // The old store stays locked until it is replaced.

@@ -1,6 +1,7 @@
 import Base
 import CLMDB
 import CShim
+import Checksums
 import Glibc
 import Synchronization
 
@@ -14,7 +15,7 @@ final class LMDBEnvironment: @unchecked Sendable {
   let tables: [MDB_dbi]
   /// Pairs whose keys are too long for LMDB. See `LongKey`.
   let longTable: MDB_dbi
-  /// The version of the format, and the `LMDBSeal`.
+  /// The version of the format, and the checksums: see `LMDBFormat`.
   let formatTable: MDB_dbi
   /// An exclusive flock on the file while it is open. LMDB itself would let a second process write.
   private let lock: Int32
@@ -22,6 +23,13 @@ final class LMDBEnvironment: @unchecked Sendable {
   private let flags: Int32
   /// As `sizes` saw it last; 0 before that.
   private let lastPage: Atomic<Int> = Atomic(0)
+  /// As `sizes` saw it last. A file that shows an earlier one has lost a commit.
+  private let knownTransaction: Atomic<Int> = Atomic(0)
+  /// The checksums of a commit that has stored none: the first one of a new file, or one that an earlier release wrote.
+  let baseline: Mutex<CommitChecksums?> = Mutex(nil)
+  /// Where LMDB has mapped the file; 0 until a reader has found out.
+  let mapAddress: Atomic<Int> = Atomic(0)
+  private let damage: Mutex<String?> = Mutex(nil)
   /// Serves readers once this environment has failed.
   private let standby: Mutex<LMDBEnvironment?> = Mutex(nil)
 
@@ -82,6 +90,24 @@ final class LMDBEnvironment: @unchecked Sendable {
     return (transaction, rows)
   }
 
+  // MARK: Checksums
+
+  /// The checksums of a commit, given the record that it has in the table `format`. Nil if they are lost.
+  func checksums(of transaction: UInt64, stored record: UnsafeRawBufferPointer?) -> StoreChecksums? {
+    [baseline.withLock { $0 }, record.flatMap(CommitChecksums.init)].first { $0?.transaction == transaction }??
+      .sums
+  }
+
+  /// Call it before the first write to a new file.
+  func beginEmpty() {
+    let empty: CommitChecksums = CommitChecksums(transaction: UInt64(lastTransaction), sums: StoreChecksums())
+    baseline.withLock { $0 = empty }
+  }
+
+  /// Keeps the first finding of any thread for `takeDamage`.
+  func note(damage rule: String) { damage.withLock { $0 = $0 ?? rule } }
+  func takeDamage() -> String? { damage.withLock { $0.take() } }
+
   // MARK: After a failed write of the meta page
 
   /// LMDB then begins no transaction any more. Open ones go on, and the file is intact.
@@ -105,7 +131,10 @@ final class LMDBEnvironment: @unchecked Sendable {
   /// The file, opened anew with a table of readers of its own. It must not be written while this environment has readers.
   func successor() throws(BackendError) -> LMDBEnvironment {
     unlink(storePath + "-lock")
-    return try openAgain(flags: flags)
+    let opened: LMDBEnvironment = try openAgain(flags: flags)
+    let known: CommitChecksums? = baseline.withLock { $0 }
+    opened.baseline.withLock { $0 = known }
+    return opened
   }
 
   private func openAgain(flags: Int32) throws(BackendError) -> LMDBEnvironment {
@@ -126,7 +155,8 @@ final class LMDBEnvironment: @unchecked Sendable {
   /// Call it before a commit. LMDB would write behind a damaged end, and the store would seem to be over its quota.
   func checkEnd() throws(BackendError) {
     let known: Int = lastPage.load(ordering: .relaxed)
-    guard known == 0 || known == info.me_last_pgno else {
+    guard known == 0 || known == info.me_last_pgno, lastTransaction >= knownTransaction.load(ordering: .relaxed)
+    else {
       throw .damaged(path: path, rule: "its meta page has changed since the last commit")
     }
   }
@@ -137,13 +167,15 @@ final class LMDBEnvironment: @unchecked Sendable {
     var status: stat = stat()
     var former: Bytes = []
     for _ in 0..<Limits.Repair.metaReads {
-      guard let reader: LMDBReader = try? LMDBReader(self), pread(lock, &head, head.count, 0) > 0,
+      let known: Int = knownTransaction.load(ordering: .acquiring)
+      guard let reader: LMDBReader = try readerUnlessBusy(), pread(lock, &head, head.count, 0) > 0,
         fstat(lock, &status) == 0
       else { return nil }
       do throws(BoltError) {
         let meta: LMDBMeta = try head.withUnsafeBufferPointer { bytes throws(BoltError) in
           try LMDBAudit.newestMeta(in: UnsafeRawBufferPointer(bytes))
         }
+        if meta.transaction < known { throw BoltError(page: 0, "the newest commit is lost") }
         // The reader begins only at a commit whose meta page is complete.
         if meta.transaction == mdb_txn_id(reader.handle) { return (reader, meta, status.st_size) }
       } catch {
@@ -154,6 +186,13 @@ final class LMDBEnvironment: @unchecked Sendable {
       usleep(UInt32(Limits.Repair.metaReadPause.milliseconds) * 1_000)
     }
     return nil
+  }
+
+  private func readerUnlessBusy() throws(BoltError) -> LMDBReader? {
+    do throws(BackendError) { return try LMDBReader(self) } catch {
+      if case .damaged(_, let rule) = error { throw BoltError(page: 0, rule) }
+      return nil
+    }
   }
 
   func sync() throws(BackendError) { try check(mdb_env_sync(handle, 1), "sync", path) }
@@ -280,6 +319,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       throw .damaged(path: path, rule: "its tables count more pages than it has")
     }
     lastPage.store(last, ordering: .relaxed)
+    knownTransaction.store(mdb_txn_id(transaction.handle), ordering: .releasing)
     return StoreSizes(allocatedBytes: Int64((last + 1) * pageBytes), inUseBytes: Int64(pages * pageBytes))
   }
 }

@@ -33,7 +33,7 @@ enum LMDBFile {
     defer { close(lock) }
     log(.info, "taking over a bbolt file", LogField("path", path))
     let made = try importImage(path, into: path, unsafeNoSync: unsafeNoSync, isChecked: false)
-    let kept = try keep(path)
+    let kept = try keep(path, as: "bbolt")
     try replace(with: made)
     log(
       .info, "took over a bbolt file; the original is kept and may be removed", LogField("path", path),
@@ -100,10 +100,10 @@ enum LMDBFile {
   static func discard(_ made: LMDBEnvironment) { remove(made.path) }
 
   /// Gives the original a second name. A rename would leave no store for a moment.
-  private static func keep(_ path: String) throws(BackendError) -> String {
+  static func keep(_ path: String, as kind: String) throws(BackendError) -> String {
     var number = 1
     while true {
-      let name = "\(path).bbolt-\(number)"
+      let name = "\(path).\(kind)-\(number)"
       if link(path, name) == 0 { return name }
       guard errno == EEXIST else { throw .failed(call: "link", path: path, code: errno) }
       // An earlier conversion, interrupted by a crash, has created the name already.

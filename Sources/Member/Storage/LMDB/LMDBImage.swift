@@ -1,4 +1,5 @@
 import Base
+import Checksums
 
 /// Reads a copy of a member's own store file.
 ///
@@ -22,7 +23,11 @@ final class LMDBImage: StoreImage {
     var problem = BoltError(page: 0, "neither meta page is valid")
     for meta in LMDBMeta.newestFirst(in: bytes) {
       let pages = LMDBPages(bytes: bytes, pageBytes: meta.pageBytes)
-      do throws(BoltError) { return (pages, try checkedTables(pages, meta)) } catch { problem = error }
+      do throws(BoltError) { return (pages, try checkedTables(pages, meta)) } catch {
+        // Well-formed pages with wrong content are damage. Falling back would silently drop the newest writes.
+        if error.isOfContent { throw error }
+        problem = error
+      }
     }
     throw problem
   }
@@ -101,16 +106,51 @@ final class LMDBImage: StoreImage {
     _ = try version(pages, format)
     // A later commit may have written its tables to the very page that the meta page names.
     var walk: LMDBWalk = LMDBWalk(pages, format)
+    var commit: LMDBFormat = LMDBFormat(transaction: meta.transaction)
     try walk.run(after: nil) { (_, key, value) throws(BoltError) in
       if key.elementsEqual(LMDBSeal.key), let seal: LMDBSeal = LMDBSeal(value),
         seal.transaction > meta.transaction
       {
         throw BoltError(page: meta.tables.root, "of a later commit")
       }
+      try commit.read(key, value)
       return true
     }
-    for (name, table) in tables { try check(pages, table, isRows: name == Bucket.key.name.bytes) }
+    var found: StoreChecksums = StoreChecksums()
+    for (name, table) in tables { try check(pages, table, named: name, addingTo: &found) }
+    try commit.checkSeal(found)
+    if let difference: String = commit.checksums.flatMap(found.difference) {
+      throw BoltError(content: difference)
+    }
     return tables
+  }
+
+  /// True of an intact LMDB file that has none of a store's tables.
+  static func isOfAnotherProgram(_ pages: LMDBPages, _ meta: LMDBMeta) -> Bool {
+    var walk: LMDBWalk = LMDBWalk(pages, meta.tables)
+    var isOurs: Bool = meta.tables.entries == 0
+    let names: [Bytes] = [LMDBSeal.table.bytes, Bucket.key.name.bytes]
+    let walked: Void? = try? walk.run(after: nil) { _, name, _ in
+      isOurs = isOurs || names.contains(Bytes(name))
+      return true
+    }
+    return walked != nil && walk.isComplete && !isOurs
+  }
+
+  /// See `StoreEngine.lastAppliedIndex`. Reads only two small tables, and verifies no checksum.
+  static func lastAppliedIndex(_ pages: LMDBPages, _ meta: LMDBMeta) throws(BoltError) -> UInt64? {
+    let tables: [Bytes: LMDBTable] = try tables(pages, meta.tables)
+    func number(_ wanted: Bytes, in name: String) throws(BoltError) -> UInt64 {
+      guard let table: LMDBTable = tables[name.bytes] else { return 0 }
+      var (walk, number): (LMDBWalk, UInt64) = (LMDBWalk(pages, table), 0)
+      try walk.run(after: nil) { _, key, value in
+        if key.elementsEqual(wanted) { number = MetaKey.decode(value) ?? 0 }
+        return true
+      }
+      return number
+    }
+    let index: UInt64 = try number(MetaKey.consistentIndex.bytes, in: Bucket.meta.name)
+    return index > (try number(LMDBFormat.importedIndexKey, in: LMDBSeal.table)) ? index : nil
   }
 
   private static func version(_ pages: LMDBPages, _ table: LMDBTable) throws(BoltError) -> UInt64 {
@@ -124,13 +164,19 @@ final class LMDBImage: StoreImage {
     return version
   }
 
-  private static func check(_ pages: LMDBPages, _ table: LMDBTable, isRows: Bool) throws(BoltError) {
+  private static func check(
+    _ pages: LMDBPages, _ table: LMDBTable, named name: Bytes, addingTo sums: inout StoreChecksums
+  ) throws(BoltError) {
+    let bucket: Bucket? = Bucket.allCases.first { $0.name.bytes == name }
+    let (isRows, isLong): (Bool, Bool) = (bucket == .key, name == LongKey.table.bytes)
     var walk = LMDBWalk(pages, table)
     var last: UnsafeRawBufferPointer?
     try walk.run(after: nil) { (_, key, value) throws(BoltError) in
       if let last, compareBytes(last, key) >= 0 { throw BoltError(page: table.root, "keys out of order") }
       last = key
       if isRows, !isRow(key, value) { throw BoltError(page: table.root, "a row of another revision") }
+      if let bucket { sums.add(bucket, key, value) }
+      if isLong { sums.add(StoreChecksums.term(key, value), to: LongKey.bucket(of: key)) }
       return true
     }
     guard walk.isComplete else { throw BoltError(page: table.root, "pages or pairs are missing") }

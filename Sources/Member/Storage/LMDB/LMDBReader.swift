@@ -1,11 +1,13 @@
 import Base
 import CLMDB
+import Checksums
 import Synchronization
 
 /// A read transaction with a cursor on the key table. Resetting and renewing it costs a sixth of a microsecond. Used
 /// by one thread at a time.
 ///
-/// If LMDB cannot read (a damaged page, for example), it reports damage: any result could be wrong.
+/// If LMDB cannot read (a damaged page, for example), it reports damage: any result could be wrong. Only rows and
+/// scans end silently, because their callers compare checksums.
 final class LMDBReader {
   let environment: LMDBEnvironment
   private(set) var handle: OpaquePointer
@@ -15,6 +17,7 @@ final class LMDBReader {
   private var standsOn: Revision?
   /// A scan is in progress and needs the cursor where it is.
   private var isScanning = false
+  private(set) var scanFailure: String?
 
   init(_ environment: LMDBEnvironment) throws(BackendError) {
     self.environment = environment
@@ -78,7 +81,10 @@ final class LMDBReader {
   ) -> (record: UnsafeRawBufferPointer, isTombstone: Bool)? {
     for isTombstone in [false, true] {
       let key = RevisionKey.encode(revision, isTombstone: isTombstone)
-      if let record = value(environment.table(.key), key) { return (record, isTombstone) }
+      var record: MDB_val = MDB_val()
+      if key.withValue({ mdb_get(handle, environment.table(.key), &$0, &record) }) == 0 {
+        return (record.bytes, isTombstone)
+      }
     }
     return nil
   }
@@ -109,7 +115,7 @@ final class LMDBReader {
     clmdb_prefetch(next, value.mv_size)
   }
 
-  /// Visits rows with `from <= revision`, ascending, until `visit` returns false.
+  /// Visits rows with `from <= revision`, ascending, until `visit` returns false or the cursor meets damage.
   func seek(
     from: Revision,
     _ visit: (
@@ -123,14 +129,11 @@ final class LMDBReader {
     withRowKey(from, isTombstone: false) { key in
       var value = MDB_val()
       var code = mdb_cursor_get(rows, &key, &value, MDB_SET_RANGE)
-      while code == 0 {
-        guard let decoded = RevisionKey.decode(key.bytes) else {
-          damaged("a row's key is no revision: \(hex(key.bytes))")
-        }
-        if !visit(decoded, value.bytes) { return }
+      while code == 0, let decoded = RevisionKey.decode(key.bytes), visit(decoded, value.bytes) {
         code = mdb_cursor_get(rows, &key, &value, MDB_NEXT)
       }
-      if code != MDB_NOTFOUND { damaged("the store cannot be read: \(lmdbText(of: code))") }
+      // After an error LMDB refuses every call in this transaction.
+      if code != 0, code != MDB_NOTFOUND { rest() }
     }
   }
 
@@ -163,7 +166,16 @@ final class LMDBReader {
     return value.bytes
   }
 
-  /// Visits the pairs of a bucket behind `after`, ascending, until `visit` returns false.
+  /// The checksums of this reader's commit. Nil if they are lost.
+  var checksums: StoreChecksums? {
+    wake()
+    var record: MDB_val = MDB_val()
+    let code: Int32 = CommitChecksums.key.withValue { mdb_get(handle, environment.formatTable, &$0, &record) }
+    return environment.checksums(of: UInt64(mdb_txn_id(handle)), stored: code == 0 ? record.bytes : nil)
+  }
+
+  /// Visits the pairs of a bucket behind `after`, ascending, until `visit` returns false. A scan that meets damage ends early, and sets
+  /// `scanFailure`.
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
     wake()
     let long = bucket == .key ? [] : longPairs(bucket)
@@ -179,7 +191,7 @@ final class LMDBReader {
   private func longPairs(_ bucket: Bucket) -> [(key: Bytes, value: Bytes)] {
     var pairs: [(Bytes, Bytes)] = []
     scanTable(environment.longTable, after: [bucket.rawValue]) { name, packed in
-      guard name[0] == bucket.rawValue else { return false }
+      guard name.first == bucket.rawValue, LongKey.isWhole(packed) else { return false }
       pairs.append(LongKey.unpack(packed))
       return true
     }
@@ -187,22 +199,33 @@ final class LMDBReader {
   }
 
   /// The pages of the file, as LMDB has mapped them. A second map would count twice as resident memory.
-  func pages(of pageBytes: Int, fileBytes: Int) -> LMDBPages {
-    guard let version: UnsafeRawPointer = value(environment.formatTable, "version".bytes)?.baseAddress else {
-      damaged("it has no version")
+  func pages(of pageBytes: Int, fileBytes: Int) throws(BoltError) -> LMDBPages {
+    // After a failed write the transaction may belong to a standby environment. Any map of the file will do while `environment` is open.
+    if environment.mapAddress.load(ordering: .relaxed) == 0 {
+      environment.mapAddress.store(try findMap(pageBytes: pageBytes, fileBytes: fileBytes), ordering: .relaxed)
     }
-    // LMDB does not tell the address of its map, but each page begins with its number.
+    let start: UnsafeRawPointer? = UnsafeRawPointer(bitPattern: environment.mapAddress.load(ordering: .relaxed))
+    return LMDBPages(bytes: UnsafeRawBufferPointer(start: start, count: fileBytes), pageBytes: pageBytes)
+  }
+
+  /// LMDB does not tell the address of its map, but each page begins with its number.
+  private func findMap(pageBytes: Int, fileBytes: Int) throws(BoltError) -> Int {
+    var value: MDB_val = MDB_val()
+    guard "version".bytes.withValue({ mdb_get(handle, environment.formatTable, &$0, &value) }) == 0,
+      let version: UnsafeRawPointer = value.bytes.baseAddress
+    else { throw BoltError(page: 0, "the store has no version") }
     let page: UnsafeRawPointer = version - Int(bitPattern: version) % pageBytes
     let number: Int = page.load(as: Int.self)
-    guard (2..<fileBytes / pageBytes).contains(number) else { damaged("a page has the number \(number)") }
-    return LMDBPages(
-      bytes: UnsafeRawBufferPointer(start: page - number * pageBytes, count: fileBytes), pageBytes: pageBytes)
+    guard number >= 2, number < fileBytes / pageBytes else {
+      throw BoltError(page: 0, "a page has the number \(number)")
+    }
+    return Int(bitPattern: page) - number * pageBytes
   }
 
   private func scanTable(_ table: MDB_dbi, after: Bytes?, _ visit: PairVisitor) {
     var opened: OpaquePointer?
-    expect(mdb_cursor_open(handle, table, &opened))
-    guard let cursor = opened else { return }
+    let opening: Int32 = mdb_cursor_open(handle, table, &opened)
+    guard opening == 0, let cursor = opened else { return failScan(opening) }
     defer { mdb_cursor_close(cursor) }
     var key = MDB_val()
     var value = MDB_val()
@@ -223,7 +246,13 @@ final class LMDBReader {
       if !visit(key.bytes, value.bytes) { return }
       code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
     }
-    if code != MDB_NOTFOUND { damaged("the store cannot be read: \(lmdbText(of: code))") }
+    if code != MDB_NOTFOUND { failScan(code) }
+  }
+
+  private func failScan(_ code: Int32) {
+    let rule: String = "the store cannot be read: \(lmdbText(of: code))"
+    scanFailure = rule
+    environment.note(damage: rule)
   }
 
   private func expect(_ code: Int32) {
@@ -249,12 +278,26 @@ final class LMDBView: FrozenView, @unchecked Sendable {
 
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) { reader.scan(bucket, after: after, visit) }
 
-  func verify() {
+  var storedChecksums: StoreChecksums? { reader.checksums }
+
+  /// If a commit of this process has lost its checksums, these are the sums of an empty store, which no content matches.
+  var checksums: StoreChecksums? {
+    storedChecksums ?? (reader.environment.baseline.withLock { $0 == nil } ? nil : StoreChecksums())
+  }
+
+  func note(damage rule: String) { reader.environment.note(damage: rule) }
+
+  func verify() -> StoreVerdict {
     do throws(BoltError) {
-      guard let (reader, meta, fileBytes) = try reader.environment.newestCommit() else { return }
+      guard let (reader, meta, fileBytes) = try reader.environment.newestCommit() else { return .unknown }
       defer { withExtendedLifetime(reader) {} }
-      try LMDBAudit.check(reader.pages(of: meta.pageBytes, fileBytes: fileBytes), meta)
-    } catch { damaged(error.description) }
+      let content: LMDBAudit.Content = try LMDBAudit.check(
+        reader.pages(of: meta.pageBytes, fileBytes: fileBytes), meta)
+      guard let expected: StoreChecksums = content.stored ?? reader.checksums else {
+        return .damaged(rule: "its checksums are lost")
+      }
+      return content.found.difference(from: expected).map { .damaged(rule: $0) } ?? .intact
+    } catch { return .damaged(rule: error.description) }
   }
 }
 

@@ -1,6 +1,7 @@
 import Base
 import CLMDB
 import CShim
+import Checksums
 import Glibc
 
 /// A write transaction. It belongs to the thread that began it, and ends in `commit` or when it is dropped.
@@ -9,32 +10,23 @@ struct LMDBWriter: ~Copyable {
   private let handle: OpaquePointer
   private let rows: OpaquePointer
   private var isOpen = true
-  /// What the writes so far add to the sum of the `LMDBSeal`.
-  private var change: UInt64 = 0
+  /// What the writes so far add to the checksums of the store.
+  private var change: StoreChecksums = StoreChecksums()
 
   init(_ environment: LMDBEnvironment) throws(BackendError) {
     self.environment = environment
     (handle, rows) = try environment.begin(0, "write")
   }
 
-  /// From the seal of the last commit. If that has none, from all pairs.
-  private func sum() throws(BackendError) -> UInt64 {
-    if let seal: LMDBSeal = try value(environment.formatTable, LMDBSeal.key).flatMap(LMDBSeal.init),
-      seal.transaction == mdb_txn_id(handle) - 1
-    {
-      return seal.sum &+ change
+  /// Those of the last commit, with the changes of this one. Never computed from the file: that would hide its damage.
+  private func checksums() throws(BackendError) -> CommitChecksums {
+    let transaction: UInt64 = UInt64(mdb_txn_id(handle))
+    let stored: UnsafeRawBufferPointer? = try value(environment.formatTable, CommitChecksums.key)
+    guard var sums: StoreChecksums = environment.checksums(of: transaction - 1, stored: stored) else {
+      throw .damaged(path: environment.path, rule: "its checksums are lost")
     }
-    var sum: UInt64 = 0
-    for table in environment.tables + [environment.longTable] where table != environment.table(.key) {
-      var cursor: OpaquePointer?
-      try checkWrite(mdb_cursor_open(handle, table, &cursor))
-      defer { mdb_cursor_close(cursor) }
-      var (key, value): (MDB_val, MDB_val) = (MDB_val(), MDB_val())
-      while mdb_cursor_get(cursor, &key, &value, MDB_NEXT) == 0 {
-        sum &+= LMDBSeal.term(key.bytes, value.bytes)
-      }
-    }
-    return sum
+    sums.add(change)
+    return CommitChecksums(transaction: transaction, sums: sums)
   }
 
   private func value(_ table: MDB_dbi, _ key: Bytes) throws(BackendError) -> UnsafeRawBufferPointer? {
@@ -48,7 +40,9 @@ struct LMDBWriter: ~Copyable {
   deinit { if isOpen { mdb_txn_abort(handle) } }
 
   consuming func commit() throws(BackendError) {
-    let seal: LMDBSeal = LMDBSeal(transaction: UInt64(mdb_txn_id(handle)), sum: try sum())
+    let checksums: CommitChecksums = try checksums()
+    let seal: LMDBSeal = LMDBSeal(transaction: checksums.transaction, sum: checksums.sums.sumOfTables)
+    try store(environment.formatTable, CommitChecksums.key, checksums.bytes)
     try store(environment.formatTable, LMDBSeal.key, seal.bytes)
     isOpen = false
     // A cursor of a write transaction must be closed before the transaction ends.
@@ -80,7 +74,9 @@ struct LMDBWriter: ~Copyable {
     let code = withRowKey(revision, isTombstone: isTombstone) {
       mdb_cursor_put(rows, &$0, &value, UInt32(MDB_APPEND))
     }
-    if code == MDB_KEYEXIST { damaged("row \(revision) is not above the rows of the store") }
+    if code == MDB_KEYEXIST {
+      throw .damaged(path: environment.path, rule: "row \(revision) is not above the rows of the store")
+    }
     try checkWrite(code)
   }
 
@@ -94,21 +90,24 @@ struct LMDBWriter: ~Copyable {
 
   mutating func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) throws(BackendError) {
     if LongKey.isLong(key) {
-      return try put(environment.longTable, LongKey.name(bucket, key), LongKey.pack(key, value))
+      return try put(environment.longTable, LongKey.name(bucket, key), LongKey.pack(key, value), of: bucket)
     }
-    try put(environment.table(bucket), key, value)
+    try put(environment.table(bucket), key, value, of: bucket)
   }
 
-  private mutating func put(_ table: MDB_dbi, _ key: Bytes, _ value: Bytes) throws(BackendError) {
-    try subtract(table, key)
-    change &+= key.withUnsafeBytes { key in value.withUnsafeBytes { LMDBSeal.term(key, $0) } }
+  private mutating func put(_ table: MDB_dbi, _ key: Bytes, _ value: Bytes, of bucket: Bucket)
+    throws(BackendError)
+  {
+    try subtract(table, key, of: bucket)
+    change.add(
+      key.withUnsafeBytes { key in value.withUnsafeBytes { StoreChecksums.term(key, $0) } }, to: bucket)
     try store(table, key, value)
   }
 
   /// Takes a pair out of the sum. A damaged one leaves the sum wrong, so it is still found.
-  private mutating func subtract(_ table: MDB_dbi, _ key: Bytes) throws(BackendError) {
+  private mutating func subtract(_ table: MDB_dbi, _ key: Bytes, of bucket: Bucket) throws(BackendError) {
     guard let old: UnsafeRawBufferPointer = try value(table, key) else { return }
-    change &-= key.withUnsafeBytes { LMDBSeal.term($0, old) }
+    change.add(0 &- key.withUnsafeBytes { StoreChecksums.term($0, old) }, to: bucket)
   }
 
   private func store(_ table: MDB_dbi, _ key: Bytes, _ value: Bytes) throws(BackendError) {
@@ -120,7 +119,7 @@ struct LMDBWriter: ~Copyable {
     let isLong = LongKey.isLong(key)
     let table = isLong ? environment.longTable : environment.table(bucket)
     let name: Bytes = isLong ? LongKey.name(bucket, key) : key
-    try subtract(table, name)
+    try subtract(table, name, of: bucket)
     let code = name.withValue { mdb_del(handle, table, &$0, nil) }
     if code != MDB_NOTFOUND { try checkWrite(code) }
   }
@@ -133,6 +132,7 @@ struct LMDBWriter: ~Copyable {
   }
 
   private mutating func write(_ batch: Batch) throws(BackendError) {
+    change.add(batch.checksums)
     for row in batch.deletions { try deleteRow(row.revision, isTombstone: row.isTombstone) }
     for row in batch.rows where !batch.hides(row.revision) {
       try append(row.revision, isTombstone: row.isTombstone, row.record)
@@ -156,5 +156,13 @@ struct LMDBWriter: ~Copyable {
       throw .damaged(path: environment.path, rule: "the key \(hex(key)) of a row is no revision")
     }
     try append(revision, isTombstone: isTombstone, value)
+    change.add(RowChecksum(value, isTombstone: isTombstone), at: revision)
+  }
+
+  /// See `LMDBFormat.importedIndexKey`.
+  func noteImport() throws(BackendError) {
+    guard let index: UnsafeRawBufferPointer = try value(environment.table(.meta), MetaKey.consistentIndex.bytes)
+    else { return }
+    try store(environment.formatTable, LMDBFormat.importedIndexKey, Bytes(index))
   }
 }

@@ -13,6 +13,11 @@ enum LongKey {
     [bucket.rawValue] + key.withUnsafeBytes { Digest256.of($0) }
   }
 
+  /// A name that is damaged counts for `Bucket.meta`.
+  static func bucket(of name: UnsafeRawBufferPointer) -> Bucket {
+    name.first.flatMap(Bucket.init(rawValue:)).flatMap { $0 == .key ? nil : $0 } ?? .meta
+  }
+
   static func pack(_ key: Bytes, _ value: Bytes) -> Bytes {
     withUnsafeBytes(of: UInt32(key.count).littleEndian) { Bytes($0) } + key + value
   }

@@ -1,11 +1,16 @@
 import Base
+import Checksums
 import Platform
 
 /// Fills an empty store, in transactions of limited size.
 struct StoreLoader {
   private let environment: LMDBEnvironment
-  init(_ environment: LMDBEnvironment) { self.environment = environment }
+  init(_ environment: LMDBEnvironment) {
+    self.environment = environment
+    environment.beginEmpty()
+  }
 
+  /// Throws unless the copy has the checksums of the view. Otherwise damage would get checksums that match it.
   func load(_ view: any FrozenView, unless stop: AtomicFlag) throws(BackendError) {
     for bucket in Bucket.allCases {
       try load(bucket) { (after, visit) throws(BackendError) in
@@ -13,6 +18,10 @@ struct StoreLoader {
         view.scan(bucket, after: after, visit)
       }
     }
+    let copied: StoreChecksums = try LMDBReader(environment).checksums ?? StoreChecksums()
+    guard let difference: String = view.checksums.flatMap(copied.difference) else { return }
+    view.note(damage: difference)
+    throw .damaged(path: environment.storePath, rule: difference)
   }
 
   /// Buckets unknown to etcd 3.4 are left out.
@@ -25,6 +34,9 @@ struct StoreLoader {
         }
       }
     }
+    let writer: LMDBWriter = try LMDBWriter(environment)
+    try writer.noteImport()
+    try writer.commit()
   }
 
   /// One transaction for each slice of rows. A slice begins behind the last key of the one before.

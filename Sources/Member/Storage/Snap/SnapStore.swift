@@ -94,6 +94,9 @@ package struct SnapStore {
     return nil
   }
 
+  /// Whether there is a file for the snapshot at `index`, or for a later one. Nil if the directory cannot be read.
+  package func hasSnapshot(from index: UInt64) -> Bool? { (try? names())?.contains { $0.index >= index } }
+
   /// Reads one file and checks it.
   package func load(_ name: SnapName) throws(SnapError) -> RaftSnapshot {
     let path: String = self.path(name.text)

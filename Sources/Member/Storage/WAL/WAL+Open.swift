@@ -61,6 +61,7 @@ extension WAL {
       try wal.sync(&work)
       try disk.rename(path + ".tmp", to: path)
       file.path = path
+      wal.end.current = WALEnd.Place(file: name, offset: wal.offset)
       try disk.syncDirectory(directory)
       return wal
     } catch {
@@ -84,13 +85,17 @@ extension WAL {
   /// A torn end (the last write before a power failure) is copied to a `.broken` file and cut off. Any other damage
   /// is an error. The log is synced before this returns: the last process may have been killed between its write and
   /// its sync, and the caller relies on what it gets. As etcd 3.4: wal/wal.go, Open and ReadAll; wal/repair.go.
+  ///
+  /// - Parameter index: an entry that is known to have been durable. If the log ends before it, or if the log itself shows that its end
+  ///   was durable, the error is `lostRecords`, and no file is changed. Nil treats any such loss as a torn end.
   package static func open(
-    _ disk: any Disk, in directory: String, at snapshot: WALSnapshot, options: WALOptions = WALOptions()
+    _ disk: any Disk, in directory: String, at snapshot: WALSnapshot, reaching index: UInt64? = 0,
+    options: WALOptions = WALOptions()
   ) throws(WALError) -> (WAL, WALContents) {
     let names = try fileNames(disk, in: directory, holding: snapshot.index, log: options.log)
     let segments = try lock(disk, directory, names)
     do throws(WALError) {
-      return try read(disk, directory, segments, at: snapshot, options)
+      return try read(disk, directory, segments, at: snapshot, reaching: index, options)
     } catch {
       for segment in segments { segment.file.close() }
       throw error
@@ -99,13 +104,16 @@ extension WAL {
 
   private static func read(
     _ disk: any Disk, _ directory: String, _ segments: [Segment], at snapshot: WALSnapshot,
-    _ options: WALOptions
+    reaching index: UInt64?, _ options: WALOptions
   ) throws(WALError) -> (WAL, WALContents) {
     let reader = WALReader(segments.map(\.file))
     var replay = WALReplay(from: snapshot)
     let isTorn = try replay.run(reader, takesEntries: true)
     let tail = segments[segments.count - 1]
-    if isTorn {
+    let last: UInt64 = replay.contents.entries.last?.index ?? snapshot.index
+    let hasHole: Bool = try reader.isFollowedBySyncedWrite()
+    if let index, hasHole || last < index { throw reader.damaged(.lostRecords) }
+    if isTorn || hasHole {
       options.log(.notice, "repairing \(reader.path)")
       replay.contents.brokenCopy = try onDisk { () throws(DiskError) in
         try repair(disk, tail.file, end: reader.offset)
@@ -145,6 +153,7 @@ extension WAL {
     if options.syncs { try rewriteEnd() }
     try sync(&work)
     if options.syncs { try disk.syncDirectory(directory) }
+    end.current = WALEnd.Place(file: tail.name, offset: offset)
   }
 
   /// Writes the end of the log once more. After a failed sync Linux marks the pages as written: reads return them as

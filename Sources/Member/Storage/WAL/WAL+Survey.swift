@@ -39,17 +39,20 @@ extension WAL {
     return replay
   }
 
-  /// Checks every record that a start from the snapshot at `index` would read. The log may be written meanwhile.
-  package static func damage(_ disk: any Disk, in directory: String, from index: UInt64) -> WALError? {
-    func read() -> WALError? {
-      do throws(WALError) { _ = try validSnapshots(disk, in: directory, from: index) } catch {
-        if case .damaged = error { return error }
-      }
-      return nil
-    }
-    // A record that is being written looks damaged only once.
-    guard let found: WALError = read() else { return nil }
-    return read() == found ? found : nil
+  /// Checks every record that a start from the snapshot at `index` would read, up to where the log ends now. The log may be written
+  /// meanwhile.
+  package static func scrub(_ disk: any Disk, in directory: String, from index: UInt64, to end: WALEnd)
+    throws(WALError) -> WALScrub
+  {
+    let place: WALEnd.Place = end.current
+    let names: [WALName] = try fileNames(disk, in: directory, holding: index, log: .silent)
+      .filter { $0.sequence <= place.file.sequence }
+    guard names.last?.sequence == place.file.sequence else { throw .fileNotFound(directory: directory) }
+    let (replay, reader): (WALReplay, WALReader) = try survey(
+      disk, directory, names, at: WALSnapshot(), takesEntries: false, end: place.offset)
+    guard reader.offset == place.offset else { throw reader.damaged(.lostRecords) }
+    return WALScrub(
+      bytes: reader.readBytes, recordsSnapshot: index > 0 && replay.snapshots.contains { $0.index == index })
   }
 
   /// Reads a log that another process may be writing. A torn end is treated as the end.
@@ -70,14 +73,15 @@ extension WAL {
   }
 
   private static func survey(
-    _ disk: any Disk, _ directory: String, _ names: [WALName], at snapshot: WALSnapshot, takesEntries: Bool
+    _ disk: any Disk, _ directory: String, _ names: [WALName], at snapshot: WALSnapshot, takesEntries: Bool,
+    end: Int? = nil
   ) throws(WALError) -> (WALReplay, WALReader) {
     var files: [any DiskFile] = []
     defer { for file in files { file.close() } }
     for name in names {
       files.append(try onDisk { () throws(DiskError) in try disk.open(directory + "/" + name.text, .read) })
     }
-    let reader = WALReader(files)
+    let reader = WALReader(files, end: end)
     var replay = WALReplay(from: snapshot)
     _ = try replay.run(reader, takesEntries: takesEntries)
     return (replay, reader)

@@ -7,6 +7,9 @@ package struct WALOptions {
   package var segmentBytes = Limits.WAL.segmentBytes
   /// False with `--unsafe-no-fsync`: a power failure may then lose acknowledged writes.
   package var syncs = true
+  /// From time to time a write that follows an fsync begins with a checksum record, which Go etcd reads as it does at the head of a file.
+  /// Such a record behind a hole proves that the hole was durable, and is no torn write.
+  package var marksSyncs: Bool = false
   package var log = Log.silent
   /// The clock that times syncs. The log has no clock of its own.
   package var now: () -> Instant = { Instant(nanoseconds: 0) }
@@ -50,6 +53,12 @@ package final class WAL {
   var segments: [Segment]
   /// Offset of the next record in the last file.
   var offset: Int
+  /// The same for other threads.
+  package let end: WALEnd
+  /// Bytes written since the last record of an fsync: see `WALOptions.marksSyncs`.
+  private var unmarkedBytes: Int = 0
+  /// Everything that was written is durable.
+  private var isSynced: Bool = false
   var encoder: WALEncoder
   /// The last encoded state. A new file begins with it.
   private(set) var state: HardState
@@ -80,6 +89,7 @@ package final class WAL {
     self.state = state
     self.lastIndex = lastIndex
     encoder = WALEncoder(checksum: checksum)
+    end = WALEnd(WALEnd.Place(file: segments[segments.count - 1].name, offset: offset))
   }
 
   deinit { releaseFiles() }
@@ -101,6 +111,12 @@ package final class WAL {
     for entry in entries {
       let bytes = entry.encodedSize + WALEncoder.frameOverhead
       if bytes >= Limits.WAL.recordBytes { throw .recordTooLarge(bytes: bytes) }
+    }
+    if options.marksSyncs, isSynced, unmarkedBytes >= Limits.Scrub.syncMarkBytes, encoder.count == 0,
+      !entries.isEmpty
+    {
+      encoder.addChecksum()
+      unmarkedBytes = 0
     }
     for entry in entries {
       encoder.add(.entry, entry)
@@ -137,6 +153,7 @@ package final class WAL {
       throw .disk(error)
     }
     mustSync = false
+    end.current = WALEnd.Place(file: tail.name, offset: offset)
     return work
   }
 
@@ -174,6 +191,8 @@ package final class WAL {
     try tail.file.write(encoder.framed, at: offset)
     work.writeTime = work.writeTime + (options.now() - start)
     offset += encoder.count
+    unmarkedBytes += encoder.count
+    isSynced = false
     work.bytes += encoder.count
     work.writes += 1
     encoder.clear()
@@ -183,6 +202,7 @@ package final class WAL {
     guard options.syncs else { return }
     let file = tail.file
     try timed(&work) { () throws(DiskError) in try file.syncData() }
+    isSynced = true
   }
 
   /// Runs a sync of any kind and measures it.

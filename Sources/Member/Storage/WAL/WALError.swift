@@ -56,6 +56,8 @@ package enum WALDamage: String, Sendable {
   case unknownKind = "wal: unexpected block type"
   /// A file ends inside a record, but it is not the last one.
   case shortFile = "unexpected EOF"
+  /// Records that were durable are gone: the file was truncated, or a part of it reads as zeros. Go etcd takes that for the end.
+  case lostRecords = "wal: durable records are missing"
 }
 
 /// Converts errors of disk calls to the log's.

@@ -24,6 +24,9 @@ final class WALReader {
   }
 
   private let files: [any DiskFile]
+  private let knownEnd: Int?
+  /// Of the files before the current one.
+  private var finishedBytes: Int = 0
   private var current = 0
   /// Offset behind the last valid record of the current file.
   private(set) var offset = 0
@@ -39,10 +42,16 @@ final class WALReader {
   private var filled = 0
 
   /// `files` must stay open while the reader is used.
-  init(_ files: [any DiskFile]) { self.files = files }
+  ///
+  /// - Parameter end: the offset in the last file at which the log is known to end. Any earlier end of a file then is damage.
+  init(_ files: [any DiskFile], end: Int? = nil) {
+    self.files = files
+    knownEnd = end
+  }
   deinit { buffer.deallocate() }
 
   var checksum: UInt32 { chain.value }
+  var readBytes: Int { finishedBytes + offset }
   var path: String { files[min(current, files.count - 1)].path }
 
   func damaged(_ damage: WALDamage) -> WALError { .damaged(damage, path: path, offset: start) }
@@ -50,10 +59,13 @@ final class WALReader {
   func next() throws(WALError) -> Step {
     while current < files.count {
       start = offset
+      if let knownEnd, isLastFile, offset >= knownEnd { return .end }
       let word = try bytes(at: offset, count: 8)
       if word.count == 0 || (word.count == 8 && word.allSatisfy { $0 == 0 }) {
         if try isInterrupted() { throw damaged(.undecodable) }
+        if knownEnd != nil, isLastFile || offset == 0 { throw damaged(.lostRecords) }
         if current == files.count - 1 { return .end }
+        finishedBytes += offset
         current += 1
         (offset, bufferOffset, filled) = (0, 0, 0)
         continue
@@ -62,6 +74,33 @@ final class WALReader {
       return try record(UInt64(littleEndian: word.loadUnaligned(as: UInt64.self)))
     }
     return .end
+  }
+
+  /// Call it at the end, torn or not. True if a record of an fsync follows (see `WALOptions.marksSyncs`): a power failure may leave
+  /// later sectors of the last write, but no later write that began after an fsync.
+  func isFollowedBySyncedWrite() throws(WALError) -> Bool {
+    var (position, zeros): (Int, Int) = (offset / 8 * 8 + 8, 0)
+    while zeros < Limits.Scrub.holeBytes, case let word = try bytes(at: position, count: 8), word.count == 8 {
+      let length: UInt64 = word.u64(0)
+      zeros = length == 0 ? zeros + 8 : 0
+      if length != 0, try isSyncMark(at: position, length) { return true }
+      position += 8
+    }
+    return false
+  }
+
+  /// True if a checksum record is here, and the next record continues from its value.
+  private func isSyncMark(at position: Int, _ word: UInt64) throws(WALError) -> Bool {
+    let length: Int = Int(word & 0x00ff_ffff_ffff_ffff)
+    guard (4...8).contains(length), let mark: Record = parse(try bytes(at: position + 8, count: length)),
+      mark.kind == WALRecordKind.checksum.rawValue, case let next = try bytes(at: position + 16, count: 8),
+      next.count == 8,
+      case let nextLength = Int(next.u64(0) & 0x00ff_ffff_ffff_ffff), nextLength < Limits.WAL.recordBytes,
+      let record: Record = parse(try bytes(at: position + 24, count: nextLength)), !record.data.isEmpty
+    else { return false }
+    var chain: CRC32C = CRC32C(mark.checksum)
+    chain.update(record.data)
+    return chain.value == record.checksum
   }
 
   private var isLastFile: Bool { current == files.count - 1 }

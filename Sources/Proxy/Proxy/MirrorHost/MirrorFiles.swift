@@ -50,9 +50,12 @@ final class MirrorFiles {
     return kept
   }
 
-  /// A copy that cannot be opened, such as one of a later release, is no loss: the members have its keys.
+  /// A copy that cannot be opened, because it is damaged or of a later release, is no loss: the members have its keys.
   private func openOrExplain(_ number: Int) -> (any DurableStore)? {
-    do throws(BackendError) { return try open(number) } catch {
+    do throws(BackendError) {
+      try defaultStoreEngine.verify(path: path(number))
+      return try open(number)
+    } catch {
       log(.warning, "the mirror is loaded anew: \(error)")
       return nil
     }
@@ -67,6 +70,8 @@ final class MirrorFiles {
     let backend: any DurableStore = try defaultStoreEngine.open(
       path: path(number), unsafeNoSync: false, log: log
     ) { [wake] in wake.signal() }
+    // The mirror notices a damaged read, and loads its copy anew.
+    backend.isolatesDamage = true
     opened[ObjectIdentifier(backend)] = (backend, path(number))
     return backend
   }
@@ -76,6 +81,9 @@ final class MirrorFiles {
   /// - Parameter keys: the index of the store, which is freed there too.
   func discard(_ backend: any Backend, keys: Store?) {
     guard let (backend, path) = opened.removeValue(forKey: ObjectIdentifier(backend)) else { return }
+    if let rule: String = backend.takeDamage() {
+      log(.error, "the mirror has replaced \(path), which was damaged: \(rule)")
+    }
     let given = TransferBox((backend: backend, keys: keys))
     _ = Thread(name: "mirror-discard") {
       given.value.backend.close()

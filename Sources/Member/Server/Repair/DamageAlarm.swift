@@ -1,0 +1,68 @@
+import Base
+import Config
+import Glibc
+import Interfaces
+import Monitoring
+import StateMachine
+import Wire
+
+/// What a member does about a damaged store when no other member can repair it. It keeps running and keeps its files, so that the intact keys
+/// can be read. It refuses the damaged rows, reports itself unhealthy, and raises the CORRUPT alarm under its own ID.
+///
+/// The alarm is raised once. An operator may disarm it, to overwrite the damaged keys and compact their old rows away.
+final class DamageAlarm {
+  private unowned let proposer: any Proposer
+  private let metrics: Metrics
+  private let id: MemberID
+  /// Names the member and the file.
+  private let subject: String
+  private let log: Log
+  private var isDue: Bool = false
+
+  init(_ member: MemberContext, storePath: String) {
+    proposer = member.proposer
+    metrics = member.metrics
+    id = member.status.id
+    subject = "the store \(storePath) of member \(member.settings.name) (\(id.hex))"
+    log = member.log
+    onFatalDamage = { [subject, log] rule in
+      log(
+        .critical,
+        "\(subject) is damaged: \(rule). The member cannot go on, and keeps its files. \(Self.remedy)")
+      _exit(1)
+    }
+  }
+
+  private static let remedy: String =
+    "Distrust this disk. Restore a backup with `etcdutl snapshot restore`, or use `etcdctl member replace` if other members have the data"
+
+  func raise(_ rule: String) {
+    guard !metrics.scrub.isStoreDamaged else { return }
+    (metrics.scrub.isStoreDamaged, isDue) = (true, true)
+    metrics.scrub.storeFindings += 1
+    log(
+      .error,
+      "\(subject) is damaged: \(rule). No other member can repair it, so it raises the alarm CORRUPT. Intact keys can still be read; "
+        + "requests that need a damaged value fail. \(Self.remedy). If only values are damaged, you can instead run "
+        + "`etcdctl alarm disarm`, write or delete those keys, and compact")
+  }
+
+  /// A scrub has found no damage.
+  func clear() {
+    guard metrics.scrub.isStoreDamaged else { return }
+    (metrics.scrub.isStoreDamaged, isDue) = (false, false)
+    log(
+      .notice,
+      "\(subject) matches its checksums again. If the alarm CORRUPT is still active, end it with `etcdctl alarm disarm`"
+    )
+  }
+
+  /// Call it about once a second, once the log of earlier runs is applied.
+  func step() {
+    guard exchange(&isDue, with: false) else { return }
+    proposer.proposeOwn(.alarm(AlarmRequest(action: .activate, memberID: id.rawValue, alarm: .corrupt))) {
+      [unowned self] result in
+      if case .failed = result { isDue = metrics.scrub.isStoreDamaged }
+    }
+  }
+}

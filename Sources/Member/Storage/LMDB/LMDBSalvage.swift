@@ -1,0 +1,61 @@
+import Base
+import Checksums
+import Glibc
+import Platform
+
+/// What `StoreEngine.salvage` did.
+package struct Salvage: Sendable {
+  /// The damaged file, under its new name.
+  package let original: String
+  /// Rows that may have been damaged, and are not in the new store.
+  package let droppedRows: [Revision]
+  /// Tables that were copied although their checksum is wrong or unknown.
+  package let unverifiedTables: [String]
+}
+
+/// A damaged store without the rows that its checksums blame.
+final class LMDBSalvage: FrozenView {
+  private let view: LMDBView
+  private let droppedKeys: Set<Bytes>
+
+  private init(_ view: LMDBView, without droppedKeys: Set<Bytes>) {
+    self.view = view
+    self.droppedKeys = droppedKeys
+  }
+
+  func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
+    view.scan(bucket, after: after) { bucket == .key && droppedKeys.contains(Bytes($0)) || visit($0, $1) }
+  }
+
+  /// Replaces the store at `path`. Throws, and changes nothing, if a table cannot be read to its end.
+  static func run(path: String) throws(BackendError) -> Salvage {
+    let environment: LMDBEnvironment = try LMDBEnvironment(path: path, unsafeNoSync: false)
+    let view: LMDBView = try LMDBView(environment)
+    let stored: StoreChecksums? = view.storedChecksums
+    var found: StoreChecksums = StoreChecksums()
+    for bucket in Bucket.allCases {
+      view.scan(bucket) { key, value in
+        found.add(bucket, key, value)
+        return true
+      }
+    }
+    if let rule: String = environment.takeDamage() { throw .damaged(path: path, rule: rule) }
+    var dropped: [Bytes] = []
+    view.scan(.key) { key, record in
+      let isBlamed: Bool =
+        RevisionKey.decode(key).map { found.blames($0.revision, comparedWith: stored ?? found) } ?? true
+      if isBlamed || !LMDBImage.isRow(key, record) { dropped.append(Bytes(key)) }
+      return true
+    }
+    let copy: LMDBEnvironment = try LMDBFile.copy(
+      LMDBSalvage(view, without: Set(dropped)), path: path, unsafeNoSync: false, unless: AtomicFlag())
+    let original: String = try LMDBFile.keep(path, as: "damaged")
+    try LMDBFile.replace(with: copy)
+    // The old store stays locked until it is replaced.
+    withExtendedLifetime(view) {}
+    return Salvage(
+      original: original,
+      droppedRows: dropped.map { $0.withUnsafeBytes(RevisionKey.decode)?.revision ?? Revision(main: 0) },
+      unverifiedTables: Bucket.allCases.filter { stored?.agrees(with: found, in: $0) != true }.map(\.name))
+  }
+}
