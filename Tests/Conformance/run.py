@@ -33,7 +33,7 @@ SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records",
          "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
          "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
          "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics"]
-SPLIT += ["backup_histories", "histories"]
+SPLIT += ["backup_histories", "histories", "checksums", "random_damage"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.

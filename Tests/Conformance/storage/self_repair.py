@@ -41,6 +41,11 @@ def in_value(member, mask=1):
     flip_text(store_path(member), value(TARGET), mask=mask)
 
 
+def other_value(member):
+    """Of a stopped member. Its checksums do not show this: only a comparison does."""
+    damage.replace_text(member, value(TARGET), value(TARGET)[:-1] + b"w")
+
+
 def in_key(member):
     flip_text(store_path(member), key(TARGET), place=0)
 
@@ -122,9 +127,10 @@ def series(score, kinds, flags=SNAPSHOTS):
 
 def values(score):
     with Trials(score, three()) as trials:
-        trials.trial("a follower's value", trials.follower(), in_value, RUNNING, "differs from m., m. in its keys")
+        trials.trial("a follower's value", trials.follower(), in_value, RUNNING, "checksum mismatch in its keys")
         trials.trial("the leader's value", trials.cluster.leader(), in_value, RUNNING, "in its keys")
         trials.trial("a key", trials.follower(), in_key, STOPPED, "in its keys")
+        trials.trial("an intact copy that differs", trials.follower(), other_value, STOPPED, "differs from m., m. in its keys")
 
 
 def rows(score):
@@ -259,7 +265,7 @@ def no_majority(score, name, cluster, damaged):
     prepare(cluster)
     for member in cluster.members[:damaged]:
         member.stop()
-        in_value(member)
+        other_value(member)
         member.start()
     leader = cluster.leader()
     leader.call("KV/Compact", revision=leader.status().header.revision)
@@ -287,7 +293,7 @@ def doubtful(score):
     unmounted.start()
 
     odd.stop()
-    in_value(odd)
+    other_value(odd)
     odd.start()
     broken.stop()
     garbage(broken)
@@ -326,10 +332,6 @@ def alone(score):
     member = Server(OURS, flags=FLAGS)
     fill(member)
     member.stop()
-    in_lease(member)
-    member.start()
-    score.check("a cluster of one serves what it can read", not SUSPICION.search(log_of(member)), member.tail())
-    member.stop()
     damage.flip_record(member, logfiles.ENTRY)
     member.start(wait=False)
     score.equal("with a damaged log it ends", member.process.wait(8), 1)
@@ -341,23 +343,23 @@ def go_leader(score):
     cluster = Cluster([NEWER, OURS, OURS], SNAPSHOTS)
     cluster.lead(cluster.members[0])
     with Trials(score, cluster) as trials:
-        trials.trial("a value under a leader of Go's", cluster.members[1], in_value, RUNNING, "differs from m0, m2 in its keys")
+        trials.trial("a value under a leader of Go's", cluster.members[1], other_value, STOPPED, "differs from m0, m2 in its keys")
         trials.trial("a log under a leader of Go's", cluster.members[2], in_log(logfiles.ENTRY), STOPPED, "damaged", wal_directory)
         score.check("it has led all the time", cluster.leader() is cluster.members[0])
 
 
 def check_flags(score):
     """etcd's own checks lead to a repair, not to the alarm or to the end."""
-    for flags, is_stopped in [(["--experimental-corrupt-check-time", "1s"], RUNNING), (["--experimental-initial-corrupt-check"], STOPPED)]:
+    for flags in [["--experimental-corrupt-check-time", "1s"], ["--experimental-initial-corrupt-check"]]:
         with Trials(score, three(SNAPSHOTS + flags)) as trials:
             for pick in (trials.follower, trials.cluster.leader):
                 member = pick()
                 count, start = repair_of(member)["count"], len(log_of(member))
-                trials.harm(member, in_value, is_stopped)
+                trials.harm(member, other_value, STOPPED)
                 trials.mended(flags[0] + " without a compaction", member, count, start, "differs")
     with Trials(score, three(SNAPSHOTS + ["--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time", "100ms"])) as trials:
-        trials.trial("the check of compactions", trials.follower(), in_value, RUNNING, "differs")
-        trials.trial("the leader's check of compactions", trials.cluster.leader(), in_value, RUNNING, "differs")
+        trials.trial("the check of compactions", trials.follower(), other_value, STOPPED, "differs")
+        trials.trial("the leader's check of compactions", trials.cluster.leader(), other_value, STOPPED, "differs")
 
 
 def secure(score):
@@ -464,7 +466,7 @@ def no_source(score):
     member, *others = cluster.members
     for each in cluster.members:
         each.stop()
-    in_value(member)
+    other_value(member)
     with open(member.data + "/member/damage", "w") as mark:
         json.dump({"reason": "this member differs", "isLogLost": False, "sources": []}, mark)
     member.start(wait=False)
@@ -603,7 +605,7 @@ def quiet(score):
 
 
 def releases(score):
-    """A release without the store's checksum writes to the store in between. FORMER_ETCD names it."""
+    """A release without the store's checksums writes to the store in between. FORMER_ETCD names it."""
     with Trials(score, three()) as trials:
         member = trials.follower()
         for number, binary in enumerate([os.environ["FORMER_ETCD"], OURS] * 2):
@@ -613,6 +615,7 @@ def releases(score):
             trials.sound(binary, member)
         score.check("no damage is suspected", not SUSPICION.search(log_of(member)), member.tail())
         trials.trial("the checksum counts again: a password", member, in_password, STOPPED, "checksum")
+        trials.trial("and so do those of the rows", member, in_value, STOPPED, "checksum mismatch in its keys")
 
 
 def cost(score):

@@ -132,8 +132,20 @@ class Value(ctypes.Structure):
 
 
 def remove_rows(member, choose):
-    """Removes the rows that `choose` picks from the list of all, by LMDB itself: the store stays well-formed."""
-    keys = choose([pair[0] for pair in Store(member).pairs("key")])
+    """Removes the rows that `choose` picks from the list of all."""
+    write_rows(member, dict.fromkeys(choose([pair[0] for pair in Store(member).pairs("key")])))
+
+
+def replace_text(member, text, other):
+    """Changes the first row that has this text."""
+    store = Store(member)
+    key, _, place, length = store.pair("key", text)
+    write_rows(member, {key: store.content[place:place + length].replace(text, other)})
+
+
+def write_rows(member, records):
+    """Writes records by their keys through LMDB itself; None removes a row. The member takes the commit for one of an earlier release and
+    computes its checksums anew. So the copy is intact, and differs from the others as it would after a bug."""
     lmdb, environment, transaction, table = ctypes.CDLL("liblmdb.so.0"), ctypes.c_void_p(), ctypes.c_void_p(), ctypes.c_uint()
     no_subdirectory = 0x4000
 
@@ -146,8 +158,11 @@ def remove_rows(member, choose):
         call("mdb_env_open", environment, store_path(member).encode(), no_subdirectory, 0o600)
         call("mdb_txn_begin", environment, None, 0, ctypes.byref(transaction))
         call("mdb_dbi_open", transaction, b"key", 0, ctypes.byref(table))
-        for key in keys:
-            call("mdb_del", transaction, table, ctypes.byref(Value(len(key), key)), None)
+        for key, record in records.items():
+            if record is None:
+                call("mdb_del", transaction, table, ctypes.byref(Value(len(key), key)), None)
+            else:
+                call("mdb_put", transaction, table, ctypes.byref(Value(len(key), key)), ctypes.byref(Value(len(record), record)), 0)
         call("mdb_txn_commit", transaction)
     finally:
         lmdb.mdb_env_close(environment)
