@@ -168,11 +168,12 @@ let package = Package(
         "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "CShim",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
+    module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
     module(
       "Upstream", "Proxy/Upstream",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery",
-        "CShim",
+        "Telemetry", "ProxyHistory", "CShim",
       ]),
     module("Policy", "Proxy/Policy", uses: ["Base", "Wire", "Config", "TLS", "HTTP"]),
     module("Downstream", "Proxy/Downstream", uses: ["Base", "Event", "HTTP", "Telemetry", "Transport"]),
@@ -180,14 +181,14 @@ let package = Package(
       "TCPGateway", "Proxy/TCPGateway",
       uses: [
         "Base", "Platform", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery", "Upstream",
-        "Downstream",
+        "ProxyHistory", "Downstream",
       ]),
     module(
       "Proxy", "Proxy/Proxy",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Console", "Client", "Telemetry",
         "Transport", "Storage", "V2Tree", "Watchers", "StateMachine", "Services", "Mirror", "Upstream",
-        "Downstream", "Policy",
+        "ProxyHistory", "Downstream", "Policy",
       ]),
     program(
       "etcd", "Member/etcd",
@@ -310,7 +311,7 @@ let package = Package(
       "ProxyTests",
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery", "StateMachine",
-        "Upstream", "Downstream", "Policy", "TCPGateway", "Proxy", "MemoryNetwork",
+        "Upstream", "Downstream", "Policy", "TCPGateway", "Proxy", "ProxyHistory", "MemoryNetwork",
       ]),
     tests(
       "MirrorTests",
@@ -330,7 +331,7 @@ let package = Package(
       name: "simulate",
       dependencies: [
         "Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Mirror",
-        "MemoryStore", "Recovery",
+        "MemoryStore", "Recovery", "ProxyHistory",
       ],
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),

@@ -151,7 +151,7 @@ import Wire
     cluster.run()
     cluster.advance(.seconds(10))
     cluster.run()
-    #expect(cluster.contradictions == [])
+    #expect(cluster.contradictions == [] && cluster.historyChanges == [])
     let replies = cluster.replies(RangeRequest(key: "k".bytes, rangeEnd: "l".bytes))
     #expect(replies.mirror == replies.member)
   }

@@ -21,6 +21,7 @@ final class MirroredStore {
   private(set) var pages = 0
   /// Why the mirror discarded its state.
   private(set) var contradictions: [String] = []
+  private(set) var historyChanges: [String] = []
   /// What new stores do with commits.
   var commits = MemoryStore.Commits.immediately
   private(set) var usedBytesWhenStopped: Int64?
@@ -38,6 +39,13 @@ final class MirroredStore {
   func restart(keeping backend: (any Backend)?) {
     streams = [:]
     mirror = Mirror(mirror.options, backend: backend, now: now)
+  }
+
+  /// Takes the place of another cluster behind that one's mirror, which loses its watch and connects again.
+  func replace(_ other: MirroredStore) {
+    (mirror, now) = (other.mirror, other.now)
+    for number in other.streams.keys { mirror.watchEnded(stream: number, now: now) }
+    mirror.memberConnected(now: now)
   }
 
   // MARK: Writes
@@ -94,11 +102,15 @@ final class MirroredStore {
     }
   }
 
+  /// Carries out only what the mirror has asked for so far.
+  func step() { for effect in mirror.removeEffects() { carryOut(effect) } }
+
   private func carryOut(_ effect: MirrorEffect) {
     switch effect {
     case .openBackend: mirror.backendReady(MemoryStore(commits: commits), now: now)
     case .discard: break
     case .endWatchers(let reason): contradictions.append(reason)
+    case .historyChanged(let reason): historyChanges.append(reason)
     case .fetchPage(let range, let number):
       pages += 1
       reply(to: range, number)

@@ -9,6 +9,7 @@ import Testing
     #""/\(group.name)/\(check.rawValue)""#: ["/livez/*", "/readyz/*"],
     #""/debug/pprof/\(name)""#: ["/debug/pprof/*"],
     #""/""#: ["/"],
+    "History.path": ["/history"],
     "V2Keys.prefix": ["/v2/keys", "/v2/keys/*"],
     "V2MembersPage.prefix": ["/v2/members", "/v2/members/*"],
     #"V2AuthPages.prefix + "/users""#: ["/v2/auth/users", "/v2/auth/users/*"],

@@ -3,6 +3,7 @@ import Client
 import Event
 import Glibc
 import HTTP
+import ProxyHistory
 import Testing
 import Transport
 import Wire
@@ -15,7 +16,7 @@ final class TemporaryDirectory {
     path = String(cString: mkdtemp(&template))
   }
   deinit {
-    for name in ["proxy/cluster", "proxy"] { remove("\(path)/\(name)") }
+    for name in ["proxy/cluster", "proxy/history", "proxy"] { remove("\(path)/\(name)") }
     rmdir(path)
   }
 }
@@ -43,6 +44,7 @@ final class FakeMember: ExchangeHandler {
   var resetsRequests = false
   /// The URLs on the page `/members`, which peers serve.
   var members: [EndpointURL] = []
+  var identity = ClusterIdentity(cluster: 7)
   /// The name on that page.
   var name = ""
   /// Answers a call with this status instead of a message; nil for calls that it serves.
@@ -72,10 +74,11 @@ final class FakeMember: ExchangeHandler {
     switch exchange.path {
     case "/health": exchange.respond(200, body: #"{"health":"true"}"#.bytes)
     case "/version": exchange.respond(200, body: #"{"etcdserver":"3.4.23"}"#.bytes)
+    case "/history": exchange.respond(200, body: identity.json.serialized())
     case "/members":
       let texts = members.map { "\"\($0.text)\"" }.joined(separator: ",")
       exchange.respond(
-        200, ["x-etcd-cluster-id": "7"],
+        200, ["x-etcd-cluster-id": String(identity.cluster ?? 0, radix: 16)],
         body: "[{\"id\":1,\"name\":\"\(name)\",\"peerURLs\":[\"\(url.text)\"],\"clientURLs\":[\(texts)]}]".bytes
       )
     default:

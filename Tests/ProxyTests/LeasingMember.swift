@@ -75,6 +75,7 @@ final class LeasingMember: ExchangeHandler {
   func close() { server.close() }
 
   func requestBegan(_ exchange: Exchange) {
+    if exchange.path == History.path { return exchange.respond(200, body: #"{"cluster":"7"}"#.bytes) }
     deframers[ObjectIdentifier(exchange)] = GRPCDeframer(limit: 1 << 20)
   }
 

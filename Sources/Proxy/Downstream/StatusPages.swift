@@ -7,6 +7,8 @@ package final class StatusPages: ExchangeHandler {
   private let metrics: MetricsPage
   /// Calls back once, now or later, with true if the cluster can be reached. nil: the page is not served here.
   private let health: ((@escaping (Bool) -> Void) -> Void)?
+  /// Why the proxy refuses members that answer; nil if it does not.
+  private let problem: () -> String?
   /// How old the mirror's state may be, in seconds; nil without a mirror.
   private let mirrorAge: (() -> UInt64)?
   private let profiles: Pages?
@@ -16,10 +18,12 @@ package final class StatusPages: ExchangeHandler {
 
   package init(
     _ metrics: MetricsPage, health: ((@escaping (Bool) -> Void) -> Void)? = nil,
-    mirrorAge: (() -> UInt64)? = nil, profiles: Pages? = nil, next: (any ExchangeHandler)? = nil
+    problem: @escaping () -> String? = { nil }, mirrorAge: (() -> UInt64)? = nil, profiles: Pages? = nil,
+    next: (any ExchangeHandler)? = nil
   ) {
     self.metrics = metrics
     self.health = health
+    self.problem = problem
     self.mirrorAge = mirrorAge
     self.profiles = profiles
     self.next = next
@@ -59,12 +63,14 @@ package final class StatusPages: ExchangeHandler {
     guard exchange.method == .get || exchange.method == .head else {
       return PlainText.methodNotAllowed(exchange, allow: "GET")
     }
-    health { [mirrorAge] isHealthy in
+    health { [mirrorAge, problem] isHealthy in
       let age = mirrorAge.map { ",\"mirror_age_seconds\":\"\($0())\"" } ?? ""
       if isHealthy {
         exchange.respond(200, body: "{\"health\":\"true\"\(age)}".bytes)
       } else {
-        PlainText.reply(exchange, 503, "{\"health\":\"false\"\(age)}\n")
+        let reason: String =
+          problem().map { ",\"reason\":" + String(utf8: JSONValue.string($0).serialized()) } ?? ""
+        PlainText.reply(exchange, 503, "{\"health\":\"false\"\(reason)\(age)}\n")
       }
     }
   }

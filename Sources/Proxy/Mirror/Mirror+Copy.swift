@@ -15,13 +15,15 @@ struct CopyInProgress {
   var requested: UInt64?
   /// The last page failed. The next one is requested by `retry`.
   var isPausing = false
+  var recent = RecentChanges()
 
   /// The first page decides the revision of all.
   var isBegun: Bool { store.isCopy }
 }
 
 // Loading. The first page is linearizable, so that the copy is never older than what the mirror has shown. If the cluster compacts
-// the revision before the last page has come, everything begins anew.
+// the revision before the last page has come, everything begins anew. So it does after a lost connection, because the remaining pages
+// might come from another history.
 
 extension Mirror {
   /// The reply to `openBackend`.
@@ -64,7 +66,9 @@ extension Mirror {
   package func callFailed(_ status: RPCStatus, number: UInt64, now: Instant) {
     defer { settleReads(now: now) }
     guard copy?.requested == number else { return confirmationFailed(status, by: number, now: now) }
-    if status == .compacted { return beginCopy(now: now, pauses: true) }
+    if status == .compacted || status == .futureRevision || status.code == .unavailable {
+      return beginCopy(now: now, pauses: true)
+    }
     copy?.pause()
     retries.failed(now: now)
   }
@@ -77,6 +81,7 @@ extension Mirror {
     if !copy.isBegun {
       copy.store.beginCopy(at: header.revision)
       lastHeader = header
+      lineage.isDoubted = false
     }
     let range = options.coverage.ranges[copy.range]
     var bytes = 0
@@ -87,6 +92,7 @@ extension Mirror {
         // Not what was requested. Another member may do better.
         return beginCopy(now: now, pauses: true)
       }
+      copy.recent.note(pair.key, at: pair.modRevision)
       copy.nextKey = pair.key + [0]
       bytes += pair.key.count + pair.value.count + 64
     }
@@ -104,7 +110,9 @@ extension Mirror {
   /// has compacted them, or the mirror would not have loaded everything anew.
   private func install(_ new: Store, now: Instant) {
     new.finishCopy()
-    MirrorRecord(coverage: options.coverage, header: lastHeader).store(in: new.backend)
+    MirrorRecord(coverage: options.coverage, header: lastHeader, history: history).store(in: new.backend)
+    lineage.recent = copy?.recent ?? RecentChanges()
+    (lineage.verification, lineage.mayBeMixed) = (nil, lineage.isDoubted)
     copy = nil
     replaceContent(with: new)
     hub.restored(revision: store.currentRevision, compactedRevision: store.currentRevision + 1)

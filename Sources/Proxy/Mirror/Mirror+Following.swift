@@ -6,6 +6,14 @@ import Wire
 // Following: one watch stream brings every change.
 
 extension Mirror {
+  /// Opens the watch, after a verification if one is due.
+  func resume(now: Instant) {
+    guard lineage.isDoubted else { return openWatch(now: now) }
+    // A confirmation from the time of loading must not pass for a part of the verification.
+    if lineage.verification == nil { reads.requeue() }
+    if !reads.isBusy { confirm(now: now) }
+  }
+
   func openWatch(now: Instant) {
     closeWatch()
     let ranges = options.coverage.ranges
@@ -36,6 +44,7 @@ extension Mirror {
     case .compacted: beginCopy(now: now)
     case .failed:
       closeWatch()
+      doubt()
       retries.failed(now: now)
     }
   }
@@ -44,6 +53,7 @@ extension Mirror {
   package func watchEnded(stream: UInt64, now: Instant) {
     guard upstream?.number == stream else { return }
     upstream = nil
+    doubt()
     retries.failed(now: now)
   }
 
@@ -55,6 +65,10 @@ extension Mirror {
       guard store.follow(events, into: &changes) else {
         let revision = events.first?.kv?.modRevision ?? 0
         return discardState(because: "the changes of revision \(revision) do not follow \(before)", now: now)
+      }
+      // One key stands for a revision, so that a large transaction does not displace the others.
+      if let last = changes.last {
+        lineage.recent.note(last.key, at: store.currentRevision, isDeletion: last.isDelete)
       }
       hub.publish(changes, into: &hub.output)
     }
@@ -72,9 +86,12 @@ extension Mirror {
     effects.append(.requestProgress(stream: upstream.number))
   }
 
-  /// There is a connection to a member again: tries at once what failed, and finds out how new the state is.
+  /// There is a connection to a member again: verifies the copy, tries at once what failed, and finds out how new the state is.
   package func memberConnected(now: Instant) {
     guard state != .stopped else { return }
+    // A watch that no member has created yet may reach the new one.
+    if upstream?.isCreated == false { closeWatch() }
+    doubt()
     if retries.isPausing { retry(now: now) }
     if !reads.isBusy { confirm(now: now) }
   }
@@ -83,7 +100,7 @@ extension Mirror {
   func retry(now: Instant) {
     retries.began()
     switch state {
-    case .following: if upstream == nil { openWatch(now: now) }
+    case .following: if upstream == nil { resume(now: now) }
     case .loading:
       if copy == nil { return beginCopy(now: now) }
       copy?.isPausing = false

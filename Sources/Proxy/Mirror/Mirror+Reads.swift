@@ -66,7 +66,7 @@ extension Mirror {
   /// True if the store shows a state of the cluster, new or old.
   private var isReadable: Bool {
     // Events of several ranges cannot be put together without progress replies.
-    store.isCopy && !isContradicted && state != .stopped
+    store.isCopy && !isContradicted && !lineage.mayBeMixed && state != .stopped
       && (trustsProgress || options.coverage.ranges.count == 1)
   }
   /// True if the mirror learns of revisions that changed none of its keys. With all keys there are none.
@@ -105,6 +105,7 @@ extension Mirror {
 
   /// Asks a member for the newest revision, for all reads that wait.
   func confirm(now: Instant) {
+    if isVerifying { return verify(now: now) }
     let number = nextNumber()
     let revision = reads.begin(number, shownRevision: store.currentRevision, now: now)
     var range = RangeRequest(key: options.coverage.ranges[0].key, revision: revision)
@@ -117,17 +118,19 @@ extension Mirror {
     isClusterAway = false
     let isOther = lastHeader.clusterID != 0 && lastHeader.clusterID != header.clusterID
     let isReset = header.revision < reads.shownRevision
+    if isVerifying, !isOther { return verificationReplied(reply, now: now) }
     lastHeader = header
     reads.confirmed(header.revision)
     if state == .following, isOther || isReset {
       let reason = "the cluster is at revision \(header.revision), and was at \(reads.shownRevision) before"
-      return discardState(because: isOther ? "this is another cluster" : reason, now: now)
+      return leaveHistory(because: isOther ? "this is another cluster" : reason, now: now)
     }
     requestProgressIfNeeded(now: now)
   }
 
   func confirmationFailed(_ status: RPCStatus, by number: UInt64, now: Instant) {
     guard reads.number == number else { return }
+    if isVerifying, verificationFailed(status, now: now) { return }
     if status == .compacted {
       reads.failedAsCompacted()
     } else {
@@ -149,7 +152,11 @@ extension Mirror {
       isClusterAway = true
       failConfirmation(now: now)
     }
-    if isBehind, let upstream, now - upstream.heardAt > Limits.Mirror.silentWatchTime { openWatch(now: now) }
+    if isBehind, let upstream, now - upstream.heardAt > Limits.Mirror.silentWatchTime {
+      closeWatch()
+      doubt()
+      resume(now: now)
+    }
   }
 
   /// Answers the reads whose revision the mirror has reached.

@@ -18,6 +18,7 @@ import Wire
 /// Rules:
 /// - `store` and `hub` always show one revision of the cluster, never a part of one.
 /// - A linearizable read is answered when the mirror has reached a revision that a member named after the read came.
+/// - Whenever the mirror resumes, it verifies its copy against the cluster before it confirms a read or applies a change.
 /// - Replies have the number of their request. A late one is ignored.
 package final class Mirror {
   package struct Options: Sendable {
@@ -78,6 +79,7 @@ package final class Mirror {
   /// sets this when it learns their version.
   package var trustsProgress = true
   var retries = Retries()
+  var lineage = Lineage()
   /// Numbers of requests and streams.
   private var lastNumber: UInt64 = 0
 
@@ -93,6 +95,7 @@ package final class Mirror {
       revision: store.currentRevision, compactedRevision: store.compactRevision + 1, seed: options.seed,
       progressInterval: options.watchProgressInterval)
     if isUsable, let kept {
+      lineage = Lineage(history: kept.history, recent: RecentChanges(in: store), isDoubted: true)
       lastHeader = kept.header
       freshSince = age == .always ? nil : now - age
       follow(now: now)
@@ -160,7 +163,7 @@ package final class Mirror {
   func follow(now: Instant) {
     state = .following
     upkeep.began(at: store.currentRevision, now: now)
-    openWatch(now: now)
+    resume(now: now)
   }
 
   /// Loads all keys anew, after a pause if it has just failed. Until that is done, the old state is shown as far as its age
@@ -179,8 +182,8 @@ package final class Mirror {
     if let old = copy.take() { effects.append(.discard(old.store.backend, keys: old.store)) }
   }
 
-  /// The cluster contradicts the state: it was restored from a backup, or is another one. Or the mirror continued at a revision of
-  /// which a compaction has left only a part. Nothing of the state may be shown.
+  /// A change does not fit the state, as when the mirror continued at a revision of which a compaction has left only a part. Nothing of
+  /// the state may be shown.
   func discardState(because reason: String, now: Instant) {
     effects.append(.endWatchers(because: reason))
     isContradicted = true

@@ -12,7 +12,7 @@ package enum MirrorEffect {
   /// Send the range to any member, then call `receive(_:for:)` with the reply or `callFailed`. The request has a time limit of
   /// `Limits.Client`.
   case fetchPage(RangeRequest, number: UInt64)
-  /// The same with a linearizable range that costs a member next to nothing. Better not at the member that failed last.
+  /// The same with a linearizable range that costs a member little. Better not at the member that failed last.
   case confirm(RangeRequest, number: UInt64)
   /// Open a watch stream at any member, with a watcher for each request in this order. Pass its replies to `receive(_:from:)`
   /// and its end to `watchEnded`. Better not at the member whose stream ended last.
@@ -22,6 +22,9 @@ package enum MirrorEffect {
   case requestProgress(stream: UInt64)
   /// End all watch streams that `hub` serves, with the status *unavailable*: clients then continue at their next revision.
   case endWatchers(because: String)
+  /// The cluster has another history than the copy, which the mirror has dropped. Cancel all watchers of `hub`, because they cannot
+  /// continue, and drop whatever else is remembered of the cluster.
+  case historyChanged(because: String)
   /// The mirrored keys need more than `maxBytes`. Pass everything on from now on.
   case stopped(usedBytes: Int64)
 }

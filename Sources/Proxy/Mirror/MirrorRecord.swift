@@ -7,8 +7,16 @@ import Wire
 struct MirrorRecord {
   var coverage: Coverage
   var header: ResponseHeader
+  /// Nil for a copy from Go members, or one that an earlier release wrote.
+  var history: History?
 
   private static let key = "mirror".bytes
+  /// A row of its own, which earlier releases ignore.
+  private static let historyKey = "mirrorHistory".bytes
+
+  static func store(_ history: History, in backend: any Backend) {
+    backend.put(.meta, historyKey, history.json.serialized())
+  }
 
   /// The store is of no use to a later process.
   static func remove(from backend: any Backend) { backend.delete(.meta, key) }
@@ -17,6 +25,7 @@ struct MirrorRecord {
   func store(in backend: any Backend) {
     let ranges = coverage.ranges.map { KeyValue(key: $0.key, value: $0.rangeEnd) }
     backend.put(.meta, Self.key, RangeResponse(header: header, kvs: ranges).encoded())
+    if let history { Self.store(history, in: backend) }
   }
 }
 
@@ -26,6 +35,9 @@ extension MirrorRecord {
     guard let stored = backend.get(.meta, Self.key), let record = try? RangeResponse(decoding: stored),
       let header = record.header
     else { return nil }
-    self.init(coverage: Coverage(record.kvs.map { KeyRange($0.key, $0.value) }), header: header)
+    let json: JSONValue? = backend.get(.meta, Self.historyKey).flatMap { try? JSONValue(parsing: $0) }
+    self.init(
+      coverage: Coverage(record.kvs.map { KeyRange($0.key, $0.value) }), header: header,
+      history: json.flatMap { History(json: $0) })
   }
 }

@@ -84,6 +84,14 @@ package final class ReadRights {
     onAuthenticationEnabled()
   }
 
+  /// The cluster has another history, with users and roles of its own. Reads that wait for a verdict go to a member.
+  package func forgetAll() {
+    let callers: [any RightsCaller] = checks.values.flatMap(\.callers)
+    (checks, checkedBytes, probed, probes) = ([:], 0, [:], [])
+    (remembered, rememberedBytes, openUntil, openProbedAt) = ([], 0, Instant(nanoseconds: .min), nil)
+    for caller in callers { caller.rightsReplied(.passOn) }
+  }
+
   package init() {}
 
   package func removeProbes() -> [Probe] { probes.isEmpty ? [] : exchange(&probes, with: []) }

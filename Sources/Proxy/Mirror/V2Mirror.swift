@@ -26,6 +26,8 @@ package final class V2Mirror {
   private struct Load {
     let number: UInt64
     let since: Instant
+    /// The tree's index at that time. The cluster cannot have a lower one.
+    let shownIndex: UInt64
     /// What the watch has brought meanwhile.
     var events: [V2Event] = []
   }
@@ -42,6 +44,8 @@ package final class V2Mirror {
   package private(set) var isLoaded = false
   /// The tree shows the state at its index, and no other.
   private var isExact = false
+  /// The watch broke since the last load. The cluster may have been restored meanwhile, even to the same index, so the tree is loaded again.
+  private var isDoubted = false
   /// A confirmed index that has not come in time. Either its event is late, or it has none.
   private var missingIndex: UInt64 = 0
   /// The time from which the tree was certainly the newest.
@@ -92,7 +96,7 @@ package final class V2Mirror {
     }
     guard isCurrent, !isWatch || stream?.isOpen == true else { return .passOn }
     // A watch from now on must not get the event of a write that its client has made before.
-    let needsNewest = request.quorum || isWatch && request.since == 0
+    let needsNewest = request.quorum || isWatch && request.since == 0 || isDoubted
     // Old knowledge may hide that authentication was enabled.
     return needsNewest || age > Limits.Mirror.rightTime ? .afterConfirmation(revision: 0) : .now(isOld: false)
   }
@@ -152,7 +156,9 @@ package final class V2Mirror {
 
   private func settleReads(now: Instant) {
     if let target = reads.target, let since = reads.requestedAt {
-      if isExact, Int64(clamping: tree.index) >= target {
+      if isDoubted {
+        reads.failed(.passOn)
+      } else if isExact, Int64(clamping: tree.index) >= target {
         freshSince = since
         reads.reached()
       } else if !isExact || now - since > Limits.Mirror.eventWaitTime {
@@ -180,6 +186,7 @@ package final class V2Mirror {
     else { return }
     effects.append(.closeWatch(number: stream.number))
     self.stream = nil
+    (isDoubted, load) = (true, nil)
   }
 
   /// A member has begun the watch, at the index of `new`.
@@ -189,6 +196,7 @@ package final class V2Mirror {
     stream?.isOpen = true
     note(new)
     if isClusterAway { confirm(now: now) }
+    if isDoubted { nextLoad = now }
     if new.index > max(lastEvent, isExact ? tree.index : 0) {
       // There may have been events since the last watch.
       tree.breakHistory()
@@ -211,6 +219,7 @@ package final class V2Mirror {
   package func watchEnded(_ failure: V2MirrorFailure, stream number: UInt64, now: Instant) {
     guard stream?.number == number else { return }
     stream = nil
+    (isDoubted, load) = (true, nil)
     nextStream = now + (failure == .refused ? Limits.Mirror.refusalPause : Limits.Mirror.treePause)
     // Find out whether the members are gone before a client does.
     if failure == .refused { forgetTree(now: now) } else { confirm(now: now) }
@@ -223,9 +232,9 @@ package final class V2Mirror {
       self.load = nil
       nextLoad = now + Limits.Mirror.treeInterval
     }
-    guard stream?.isOpen == true, !isCurrent, load == nil, now >= nextLoad else { return }
+    guard stream?.isOpen == true, !isCurrent || isDoubted, load == nil, now >= nextLoad else { return }
     let number = nextNumber()
-    load = Load(number: number, since: now)
+    load = Load(number: number, since: now, shownIndex: isLoaded ? tree.index : 0)
     effects.append(.load(number: number))
   }
 
@@ -234,12 +243,12 @@ package final class V2Mirror {
     guard let load, load.number == number else { return }
     self.load = nil
     nextLoad = now + Limits.Mirror.treeInterval
-    guard isSameCluster(new) else { return discardState(now: now) }
+    guard isSameCluster(new), new.index >= load.shownIndex else { return discardState(now: now) }
     guard reply.node.isDirectory, reply.etcdIndex <= Limits.Raft.index else { return }
     note(new)
     isExact = tree.install(reply, followedBy: load.events)
     owedEvent = (reply.node.newestFile, now)
-    isLoaded = true
+    (isLoaded, isDoubted) = (true, false)
     isClusterAway = false
     freshSince = load.since
   }
@@ -279,7 +288,7 @@ package final class V2Mirror {
   }
 
   /// This is another cluster, or it was restored from a backup. Nothing of the state may be shown.
-  private func discardState(now: Instant) {
+  package func discardState(now: Instant) {
     if let stream { effects.append(.closeWatch(number: stream.number)) }
     tree.breakHistory()
     (stream, load, freshSince) = (nil, nil, nil)
@@ -287,7 +296,7 @@ package final class V2Mirror {
     (lastEvent, historyStart, missingIndex) = (0, 0, 0)
     owedEvent = nil
     head = V2ReplyHead(clusterID: ClusterID(0), index: 0)
-    nextStream = now
+    (nextStream, nextLoad) = (now, now)
     reads.passAllOn()
     settleReads(now: now)
   }

@@ -80,6 +80,12 @@ struct WaitingReads {
     settleRequested(outcome)
   }
 
+  /// The confirmation under way does not count. Its reads wait for the next one.
+  mutating func requeue() {
+    (number, target) = (nil, nil)
+    gathered = exchange(&requested, with: []) + gathered
+  }
+
   /// A past revision is compacted. A member must tell which ones. Reads of the newest state wait for the next confirmation.
   mutating func failedAsCompacted() {
     number = nil

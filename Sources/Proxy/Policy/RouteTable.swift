@@ -91,6 +91,7 @@ package enum RouteTable {
   /// By decoded path. An entry that ends in `/*` covers the paths below it that have no entry of their own.
   package static let pages: [String: Entry] = [
     "/version": (.reads, .namespace),
+    "/history": (.reads, .namespace),
     "/metrics": (.reads, .namespace),
     "/health": (.reads, .namespace),
     "/livez": (.reads, .namespace),

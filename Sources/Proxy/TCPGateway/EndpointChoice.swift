@@ -26,6 +26,8 @@ struct EndpointChoice {
     var role: EndpointRole?
     /// The member has become unreachable since it showed its role. Another one may be starting at its address.
     var isRoleOutdated: Bool = false
+    /// Its member belongs to another history, so it gets no connection even as a last resort.
+    var isForeign: Bool = false
   }
   private var preference: EndpointPreference
   private var entries: [Entry] = []
@@ -44,10 +46,12 @@ struct EndpointChoice {
   /// The endpoint is active, and its role does not exclude it.
   func getsConnections(_ name: String) -> Bool { serving.contains { $0.endpoint.name == name && $0.isActive } }
 
-  private var servingRole: EndpointRole { entries.reduce(.witness) { min($0, $1.role ?? .voter) } }
+  private var servingRole: EndpointRole {
+    entries.reduce(.witness) { $1.isForeign ? $0 : min($0, $1.role ?? .voter) }
+  }
   private var serving: [Entry] {
     let role: EndpointRole = servingRole
-    return entries.filter { $0.role ?? .voter == role }
+    return entries.filter { $0.role ?? .voter == role && !$0.isForeign }
   }
 
   /// Installs another list. Endpoints that are in both lists stay active or inactive.
@@ -64,7 +68,9 @@ struct EndpointChoice {
   /// The endpoint for a connection; nil when the connection has `tried` all of them.
   mutating func pick(without tried: [Endpoint] = []) -> Endpoint? {
     let (entries, role): ([Entry], EndpointRole) = (entries, servingRole)
-    func isLeft(_ entry: Entry) -> Bool { entry.role ?? .voter == role && !tried.contains(entry.endpoint) }
+    func isLeft(_ entry: Entry) -> Bool {
+      entry.role ?? .voter == role && !entry.isForeign && !tried.contains(entry.endpoint)
+    }
     func isGood(_ entry: Entry) -> Bool { entry.isActive && !entry.isRoleOutdated }
     // After a rolling restart every endpoint may be inactive, and every member back.
     let needsGood = entries.contains { isGood($0) && isLeft($0) }
@@ -88,6 +94,12 @@ struct EndpointChoice {
     guard let index = index(of: name) else { return false }
     entries[index].isRoleOutdated = false
     return exchange(&entries[index].role, with: role) ?? .voter != role ?? .voter
+  }
+
+  /// Returns true if that is news.
+  mutating func set(_ name: String, isForeign: Bool) -> Bool {
+    guard let index = index(of: name) else { return false }
+    return exchange(&entries[index].isForeign, with: isForeign) != isForeign
   }
 
   /// A probe has not reached the endpoint. Clients' connections decide whether it is active.

@@ -1,5 +1,6 @@
 import Base
 import Event
+import ProxyHistory
 import TLS
 import Upstream
 
@@ -24,6 +25,12 @@ final class GatewayEndpoints {
   private var roleProbes: [String: RoleProbe] = [:]
   /// The last finding of each of them.
   private var findings: [String: RoleProbe.Finding] = [:]
+  private(set) var history: HistoryChoice<String> = HistoryChoice()
+  /// What each endpoint's probe found last.
+  private var identities: [String: ClusterIdentity] = [:]
+  private lazy var historyTimer: Timer = Timer(loop) { [unowned self] in reviewHistory() }
+  /// Called with the name of an endpoint whose open connections lead to another history now.
+  var onForeign: (String) -> Void = { _ in }
   /// Failed attempts to connect, by the endpoint's name.
   private(set) var failures: [String: UInt64] = [:]
   /// The gateway listens here, so no endpoint may lead here.
@@ -97,6 +104,9 @@ final class GatewayEndpoints {
     let endpoints: [Endpoint] = choice.endpoints.count > 1 ? choice.endpoints : []
     roleProbes = roleProbes.filter { name, _ in endpoints.contains { $0.name == name } }
     findings = findings.filter { roleProbes[$0.key] != nil }
+    identities = identities.filter { roleProbes[$0.key] != nil }
+    history.replace(.endpoints, by: endpoints.map(\.name))
+    reviewHistory()
     for endpoint in endpoints where roleProbes[endpoint.name] == nil {
       roleProbes[endpoint.name] = RoleProbe(endpoint, roleDialer) { [unowned self] in
         found($0, at: endpoint.name)
@@ -107,9 +117,17 @@ final class GatewayEndpoints {
   private func found(_ finding: RoleProbe.Finding, at name: String) {
     let address: LogField = LogField("address", name)
     let before: RoleProbe.Finding? = findings.updateValue(finding, forKey: name)
+    if case .role(let role, let identity) = finding {
+      identities[name] = identity
+      history.report(identity, at: name)
+      history.report(isVoter: role == .voter, at: name)
+    } else {
+      history.report(answers: false, at: name)
+    }
+    reviewHistory()
     switch finding {
     case .unreachable: choice.missed(name)
-    case .role(let role):
+    case .role(let role, _):
       guard choice.found(role, at: name) else { return }
       log(.info, "endpoint changed its role; only voters get connections", address, LogField("role", "\(role)"))
       // A promoted learner may have been deactivated when the member that it replaces stopped.
@@ -118,6 +136,8 @@ final class GatewayEndpoints {
       // A member that is stopping may reject one probe, so its role is dropped only after the second.
       if case .unknown? = before {
         _ = choice.found(nil, at: name)
+        identities[name] = nil
+        reviewHistory()
         return
       }
       choice.missed(name)
@@ -125,6 +145,28 @@ final class GatewayEndpoints {
         .warning,
         "cannot tell whether the endpoint is a learner or a witness; if members require client certificates, set --cert and --key",
         address, LogField("error", reason))
+    }
+  }
+
+  // MARK: The history
+
+  private func reviewHistory() {
+    let before: String? = history.problem
+    while let change = history.decide(at: loop.now) {
+      guard case .moved(let former) = change else { continue }
+      log(
+        .warning, "the gateway follows another history", LogField("from", former.name),
+        LogField("to", history.followed?.name ?? ""))
+    }
+    if let problem = history.problem, problem != before {
+      log(.warning, "refusing connections", LogField("error", problem))
+    }
+    if let deadline = history.deadline { historyTimer.once(after: max(.milliseconds(1), deadline - loop.now)) }
+    for name in choice.endpoints.map(\.name) {
+      let verdict = history.verdict(on: identities[name] ?? ClusterIdentity())
+      guard choice.set(name, isForeign: verdict != .admit), case .refuse(let reason) = verdict else { continue }
+      log(.warning, "endpoint gets no connections", LogField("address", name), LogField("error", reason))
+      onForeign(name)
     }
   }
 

@@ -13,6 +13,8 @@ final class GatewaySession: Listed {
   /// Endpoints that could not be reached for this client.
   private var tried: [EndpointChoice.Endpoint] = []
   var place = -1
+  /// The endpoint that the client is connected to.
+  private(set) var endpointName: String?
 
   private var isClosed = false
   private let traffic = SocketPair.Traffic()
@@ -55,6 +57,7 @@ final class GatewaySession: Listed {
       switch outcome {
       case .connected(let socket):
         gateway.endpoints.reached(endpoint, socket)
+        endpointName = endpoint.name
         join(socket)
       case .failed(let error): failed(endpoint, error.description)
       }

@@ -1,18 +1,19 @@
 import Base
 import Event
 import HTTP
+import ProxyHistory
 import TLS
 import Transport
 import Upstream
 
-/// Finds out whether an endpoint of the gateway is a voter, a learner or a witness.
+/// Finds out whether an endpoint of the gateway is a voter, a learner or a witness, and which history it belongs to.
 ///
 /// The gateway does not read its clients' bytes, so it asks the member itself: learners and witnesses refuse gRPC's health check, and
 /// name their role in the error. The probe keeps its connection open, because another member can take over an address only after that
 /// connection has ended. The gateway is not told which endpoints use TLS, so the probe tries both.
 final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   enum Finding: Equatable {
-    case role(EndpointRole)
+    case role(EndpointRole, ClusterIdentity)
     /// The endpoint is down or does not answer in time.
     case unreachable
     /// It accepts connections, but not the probe: it requires a client certificate, or does not serve gRPC.
@@ -32,6 +33,9 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   private let dialer: Dialer
   private let report: (Finding) -> Void
   private var connection: OutgoingConnection?
+  /// Of the present connection; nil until it is checked.
+  private var checked: IdentityProbe.Finding?
+  private var identityProbe: IdentityProbe?
   private var usesTLS: Bool = false
   /// The other choice of `usesTLS` has just failed.
   private var hasTriedOther: Bool = false
@@ -65,7 +69,11 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
       loop: dialer.loop, resolver: dialer.resolver, owner: self)
   }
 
-  private func disconnect() { connection.take()?.close() }
+  private func disconnect() {
+    identityProbe.take()?.cancel()
+    checked = nil
+    connection.take()?.close()
+  }
 
   private func finish(_ finding: Finding, nextAfter pause: TimeSpan) {
     timeout = nil
@@ -77,6 +85,20 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   // MARK: Events of the connection
 
   func outgoingReady(_ connection: OutgoingConnection) {
+    guard checked?.mayChange != false else { return askForRole(connection) }
+    let (authority, scheme): (String, String) = (endpoint.name, usesTLS ? "https" : "http")
+    let open: IdentityProbe.Open = { [unowned connection] method, fields, handler in
+      let page: Request = Request("GET", History.path, authority: authority, scheme: scheme, headers: fields)
+      return connection.open(method.map { .grpc($0, authority: authority, scheme: scheme) } ?? page, handler)
+    }
+    identityProbe = IdentityProbe(open: open) { [unowned self, unowned connection] found in
+      // Without a finding, `outgoingClosed` or the timeout follows.
+      checked = found
+      if found != nil { askForRole(connection) }
+    }
+  }
+
+  private func askForRole(_ connection: OutgoingConnection) {
     let call: Call? = connection.open(
       .grpc(HealthProbe.callPath, authority: endpoint.name, scheme: usesTLS ? "https" : "http"), self)
     call?.sendMessage([])
@@ -111,7 +133,8 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     backoff = Limits.Gateway.roleInterval
     // A learner may be promoted at any time.
     finish(
-      .role(role), nextAfter: role == .learner ? Limits.Gateway.roleRetryInterval : Limits.Gateway.roleInterval)
+      .role(role, checked?.identity ?? ClusterIdentity()),
+      nextAfter: role == .learner ? Limits.Gateway.roleRetryInterval : Limits.Gateway.roleInterval)
   }
 
   /// `outgoingClosed` or the timeout follows.

@@ -3,6 +3,7 @@ import Config
 import Discovery
 import Downstream
 import Event
+import ProxyHistory
 import TLS
 import Telemetry
 import Transport
@@ -87,7 +88,9 @@ private final class GatewayProgram: ProxyProgram {
     do { url = try EndpointURL(parsing: "http://" + address) } catch {
       throw ProxyFailure("failed to validate metrics address \(goQuoted(address)): it must be host:port")
     }
-    let pages = StatusPages(metrics, health: { $0(gateway.endpoints.choice.hasActive) })
+    let pages = StatusPages(
+      metrics, health: { $0(gateway.endpoints.choice.hasActive) },
+      problem: { gateway.endpoints.history.problem })
     try server.http.listen(url, context: server.makeContext(pages), tls: nil, isReserved: true)
     loop.onTurnEnd = { server.http.flush() }
     server.start()
@@ -169,5 +172,6 @@ extension TCPGateway {
     text.begin(
       "etcd_gateway_dial_failures_total", .counter, "Failed attempts to connect to an endpoint.")
     for name in names { text.sample("endpoint=\(MetricsText.quoted(name))", endpoints.failures[name] ?? 0) }
+    endpoints.history.appendMetrics(to: &text)
   }
 }

@@ -8,9 +8,12 @@ import Platform
 /// A new version is written to a second file, synced and renamed. As etcd 3.4: etcdmain/etcd.go, startProxy.
 package struct ClusterFile: Sendable {
   package let directory: String
-  package var path: String { directory + "/cluster" }
+  package let path: String
 
-  package init(dataDirectory: String) { directory = dataDirectory + "/proxy" }
+  package init(dataDirectory: String) { self.init(directory: dataDirectory + "/proxy", name: "cluster") }
+
+  /// For another small file that is replaced in the same way.
+  init(directory: String, name: String) { (self.directory, path) = (directory, directory + "/" + name) }
 
   /// Creates the directory and checks that it can be written.
   package func prepare() throws(ProxyFailure) {
@@ -20,13 +23,19 @@ package struct ClusterFile: Sendable {
       if mkdir(made, 0o700) != 0, errno != EEXIST { throw failure("mkdir", made) }
       made += "/"
     }
-    let probe = directory + "/.touch"
+    let probe = path + ".touch"
     try write([], to: probe)
     unlink(probe)
   }
 
   /// The kept peer URLs; nil without a file.
   package func read() throws(ProxyFailure) -> [EndpointURL]? {
+    guard let bytes = try contents() else { return nil }
+    return try parse(bytes)
+  }
+
+  /// Nil without a file.
+  func contents() throws(ProxyFailure) -> Bytes? {
     let descriptor = cshim_open(path, O_RDONLY | O_CLOEXEC, 0)
     if descriptor < 0, errno == ENOENT { return nil }
     guard descriptor >= 0 else { throw failure("open", path) }
@@ -35,7 +44,7 @@ package struct ClusterFile: Sendable {
     let (bytes, code) = BlockingIO.read(from: descriptor, limit: limit + 1)
     if let code { throw ProxyFailure("read \(path): \(systemText(code))") }
     guard bytes.count <= limit else { throw ProxyFailure("\(path) is longer than \(limit) bytes: \(advice)") }
-    return try parse(bytes)
+    return bytes
   }
 
   private var advice: String { "remove it to find the cluster by --initial-cluster or discovery again" }
@@ -60,9 +69,11 @@ package struct ClusterFile: Sendable {
   }
 
   /// Blocks until the file is on the disk, so it must not be called on the event loop.
-  package func write(_ urls: [EndpointURL]) throws(ProxyFailure) {
+  package func write(_ urls: [EndpointURL]) throws(ProxyFailure) { try replace(with: Self.content(urls)) }
+
+  func replace(with content: Bytes) throws(ProxyFailure) {
     let beside = path + ".bak"
-    try write(Self.content(urls), to: beside)
+    try write(content, to: beside)
     guard rename(beside, path) == 0 else { throw failure("rename", path) }
   }
 

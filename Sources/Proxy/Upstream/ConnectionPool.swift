@@ -1,6 +1,7 @@
 import Base
 import Event
 import HTTP
+import ProxyHistory
 
 /// Waits for a connection to an endpoint.
 protocol UpstreamWaiter: AnyObject {
@@ -14,6 +15,8 @@ protocol UpstreamWaiter: AnyObject {
 ///
 /// Requests that are no gRPC share HTTP/2 connections too, where the endpoint answers them there. Members of this project do, and Go's
 /// with TLS; Go's without TLS know only gRPC there. Each connection is probed for this, since another program may take an endpoint's place.
+///
+/// Many properties: each kind of check keeps its state beside the connections that it concerns.
 package final class ConnectionPool {
   package let id: Director.ID
   package let url: EndpointURL
@@ -34,6 +37,10 @@ package final class ConnectionPool {
   package internal(set) var lastError: String = ""
   /// The probe under way.
   var healthProbe: HealthProbe?
+  /// The identity for which the last new connection was refused; nil if it was admitted, or failed for another reason.
+  private(set) var refusedIdentity: ClusterIdentity?
+  /// The repeated check of the endpoint's identity while one is under way, and when the next one is due.
+  private var recheck: (check: ConnectionCheck?, due: Instant) = (nil, Instant(nanoseconds: 0))
   private let dialer: UpstreamDialer
   /// Called when the endpoint ends a connection that was usable.
   private let onLost: (_ lane: Lane, _ reason: String) -> Void
@@ -154,6 +161,7 @@ package final class ConnectionPool {
   // MARK: Events of connections
 
   func connectionReady(_ connection: UpstreamConnection) {
+    if !connection.lane.isAuxiliary { refusedIdentity = nil }
     guard connection.lane.isHTTP2 else { return connectionFreed(connection) }
     while connection.hasRoom, let waiter = nextWaiter(connection.lane) { waiter.connected(connection) }
     if waiting[connection.lane]?.isEmpty == false { openShared(connection.lane) }
@@ -165,8 +173,19 @@ package final class ConnectionPool {
     idle.append(connection)
   }
 
-  /// - Parameter isLost: the endpoint ended the connection.
-  func connectionClosed(_ connection: UpstreamConnection, _ reason: String, isLost: Bool = false) {
+  /// The endpoint closes each HTTP/1.1 connection after one reply, so the check has used this one up. The next one inherits its result.
+  func replace(_ connection: UpstreamConnection, finding: IdentityProbe.Finding) {
+    connections.remove(connection)
+    connections.add(UpstreamConnection(.http1, dialer, pool: self, finding: finding))
+  }
+
+  /// - Parameters:
+  ///   - isLost: the endpoint ended the connection.
+  ///   - refused: the identity for which the proxy ended it.
+  func connectionClosed(
+    _ connection: UpstreamConnection, _ reason: String, isLost: Bool = false, refused: ClusterIdentity? = nil
+  ) {
+    if !connection.isReady, !connection.lane.isAuxiliary { refusedIdentity = refused }
     connections.remove(connection)
     var wasFree = connection.isReady
     if connection.lane.isHTTP2 {
@@ -181,10 +200,41 @@ package final class ConnectionPool {
       wasFree = index != nil
     }
     // The endpoint's process may be gone.
-    if isLost, wasFree, !isRetired { onLost(connection.lane, reason) }
+    if isLost, wasFree, !isRetired, connection.lane != .check { onLost(connection.lane, reason) }
     guard !connection.isReady else { return }
     // The endpoint refused a connection. All requests that wait in this lane try another endpoint.
     for waiter in waiting.removeValue(forKey: connection.lane) ?? [] { waiter.couldNotConnect(reason) }
+  }
+
+  // MARK: The history
+
+  /// Closes the connections that the proxy's present choice of a history does not admit.
+  func closeForeignConnections() {
+    for connection in Array(connections) where connection.isReady {
+      if case .refuse(let reason) = dialer.history.verdict(on: connection.identity) { lose(connection, reason) }
+    }
+  }
+
+  private func lose(_ connection: UpstreamConnection, _ reason: String) {
+    connection.close(reason)
+    if !isRetired { onLost(connection.lane, reason) }
+  }
+
+  /// A proxy can move to another history while its connections stay open, and a member can acquire its first one.
+  private func recheckIfDue(at now: Instant) {
+    guard recheck.check == nil, now >= recheck.due, !isRetired,
+      connections.contains(where: { $0.isReady && $0.finding?.mayChange == true })
+    else { return }
+    recheck.due = now + Limits.ProxyHistory.recheckInterval
+    recheck.check = ConnectionCheck(again: self) { [weak self] found in
+      guard let self else { return }
+      recheck.check = nil
+      guard let found, found.identity.isKnown else { return }
+      for connection in connections where connection.finding?.mayChange == true { connection.finding = found }
+      dialer.history.choice.report(found.identity, at: url)
+      closeForeignConnections()
+      dialer.history.review()
+    }
   }
 
   // MARK: Time and end
@@ -192,6 +242,8 @@ package final class ConnectionPool {
   func tick(at now: Instant) {
     for connection in Array(connections) { connection.tick(at: now) }
     staleCheck.tick(connections, at: now)
+    recheckIfDue(at: now)
+    for connection in shared where connection.lane == .check && connection.isAvailable { connection.drain() }
     // The least recently used come first.
     while let oldest = idle.first, now - oldest.lastChange >= Limits.HTTPProxy.idleTime { oldest.close() }
   }

@@ -23,7 +23,7 @@ package struct Director {
 
   /// To be carried out in order.
   package enum Effect: Equatable, Sendable {
-    /// Fetch the list of members from the first of these peers that has it, then call `membersFetched` or `fetchFailed`.
+    /// Fetch the list of members from these peers, then call `membersFetched` or `fetchFailed`.
     case fetchMembers([EndpointURL])
     /// Keep these peer URLs for the next start.
     case save([EndpointURL])
@@ -102,7 +102,7 @@ package struct Director {
   private var endpoints: [Endpoint] = []
   private(set) var peers: [EndpointURL]
   /// Peers that DNS names. They are tried when no known peer answers.
-  private var discoveredPeers: [EndpointURL] = []
+  private(set) var discoveredPeers: [EndpointURL] = []
   /// Why the known peers gave no list. Set while the discovered ones are tried.
   private var knownPeersFailure: String?
   /// The peer URLs in the file.
@@ -136,8 +136,12 @@ package struct Director {
   }
 
   /// A peer sent the URLs of all members.
+  ///
+  /// - Parameter isProvisional: the proxy may yet return to another history, so the list must not replace a saved one. It is fetched
+  ///   again soon.
   package mutating func membersFetched(
-    clients: [EndpointURL], peers found: [EndpointURL], cluster id: UInt64, at now: Instant
+    clients: [EndpointURL], peers found: [EndpointURL], cluster id: UInt64, isProvisional: Bool = false,
+    at now: Instant
   ) -> [Effect] {
     guard !clients.isEmpty, !found.isEmpty else {
       return fetchFailed("no member of the list has a client URL yet", at: now)
@@ -147,7 +151,10 @@ package struct Director {
     lastFailure = nil
     knownPeersFailure = nil
     lastFetch = now
-    nextFetch = now + fetchPause
+    nextFetch =
+      now
+      + (isProvisional
+        ? min(fetchPause, max(rules.failureWait, Limits.HTTPProxy.memberListRetryInterval)) : fetchPause)
     fetchPause = min(TimeSpan(nanoseconds: fetchPause.nanoseconds * 2), rules.refreshInterval)
     if let cluster, cluster != id {
       effects.append(
@@ -157,7 +164,8 @@ package struct Director {
     effects += replace(by: clients, at: now)
     if cluster == nil { effects.append(.log(.info, "endpoints found \(goQuoted(clients.map(\.text)))")) }
     cluster = id
-    if found != saved {
+    if found != saved, !isProvisional || saved == nil {
+      saved = found
       effects.append(.save(found))
       if peers != found {
         effects.append(
@@ -166,15 +174,22 @@ package struct Director {
             "proxy: updated peer urls in cluster file from [\(words(peers))] to [\(words(found))]"))
       }
     }
-    saved = found
     peers = found
     return effects
   }
 
   /// An endpoint failed. Its member may have been replaced, and the others may be next.
-  private mutating func fetchSoon(at now: Instant) {
+  mutating func fetchSoon(at now: Instant) {
     fetchPause = min(Limits.HTTPProxy.memberListRetryInterval, rules.refreshInterval)
     if let due = nextFetch { nextFetch = min(due, max(now, lastFetch + fetchPause)) }
+  }
+
+  /// The proxy serves another history now, so endpoints and peers that were refused may be of use.
+  mutating func historyChanged(at now: Instant) {
+    if nextFetch != nil, !peers.isEmpty { nextFetch = now }
+    for index in endpoints.indices where endpoints[index].isFailed && endpoints[index].nextProbe != nil {
+      endpoints[index].nextProbe = now
+    }
   }
 
   /// Uses these endpoints from now on. Those that stay keep their state.

@@ -3,6 +3,7 @@ import Client
 import Config
 import Discovery
 import Event
+import ProxyHistory
 import TLS
 import Transport
 import Wire
@@ -59,7 +60,8 @@ package final class GRPCProxyMembers {
       preference: EndpointPreference(
         settings.features.preference, endpoints: discovery == nil ? first : [], seed: seed),
       standing: StandingConnections(settings.features, keepAlives: settings.keepAlives, ioThreads: ioThreads),
-      connectionLimit: connectionLimit, log: log, logsAsHTTPProxy: settings.forwardsPages)
+      connectionLimit: connectionLimit, log: log, identityFile: identityFile,
+      logsAsHTTPProxy: settings.forwardsPages)
     members.install(endpoints)
     discovery?.onChange = { [unowned self] in members.install($0.compactMap { endpoint($0.url) }) }
     if settings.endpointSyncInterval > .zero {
@@ -67,6 +69,13 @@ package final class GRPCProxyMembers {
       syncTimer = Timer(loop, after: settings.endpointSyncInterval) { [unowned self] in sync(members, client) }
     }
     return members
+  }
+
+  /// A proxy that needs no directory otherwise does not create the default one, in whatever its working directory is.
+  private var identityFile: IdentityFile? {
+    let hasDirectory: Bool =
+      settings.features.mirror.isOn || !["", "default.proxy"].contains(settings.dataDirectory)
+    return hasDirectory ? IdentityFile(directory: settings.dataDirectory, log: log) : nil
   }
 
   /// Dials an endpoint for a page that the proxy fetches for itself. No client's request travels on such a connection, so its certificate may
@@ -102,7 +111,11 @@ package final class GRPCProxyMembers {
           member.clientURLs.compactMap { self.endpoint($0, name: member.name) }
         }
         // A cluster whose members advertise nothing is still reached by the present endpoints.
-        if !found.isEmpty { members.install(found) }
+        guard !found.isEmpty else { return }
+        // The proxy could not return from a provisional choice without the earlier endpoints.
+        let earlier: Set<EndpointURL> = members.history.choice.earlierSites(in: .endpoints).subtracting(
+          found.map(\.url))
+        members.install(found + earlier.sorted().map { MemberEndpoint(url: $0) })
       case .failure(let failure): log(.warning, "Auto sync endpoints failed.", LogField("error", "\(failure)"))
       }
     }

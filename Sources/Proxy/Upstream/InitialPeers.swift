@@ -8,7 +8,7 @@ import Discovery
 /// then on, whichever was used (`PeerDiscovery`). As etcd 3.4: etcdmain/etcd.go, startProxy.
 package struct InitialPeers {
   let urls: [EndpointURL]
-  let isFromFile: Bool
+  package let isFromFile: Bool
 
   /// - Parameter discover: nil where the settings name no discovery service.
   package init(_ settings: Settings, _ file: ClusterFile, _ log: Log, _ discover: () throws -> [EndpointURL]?)

@@ -21,6 +21,8 @@ package struct MemberList: Equatable, Sendable {
   /// The members' names by their client URLs.
   package var names: [EndpointURL: String] = [:]
   package var roles: [EndpointURL: EndpointRole] = [:]
+  /// The peer URLs of learners and witnesses.
+  package var nonVoterPeers: Set<EndpointURL> = []
 
   /// - Parameter clusterHeader: the value of `X-Etcd-Cluster-ID`.
   package init(body: Bytes, clusterHeader: String?) throws(ProxyFailure) {
@@ -39,6 +41,7 @@ package struct MemberList: Equatable, Sendable {
     for member in members {
       let role: EndpointRole =
         member["isWitness"]?.bool == true ? .witness : member["isLearner"]?.bool == true ? .learner : .voter
+      if role != .voter { nonVoterPeers.formUnion(Self.urls([member], "peerURLs")) }
       for url in Self.urls([member], "clientURLs") {
         names[url] = member["name"]?.string
         // Members may share a URL, such as that of a load balancer.

@@ -3,6 +3,7 @@ import Config
 import Event
 import HTTP
 import Platform
+import ProxyHistory
 import TLS
 import Transport
 
@@ -16,7 +17,7 @@ final class MemberListSource {
   /// Writes `proxy/cluster`, since a slow disk would hold up the loop. Nil until there is something to write.
   private var writer: Thread?
   private let unwritten: Mailbox<[EndpointURL]> = Mailbox()
-  private var fetch: PeerFetch?
+  private var survey: PeerSurvey?
   /// nil without `--discovery-srv`.
   private var discovery: PeerDiscovery?
 
@@ -28,46 +29,20 @@ final class MemberListSource {
     self.log = log
   }
 
-  typealias Done = (Result<MemberList, ProxyFailure>) -> Void
-
-  /// Fetches the list from the first peer that has one. Calls `done` once, never from here.
-  /// As etcd 3.4: etcdserver/cluster_util.go, GetClusterFromRemotePeers.
-  func fetch(from peers: [EndpointURL], _ done: @escaping Done) {
+  /// Asks all these peers. Calls `done` once, never from here.
+  func survey(
+    _ peers: [EndpointURL], isUsable: @escaping (ClusterIdentity) -> Bool,
+    _ done: @escaping (PeerSurvey.Results) -> Void
+  ) {
     let context: TLSContext?
     do throws(TLSError) {
       context = peers.contains(where: \.scheme.isSecure) ? try tls.context(.peers) : nil
-    } catch { return fail("\(error)", done) }
+    } catch {
+      return loop.post { done(peers.map { ($0, .failure(ProxyFailure("\(error)"))) }) }
+    }
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: resolver, tls: context, dialTimeout: settings.proxyDialTimeout)
-    ask(peers[...], dialer, reasons: [], done)
-  }
-
-  /// - Parameter reasons: why the peers before these gave no list.
-  private func ask(
-    _ peers: ArraySlice<EndpointURL>, _ dialer: PeerCall.Dialer, reasons: [String], _ done: @escaping Done
-  ) {
-    guard let peer = peers.first else {
-      return fail(reasons.isEmpty ? "no peer URL is known" : reasons.joined(separator: "; "), done)
-    }
-    let request = Request("GET", "/members", authority: peer.authority, scheme: peer.scheme.rawValue)
-    fetch = PeerFetch(dialer, peer, request, timeout: Limits.HTTPProxy.memberListTimeout) {
-      [weak self] result in
-      do {
-        let reply: PeerFetch.Reply = try result.get()
-        guard reply.status == 200 else {
-          throw ProxyFailure("GET /members was answered with status \(reply.status)")
-        }
-        done(.success(try MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"])))
-      } catch {
-        guard let self else { return }
-        let reason: String = (error as? PeerFetchFailure)?.rejection.map(tls.reason(forPeer:)) ?? "\(error)"
-        ask(peers.dropFirst(), dialer, reasons: reasons + ["\(peer.text): \(reason)"], done)
-      }
-    }
-  }
-
-  private func fail(_ reason: String, _ done: @escaping Done) {
-    loop.post { done(.failure(ProxyFailure(reason))) }
+    survey = PeerSurvey(peers, dialer, tls, loop: loop, isUsable: isUsable, done)
   }
 
   /// The members' endpoints, without the proxy's own.

@@ -33,7 +33,7 @@ final class StaleConnectionCheck: UpstreamWaiter {
 
   /// Call it about once a second.
   func tick(_ connections: [UpstreamConnection], at now: Instant) {
-    checkHTTP2(connections.filter { $0.isReady && $0.lane.isHTTP2 && $0.lane != .trial }, at: now)
+    checkHTTP2(connections.filter { $0.isReady && $0.lane.isHTTP2 && !$0.lane.isAuxiliary }, at: now)
     checkHTTP1(connections.filter { $0.isReady && !$0.lane.isHTTP2 }, at: now)
   }
 

@@ -2,6 +2,7 @@ import Base
 import Client
 import Event
 import HTTP
+import ProxyHistory
 import TLS
 import Transport
 
@@ -19,6 +20,11 @@ package enum Lane: CaseIterable {
   case mirror
   /// Only for `StaleConnectionCheck`, to find out whether a new connection would work.
   case trial
+  /// Only for `ConnectionCheck`. These connections are renewed every second, so that a check never waits on a dead one.
+  case check
+
+  /// Its connections carry no request, so they may lead to any history.
+  var isAuxiliary: Bool { self == .trial || self == .check }
 
   package var isHTTP2: Bool { self != .http1 && self != .pages }
 }
@@ -33,7 +39,13 @@ package final class UpstreamConnection: Listed, CallConnection {
   var servesPages: Bool?
   /// It has carried calls before.
   private(set) var isUsed = false
+  /// It is connected, checked and admitted.
   private(set) var isReady = false
+  /// What the check of the connection has found.
+  var finding: IdentityProbe.Finding?
+  private var check: ConnectionCheck?
+  /// HTTP/1.1: the check's request occupies the connection.
+  private var isBusyWithCheck: Bool = false
   /// It ended because nothing came for `--proxy-read-timeout`.
   package private(set) var didTimeOut = false
   /// When a call last began or ended.
@@ -43,12 +55,16 @@ package final class UpstreamConnection: Listed, CallConnection {
   private let dialer: UpstreamDialer
   private var connection: OutgoingConnection?
   private var isClosed = false
+  /// Why the connection ended while its check was under way.
+  private var lastFailure: String?
   /// Notices an endpoint that takes no more bytes, by looks at the connection from time to time.
   private var sending = ProgressWatch()
   /// The probe of this connection that is under way.
   private var ownProbe: (call: ProbeCall, sentAt: Instant)?
 
-  init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool) {
+  /// - Parameter finding: of a check that has just used up another connection. This one is then not checked.
+  init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool, finding: IdentityProbe.Finding? = nil) {
+    self.finding = finding
     self.lane = lane
     self.dialer = dialer
     self.pool = pool
@@ -68,6 +84,8 @@ package final class UpstreamConnection: Listed, CallConnection {
     guard case .tls(let error)? = connection?.failure else { return nil }
     return dialer.tls.explained(error, lane.isHTTP2 ? .back2 : .back1)
   }
+  var loop: EventLoop { dialer.loop }
+  var identity: ClusterIdentity { finding?.identity ?? ClusterIdentity() }
   var address: SocketAddress? { connection?.address }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }
   var lastReceived: Instant { connection?.lastReceived ?? lastChange }
@@ -108,6 +126,50 @@ package final class UpstreamConnection: Listed, CallConnection {
     return open(request, handler)
   }
 
+  /// Opens a call of the proxy itself, marked so that it cannot go round in a loop.
+  func openMarked(_ method: String, _ handler: any CallHandler) -> Call? {
+    var metadata: HeaderList = HeaderList()
+    dialer.via.add(to: &metadata)
+    return open(method, timeout: nil, metadata: metadata, handler)
+  }
+
+  // MARK: The check of the history
+
+  private func beginCheck() {
+    isBusyWithCheck = !lane.isHTTP2
+    check = ConnectionCheck(self) { [self] found in
+      check = nil
+      guard let found else { return close(lastFailure ?? "the connection was lost before a reply came") }
+      finding = found
+      guard found.closesConnection || lastFailure != nil, !lane.isHTTP2 else { return submit() }
+      guard !isClosed else { return }
+      isClosed = true
+      connection?.close()
+      pool.replace(self, finding: found)
+    }
+  }
+
+  private func submit() {
+    guard !isClosed, !isReady, finding != nil, !isBusyWithCheck else { return }
+    if let lastFailure { return close(lastFailure) }
+    dialer.history.checked(self)
+  }
+
+  /// The connection may carry requests from now on.
+  func admit() {
+    guard !isClosed, !isReady else { return }
+    (isReady, isUsed, lastChange) = (true, false, dialer.loop.now)
+    pool.connectionReady(self)
+  }
+
+  /// The connection leads to another history.
+  func refuse(_ reason: String) {
+    guard !isClosed else { return }
+    isClosed = true
+    connection?.close()
+    pool.connectionClosed(self, reason, refused: identity)
+  }
+
   // MARK: Probes of HTTP/2 connections
 
   /// Opens a call that needs no permission, disk or quorum. It is not a ping, because members disconnect clients that ping often.
@@ -140,6 +202,7 @@ package final class UpstreamConnection: Listed, CallConnection {
   func close(_ reason: String = "closed") {
     guard !isClosed else { return }
     isClosed = true
+    check.take()?.cancel()
     connection?.close()
     pool.connectionClosed(self, reason)
   }
@@ -149,6 +212,12 @@ package final class UpstreamConnection: Listed, CallConnection {
     let silence = now - max(connection.lastReceived, lastChange)
     if connection.isConnected, !connection.isReady, silence > Limits.HTTPProxy.handshakeTime {
       return close("TLS handshake timeout")
+    }
+    if check != nil || isBusyWithCheck, silence > Limits.HTTPProxy.handshakeTime {
+      close("it does not answer which cluster it belongs to")
+      // The endpoint counts as failed now, so no probe will find it hung and end the requests on its other connections.
+      if dialer.standing == nil { pool.close() }
+      return
     }
     connection.tick(at: now)
     if dialer.readTimeout > .zero, lane == .http1, connection.callCount > 0, silence >= dialer.readTimeout {
@@ -166,23 +235,29 @@ package final class UpstreamConnection: Listed, CallConnection {
 
 extension UpstreamConnection: OutgoingConnectionOwner {
   package func outgoingReady(_ connection: OutgoingConnection) {
-    isReady = true
     lastChange = dialer.loop.now
-    pool.connectionReady(self)
+    if lane.isAuxiliary { return admit() }
+    finding == nil ? beginCheck() : dialer.loop.post { [self] in submit() }
   }
 
   package func outgoingFreed(_ connection: OutgoingConnection) {
     lastChange = dialer.loop.now
+    guard !exchange(&isBusyWithCheck, with: false) else { return dialer.loop.post { [self] in submit() } }
     pool.connectionFreed(self)
   }
 
   package func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
     guard !isClosed else { return }
-    isClosed = true
     let reason: String =
       dialer.keeps(lane)
       ? failure.grpcText(authority: pool.url.authority, wasReady: isReady, tlsFailure: tlsFailure)
       : tlsFailure ?? failure.description
+    // The check decides what follows: its reply may have announced the end.
+    if check != nil {
+      (lastFailure, isBusyWithCheck) = (reason, false)
+      return
+    }
+    isClosed = true
     let isLost: Bool = if case .lost = failure { true } else { dialer.keeps(lane) }
     pool.connectionClosed(self, reason, isLost: isLost)
   }

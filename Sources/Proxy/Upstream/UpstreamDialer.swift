@@ -29,6 +29,7 @@ final class UpstreamDialer {
   let resolver: Resolver
   let tls: UpstreamTLS
   let via: ViaMark
+  let history: UpstreamHistory
   /// Nil where only requests make connections.
   let standing: StandingConnections?
   let readTimeout: TimeSpan
@@ -41,8 +42,9 @@ final class UpstreamDialer {
 
   init(
     _ loop: EventLoop, _ settings: Settings, tls: UpstreamTLS, via: ViaMark, standing: StandingConnections?,
-    http1Limit: Int
+    history: UpstreamHistory, http1Limit: Int
   ) {
+    self.history = history
     self.loop = loop
     self.tls = tls
     self.via = via

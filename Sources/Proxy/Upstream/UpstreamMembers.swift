@@ -2,6 +2,7 @@ import Base
 import Config
 import Event
 import HTTP
+import ProxyHistory
 import Transport
 
 /// The members of a proxy: which there are, their health, and a pool of connections to each.
@@ -38,11 +39,12 @@ package final class UpstreamMembers {
   ///   - peers: where to get the list of members; nil if the endpoints are given to `install`.
   ///   - standing: nil where only requests make connections.
   ///   - connectionLimit: HTTP/1.1 connections to all members together.
+  ///   - identityFile: keeps the history for the next start; nil where the proxy has no directory.
   ///   - logsAsHTTPProxy: the log gets the lines of etcd's package `proxy/httpproxy`.
   package init(
     _ loop: EventLoop, _ settings: Settings, peers: InitialPeers?, tls: UpstreamTLS, via: ViaMark = ViaMark(),
     preference: EndpointPreference, standing: StandingConnections? = nil, connectionLimit: Int, log: Log,
-    logsAsHTTPProxy: Bool = true
+    identityFile: IdentityFile? = nil, logsAsHTTPProxy: Bool = true
   ) {
     self.log = log
     proxyLog = logsAsHTTPProxy ? log.named("proxy/httpproxy") : .silent
@@ -51,14 +53,28 @@ package final class UpstreamMembers {
       refreshInterval: settings.proxyRefreshInterval, preference: preference, staysConnected: standing != nil)
     director = Director(
       rules, peers: peers?.urls ?? [], saved: peers?.isFromFile == true ? peers?.urls : nil)
-    dialer = UpstreamDialer(loop, settings, tls: tls, via: via, standing: standing, http1Limit: connectionLimit)
+    dialer = UpstreamDialer(
+      loop, settings, tls: tls, via: via, standing: standing,
+      history: UpstreamHistory(loop, file: identityFile, log: log), http1Limit: connectionLimit)
     source = MemberListSource(loop, settings, dialer.resolver, tls, log: log)
+    history.choice.replace(.peers, by: director.peers)
+    history.onChoice = { [unowned self] in
+      for pool in pools + leaving { pool.closeForeignConnections() }
+      director.historyChanged(at: now)
+      setDeadline()
+    }
+    history.onRefusal = { [unowned self] in
+      // What the peers said last may be outdated too.
+      director.fetchSoon(at: now)
+      setDeadline()
+    }
   }
 
   package var loop: EventLoop { dialer.loop }
   package var now: Instant { loop.now }
   package var via: ViaMark { dialer.via }
   package var tls: UpstreamTLS { dialer.tls }
+  package var history: UpstreamHistory { dialer.history }
   var resolver: Resolver { dialer.resolver }
 
   /// Fetches the list of members, and calls `done` after the first reply or failure.
@@ -66,6 +82,7 @@ package final class UpstreamMembers {
     onFirstAttempt = done
     startTimers()
     source.followDNS { [unowned self] peers in
+      history.choice.replace(.dns, by: peers)
       director.discovered(peers, at: now)
       setDeadline()
     }
@@ -92,7 +109,12 @@ package final class UpstreamMembers {
       if let role = endpoint.role { effects += director.found(role, at: id) }
     }
     leaving += former.filter { pool($0.id) == nil }
+    history.choice.replace(.endpoints, by: pools.map(\.url))
+    for endpoint in endpoints {
+      if let role = endpoint.role { history.choice.report(isVoter: role == .voter, at: endpoint.url) }
+    }
     perform(effects)
+    history.review()
     guard dialer.standing != nil, ticker != nil, !pools.elementsEqual(former, by: ===) else { return }
     log(.info, "members changed", LogField("endpoints", .texts(pools.map(\.label))))
     if hasConnected { onConnected?() }
@@ -126,6 +148,7 @@ package final class UpstreamMembers {
   /// Closes every connection. Open requests fail.
   package func close() {
     waiting.close()
+    history.close()
     (deadlineTimer, loopTimer) = (nil, nil)
     let all: [ConnectionPool] = pools + leaving
     pools = []
@@ -230,23 +253,59 @@ package final class UpstreamMembers {
   }
 
   private func fetchMembers(_ peers: [EndpointURL]) {
-    source.fetch(from: peers) { [unowned self] result in
-      switch result {
+    let isKnownList: Bool = peers == director.peers
+    let earlier: [EndpointURL] =
+      isKnownList ? history.choice.sites(in: .peers).subtracting(peers).sorted() : []
+    let isUsable: (ClusterIdentity) -> Bool = { [unowned self] in
+      history.decision.followed?.conflicts(with: $0) != true
+    }
+    source.survey(peers + earlier, isUsable: isUsable) { [unowned self] results in
+      switch choose(from: results) {
       case .success(let list):
-        let found: [MemberEndpoint] = source.endpoints(of: list)
-        let effects: [Director.Effect] = director.membersFetched(
-          clients: found.map(\.url), peers: list.peerURLs, cluster: list.clusterID, at: now)
-        // The director keeps its endpoints if a list is of no use.
-        guard !found.isEmpty, !list.peerURLs.isEmpty else {
-          perform(effects)
-          break
+        // Peers that only DNS names are not asked while the known ones answer.
+        for peer in director.discoveredPeers where !results.contains(where: { $0.peer == peer }) {
+          history.choice.report(answers: false, at: peer)
         }
-        adopt(found, effects)
-        onChange?(found)
+        install(list)
       case .failure(let failure): perform(director.fetchFailed(failure.description, at: now))
       }
       onFirstAttempt.take()?()
     }
+  }
+
+  /// The first list from a member of the proxy's history. The answers may change which history that is.
+  private func choose(from results: PeerSurvey.Results) -> Result<MemberList, ProxyFailure> {
+    for (peer, result) in results {
+      guard case .success(let answer) = result else {
+        history.choice.report(answers: false, at: peer)
+        continue
+      }
+      history.choice.report(answer.identity, at: peer)
+      history.choice.report(isVoter: !answer.list.nonVoterPeers.contains(peer), at: peer)
+    }
+    history.review()
+    var reasons: [String] = []
+    for (peer, result) in results {
+      switch result.map({ ($0.list, history.verdict(on: $0.identity)) }) {
+      case .success((let list, .admit)): return .success(list)
+      case .success((_, .wait)): reasons.append("\(peer.text): the proxy has not chosen a history yet")
+      case .success((_, .refuse(let reason))): reasons.append("\(peer.text): \(reason)")
+      case .failure(let failure): reasons.append("\(peer.text): \(failure)")
+      }
+    }
+    return .failure(ProxyFailure(reasons.isEmpty ? "no peer URL is known" : reasons.joined(separator: "; ")))
+  }
+
+  private func install(_ list: MemberList) {
+    let found: [MemberEndpoint] = source.endpoints(of: list)
+    let effects: [Director.Effect] = director.membersFetched(
+      clients: found.map(\.url), peers: list.peerURLs, cluster: list.clusterID,
+      isProvisional: history.choice.isProvisional, at: now)
+    // The director keeps its endpoints if a list is of no use.
+    guard !found.isEmpty, !list.peerURLs.isEmpty else { return perform(effects) }
+    history.choice.replace(.peers, by: list.peerURLs)
+    adopt(found, effects)
+    onChange?(found)
   }
 
   // MARK: Health
@@ -270,6 +329,11 @@ package final class UpstreamMembers {
     if found.health == .unreachable || found.health == .loop { waiting.lastReason = found.reason }
     let effects: [Director.Effect] = found.role.map { director.found($0, at: id) } ?? []
     perform(effects + director.probed(id, found.health, found.reason, at: now))
+    guard let pool = pool(id) else { return }
+    let answers: Bool = pool.refusedIdentity != nil || ![.unreachable, .silent, .loop].contains(found.health)
+    let isNews: Bool = history.choice.report(answers: answers, at: pool.url)
+    if let role = found.role { history.choice.report(isVoter: role == .voter, at: pool.url) }
+    if isNews || found.role ?? .voter != .voter { history.review() }
   }
 
   /// Another thread has probed an endpoint.
@@ -300,5 +364,5 @@ package final class UpstreamMembers {
   package var openRequests: Int { director.openRequests }
   package var connectionCount: Int { pools.reduce(0) { $0 + $1.connectionCount } }
   package func isConnected(_ id: Director.ID) -> Bool { director.isConnected(id) }
-  var hasConnected: Bool { director.hasConnected }
+  package var hasConnected: Bool { director.hasConnected }
 }

@@ -16,7 +16,8 @@ extension SimulatedProxy {
     if isCut(from: place) { return }
     let process = process
     world.send(to: place) { [unowned self] member in
-      guard let member else {
+      if self.process != process { return }
+      guard admits(member, at: place), let member else {
         return world.later(after: world.clientLatency()) { [unowned self] in
           if self.process == process { done(number, .failure(.noLeader)) }
         }
@@ -67,7 +68,7 @@ final class UpstreamStream: WatchClient {
     world.send(to: place) { [self] member in
       if isCut { return fail() }
       guard !isOver else { return }
-      guard let member else { return fail() }
+      guard proxy.admits(member, at: place), let member else { return fail() }
       server = member.watches
       member.watches.open(requests, for: self, name, now: member.now)
     }

@@ -1,6 +1,7 @@
 import Base
 import MemoryStore
 import Mirror
+import ProxyHistory
 import StateMachine
 import Storage
 import Watchers
@@ -32,6 +33,9 @@ final class SimulatedProxy {
   var unwatched: Int?
   var calls: Set<UInt64> = []
   var upstream: UpstreamStream?
+  var choice = HistoryChoice<Int>()
+  /// The processes that it has checked, by their place.
+  var connected: [Int: Connected] = [:]
 
   /// The newest revision that this process has shown.
   var shown: Int64 = 0
@@ -67,6 +71,8 @@ final class SimulatedProxy {
       header: { [unowned self] in mirror.header }, wake: { [unowned self] in scheduleTurn(after: 0) })
     (calls, upstream, shown, isTurnScheduled, confirmationScheduled) = ([], nil, 0, false, nil)
     (isCut, delay, unwatched) = (false, 0, nil)
+    let remembered = kept == nil || choice.isProvisional ? nil : choice.followed
+    (choice, connected) = (HistoryChoice(remembered: remembered), [:])
     tick()
     inProcess(after: Int64(500_000_000 + below(8_000_000_000))) { $0.misfortune() }
   }
@@ -144,6 +150,9 @@ final class SimulatedProxy {
       expect(world.truth.model.compacted > revision, "\(name) discards revision \(revision): \(reason)")
       world.count(.mirrorDiscarded)
       watches.closeAll()
+    case .historyChanged(let reason):
+      expect(mayChangeHistory, "\(name) takes its cluster for another history: \(reason)")
+      forgetHistory()
     case .stopped: finding("\(name) stops")
     }
   }

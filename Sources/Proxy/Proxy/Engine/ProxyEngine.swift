@@ -66,11 +66,14 @@ final class ProxyEngine: ProxyProgram {
         forwarder.metrics.append(to: &text, forwarder.members, clientCount: http.connectionCount)
       }
     }
+    let history: UpstreamHistory = parts.forwarder.members.history
+    metrics.add { history.appendMetrics(to: &$0) }
     let mirror = parts.calls?.mirror
     let hasHealthPage = parts.hasHealthPage || mirror != nil
     let health = hasHealthPage ? parts.calls.map { calls in { calls.checkHealth($0) } } : nil
     let mirrorAge = mirror.map { mirror in { mirror.ageSeconds } }
-    statusPages = StatusPages(metrics, health: health, mirrorAge: mirrorAge)
+    let problem: () -> String? = { history.decision.problem }
+    statusPages = StatusPages(metrics, health: health, problem: problem, mirrorAge: mirrorAge)
     let mirroredV2 = mirror.flatMap { host in
       // Only with a mirror of all keys: prefixes are those of v3.
       host.mirror.options.coverage.isEverything && parts.forwardsPages
@@ -81,12 +84,17 @@ final class ProxyEngine: ProxyProgram {
     let lastPart: ProxyPart = parts.forwardsPages ? parts.forwarder : ConsoleForwarding(parts.forwarder)
     dispatcher = parts.calls.map { calls in
       let pages: StatusPages = StatusPages(
-        metrics, health: health, mirrorAge: mirrorAge, profiles: parts.profiles, next: mirroredV2 ?? lastPart)
+        metrics, health: health, problem: problem, mirrorAge: mirrorAge, profiles: parts.profiles,
+        next: mirroredV2 ?? lastPart)
       return GRPCProxyDispatcher(calls, parts, pages)
     }
     let handler: ProxyPart = dispatcher ?? parts.forwarder
     firstPart = parts.isReadOnly ? ReadOnlyGate(handler, parts, log: log) : handler
     loop.onTurnEnd = { [unowned self] in flush() }
+    history.onReset = { [unowned self] in
+      self.parts.calls?.dropState()
+      self.mirroredV2?.host.dropState()
+    }
   }
 
   // MARK: Start

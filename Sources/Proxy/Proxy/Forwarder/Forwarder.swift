@@ -53,7 +53,9 @@ final class Forwarder: ProxyPart {
       return forward(exchange, isStream: Wire.Method.at(exchange.path)?.kind.streamsRequests ?? true).start()
     }
     if StatusPages.isMetrics(exchange) { return StatusPages.sendMetrics(exchange, metricsPage) }
-    guard admits(exchange), namespaceRules.admits(exchange) else { return }
+    guard admits(exchange), namespaceRules.admits(exchange), !members.history.answerCheck(exchange) else {
+      return
+    }
     if exchange.isPage(Self.configPath) { return sendConfig(exchange) }
     // The proxy has the page itself, so that it can say that no member answers.
     if console.serve(exchange) { return }
@@ -155,6 +157,8 @@ final class Forwarder: ProxyPart {
   func refuse(_ exchange: Exchange, _ reason: MemberRoute.Refusal) {
     let (dropped, status, text): (ForwarderMetrics.DropReason, Int, String) =
       switch reason {
+      case _ where members.history.decision.problem != nil:
+        (.zeroEndpoints, 503, members.history.decision.problem ?? "")
       case .noEndpoints, .unreachable: (.zeroEndpoints, 503, "zero endpoints currently available")
       case .allFailed(let count):
         (.failedGettingResponse, 502, "unable to get response from \(count) endpoint(s)")

@@ -21,6 +21,9 @@ final class AuthenticationMonitor {
     timer = Timer(proxy.loop, every: Limits.GRPCProxy.accessCheckInterval) { [unowned self] in check() }
   }
 
+  /// The cluster has another history, with its own users.
+  func forget() { refusesAnonymous = false }
+
   /// Reads from a member as an anonymous client, if anything is shared.
   func check() {
     guard !isChecking, proxy.sharesAnything else { return }

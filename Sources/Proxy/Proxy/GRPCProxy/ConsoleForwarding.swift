@@ -3,7 +3,7 @@ import Downstream
 import HTTP
 import Policy
 
-/// Forwards `/version` and the requests of the console at a proxy that forwards no other pages.
+/// Forwards `/version`, `/history` and the requests of the console at a proxy that forwards no other pages.
 final class ConsoleForwarding: ProxyPart {
   private let hasConsole: Bool
 
@@ -14,7 +14,8 @@ final class ConsoleForwarding: ProxyPart {
   }
 
   override func requestBegan(_ exchange: Exchange) {
-    let passes: Bool = exchange.isPage(Self.version) || hasConsole && Self.isWanted(exchange)
+    let passes: Bool =
+      exchange.isPage(Self.version) || exchange.isPage(Self.history) || hasConsole && Self.isWanted(exchange)
     passes ? super.requestBegan(exchange) : PlainText.notFound(exchange)
   }
 
@@ -27,6 +28,7 @@ final class ConsoleForwarding: ProxyPart {
   }
 
   private static let version: Bytes = "/version".bytes
+  private static let history: Bytes = History.path.bytes
   private static let root = "/".bytes
   private static let gateway = "/v3/".bytes
   private static let console = "/console/".bytes

@@ -33,6 +33,8 @@ final class GRPCProxy {
   ]
   /// The highest revision in any reply.
   private(set) var newest: Int64 = 0
+  /// See `sawLower`.
+  private var lowerRevision: Int64?
   private var watchStreams: [ObjectIdentifier: DownstreamWatch] = [:]
   /// nil without `--resolver-prefix`.
   var registration: Registration?
@@ -61,6 +63,8 @@ final class GRPCProxy {
       : nil
     if let mirror { watches.mirrored = MirroredWatches(watches, mirror) }
     members.onConnected = { [unowned self] in
+      watches.verifyHistory()
+      leasesChanged()
       watches.leaveFormerMembers()
       for hub in keepAliveHubs { hub.leaveFormerMember() }
       mirror?.memberConnected()
@@ -113,6 +117,44 @@ final class GRPCProxy {
     client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) {
       done($0?.isLackOfRights ?? true)
     }
+  }
+
+  // MARK: The history
+
+  /// The cluster has another history, so nothing that the proxy remembers is true any more.
+  func dropState() {
+    newest = 0
+    mirror?.dropState()
+    // First, so that the keys are not given back one by one to a cluster in which others may own them.
+    leasing?.session.end("the cluster has another history", isGone: false)
+    for stream in watchStreams.values { stream.historyChanged() }
+    watches.dropState()
+    cache.clear()
+    leasesChanged()
+    authentication.forget()
+    registration?.followAgain()
+    mirror?.performEffects()
+  }
+
+  /// The last change was compared with the cluster, after a reconnection or a reply with a lower revision.
+  func resumed(_ outcome: ResumeCheck.Outcome) {
+    switch outcome {
+    case .verified: break
+    case .contradicted(let reason): return members.history.reset(because: reason)
+    case .unverifiable:
+      // These are cheap to rebuild. Watches go on, as they would at a member.
+      leasing?.session.end("the owned keys cannot be verified after a reconnection", isGone: false)
+      cache.clear()
+      newest = min(newest, lowerRevision ?? newest)
+    }
+    lowerRevision = nil
+    watches.resumeWatches()
+  }
+
+  /// A linearizable reply has a lower revision than one before its request. Another proxy on the way can cause that too.
+  func sawLower(_ revision: Int64) {
+    lowerRevision = revision
+    if !watches.resumeCheck.isPending { watches.verifyHistory() }
   }
 
   // MARK: Cache

@@ -22,6 +22,8 @@ class KVCall: ForwardedCall {
   /// The beginning of the reply, held until the revision in it is known; nil from then on.
   private var held: Bytes? = []
   private var retryTimer: Timer?
+  /// The highest revision that the proxy had seen when the call began.
+  private let seenRevision: Int64
 
   /// How the reply is kept.
   private struct Caching {
@@ -35,6 +37,7 @@ class KVCall: ForwardedCall {
 
   init(_ exchange: Exchange, _ proxy: GRPCProxy, _ method: Wire.Method, _ kind: Kind) {
     self.kind = kind
+    seenRevision = proxy.newest
     super.init(exchange, proxy, method)
   }
 
@@ -137,6 +140,9 @@ class KVCall: ForwardedCall {
         ?? (start.startsWithWholeMessage ? 0 : nil)
     else { return held = Bytes(start) }
     if kind == .range, isSerializable, revision > 0, revision < proxy.orderingFloor { return readElsewhere() }
+    if revision > 0, revision < min(seenRevision, proxy.newest), !isSerializable, kind != .txn {
+      proxy.sawLower(revision)
+    }
     proxy.saw(revision)
     for range in writtenRanges { proxy.cache.wrote(range, at: revision) }
     caching?.revision = revision

@@ -105,6 +105,13 @@ final class Registration {
 
   // MARK: All proxies
 
+  /// The watch would stay silent in another history. The lease's keeper notices by itself if the registration is gone.
+  func followAgain() {
+    guard watch != nil else { return }
+    watch = nil
+    follow()
+  }
+
   private func follow() {
     let (key, end) = (prefix + [0x2F], RangeEnd.ofPrefix(prefix + [0x2F]))
     client.call(EtcdRPC.range, RangeRequest(key: key, rangeEnd: end), deadline: deadline) {

@@ -27,7 +27,10 @@ final class HTTPProxy {
       loop, settings, peers: peers, tls: tls,
       preference: EndpointPreference(settings.proxyFeatures.preference, seed: seed),
       standing: sharesCalls ? StandingConnections(settings.proxyFeatures) : nil,
-      connectionLimit: http.connectionLimit, log: log)
+      connectionLimit: http.connectionLimit, log: log,
+      // An operator who has removed `proxy/cluster` wants the proxy to find its cluster anew.
+      identityFile: IdentityFile(
+        directory: settings.dataDirectory + "/proxy", isRead: peers.isFromFile, log: log))
     try self.init(loop, settings, http, members, seed: seed, log: log)
     guard threadCount > 1 else { return }
     let threads = ProxyThreads(
@@ -35,6 +38,8 @@ final class HTTPProxy {
     engine.threads = threads
     engine.accessLog?.onReopen = { threads.post { $0?.engine.accessLog?.reopen() } }
     members.onChange = { endpoints in threads.post { $0?.members.install(endpoints) } }
+    members.history.onDecision = { decision in threads.post { $0?.members.history.adopt(decision) } }
+    members.history.onDecision?(members.history.decision)
   }
 
   /// For another thread of the same proxy.
@@ -49,6 +54,7 @@ final class HTTPProxy {
       preference: EndpointPreference(settings.proxyFeatures.preference, seed: start.seed),
       connectionLimit: http.connectionLimit, log: .silent)
     members.askForProbe = start.askForProbe
+    members.history.isFollower = true
     try self.init(loop, settings, http, members, seed: start.seed, log: start.log)
     try listen()
     engine.start()

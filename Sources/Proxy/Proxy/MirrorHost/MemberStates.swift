@@ -33,6 +33,11 @@ final class MemberStates {
 
   func close() { (timer, leader, states) = (nil, nil, [:]) }
 
+  var history: UpstreamHistory { members.history }
+
+  /// Terms begin again in another history.
+  func forgetLeader() { (leader, term) = (nil, 0) }
+
   /// Sends a read to the leader. If it is not known or does not reply soon, `done` gets nil.
   func readAtLeader(
     _ range: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCFailure>?) -> Void

@@ -5,6 +5,7 @@ import Event
 import HTTP
 import Mirror
 import Policy
+import ProxyHistory
 import StateMachine
 import Storage
 import Upstream
@@ -94,6 +95,7 @@ final class MirrorHost {
     confirmationTimer = Timer(loop) { [unowned self] in tick() }
     if !mirror.options.hasAllRevisions { members.onStatus = { [unowned self] in mirror.trustsProgress = $0 } }
     members.start()
+    reportHistory()
     performEffects()
   }
 
@@ -102,8 +104,23 @@ final class MirrorHost {
     // Not before `start`, and not after `close`.
     guard ticker != nil else { return }
     members.check()
+    reportHistory()
     mirror.memberConnected(now: loop.now)
     performEffects()
+  }
+
+  private func reportHistory() {
+    mirror.membersReported(members.history.decision.followed?.history, now: loop.now)
+  }
+
+  /// The cluster has another history: drops the copy, and what is known of permissions and members.
+  func dropState() {
+    guard !isClosed else { return }
+    mirror.dropState(now: loop.now)
+    reportHistory()
+    rights.forgetAll()
+    members.forgetLeader()
+    wasFollowing = false
   }
 
   func close() {
@@ -121,6 +138,8 @@ final class MirrorHost {
   // MARK: Time
 
   private func tick() {
+    // A running cluster may acquire its identity at any time.
+    reportHistory()
     mirror.tick(now: loop.now)
     rights.isOutage = mirror.isClusterAway
     rights.tick(now: loop.now)
@@ -176,7 +195,9 @@ final class MirrorHost {
       stream?.rpc?.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
     case .endWatchers:
       wasFollowing = false
+      watches?.hub.verifyHistory()
       watches?.move { _ in true }
+    case .historyChanged(let reason): members.history.reset(because: reason)
     case .stopped(let bytes):
       log(
         .warning,

@@ -40,6 +40,11 @@ final class V2MirrorHost {
 
   var now: Instant { members.now }
 
+  func dropState() {
+    mirror.discardState(now: now)
+    performEffects()
+  }
+
   private func tick() {
     mirror.tick(now: now)
     performEffects()

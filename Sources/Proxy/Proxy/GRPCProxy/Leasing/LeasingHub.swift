@@ -2,6 +2,7 @@ import Base
 import Event
 import HTTP
 import Policy
+import Upstream
 import Wire
 
 /// `--experimental-leasing-prefix`: the proxy owns keys, and answers linearizable reads of them without a member. Other proxies and clients
@@ -51,7 +52,11 @@ final class LeasingHub {
 
   // MARK: Reads
 
-  private var mayAnswer: Bool { session.isValid && !proxy.authentication.refusesAnonymous }
+  /// Owned keys outlast an outage, but members that answer again may have been restored.
+  private var mayAnswer: Bool {
+    session.isValid && !proxy.authentication.refusesAnonymous
+      && !(proxy.watches.resumeCheck.isPending && proxy.members.hasConnected)
+  }
 
   /// Calls `done` with the reply, or with nil if a member must answer.
   func read(_ request: RangeRequest, _ done: @escaping (RangeResponse?) -> Void) {

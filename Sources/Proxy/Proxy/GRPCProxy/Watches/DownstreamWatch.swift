@@ -254,6 +254,21 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     exchange.fail(status)
   }
 
+  /// The watches cannot go on in another history. After any other end, clients would resume them at their old revisions, as they do at a
+  /// restored member, and miss events. A compaction is the one error after which they read the keys again.
+  func historyChanged() {
+    reportedRevision = 0
+    // Watches that are not confirmed yet have shown nothing. Their client sends them again on a new stream.
+    let hasUnconfirmed: Bool = unconfirmed > 0 || checkedBytes != nil
+    for watcher in watches.keys.sorted() where proxy.watches.table.wasCreated(watcher) {
+      proxy.watches.cancel(watcher)
+      let reply = WatchResponse(
+        header: proxy.watches.header, compactRevision: 1, cancelReason: SharedWatches.historyChanged)
+      watchEnded(watcher, reply, wasCreated: true)
+    }
+    if hasUnconfirmed { fail(RPCStatus(.unavailable, SharedWatches.historyChanged)) }
+  }
+
   override func clientDrained() {
     let waiting: [WatchTable.WatcherID] = Swift.exchange(&paused, with: [])
     for watcher in waiting where watches[watcher] != nil { proxy.watches.resume(watcher) }

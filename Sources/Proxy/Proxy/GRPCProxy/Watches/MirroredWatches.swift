@@ -8,7 +8,7 @@ import Wire
 final class MirroredWatches {
   unowned let hub: SharedWatches
   private let host: MirrorHost
-  private let stream: StreamID
+  private var stream: StreamID
   /// Their numbers are their watch IDs in the mirror.
   private var groups: [WatchTable.GroupID: WatchTable.Range] = [:]
   private var isDelivering = false
@@ -44,6 +44,12 @@ final class MirroredWatches {
   func cancel(_ group: WatchTable.GroupID) {
     guard groups.removeValue(forKey: group) != nil else { return }
     _ = mirror.hub.cancel(group, on: stream)
+  }
+
+  /// A stream of the mirror's hub remembers revisions, which mean nothing in another history. It must have no watchers.
+  func renewStream() {
+    mirror.hub.closeStream(stream)
+    stream = mirror.hub.openStream(now: host.now)
   }
 
   /// Members go on with these watches.

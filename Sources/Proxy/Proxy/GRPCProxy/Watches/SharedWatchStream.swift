@@ -1,6 +1,7 @@
 import Base
 import Event
 import Policy
+import Upstream
 import Wire
 
 /// The stream to a member that carries the shared watches. After a break each watch goes on where it stood.
@@ -30,7 +31,7 @@ final class SharedWatchStream: SharedStream {
   }
 
   override func drained() {
-    while canSend, let (group, start) = unsent.popFirst() {
+    while canSend, !hub.resumeCheck.isPending, let (group, start) = unsent.popFirst() {
       guard groups.contains(group), let request = hub.request(for: group, start: start) else { continue }
       unconfirmed.append(group)
       send(request)
@@ -72,6 +73,12 @@ final class SharedWatchStream: SharedStream {
   /// The member has left the cluster: the watches go on at another one.
   func leaveFormerMember() { if closeStreamAtFormerMember() { broke() } }
 
+  /// Replies that are under way belong to the former history.
+  func restart() {
+    closeStream()
+    broke()
+  }
+
   override func lost(_ loss: Loss) {
     switch loss {
     case .unreachable: if isNeeded { openStreamLater() }
@@ -89,6 +96,7 @@ final class SharedWatchStream: SharedStream {
     progressTimer.cancel()
     waitingForNextProgress = waitingForProgress + waitingForNextProgress
     waitingForProgress = []
+    hub.verifyHistory()
     hub.lost(requiresLeader: requiresLeader)
     if isNeeded { openStreamLater() }
   }
@@ -97,6 +105,9 @@ final class SharedWatchStream: SharedStream {
     guard var reply = try? WatchResponse(decoding: message) else { return }
     if !proxy.namespace.isEmpty { proxy.namespace.out(&reply) }
     if reply.created { return confirmed(reply) }
+    if reply.cancelReason == SharedWatches.historyChanged, groups.contains(reply.watchID) {
+      return proxy.members.history.reset(because: "the proxy behind this one has reported it")
+    }
     if reply.watchID == -1, !reply.canceled { return progressed(reply.header) }
     guard groups.contains(reply.watchID) else { return }
     if reply.canceled {

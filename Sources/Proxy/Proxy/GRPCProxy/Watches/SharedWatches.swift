@@ -1,4 +1,6 @@
+import Base
 import Policy
+import Upstream
 import Wire
 
 /// Receives the events of its watchers.
@@ -43,6 +45,11 @@ final class SharedWatches {
     return mirrored.header
   }
   private(set) var coalescedEvents: UInt64 = 0
+  /// The newest put and the newest deletion of any watch. A deletion alone proves little: the key may never have existed in a fork.
+  private var last: (put: KeyValue?, deletion: KeyValue?) = (nil, nil)
+  /// No watch is created at a member while it is pending.
+  private(set) lazy var resumeCheck: ResumeCheck = ResumeCheck(
+    proxy.client, facts: { [unowned self] in facts }, onOutcome: { [unowned self] in proxy.resumed($0) })
 
   init(_ proxy: GRPCProxy) { self.proxy = proxy }
 
@@ -78,6 +85,45 @@ final class SharedWatches {
 
   func pause(_ id: WatchTable.WatcherID) { perform(table.pause(id)) }
   func resume(_ id: WatchTable.WatcherID) { perform(table.resume(id)) }
+
+  // MARK: The history
+
+  /// The reason with which watches are cancelled. A proxy in front of this one compares it.
+  static let historyChanged: String =
+    "etcdproxy: the cluster was restored or replaced; read the keys again before you watch them"
+
+  private var facts: [ResumeCheck.Fact] {
+    func fact(_ pair: KeyValue?, isDeletion: Bool) -> ResumeCheck.Fact? {
+      guard var pair, !isDeletion || pair.modRevision >= last.put?.modRevision ?? 0 else { return nil }
+      var request: RangeRequest = RangeRequest(key: pair.key)
+      proxy.namespace.into(&request)
+      pair.key = request.key
+      return .change(pair, isDeletion: isDeletion)
+    }
+    // Every history has revision 1.
+    let revision: ResumeCheck.Fact? = proxy.revisionOfNow > 1 ? .revision(proxy.revisionOfNow) : nil
+    return [revision, fact(last.put, isDeletion: false), fact(last.deletion, isDeletion: true)].compactMap {
+      $0
+    }
+  }
+
+  private func rememberChange(_ event: KVEvent) {
+    guard let pair = event.kv,
+      pair.modRevision > max(last.put?.modRevision ?? 0, last.deletion?.modRevision ?? 0)
+    else { return }
+    if event.type == .delete { last.deletion = pair } else { last.put = pair }
+  }
+
+  func verifyHistory() { resumeCheck.start() }
+  func resumeWatches() { for stream in streams { stream.drained() } }
+
+  /// Ends the proxy's own watches, and forgets all revisions. The clients' watches must have ended before.
+  func dropState() {
+    (memberHeader, last) = (ResponseHeader(), (nil, nil))
+    endAll(RPCStatus(.unavailable, Self.historyChanged), ownToo: true)
+    mirrored?.renewStream()
+    for stream in streams { stream.restart() }
+  }
 
   // MARK: Progress
 
@@ -127,6 +173,7 @@ final class SharedWatches {
     if reply.events.isEmpty {
       return perform(table.progressed(group, to: reply.header?.revision ?? 0), reply: reply)
     }
+    if let event = reply.events.last { rememberChange(event) }
     let revisions = reply.events.map { $0.kv?.modRevision ?? 0 }
     let effects = table.events(group, at: revisions)
     let shared = effects.count { if case .deliver = $0 { true } else { false } }
@@ -140,10 +187,10 @@ final class SharedWatches {
   }
 
   /// Ends every watch that informs clients: they have lost the right to watch.
-  func endAll(_ refusal: RPCStatus) {
+  func endAll(_ refusal: RPCStatus, ownToo: Bool = false) {
     let reply: WatchResponse = WatchResponse(header: header, canceled: true, cancelReason: refusal.message)
     for id in owners.keys.sorted() {
-      guard let owner = owners[id], owner.informsClients else { continue }
+      guard let owner = owners[id], owner.informsClients || ownToo else { continue }
       let wasCreated = table.wasCreated(id)
       cancel(id)
       owner.watchEnded(id, reply, wasCreated: wasCreated)

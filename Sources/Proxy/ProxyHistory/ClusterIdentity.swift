@@ -1,0 +1,47 @@
+import Base
+
+/// What an endpoint reports about the data that it serves. Go etcd and earlier releases report only the cluster ID.
+package struct ClusterIdentity: Hashable, Sendable {
+  package var cluster: UInt64?
+  package var history: History?
+
+  package init(cluster: UInt64? = nil, history: History? = nil) {
+    self.cluster = cluster == 0 ? nil : cluster
+    self.history = history
+  }
+
+  /// From a reply to `GET /history`, or from the proxy's own file.
+  package init(json: JSONValue) {
+    self.init(
+      cluster: json["cluster"]?.string.flatMap { UInt64($0, radix: 16) },
+      history: json["history"].flatMap { History(json: $0) })
+  }
+
+  package var json: JSONValue {
+    JSONValue(["cluster": cluster.map { .string(String($0, radix: 16)) }, "history": history?.json])
+  }
+
+  package var isKnown: Bool { cluster != nil || history != nil }
+
+  /// The two certainly serve different data. The opposite does not follow, because an unknown part conflicts with nothing: a Go member
+  /// may belong to any history with its cluster ID.
+  package func conflicts(with other: ClusterIdentity) -> Bool {
+    if let cluster, let theirs = other.cluster, cluster != theirs { return true }
+    guard let history, let theirs = other.history else { return false }
+    return !history.isSameTimeline(as: theirs)
+  }
+
+  /// An operator has replaced `other` by this timeline, with a restore or a forced new cluster. That includes a second restore from the
+  /// same snapshot, which is a sibling of the first.
+  package func succeeds(_ other: ClusterIdentity) -> Bool {
+    guard let history, let theirs = other.history, history.system == theirs.system else { return false }
+    if history.branchPoint(from: theirs.timeline) != nil { return true }
+    return theirs.branchPoint(from: history.timeline) == nil && history.beganSeconds > theirs.beganSeconds
+  }
+
+  /// For log lines and errors.
+  package var name: String {
+    "cluster \(cluster.map { String($0, radix: 16) } ?? "unknown")"
+      + (history.map { " (history \($0.name))" } ?? "")
+  }
+}

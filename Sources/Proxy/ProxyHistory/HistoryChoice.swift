@@ -1,0 +1,265 @@
+import Base
+
+/// Decides which history a proxy serves. It does no I/O. A `Site` is an address at which a member answers.
+///
+/// Fault model: any site may be down, or may come back as a member of another cluster: reinstalled, restored, or forced. Reports are
+/// honest, but some lack the history or even the cluster ID.
+///
+/// Rules:
+/// - The proxy stays with its history while a voter of that history answers.
+/// - Otherwise it moves to a later timeline of the same system at once, and to an unrelated cluster after a wait. The fewer sites report
+///   that cluster, the longer the wait.
+/// - A choice that rests on a minority of the sites is provisional. It is not saved, the earlier sites are still asked, and a history that
+///   answers at more sites takes over.
+/// - Without a history, the proxy takes the one that most sites report. After a tie it serves none.
+///
+/// Example: all of A, B and C stop, and A comes back empty as a cluster of its own. The proxy refuses requests for 30 seconds, and then
+/// follows A provisionally. When B and C return they outnumber A, and the proxy returns to them.
+package struct HistoryChoice<Site: Hashable> {
+  /// Each list of sites is counted by itself, because one member appears in several.
+  package enum List: CaseIterable { case endpoints, peers, dns }
+
+  package enum Change: Equatable {
+    /// The proxy had no history, and has one now.
+    case chose
+    /// Members of the same cluster have reported their history, which was unknown.
+    case learned
+    /// The choice is no longer provisional.
+    case confirmed
+    /// Everything that the proxy remembers is void.
+    case moved(from: ClusterIdentity)
+  }
+
+  package enum Verdict: Equatable {
+    case admit
+    /// The first choice is about to be made.
+    case wait
+    case refuse(String)
+  }
+
+  private struct Report {
+    var identity: ClusterIdentity = ClusterIdentity()
+    var answers: Bool = false
+  }
+
+  package private(set) var followed: ClusterIdentity?
+  /// Why no member gets requests although some answer; nil if there is no such reason.
+  package private(set) var problem: String?
+  private var lists: [List: Set<Site>] = [:]
+  /// A site without an entry has not been tried yet.
+  private var reports: [Site: Report] = [:]
+  /// Learners and witnesses cannot serve by themselves, so one that was left running does not keep the proxy with its history.
+  private var nonVoters: Set<Site> = []
+  private var provisional: (until: Instant, lists: [List: Set<Site>])?
+  /// The identity that is chosen at `due`, unless the reports change.
+  private var candidate: (identity: ClusterIdentity, since: Instant, due: Instant)?
+
+  /// - Parameter remembered: what an earlier process saved.
+  package init(remembered: ClusterIdentity? = nil) { followed = remembered }
+
+  // MARK: Events
+
+  package mutating func replace(_ list: List, by sites: some Sequence<Site>) {
+    lists[list] = Set(sites)
+    let all: Set<Site> = allSites
+    reports = reports.filter { all.contains($0.key) }
+    nonVoters.formIntersection(all)
+  }
+
+  package mutating func report(_ identity: ClusterIdentity, at site: Site) {
+    if allSites.contains(site) { reports[site] = Report(identity: identity, answers: true) }
+  }
+
+  /// The site has stopped answering, or answers again on a connection that was checked before. Returns whether that is news.
+  @discardableResult
+  package mutating func report(answers: Bool, at site: Site) -> Bool {
+    guard reports[site]?.answers != answers, allSites.contains(site) else { return false }
+    reports[site, default: Report()].answers = answers
+    return true
+  }
+
+  package mutating func report(isVoter: Bool, at site: Site) {
+    if isVoter { nonVoters.remove(site) } else { nonVoters.insert(site) }
+  }
+
+  // MARK: Decisions
+
+  /// Call it after events and at `deadline`, until it returns nil.
+  package mutating func decide(at now: Instant) -> Change? {
+    problem = nil
+    guard let followed else { return chooseFirst(at: now) }
+    if followed.history == nil,
+      let known = strongest(answering.filter { $0.history != nil && !$0.conflicts(with: followed) })
+    {
+      self.followed = known
+      return .learned
+    }
+    if let provisional, now >= provisional.until || share(of: followed) > .minority {
+      self.provisional = nil
+      return .confirmed
+    }
+    return considerMoving(from: followed, at: now)
+  }
+
+  private mutating func chooseFirst(at now: Instant) -> Change? {
+    let found: [ClusterIdentity] = answering
+    let best: ClusterIdentity? = strongest(found)
+    let isClear: Bool = !hasUntriedSites || best.map { share(of: $0) > .minority } == true
+    // The wait counts from the first answer, whichever identity leads later.
+    guard !found.isEmpty else { return dropCandidate() }
+    guard isDue(ClusterIdentity(), after: isClear ? .zero : Limits.ProxyHistory.surveyTime, at: now) else {
+      return nil
+    }
+    guard let best else {
+      problem =
+        "the endpoints belong to different histories, and none has more of them than the others: \(names(found)). "
+        + "Stop the members that do not belong here, or remove them from the proxy's endpoints"
+      return nil
+    }
+    follow(best, isCertain: false, at: now)
+    return .chose
+  }
+
+  private mutating func considerMoving(from followed: ClusterIdentity, at now: Instant) -> Change? {
+    let others: [ClusterIdentity] = answering.filter { $0.conflicts(with: followed) }
+    let best: ClusterIdentity? = strongest(others)
+    // A member without a history may belong to either side, and then speaks for neither.
+    let holders: Int = count { site, found in
+      !nonVoters.contains(site) && !found.conflicts(with: followed) && best?.conflicts(with: found) != false
+    }
+    guard let best else {
+      if holders == 0, !others.isEmpty {
+        problem = "no member of \(followed.name) answers, and the other endpoints disagree: \(names(others))"
+      }
+      return dropCandidate()
+    }
+    if holders > 0 {
+      guard provisional != nil, support(of: best) > holders, !followed.succeeds(best) else {
+        return dropCandidate()
+      }
+    } else if !isDue(best, after: wait(for: best, from: followed), at: now) {
+      problem =
+        "no member of \(followed.name) answers. The proxy will follow \(best.name) unless one returns within "
+        + "\(wait(for: best, from: followed).nanoseconds / 1_000_000_000) s"
+      return nil
+    }
+    follow(best, isCertain: best.succeeds(followed) && provisional == nil, at: now)
+    return .moved(from: followed)
+  }
+
+  private func wait(for other: ClusterIdentity, from followed: ClusterIdentity) -> TimeSpan {
+    if other.succeeds(followed) { return hasUntriedSites ? Limits.ProxyHistory.surveyTime : .zero }
+    return switch share(of: other) {
+    // Peer URLs are not behind load balancers.
+    case .all: countedLists == [.endpoints] ? Limits.ProxyHistory.waitForAll : .zero
+    case .majority: Limits.ProxyHistory.waitForMajority
+    case .minority: Limits.ProxyHistory.waitForMinority
+    }
+  }
+
+  private mutating func isDue(_ identity: ClusterIdentity, after wait: TimeSpan, at now: Instant) -> Bool {
+    let since: Instant = candidate.flatMap { $0.identity.conflicts(with: identity) ? nil : $0.since } ?? now
+    candidate = (identity, since, since + wait)
+    return now >= since + wait
+  }
+
+  private mutating func dropCandidate() -> Change? {
+    candidate = nil
+    return nil
+  }
+
+  private mutating func follow(_ identity: ClusterIdentity, isCertain: Bool, at now: Instant) {
+    let counted: [List: Set<Site>] = Dictionary(uniqueKeysWithValues: List.allCases.map { ($0, sites(in: $0)) })
+    let isConfirmed: Bool = isCertain || share(of: identity) > .minority
+    provisional = isConfirmed ? nil : (now + Limits.ProxyHistory.provisionalTime, counted)
+    // The earlier sites stay listed. The lists of a provisional choice alone would make that history unanimous again.
+    (followed, candidate, lists) = (identity, nil, counted)
+  }
+
+  // MARK: Results
+
+  /// When `decide` may have a result without a further event.
+  package var deadline: Instant? {
+    // After a tie, only a report changes anything.
+    let due: Instant? = followed == nil && problem != nil ? nil : candidate?.due
+    return [due, provisional?.until].compactMap { $0 }.min()
+  }
+
+  package var isProvisional: Bool { provisional != nil }
+
+  /// The sites that were listed when a provisional choice was made. They must still be asked.
+  package func earlierSites(in list: List) -> Set<Site> { provisional?.lists[list] ?? [] }
+
+  /// The sites that answer, but are refused.
+  package var refusedCount: Int { count { _, found in verdict(on: found) != .admit } }
+
+  /// Whether a connection with this identity may carry requests.
+  package func verdict(on identity: ClusterIdentity) -> Verdict {
+    Self.verdict(on: identity, followed: followed, problem: problem)
+  }
+
+  package static func verdict(on identity: ClusterIdentity, followed: ClusterIdentity?, problem: String?)
+    -> Verdict
+  {
+    guard identity.isKnown else { return .admit }
+    guard let followed else { return problem.map { .refuse($0) } ?? .wait }
+    guard identity.conflicts(with: followed) else { return .admit }
+    return .refuse("it belongs to \(identity.name), and the proxy serves \(followed.name)")
+  }
+
+  // MARK: Counting
+
+  private enum Share: Comparable { case minority, majority, all }
+
+  /// The listed sites, and the earlier ones of a provisional choice.
+  package func sites(in list: List) -> Set<Site> { earlierSites(in: list).union(lists[list] ?? []) }
+  private var allSites: Set<Site> { Set(List.allCases.flatMap(sites)) }
+
+  /// Peers are surveyed all at once, so they give the better picture wherever one of them answers.
+  private var countedLists: [List] {
+    let hasPeers: Bool = sites(in: .peers).union(sites(in: .dns)).contains { reports[$0]?.answers == true }
+    return hasPeers ? [.peers, .dns] : [.endpoints]
+  }
+
+  private var hasUntriedSites: Bool { sites(in: countedLists[0]).contains { reports[$0] == nil } }
+
+  /// The distinct identities, in a stable order.
+  private var answering: [ClusterIdentity] {
+    Set(allSites.compactMap(identity)).sorted { $0.name < $1.name }
+  }
+
+  private func identity(at site: Site) -> ClusterIdentity? {
+    reports[site].flatMap { $0.answers && $0.identity.isKnown ? $0.identity : nil }
+  }
+
+  private func count(in list: List, where isCounted: (Site, ClusterIdentity) -> Bool) -> Int {
+    sites(in: list).count { site in identity(at: site).map { isCounted(site, $0) } ?? false }
+  }
+
+  private func count(where isCounted: (Site, ClusterIdentity) -> Bool) -> Int {
+    List.allCases.reduce(0) { max($0, count(in: $1, where: isCounted)) }
+  }
+
+  private func support(of identity: ClusterIdentity) -> Int { count { !$1.conflicts(with: identity) } }
+
+  private func share(of identity: ClusterIdentity) -> Share {
+    countedLists.reduce(.minority) { best, list in
+      let (agreeing, total) = (count(in: list) { !$1.conflicts(with: identity) }, sites(in: list).count)
+      return max(best, agreeing * 2 <= total ? .minority : agreeing == total ? .all : .majority)
+    }
+  }
+
+  /// The identity that beats every conflicting one: by the number of sites, or else as the later timeline. Nil after a tie.
+  private func strongest(_ identities: [ClusterIdentity]) -> ClusterIdentity? {
+    let winners: [ClusterIdentity] = identities.filter { one in
+      identities.filter(one.conflicts).allSatisfy { other in
+        support(of: one) > support(of: other) || support(of: one) == support(of: other) && one.succeeds(other)
+      }
+    }
+    return winners.first { $0.history != nil } ?? winners.first
+  }
+
+  private func names(_ identities: [ClusterIdentity]) -> String {
+    identities.map(\.name).joined(separator: ", ")
+  }
+}

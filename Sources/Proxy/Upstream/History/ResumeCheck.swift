@@ -1,0 +1,86 @@
+import Base
+import Client
+import Event
+import Wire
+
+/// Verifies the last changes that a proxy has seen against the cluster, whenever the proxy resumes.
+///
+/// An identity does not reveal every fork: Go members report none, and a majority of volumes that is rolled back keeps its own. So the
+/// proxy reads each changed key at the revision of its change, linearizably. A cluster with the same history has the same key-value there,
+/// and also has the highest revision that the proxy has seen.
+package final class ResumeCheck {
+  package enum Outcome: Equatable {
+    case verified
+    /// The revision is compacted, or the proxy may not read the key.
+    case unverifiable
+    case contradicted(String)
+  }
+
+  /// Something that the proxy has seen.
+  package enum Fact {
+    case revision(Int64)
+    /// An event, with the key as members know it.
+    case change(KeyValue, isDeletion: Bool)
+
+    var request: RangeRequest {
+      switch self {
+      case .revision(let revision): RangeRequest(key: "a".bytes, revision: revision, countOnly: true)
+      case .change(let pair, _): RangeRequest(key: pair.key, revision: pair.modRevision)
+      }
+    }
+
+    /// Nil if the read must be repeated.
+    func outcome(of result: Result<RangeResponse, RPCStatus>) -> Outcome? {
+      switch result {
+      case .success(let reply):
+        guard case .change(let pair, let isDeletion) = self, reply.kvs != (isDeletion ? [] : [pair]) else {
+          return .verified
+        }
+        return .contradicted("the cluster does not have the change of revision \(pair.modRevision)")
+      case .failure(.futureRevision):
+        return .contradicted("the cluster no longer has revision \(request.revision)")
+      case .failure(let status):
+        return [.unavailable, .deadlineExceeded, .resourceExhausted].contains(status.code) ? nil : .unverifiable
+      }
+    }
+  }
+
+  /// True from `start` until the outcome. Nothing may be resumed or answered from memory meanwhile.
+  package private(set) var isPending: Bool = false
+  private let client: Client
+  private let facts: () -> [Fact]
+  private let onOutcome: (Outcome) -> Void
+  private var timer: Timer?
+  /// Replies to earlier attempts do not count.
+  private var attempt: Int = 0
+
+  package init(_ client: Client, facts: @escaping () -> [Fact], onOutcome: @escaping (Outcome) -> Void) {
+    (self.client, self.facts, self.onOutcome) = (client, facts, onOutcome)
+  }
+
+  /// Begins a check, unless there is no fact to check. One that is under way begins again.
+  package func start() {
+    let facts: [Fact] = facts()
+    attempt += 1
+    (isPending, timer) = (!facts.isEmpty, nil)
+    if isPending { check(facts[...], soFar: .verified) }
+  }
+
+  private func check(_ facts: ArraySlice<Fact>, soFar: Outcome) {
+    guard let fact = facts.first else {
+      isPending = false
+      return onOutcome(soFar)
+    }
+    let deadline: Instant = client.now + Limits.Mirror.confirmationTimeout
+    client.call(EtcdRPC.rangeOnce, fact.request, deadline: deadline) { [weak self, attempt] result in
+      guard let self, self.attempt == attempt else { return }
+      switch fact.outcome(of: result.mapError(\.status)) {
+      case nil:
+        timer = Timer(client.loop, after: Limits.ProxyHistory.retryInterval) { [weak self] in self?.start() }
+      case .verified: check(facts.dropFirst(), soFar: soFar)
+      case .unverifiable: check(facts.dropFirst(), soFar: .unverifiable)
+      case let contradiction?: check([], soFar: contradiction)
+      }
+    }
+  }
+}

@@ -1,0 +1,176 @@
+import Base
+import Event
+import HTTP
+import ProxyHistory
+import Telemetry
+
+/// Keeps a proxy with one history. `HistoryChoice` decides; this class admits or closes connections, logs, and saves the choice.
+///
+/// A refused connection looks like one that could not be made. Its endpoint therefore counts as failed, and each probe checks it again.
+package final class UpstreamHistory {
+  /// The choice as the further threads of an HTTP proxy need it.
+  package struct Decision: Equatable, Sendable {
+    package var followed: ClusterIdentity?
+    /// Why no member gets requests although some answer.
+    package var problem: String?
+  }
+
+  package private(set) var decision: Decision
+  /// How often the proxy has dropped its state because the history changed.
+  private var changeCount: UInt64 = 0
+  /// Called with each new decision.
+  package var onDecision: ((Decision) -> Void)?
+  /// Called when everything that the proxy remembers is void, before a request can reach the new history.
+  package var onReset: (() -> Void)?
+  /// The main thread decides, and tells this one through `adopt`.
+  package var isFollower: Bool = false
+  /// Called when other connections than before are admitted.
+  var onChoice: () -> Void = {}
+  /// Called when a connection was refused.
+  var onRefusal: () -> Void = {}
+  var choice: HistoryChoice<EndpointURL>
+  private unowned let loop: EventLoop
+  private let file: IdentityFile?
+  private let log: Log
+  /// Checked, and not yet admitted or refused.
+  private var held: [UpstreamConnection] = []
+  private var timer: Timer?
+  /// Connections of other proxies, which have checked this one and rely on the result.
+  private var downstream: [ObjectIdentifier: WeakConnection] = [:]
+  private struct WeakConnection { weak var connection: ServerConnection? }
+
+  init(_ loop: EventLoop, file: IdentityFile?, log: Log) {
+    self.loop = loop
+    self.file = file
+    self.log = log
+    choice = HistoryChoice(remembered: file?.identity)
+    decision = Decision(followed: file?.identity)
+    timer = Timer(loop) { [unowned self] in review() }
+  }
+
+  package func appendMetrics(to text: inout MetricsText) {
+    guard !isFollower else { return }
+    choice.appendMetrics(to: &text)
+    text.begin(
+      "etcd_proxy_history_changes_total", .counter,
+      "Times that the proxy dropped its state because the cluster's history had changed.")
+    text.sample(changeCount)
+  }
+
+  func close() {
+    (timer, held) = (nil, [])
+    file?.close()
+  }
+
+  // MARK: Connections to members
+
+  func verdict(on identity: ClusterIdentity) -> HistoryChoice<EndpointURL>.Verdict {
+    let verdict = HistoryChoice<EndpointURL>.verdict(
+      on: identity, followed: decision.followed, problem: decision.problem)
+    return verdict == .wait && isFollower ? .refuse("the proxy has not chosen a history yet") : verdict
+  }
+
+  /// A new connection has its identity. It is admitted or closed, now or when the first choice is made.
+  func checked(_ connection: UpstreamConnection) {
+    held.append(connection)
+    choice.report(connection.identity, at: connection.pool.url)
+    review()
+  }
+
+  /// Draws the conclusions from the reports in `choice`.
+  func review() {
+    guard timer != nil else { return }
+    while !isFollower, let change = choice.decide(at: loop.now) { apply(change) }
+    if !isFollower {
+      if let problem = choice.problem, problem != decision.problem {
+        log(.warning, "proxy: refusing requests: \(problem)")
+      }
+      publish()
+      if let followed = choice.followed, !choice.isProvisional { file?.save(followed) }
+      if let deadline = choice.deadline { timer?.once(after: max(.milliseconds(1), deadline - loop.now)) }
+    }
+    for connection in exchange(&held, with: []) {
+      switch verdict(on: connection.identity) {
+      case .admit: connection.admit()
+      // The choice does not count an endpoint that has left, so nothing would end the wait.
+      case .wait where connection.pool.retiredAt != nil: connection.close()
+      case .wait: held.append(connection)
+      case .refuse(let reason):
+        if connection.pool.refusedIdentity != connection.identity {
+          log(.warning, "proxy: endpoint \(connection.pool.label) gets no requests: \(reason)")
+        }
+        connection.refuse(reason)
+        onRefusal()
+      }
+    }
+  }
+
+  private func apply(_ change: HistoryChoice<EndpointURL>.Change) {
+    publish()
+    let name: String = choice.followed?.name ?? ""
+    switch change {
+    case .chose:
+      log(.info, "proxy: serving \(name)")
+      onChoice()
+      disconnectProxies()
+    case .learned:
+      log(.info, "proxy: serving \(name)")
+      onChoice()
+    case .confirmed: break
+    case .moved(let former):
+      onChoice()
+      let caveat: String =
+        choice.isProvisional
+        ? ". Only a minority of the endpoints report it, so the proxy returns if more report another" : ""
+      reset(because: "it now serves \(name) instead of \(former.name)\(caveat)")
+    }
+  }
+
+  private func publish() {
+    let new: Decision = Decision(followed: choice.followed, problem: choice.problem)
+    if exchange(&decision, with: new) != new { onDecision?(new) }
+  }
+
+  /// The main thread has decided.
+  package func adopt(_ new: Decision) {
+    let former: ClusterIdentity? = exchange(&decision, with: new).followed
+    guard former != new.followed else { return }
+    onChoice()
+    if new.followed.flatMap({ former?.conflicts(with: $0) }) != false { disconnectProxies() }
+  }
+
+  /// Makes the proxy drop everything that it remembers. Also for evidence other than an identity: the cluster contradicts a change that
+  /// the proxy has seen.
+  package func reset(because reason: String) {
+    log(
+      .warning,
+      "proxy: the history has changed, so the proxy drops what it remembers and cancels shared watches: \(reason)"
+    )
+    changeCount += 1
+    onReset?()
+    disconnectProxies()
+  }
+
+  // MARK: Proxies in front of this one
+
+  /// Answers the check of another proxy. Returns false for any other request.
+  package func answerCheck(_ exchange: Exchange) -> Bool {
+    guard exchange.target.elementsEqual(History.path.utf8), exchange.headers.contains(IdentityProbe.field)
+    else {
+      return false
+    }
+    if let connection = exchange.connection, downstream[ObjectIdentifier(connection)]?.connection == nil {
+      // Removes closed connections whenever the table has doubled.
+      if downstream.count.nonzeroBitCount == 1 { downstream = downstream.filter { $0.value.connection != nil } }
+      downstream[ObjectIdentifier(connection)] = WeakConnection(connection: connection)
+    }
+    let body: Bytes = (decision.followed ?? ClusterIdentity()).json.serialized()
+    exchange.respond(200, ["content-type": "application/json", IdentityProbe.field: "true"], body: body)
+    return true
+  }
+
+  /// Their checks are outdated, so they must connect again.
+  private func disconnectProxies() {
+    for entry in exchange(&downstream, with: [:]).values { entry.connection?.drain() }
+  }
+}
