@@ -33,7 +33,7 @@ SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records",
          "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
          "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
          "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics"]
-SPLIT += ["backup_histories", "histories", "checksums", "random_damage"]
+SPLIT += ["backup_histories", "histories", "proxy_history", "checksums", "random_damage"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
 # Each of these is one process: its cases are short, or share their servers.
@@ -56,7 +56,7 @@ MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes 
 MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
 LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts lists locks", "packages", "migration"]
-LONG += ["backup_histories bucket releases"]
+LONG += ["backup_histories bucket releases", "proxy_history long"]
 LONG += ["proxy_memory", "kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
                           "etcdctl_long_commands @3.5"]

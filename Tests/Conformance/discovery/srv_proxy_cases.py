@@ -385,8 +385,9 @@ def part_grpcproxy_tls(score):
     pages = free_port()
     front = Front("grpc-proxy", domain, "--insecure-discovery", "--cacert", place + "/ca.pem", "--metrics-addr",
                   "http://127.0.0.1:%d" % pages)
-    ready = lambda: re.findall(r'member_connected\{endpoint="(https?)[^}]*\} 1', fetch("http://127.0.0.1:%d/metrics" % pages)[1])
-    score.check("http and https", until(lambda: sorted(ready()) == ["http", "https"], 5), front.tail())
+    # The two are clusters of their own. The proxy refuses both, but only after each has told its cluster ID.
+    reached = lambda: value(fetch("http://127.0.0.1:%d/metrics" % pages)[1], "etcd_proxy_history_refused_endpoints")
+    score.check("http and https", until(lambda: reached() == 2, 5), front.tail())
     front.kill()
     code, err = ends("grpc-proxy", "nothing.test")
     score.check("no records", code == 1 and "lookup _etcd-client._tcp.nothing.test" in err, err)

@@ -215,7 +215,8 @@ def start():
         content = f.read()
     score.check("PX-02 the cluster file", content == json.dumps({"PeerURLs": [peer_of(m)]}, separators=(",", ":")).encode(), content)
     modes = [os.stat(data + name).st_mode & 0o777 for name in ("/proxy", "/proxy/cluster")]
-    score.check("PX-02 its modes", modes == [0o700, 0o600] and os.listdir(data + "/proxy") == ["cluster"], modes)
+    score.check("PX-02 its modes", modes == [0o700, 0o600] and
+                until(lambda: sorted(os.listdir(data + "/proxy")) == ["cluster", "history"]), modes)
     log = p.text()
     score.check("PX-01 the lines of the start", "proxy: using peer urls" in log and "v2 proxy started listening on client requests on \"%s\"" % p.url in log, log)
     p.stop()
@@ -950,6 +951,7 @@ def hung():
     class Still:
         peer_url, url = peer_of(still), still.url
     good.others = [Still]
+    good.cluster_id = "%x" % Client(still.endpoint).call("Maintenance/Status").header.cluster_id
     p = Proxy(OURS, "on", [good.peer_url])
     p.wait_endpoints(2)
     for _ in range(8):

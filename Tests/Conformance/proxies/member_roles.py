@@ -91,7 +91,7 @@ def outdated_list():
     voter, learner = cluster.members
     for threads in ("1", "2"):
         listing = FakeMember(plain_answer())
-        listing.client_port = voter.client
+        listing.client_port, listing.cluster_id = voter.client, "%x" % voter.status().header.cluster_id
         listing.others = [types.SimpleNamespace(peer_url=listing.peer_url, url=learner.url)]
         front = Proxy(OURS, "on", [listing.peer_url], ["--threads", threads, "--proxy-refresh-interval", "50"])
         until(lambda: "endpoints found" in front.text())

@@ -213,6 +213,8 @@ class FakeMember:
         self.peer_port = self.peer.getsockname()[1]
         self.others = list(others)
         self.lists = True
+        # A proxy refuses listed members that report another one.
+        self.cluster_id = CLUSTER_ID
         self._accept(self.peer, self._members)
         self._accept(self.client, self._client)
 
@@ -259,7 +261,7 @@ class FakeMember:
         body = json.dumps([{"id": i + 1, "peerURLs": [m.peer_url], "name": "m%d" % i, "clientURLs": [m.url]}
                            for i, m in enumerate(members)]).encode()
         s.sendall(b"HTTP/1.1 200 OK\r\nX-Etcd-Cluster-ID: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"
-                  b"Connection: close\r\n\r\n" % (CLUSTER_ID.encode(), len(body)) + body)
+                  b"Connection: close\r\n\r\n" % (self.cluster_id.encode(), len(body)) + body)
 
     def _client(self, s):
         held = b""
@@ -270,6 +272,10 @@ class FakeMember:
             if head.startswith(b"GET /health "):
                 # The proxy's own question; it is none of the requests that are looked at.
                 s.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 17\r\n\r\n{\"health\":\"true\"}")
+                continue
+            if head.startswith(b"GET /history "):
+                # The proxy checks each new connection. Go members do not know the path either.
+                s.sendall(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
                 continue
             with self.lock:
                 self.seen.append(head)
