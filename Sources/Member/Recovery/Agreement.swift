@@ -1,4 +1,5 @@
 import Base
+import StateMachine
 
 /// What the members' hashes of the same state say about this member's copy.
 package enum Agreement: Equatable, Sendable {

@@ -16,6 +16,11 @@ package final class DigestComparison {
     package var index: UInt64
     /// Only the parts that differ.
     package var differences: [(part: StateDigest.Part, verdict: RepairVerdict)]
+
+    /// No majority confirms this member's copy.
+    package var questionsOwnCopy: Bool {
+      differences.contains { if case .othersDiffer = $0.verdict { false } else { true } }
+    }
   }
 
   private let own: MemberID

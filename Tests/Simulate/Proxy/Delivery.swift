@@ -25,6 +25,7 @@ extension World {
       host.waiting.append(event)
       return
     }
-    deliveries.remove(at: slot).work(host?.member)
+    // A member opens its client port only after it has published itself. That matters where it may be of another history.
+    deliveries.remove(at: slot).work(host?.member.flatMap { hasOneHistory || $0.isPublished ? $0 : nil })
   }
 }

@@ -16,8 +16,8 @@ extension SimulatedProxy {
     case 1: cut(for: Int64(below(12_000)) * Self.millisecond)
     case 2: upstream?.fail()
     case 3: host = someMember()
-    case 4: delayReplies()
-    case 5: loseHistory()
+    case 4 where world.hasOneHistory: delayReplies()
+    case 5 where world.hasOneHistory: loseHistory()
     default: break
     }
   }

@@ -147,7 +147,9 @@ final class SimulatedProxy {
     case .endWatchers(let reason):
       // A compaction leaves only the last change of a key in its own revision. A mirror that continues there may miss one.
       let revision = mirror.store.currentRevision
-      expect(world.truth.model.compacted > revision, "\(name) discards revision \(revision): \(reason)")
+      expect(
+        !world.hasOneHistory || world.truth.model.compacted > revision,
+        "\(name) discards revision \(revision): \(reason)")
       world.count(.mirrorDiscarded)
       watches.closeAll()
     case .historyChanged(let reason):

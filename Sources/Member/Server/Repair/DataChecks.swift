@@ -25,9 +25,10 @@ final class DataChecks {
   ) {
     history = HistoryUpkeep(member, driver.replica, transport.histories, journal)
     repair = SelfRepair(member, driver.files.disk)
-    digest = DigestCheck(member, hashes.ofCompactions, transport, repair, replayedThrough: replayedThrough)
-    corruption = CorruptionCheck(member, hashes, transport, repair)
     disk = DiskCheck(member, driver, repair)
+    digest = DigestCheck(
+      member, hashes.ofCompactions, transport, repair, disk, replayedThrough: replayedThrough)
+    corruption = CorruptionCheck(member, hashes, transport, repair)
   }
 
   /// Of the peer port.

@@ -20,6 +20,7 @@ final class DigestCheck {
   private unowned let status: any ReplicaStatus
   private let transport: PeerTransport
   private let repair: SelfRepair
+  private let disk: DiskCheck
   private let log: Log
   private var awaitedReplies: Int = 0
   /// For the doctor.
@@ -27,7 +28,7 @@ final class DigestCheck {
 
   init(
     _ member: MemberContext, _ hashes: CompactionHashes, _ transport: PeerTransport, _ repair: SelfRepair,
-    replayedThrough: UInt64
+    _ disk: DiskCheck, replayedThrough: UInt64
   ) {
     digests = StateDigests(member.stateMachine, hashes, replayedThrough: replayedThrough) {
       [longWork = member.longWork] tree, done in
@@ -39,6 +40,7 @@ final class DigestCheck {
     status = member.status
     self.transport = transport
     self.repair = repair
+    self.disk = disk
     log = member.log
   }
 
@@ -88,6 +90,16 @@ final class DigestCheck {
     guard awaitedReplies == 0, let outcome = comparison.endRound(canQuarantine: repair.canQuarantine) else {
       return
     }
+    guard outcome.questionsOwnCopy else { return act(on: outcome) }
+    // Damage explains a difference better than a vote does, and has its own consequences. No round begins meanwhile.
+    awaitedReplies = 1
+    disk.verifyNow { [unowned self] isIntact in
+      awaitedReplies = 0
+      if isIntact { act(on: outcome) }
+    }
+  }
+
+  private func act(on outcome: DigestComparison.Outcome) {
     difference = nil
     for case (let part, .repair(let majority)) in outcome.differences {
       let reason =
