@@ -12,6 +12,7 @@ SECONDS_PER_FUZZ ?= 600
 SEEDS ?= 30001-30600
 # Those with proxies that mirror the keys. Ten thousand take about ten minutes.
 PROXY_SEEDS ?= 1-1000
+ACCIDENT_SEEDS ?= 1-150
 SECONDS ?=
 MINUTES ?= 1
 # `make test ONLY=watch`: the unit tests and comparisons whose names hold this word.
@@ -117,7 +118,8 @@ conformance: debug
 simulate: libraries
 	Tests/Simulate/run.sh --build
 	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(MINUTES),\
-	  $(SIMULATE) --scenes --seeds 1-40 --minutes 2 && $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5)
+	  $(SIMULATE) --scenes --seeds 1-40 --minutes 2 && $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5 && \
+	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
 
 # Every mistake of Tests/Simulate/Mutations must be found by the simulator, and nothing without them.
 mutants: libraries

@@ -23,7 +23,7 @@ import Wire
     settings.name = "a"
     for member in replica.stateMachine.membership.members { replica.stateMachine.membership.add(member) }
     var published = 0
-    let publisher = Publisher(replica.context(settings)) { published += 1 }
+    let publisher = Publisher(replica.context(settings), mayPublish: { true }) { published += 1 }
     replica.leaderID = 0
     #expect(!publisher.step())
     replica.leaderID = 1

@@ -4,7 +4,7 @@ import Testing
 import V2Tree
 import Wire
 
-@testable import Bootstrap
+@testable import Recovery
 
 /// The log of a member that goes on alone.
 @Suite struct ForcedClusterTests {
