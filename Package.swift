@@ -289,7 +289,7 @@ let package = Package(
       uses: [
         "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "Raft", "Storage",
         "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "Peers", "MemoryNetwork",
-        "MemoryMember",
+        "MemoryMember", "Recovery",
       ]),
     tests(
       "MemberPagesTests",

@@ -6,6 +6,7 @@ import Interfaces
 import MemoryNetwork
 import Monitoring
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Testing

@@ -1,6 +1,7 @@
 import Base
 import Config
 import Peers
+import Recovery
 import StateMachine
 import Storage
 import Wire

@@ -6,6 +6,7 @@ import Monitoring
 import Peers
 import Platform
 import Raft
+import Recovery
 import Replica
 import StateMachine
 import Storage
