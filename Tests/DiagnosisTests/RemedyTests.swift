@@ -33,6 +33,7 @@ import Testing
 
   @Test mutating func `a healthy member is not replaced while the quorum needs it, and the only one never`() {
     cluster.members[1].facts?.repair = RepairFacts()
+    cluster.members[1].facts?.repair?.directory = "/data/member/snap"
     cluster.members[1].facts?.repair?.time = .seconds(1_800_000_000)
     #expect(replacements.count == 1)
     cluster.stop(2)

@@ -58,7 +58,6 @@ import Wire
 
   @Test func `a directory without an identity does not adopt that of a cluster it never took part in`() {
     let member = Member(1, .unknown, isNew: false, lastTerm: 2)
-    member.state.membership.updateAttributes(of: MemberID(1), name: "m1", clientURLs: ["http://m1:2379"])
     #expect(member.keeper.hear(statement(2)) == nil && member.keeper.current == nil)
     #expect(member.keeper.hear(statement(2) { $0.record.hasServed = true }) == .otherHistory)
     member.keeper.hear(statement(2) { $0.record.participants[MemberID(1)] = .some(nil) })
@@ -67,14 +66,16 @@ import Wire
 
   @Test func `restored members belong together only if their data began alike`() {
     func restored(_ id: UInt64, _ parent: History?, _ revision: Int64) -> CopyStatement {
-      statement(id, .branching(Branch(origin: .restored, parent: parent, revision: revision, firstRevision: revision)))
+      statement(
+        id, .branching(Branch(origin: .restored, parent: parent, revision: revision, firstRevision: revision)))
     }
     #expect(restored(1, original, 5).conflict(with: restored(2, nil, 5)) == nil)
     #expect(restored(1, original, 5).conflict(with: restored(2, original, 6)) == .otherHistory)
     #expect(restored(1, original, 5).conflict(with: restored(2, stranger, 5)) == .otherHistory)
     #expect(restored(1, original, 5).conflict(with: statement(2)) == .otherHistory)
     #expect(restored(1, original, 5).conflict(with: statement(2, .bootstrapping)) == .missingData(MemberID(2)))
-    #expect(restored(1, original, 5).conflict(with: statement(2, .bootstrapping) { $0.isWitness = true }) == nil)
+    #expect(
+      restored(1, original, 5).conflict(with: statement(2, .bootstrapping) { $0.isWitness = true }) == nil)
   }
 
   @Test func `forked logs are recognized, and lagging ones are not`() {
@@ -91,7 +92,8 @@ import Wire
     let member = Member(1, .known(original)).commit(term: 2, "")
     member.keeper.hear(Member(3, .known(original)).commit(term: 2, "", "a", "b").statement)
     func admits(lastIndex: UInt64) -> Bool {
-      member.keeper.admits(RaftMessage(type: .vote, to: 1, from: 2, term: 3, logTerm: 2, index: lastIndex), term: 2, lastIndex: 4)
+      member.keeper.admits(
+        RaftMessage(type: .vote, to: 1, from: 2, term: 3, logTerm: 2, index: lastIndex), term: 2, lastIndex: 4)
     }
     #expect(!admits(lastIndex: 5) && admits(lastIndex: 6))
   }
@@ -100,14 +102,18 @@ import Wire
     let member = Member(1, .known(original)).commit(term: 2, "", "a", "b")
     let append = RaftMessage(type: .app, to: 1, from: 2, term: 3, logTerm: 3, index: 5)
     let heartbeat = RaftMessage(type: .heartbeat, to: 1, from: 2, term: 3)
-    #expect(!member.keeper.admits(append, term: 2, lastIndex: 6) && !member.keeper.admits(heartbeat, term: 2, lastIndex: 6))
+    #expect(
+      !member.keeper.admits(append, term: 2, lastIndex: 6)
+        && !member.keeper.admits(heartbeat, term: 2, lastIndex: 6))
   }
 
   @Test func `a statement survives its text, and garbage is none`() {
     let member = Member(1, .known(original)).commit(term: 2, "", "a")
     member.keeper.hear(statement(2))
     #expect(CopyStatement(text: member.statement.text) == member.statement)
-    for text in ["", "{}", "[1]", #"{"member":"1","cluster":"7","directory":"x"}"#] { #expect(CopyStatement(text: text) == nil) }
+    for text in ["", "{}", "[1]", #"{"member":"1","cluster":"7","directory":"x"}"#] {
+      #expect(CopyStatement(text: text) == nil)
+    }
   }
 
   @Test func `a leftover record does not make a restored log pass for the old history`() {

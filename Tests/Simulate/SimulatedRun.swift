@@ -61,6 +61,10 @@ final class SimulatedRun {
 
   var line: String {
     let plan = world.plan
+    if let writes = world.accidents?.writes {
+      return
+        "seed \(world.seed): \(plan.members) members, \(writes.count) writes, \(writes.checks) states checked"
+    }
     return "seed \(world.seed): \(plan.members) members, \(world.truth.index) entries, "
       + "\(world.truth.writesChecked) writes, \(world.truth.readsChecked) reads, "
       + "\(world.watchers.reduce(0) { $0 + $1.events }) events, \(world.truth.leases.expired) leases ended, "

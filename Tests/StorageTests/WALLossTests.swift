@@ -77,7 +77,7 @@ struct WALLossTests {
     }
     _ = try wal.append([], state: HardState(term: 1, vote: 1, commit: 120))
     // The write succeeds, and the power fails before its fsync.
-    disk.fail(after: 1, code: EIO)
+    disk.changesLeft = 1
     #expect(throws: WALError.self) { try wal.append((121...150).map(large)) }
     var counts: Set<Int> = []
     for _ in 0..<30 {

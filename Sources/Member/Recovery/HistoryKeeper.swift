@@ -51,8 +51,8 @@ package final class HistoryKeeper {
     isWitness = releases.role(of: own) == .witness
     isBlank = lastTerm <= 1
     self.record.lineage.move(to: start)
-    // A witness may publish no attributes, so the membership does not show that it has taken part.
-    if isWitness, !isBlank, !record.isNew { self.record.participants[own] = .some(nil) }
+    // The membership shows this only after the log is replayed, and never for a witness. A peer may connect earlier.
+    if !isBlank, !record.isNew, record.participants[own] == nil { self.record.participants[own] = .some(nil) }
   }
 
   /// Nil while it is unknown.

@@ -114,7 +114,7 @@ package struct Quarantine {
 
   package func restoreCommand(_ stamp: String) -> String {
     let file = (storePath + Self.suffix(stamp)).map { $0 == "'" ? "'\\''" : String($0) }.joined()
-    return "etcdutl snapshot restore '\(file)' --skip-hash-check --data-dir recovered.etcd"
+    return "etcdutl snapshot restore '\(file)' --salvage --data-dir recovered.etcd"
   }
 
   /// Removes the oldest damaged copies of this history that exceed the bounds, but never the one named `newest`. Returns their stamps.

@@ -53,7 +53,12 @@ package struct DataDirectory: Sendable {
   /// is open to others. Checks that they can be written. The log creates its own directory.
   package func prepare(_ disk: any Disk, log: Log = .silent) throws(DataDirectoryError) {
     for directory in [path, member, snap] { try touch(directory, disk, log: log) }
-    if WAL.exists(disk, in: wal) { try touch(wal, disk, log: log) }
+    if WAL.exists(disk, in: wal) { return try touch(wal, disk, log: log) }
+    // An earlier start may have created the directories, and ended before it made them durable. The parent need not be readable.
+    try? disk.syncDirectory(parentPath(of: path))
+    do throws(DiskError) { for directory in [path, member] { try disk.syncDirectory(directory) } } catch {
+      throw .disk(error)
+    }
   }
 
   /// Locks the member directory against a second process until the result is closed.

@@ -223,9 +223,9 @@ def quarantine(score):
         command = shlex.split(next(line for line in note if "etcdutl" in line))
     command[-1] = scratch("recovered")
     code, _, errors = run([OURUTL] + command[1:])
-    score.check("the command in the note restores the copy", code == 0, errors)
+    score.check("the command in the note restores the copy", code == 0 and "Rows that were dropped" in errors, errors)
     recovered = Server(OURS, data=command[-1])
-    score.check("with its keys", recovered.metric("etcd_debugging_mvcc_keys_total") >= 51)
+    score.check("with the keys that were intact", recovered.metric("etcd_debugging_mvcc_keys_total") >= 45)
 
 
 def lagging_source(score):

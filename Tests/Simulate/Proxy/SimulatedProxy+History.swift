@@ -37,6 +37,12 @@ extension SimulatedProxy {
     return true
   }
 
+  /// A real proxy probes all its members, so it notices those that are gone without sending them a request.
+  func probeHealth() {
+    guard mayChangeHistory, below(10) == 0 else { return }
+    for host in world.dataHosts where !host.isUp { choice.report(answers: false, at: host.place) }
+  }
+
   private func dropState() {
     mirror.dropState(now: now)
     connected = [:]

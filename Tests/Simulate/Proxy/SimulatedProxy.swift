@@ -98,6 +98,7 @@ final class SimulatedProxy {
   private func tick() {
     inProcess(after: 100_000_000) { $0.tick() }
     if world.isHealing { (isCut, delay, unwatched) = (false, 0, nil) }
+    probeHealth()
     mirror.tick(now: now)
     turn()
   }

@@ -33,7 +33,7 @@ struct Restore {
     dataDirectory = Self.dataDirectory(flags)
     let wal = flags.text("wal-dir")
     walDirectory = wal.isEmpty ? DataDirectory(dataDirectory).wal : wal
-    skipsHash = flags.bool("skip-hash-check")
+    skipsHash = flags.bool("skip-hash-check") || flags.bool("salvage")
     let given = flags.integer("bump-revision")
     if given < 0 { throw .badArguments("--bump-revision must not be negative") }
     let isStandard = standardBump > 0 && !flags.isChanged("bump-revision")

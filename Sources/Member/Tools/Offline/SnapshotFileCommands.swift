@@ -28,6 +28,10 @@ extension Command {
       .bool(
         "skip-hash-check",
         "Ignore snapshot integrity hash value (required if copied from data directory)"),
+      .bool(
+        "salvage",
+        "The file is a member's store, possibly damaged: restore what passes its checksums, and list what was dropped"
+      ),
       .integer("bump-revision", "How much to add to the newest revision, so that none is given out again"),
       .bool(
         "mark-compacted",
@@ -89,11 +93,18 @@ private func restore(_ invocation: Invocation) throws(Failure) {
   if invocation.flags.isChanged("initial-memory-map-size") {
     Output.errorLine("--initial-memory-map-size is ignored: the store is not bbolt")
   }
+  if invocation.flags.isChanged("from"), invocation.flags.bool("salvage") {
+    throw .badArguments("--salvage needs the file of a store, and cannot be used with --from")
+  }
   if invocation.flags.isChanged("from") { return try MomentRestore(invocation).run() }
   for flag in ["at", "revision", "history"] where invocation.flags.isChanged(flag) {
     throw .badArguments(
       "--\(flag) needs the place of the backups: --from DIRECTORY or --from s3://BUCKET/PREFIX")
   }
   let path = try invocation.expectArguments(1, "snapshot restore requires exactly one argument")[0]
-  try Restore(path: path, invocation.flags).run()
+  guard invocation.flags.bool("salvage") else { return try Restore(path: path, invocation.flags).run() }
+  try Restore(path: path, invocation.flags).refuseUsedDirectories()
+  let salvaged: SalvagedStore = try Failure.describing { try SalvagedStore(copyOf: path) }
+  defer { withExtendedLifetime(salvaged) {} }
+  try Restore(path: salvaged.path, invocation.flags).run()
 }

@@ -1,0 +1,44 @@
+import Base
+import CLI
+import Storage
+
+/// A temporary copy of a member's store without the rows that fail their checksums. The original is only read.
+struct SalvagedStore {
+  let path: String
+  private let scratch: ScratchDirectory
+
+  init(copyOf original: String) throws {
+    scratch = try ScratchDirectory()
+    path = scratch.path + "/db"
+    try Self.copy(original, to: path)
+    do throws(BackendError) { return try defaultStoreEngine.verify(path: path) } catch {
+      guard case .damaged = error else { throw error }
+    }
+    let salvage: Salvage
+    do throws(BackendError) { salvage = try defaultStoreEngine.salvage(path: path) } catch {
+      throw Failure(
+        .error, "nothing can be salvaged from \(original), because its structure is damaged: \(error)")
+    }
+    let revisions = salvage.droppedRows.prefix(Limits.Scrub.namedRows).map { "\($0.main)" }
+    Output.errorLine(
+      "Warning: \(original) is damaged. Rows that were dropped: \(salvage.droppedRows.count)"
+        + (revisions.isEmpty ? "" : ", among them those of revision \(revisions.joined(separator: ", "))")
+        + ". Tables whose entries may be missing, outdated or wrong: \(salvage.unverifiedTables.joined(separator: ", "))"
+    )
+  }
+
+  private static func copy(_ original: String, to path: String) throws(DiskError) {
+    let disk = SystemDisk()
+    let source = try disk.open(original, .read)
+    defer { source.close() }
+    let target = try disk.open(path, .create)
+    defer { target.close() }
+    let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 20, alignment: 1)
+    defer { buffer.deallocate() }
+    var offset = 0
+    while case let count = try source.read(into: buffer, at: offset), count > 0 {
+      try target.write(UnsafeRawBufferPointer(rebasing: buffer[..<count]), at: offset)
+      offset += count
+    }
+  }
+}
