@@ -107,6 +107,19 @@ import Wire
         && !member.keeper.admits(heartbeat, term: 2, lastIndex: 6))
   }
 
+  @Test func `an empty member asks a peer without statements once that shows an older log`() {
+    let keeper = Member(1, .bootstrapping).keeper
+    func admits(logTerm: UInt64) -> Bool {
+      keeper.admits(
+        RaftMessage(type: .vote, to: 1, from: 2, term: 3, logTerm: logTerm, index: 3), term: 1, lastIndex: 3)
+    }
+    keeper.met(silent: MemberID(2), isNewLink: true)
+    #expect(admits(logTerm: 1) && !keeper.mustAsk(silent: MemberID(2)))
+    #expect(!admits(logTerm: 2) && keeper.mustAsk(silent: MemberID(2)))
+    keeper.heard(fromSilent: MemberID(2), listsAsPublished: true)
+    #expect(!admits(logTerm: 2) && keeper.mustStop)
+  }
+
   @Test func `a statement survives its text, and garbage is none`() {
     let member = Member(1, .known(original)).commit(term: 2, "", "a")
     member.keeper.hear(statement(2))

@@ -1,6 +1,7 @@
 import Base
 import Config
 import Diagnosis
+import Event
 import Peers
 import Recovery
 import StateMachine
@@ -15,9 +16,11 @@ extension Bootstrap {
   private static func drawID() -> RandomID { RandomID(UInt64.random(in: 1 ... .max)) }
 
   /// The record of an empty directory. It replaces whatever an earlier member has left there.
-  func createRecord(isNewCluster: Bool) throws(DiskError) -> CopyRecord {
-    let record = CopyRecord(
-      directory: Self.drawID(), isNew: true, claim: isNewCluster ? .bootstrapping : .unknown)
+  func createRecord(_ membership: Membership) throws(DiskError) -> CopyRecord {
+    let founderCount = membership.isNewCluster ? membership.members.count : 0
+    let record = CopyRecord(founderCount: founderCount, unixSeconds: EventLoop().wallSeconds) {
+      Self.drawID().rawValue
+    }
     try historyFile.write(record.json)
     return record
   }

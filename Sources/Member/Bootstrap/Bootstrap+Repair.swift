@@ -41,7 +41,9 @@ extension Bootstrap {
     if let obstacle: String = try repair(damage, cluster) {
       if settings.forceNewCluster { warnOfIgnoredFlag(cluster.members.filter { $0.id != cluster.own }) }
       throw BootstrapError.refused(
-        "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(repairAdvice())")
+        "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(repairAdvice()). "
+          + "If no member has an intact copy, restore a backup, or stop the others and start one member once with --force-new-cluster"
+      )
     }
     var start: MemberStart = try open()
     start.isRepaired = true

@@ -131,7 +131,7 @@ package struct Bootstrap {
     let id = membership.own.id
     try refuseStoreWithoutLog()
     if settings.forceNewCluster { try noteForced() }
-    let copy = try createRecord(isNewCluster: membership.isNewCluster)
+    let copy = try createRecord(membership)
     let metadata = WALMetadata(nodeID: id.rawValue, clusterID: membership.clusterID.rawValue)
     let wal = try WAL.create(disk, in: directory.wal, metadata: metadata.encoded(), options: walOptions)
     announce(id, membership.clusterID)

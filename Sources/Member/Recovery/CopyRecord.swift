@@ -1,6 +1,6 @@
 import Base
 
-/// What a data directory records about itself, in `member/history`.
+/// What a data directory records about itself, in `member/snap/history`.
 package struct CopyRecord: Equatable, Sendable {
   /// The history that the directory belongs to, or will belong to.
   package enum Claim: Equatable, Sendable {
@@ -40,6 +40,20 @@ package struct CopyRecord: Equatable, Sendable {
   package func sharesHistory(with other: CopyRecord) -> Bool {
     guard let history, let theirs = other.history else { return false }
     return history.isSameTimeline(as: theirs)
+  }
+
+  /// The record of an empty directory.
+  ///
+  /// - Parameter founderCount: the members that bootstrap the cluster together; 0 for a member that joins a running one.
+  package init(founderCount: Int, unixSeconds: Int64, draw: () -> UInt64) {
+    let claim: Claim =
+      switch founderCount {
+      case 0: .unknown
+      // Nobody else has to agree, and without the entry the log has the same indexes as that of Go etcd.
+      case 1: .known(History(bootstrappedAt: unixSeconds, draw: draw))
+      default: .bootstrapping
+      }
+    self.init(directory: RandomID(draw()), isNew: true, claim: claim)
   }
 
   /// The record of a member that starts with an existing log.
@@ -102,5 +116,12 @@ extension CopyRecord {
       "isNew": .bool(isNew), "log": lineage.json, "participants": .object(members),
       "hasServed": .bool(hasServed), "isIndependent": .bool(isIndependent),
     ])
+  }
+}
+
+extension History {
+  init(bootstrappedAt unixSeconds: Int64, draw: () -> UInt64) {
+    self.init(
+      system: RandomID(draw()), timeline: RandomID(draw()), origin: .bootstrapped, beganSeconds: unixSeconds)
   }
 }

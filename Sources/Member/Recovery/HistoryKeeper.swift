@@ -13,6 +13,14 @@ package final class HistoryKeeper {
     package var statement: CopyStatement
   }
 
+  /// Whether a peer without statements agrees that this member has, or has not, taken part before.
+  private enum SilentPeer {
+    case unchecked
+    /// It has shown a blank member that the cluster has run before.
+    case toAsk
+    case checked
+  }
+
   package private(set) var record: CopyRecord
   /// Changes with `record`, except for the end of its lineage, which moves with every entry.
   package private(set) var edition: UInt64
@@ -26,8 +34,9 @@ package final class HistoryKeeper {
   package private(set) var forkedLeader: (id: MemberID, term: UInt64)?
   /// The peers without a dispute.
   private var heard: [MemberID: CopyStatement] = [:]
-  /// Peers that state nothing, and whether they have confirmed that this member is new. Used only while it is blank.
-  private var silentPeers: [MemberID: Bool] = [:]
+  /// Peers that state nothing: Go etcd and earlier releases.
+  private var silentPeers: [MemberID: SilentPeer] = [:]
+  private var unconfirmedLeader: MemberID?
   private var snapshotSender: MemberID = .none
   private var installedIndex: UInt64 = 0
   private let own: MemberID
@@ -99,7 +108,7 @@ package final class HistoryKeeper {
 
   private func leaveBlank() {
     guard isBlank else { return }
-    (isBlank, silentPeers) = (false, [:])
+    isBlank = false
     edition &+= 1
   }
 
@@ -125,8 +134,7 @@ package final class HistoryKeeper {
     case .known: return nil
     case .bootstrapping:
       guard leaderClaim == nil || leaderClaim == .unknown else { return nil }
-      return History(
-        system: RandomID(draw()), timeline: RandomID(draw()), origin: .bootstrapped, beganSeconds: unixSeconds)
+      return History(bootstrappedAt: unixSeconds, draw: draw)
     case .branching(var branch):
       guard leaderClaim == nil || leaderClaim == .unknown else { return nil }
       if branch.origin == .forced { (branch.revision, branch.firstRevision) = (revision, revision) }
@@ -227,20 +235,49 @@ package final class HistoryKeeper {
     return nil
   }
 
-  /// A peer has opened a link without a statement. Returns true if the owner must ask it whether this member has taken part before.
-  /// Its messages are dropped until `heard(fromSilent:hasTakenPart:)`.
-  package func met(silent peer: MemberID) -> Bool {
+  /// A peer has opened a link, or sent a message, without a statement.
+  ///
+  /// - Parameter isNewLink: the peer may be another process than before.
+  package func met(silent peer: MemberID, isNewLink: Bool) {
     heard[peer] = nil
-    guard isBlank, record.isNew, record.branch == nil, silentPeers[peer] != true else { return false }
-    silentPeers[peer] = false
-    return true
+    if isNewLink || silentPeers[peer] == nil { silentPeers[peer] = .unchecked }
   }
 
-  package func heard(fromSilent peer: MemberID, hasTakenPart: Bool) {
-    guard isBlank else { return }
-    silentPeers[peer] = true
-    if hasTakenPart { expectedBy = peer }
+  /// Whether the owner must ask this peer for its members, and report with `heard(fromSilent:listsAsPublished:)`.
+  package func mustAsk(silent peer: MemberID) -> Bool {
+    guard let check = silentPeers[peer], check != .checked else { return false }
+    return isBlank ? check == .toAsk : hasPublished
   }
+
+  private var hasPublished: Bool { state.membership[own]?.clientURLs.isEmpty == false }
+
+  /// Client URLs enter the membership when a member first serves, so they show whether it has taken part in the peer's history. Their
+  /// absence is never final: the peer may be lagging.
+  ///
+  /// - Parameter listsAsPublished: nil if the peer cannot be asked.
+  package func heard(fromSilent peer: MemberID, listsAsPublished: Bool?) {
+    guard silentPeers[peer] != nil else { return }
+    if isBlank, listsAsPublished == true { expectedBy = peer }
+    if isBlank || listsAsPublished != false { silentPeers[peer] = .checked }
+  }
+
+  /// A blank member does not ask when the link opens: a peer that has just started lists no client URLs until it has replayed its log.
+  /// It has done that by the time it campaigns or leads. Replies always pass, because a lagging peer needs this member to catch up.
+  private func admits(silent message: RaftMessage) -> Bool {
+    let sender = MemberID(message.from)
+    guard let check = silentPeers[sender], check != .checked else { return true }
+    let isLeading = [.app, .heartbeat, .snap].contains(message.type)
+    guard isLeading || (message.type == .vote || message.type == .preVote) && message.logTerm > 1 else {
+      return true
+    }
+    if isBlank, record.isNew, record.branch == nil { silentPeers[sender] = .toAsk }
+    guard mustAsk(silent: sender) else { return true }
+    if isLeading, !isBlank { unconfirmedLeader = sender }
+    return false
+  }
+
+  /// A leader without statements in whose cluster this member has never served, as far as that leader has told.
+  package var foreignLeader: MemberID? { unconfirmedLeader.flatMap { mustAsk(silent: $0) ? $0 : nil } }
 
   /// The member has lost its data, or so many voters hold another history that it can never reach a quorum.
   package var mustStop: Bool { expectedBy != nil || !disputes.isEmpty && isOutnumbered }
@@ -268,7 +305,7 @@ package final class HistoryKeeper {
   package func admits(_ message: RaftMessage, term: UInt64, lastIndex: UInt64) -> Bool {
     let sender = MemberID(message.from)
     if expectedBy != nil || !disputes.isEmpty && disputes[sender] != nil { return false }
-    if isBlank, silentPeers[sender] == false { return false }
+    if !silentPeers.isEmpty, !admits(silent: message) { return false }
     if let leader = forkedLeader, leader.id == sender, leader.term == message.term { return false }
     switch message.type {
     // Raft never elects a member that lacks a committed entry, unless a majority was rolled back.

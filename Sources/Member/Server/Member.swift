@@ -169,6 +169,7 @@ final class Member {
   private func logRemoval() {
     let reason = "the member has been permanently removed from the cluster"
     log(.error, reason, zap: ZapLine(.warning, "server error", LogField("error", reason)))
+    if let advice: String = checks.history.removalAdvice { return log(.critical, advice) }
     log(
       .info, "the data-dir used by this member must be removed.",
       zap: ZapLine(.warning, "data-dir used by this member must be removed"))

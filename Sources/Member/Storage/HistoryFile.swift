@@ -1,8 +1,9 @@
 import Base
 
-/// `member/history`: the identity of a data directory and of the history in it, as JSON.
+/// `member/snap/history`: the identity of a data directory and of the history in it, as JSON.
 ///
-/// Go etcd and earlier releases ignore the file, so a member can be rolled back.
+/// Go etcd and earlier releases ignore the file, so a member can be rolled back. It lies beside the store, so that it goes wherever
+/// an operator moves that.
 package struct HistoryFile {
   private let disk: any Disk
   private let directory: String
@@ -10,7 +11,7 @@ package struct HistoryFile {
   /// - Parameter member: the `member` or `witness` folder of a data directory.
   package init(_ disk: any Disk, member: String) {
     self.disk = disk
-    directory = member
+    directory = member + "/snap"
   }
 
   package var path: String { directory + "/history" }

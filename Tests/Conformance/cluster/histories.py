@@ -141,6 +141,38 @@ def late_objection(score):
         cluster.kill()
 
 
+def strangers_of_go(score):
+    """Two machines are reinstalled with Go etcd, which states no history."""
+    cluster = filled(Cluster([OURS] * 3, FAST))
+    old, *others = cluster.members
+    stop(*cluster.members)
+    empty(*others)
+    for member in others:
+        member.binary = GO
+    start(*others)
+    # A later term and a longer log than the old member has, so that Raft alone would make it follow.
+    for member in others * 2:
+        cluster.lead(member)
+    put_many(others[0], 80, b"new/")
+    old.start(wait=False)
+    score.check("the member does not follow their leader", until(lambda: "m0 does not follow the leader" in log_of(old)), old.tail())
+    stop(*cluster.members)
+    force(old)
+    score.equal("its keys are unmixed", (count(old, b"old/"), count(old, b"new/")), (50, 0))
+
+
+def forced_minority(score):
+    cluster = filled(Cluster([OURS] * 3, FAST))
+    forced, former, _ = cluster.members
+    stop(*cluster.members)
+    force(forced)
+    former.start(wait=False)
+    until(lambda: not former.is_up())
+    log = log_of(former)
+    score.check("a former member says who removed it, and does not advise deleting its data",
+                "removed by m0, which holds another history" in log and "must be removed" not in log, former.tail())
+
+
 def rolled_back_majority(score):
     cluster = Cluster([OURS] * 3, FAST)
     keeper, *others = cluster.members
@@ -260,5 +292,5 @@ def stranger_as_source(score):
         score.check("a damaged copy is not replaced by another history", "m1: it holds another history" in said and store.read() == before, said)
 
 
-Score("histories").run([identity, emptied_majority, late_objection, rolled_back_majority, restores, second_cluster, quarantine,
-                        lagging_source, stranger_as_source])
+Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, forced_minority, rolled_back_majority, restores,
+                        second_cluster, quarantine, lagging_source, stranger_as_source])

@@ -86,7 +86,7 @@ def restored(*words, **options):
 
 
 def branch(data):
-    with open(data + "/member/history") as file:
+    with open(data + "/member/snap/history") as file:
         return json.load(file)["record"]["branch"]
 
 
@@ -143,7 +143,7 @@ def snapshots(score):
     found = history(twin(data=copy, flags=["--force-new-cluster"]))
     score.check("a legacy backup begins a timeline", found["system"] == own["system"] and found["timeline"] != own["timeline"], found)
     assert run([OURUTL, "migrate", "--data-dir", server.data, "--target-version", "3.5"])[0] == 0
-    score.check("migrate removes the identity", not os.path.exists(server.data + "/member/history"))
+    score.check("migrate removes the identity", not os.path.exists(server.data + "/member/snap/history"))
 
 
 def twins(score, place=None, env=None):

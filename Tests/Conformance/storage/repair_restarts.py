@@ -15,7 +15,7 @@ from support.witnesses import log_of
 need(OURS, "our etcd")
 WITHOUT_PROC = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "-"]
 # Descriptor 3 is the client port, and 9 a pipe with a key for tokens. The others push the store's descriptor above 4,096.
-START = ('ulimit -n 8000; exec 3<&0 </dev/null 9< <(echo secret); for _ in {1..4200}; do exec {spare}</dev/null; done; '
+START = ('ulimit -n 8000; exec 3<&0 </dev/null; [ ! -e /proc/self ] || exec 9< <(echo secret); for _ in {1..4200}; do exec {spare}</dev/null; done; '
          'export LISTEN_FDS=1 LISTEN_PID=$$; ')
 SUBSTITUTION = 'exec "$0" --config-file <(cat "$1")'
 NAMED_PIPE = 'mkfifo "$1.pipe"; cat "$1" > "$1.pipe" & exec "$0" --config-file "$1.pipe"'

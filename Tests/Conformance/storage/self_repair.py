@@ -21,7 +21,7 @@ from support import bulk, damage, logfiles
 from support.clusters import Cluster, certificates, put_many
 from support.damage import PAGE, Store, flip, flip_text, snap_directory, store_path, wal_directory
 from support.lib import NEWER, OURS, Score, Server, grpc_options, message, need, need_newer, run, scratch, thread_times, until
-from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, fill, is_healthy, key, prepare, repair_of, v2_put, value
+from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, by_vote, fill, is_healthy, key, prepare, repair_of, v2_put, value
 from support.witnesses import WitnessCluster, facts, log_of, post
 
 need(OURS, "our etcd")
@@ -41,6 +41,7 @@ def in_value(member, mask=1):
     flip_text(store_path(member), value(TARGET), mask=mask)
 
 
+@by_vote
 def other_value(member):
     """Of a stopped member. Its checksums do not show this: only a comparison does."""
     damage.replace_text(member, value(TARGET), value(TARGET)[:-1] + b"w")
@@ -93,6 +94,7 @@ def in_snapshots(member):
         flip(path, os.path.getsize(path) // 2)
 
 
+@by_vote
 def other_v2_tree(member):
     """The newest snapshot has another value, and a checksum that fits."""
     path = damage.newest(snap_directory(member), ".snap")
@@ -107,7 +109,7 @@ def other_v2_tree(member):
 
 
 def without_rows(choose):
-    return lambda member: damage.remove_rows(member, choose)
+    return by_vote(lambda member: damage.remove_rows(member, choose))
 
 
 def garbage(member):
@@ -279,7 +281,7 @@ def two_against_two(score):
 
 
 def doubtful(score):
-    """No repair where it could do harm: from a member that another one contradicts, or on a disk that is not mounted."""
+    """No repair where it could do harm: by a vote that counts a copy twice, or on a disk that is not mounted."""
     cluster = three()
     prepare(cluster)
     odd, broken, unmounted = cluster.members
@@ -298,7 +300,10 @@ def doubtful(score):
     broken.stop()
     garbage(broken)
     broken.start(wait=False)
-    ended_with_advice(score, "the sources differ", broken, "its keys differ from those of another member")
+    broken.wait_ready()
+    broken.call("KV/Compact", revision=broken.call("KV/Put", key=b"compaction").header.revision)
+    score.equal("a copy of one side does not outvote the other: CORRUPT", until(lambda: alarms(cluster)), [(0, 2)])
+    score.equal("and neither side is repaired", [repair_of(member) for member in (odd, unmounted)], [{"count": 0}] * 2)
 
 
 def together(score):
@@ -343,7 +348,7 @@ def go_leader(score):
     cluster = Cluster([NEWER, OURS, OURS], SNAPSHOTS)
     cluster.lead(cluster.members[0])
     with Trials(score, cluster) as trials:
-        trials.trial("a value under a leader of Go's", cluster.members[1], other_value, STOPPED, "differs from m0, m2 in its keys")
+        trials.trial("a value under a leader of Go's", cluster.members[1], in_value, RUNNING, "checksum mismatch in its keys")
         trials.trial("a log under a leader of Go's", cluster.members[2], in_log(logfiles.ENTRY), STOPPED, "damaged", wal_directory)
         score.check("it has led all the time", cluster.leader() is cluster.members[0])
 

@@ -76,6 +76,12 @@ def is_healthy(member):
         return "true" in member.get("/health")
 
 
+def by_vote(change):
+    """Marks a change that leaves the copy intact, so that only a comparison with the others finds it."""
+    change.needs_vote = True
+    return change
+
+
 class Reader(threading.Thread):
     """Reads one key from a member's own copy. Notes the length of its log before each read that gets a wrong value."""
 
@@ -135,8 +141,25 @@ class Trials:
             time.sleep(0.05)
         raise AssertionError("no compaction: %s" % (outcome,))
 
+    def await_independence(self):
+        """A copy that came from a repair or a snapshot has no vote until it has matched all others at a compaction."""
+        def are_independent():
+            for member in self.cluster.members:
+                with urllib.request.urlopen(member.peer_url + "/history", timeout=5) as reply:
+                    if not json.load(reply)["isIndependent"]:
+                        return False
+            return True
+        for _ in range(5):
+            if are_independent():
+                return
+            self.compact()
+            until(are_independent, 8)
+        raise AssertionError("the copies do not become independent\n" + self.cluster.tails())
+
     def harm(self, member, change, is_stopped):
         """A stopped member is started once."""
+        if getattr(change, "needs_vote", False):
+            self.await_independence()
         if is_stopped:
             member.stop()
             change(member)
@@ -176,8 +199,11 @@ class Trials:
         assert repair and repair["count"] > count, "%s: not repaired\n%s" % (name, member.tail())
         self.score.equal(name + ": one repair", repair["count"], count + 1)
         self.score.check(name + ": the doctor is told why", re.search(reason, repair["reason"]) and repair["reason"] in log, repair)
-        self.score.equal(name + ": and where", repair["directory"], place(member))
-        self.score.check(name + ": the log names the disk", "Distrust the disk of " + place(member) in log, log[-1500:])
+        if "differs from" in repair["reason"]:
+            self.score.check(name + ": no disk is blamed for an intact copy", not repair["directory"] and "points to a bug" in log, log[-1500:])
+        else:
+            self.score.equal(name + ": and where", repair["directory"], place(member))
+            self.score.check(name + ": the log names the disk", "Distrust the disk of " + place(member) in log, log[-1500:])
         self.sound(name, member)
 
     def sound(self, name, member):

@@ -59,4 +59,6 @@ class SnapshotRelay(Relay):
         sent = message("Message").FromString(body[8:end])
         sent.snapshot.ClearField("data")
         self.snapshots += 1
-        return sent.ByteSize().to_bytes(8, "big") + sent.SerializeToString() + self.change_store(body[end:])
+        # Go etcd sends no checksums in the meta pages.
+        store: bytes = body[end:].replace(b"transfer-crc32c/1", bytes(17), 2)
+        return sent.ByteSize().to_bytes(8, "big") + sent.SerializeToString() + self.change_store(store)

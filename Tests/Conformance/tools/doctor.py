@@ -5,6 +5,7 @@ ones do to a service.
 """
 import concurrent.futures
 import fcntl, pty, select, termios
+from support import damage
 from support.pki import make, root
 from support.clusters import *
 from support.faults import Faults
@@ -164,27 +165,13 @@ def stores(score):
 
 
 def differing(score):
-    """Three members restored from two snapshots with the same revisions."""
-    places = {}
-    for kind in (b"right", b"wrong"):
-        server = Server(OURS)
-        Client(server.endpoint).call("KV/Put", key=b"a", value=kind)
-        places[kind] = scratch("snapshot")
-        code, out, err = run([OURCTL, "--endpoints", server.endpoint, "snapshot", "save", places[kind]])
-        assert code == 0, err
-        server.stop()
-    cluster = Cluster.__new__(Cluster)
-    cluster.flags, cluster.peer_scheme, cluster.pair, cluster.made = CALM, "http", None, 3
-    cluster.members = [ClusterMember(cluster, "m%d" % number, OURS) for number in range(3)]
-    for member in cluster.members:
-        kind = b"wrong" if member.name == "m1" else b"right"
-        code, out, err = run([OURUTL, "snapshot", "restore", places[kind], "--name", member.name, "--data-dir", member.data,
-                              "--initial-cluster", cluster.initial, "--initial-cluster-token", "conformance",
-                              "--initial-advertise-peer-urls", member.peer_url])
-        assert code == 0, err
-        member.start(wait=False)
-    for member in cluster.members:
-        member.wait_ready()
+    """One of three members has another value, and checksums that fit it."""
+    cluster = Cluster([OURS] * 3, CALM)
+    odd = cluster.members[1]
+    odd.call("KV/Put", key=b"a", value=b"the right value")
+    odd.stop()
+    damage.replace_text(odd, b"the right value", b"the wrong value")
+    odd.start()
     doctor = Doctor(score, cluster)
     cluster.retry("Maintenance/Alarm", message("AlarmRequest")(action=1, alarm=2))
     alarm = doctor.finds("the alarm CORRUPT", "alarm", "", "CORRUPT")

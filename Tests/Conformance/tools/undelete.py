@@ -419,7 +419,7 @@ def disturbances(score):
             keys.compact()
     code, out, _ = disturbed(1500, compact)
     score.check("a compaction in the middle: nothing is written", code == 1 and "--from" in out and not keys.pairs(b"/d/"), out)
-    code, out, _ = disturbed(1500, compact, "--from", "SNAPSHOT")
+    code, out, _ = disturbed(1500, compact, "--from", "SNAPSHOT", "--other-cluster")  # the relay passes only gRPC, so no identity
     score.check("with a backup, the command goes on there", code == 0 and len(keys.pairs(b"/d/")) == 1500, out)
 
 

@@ -41,9 +41,7 @@ struct Starter {
 
   private func found(_ disk: MemoryDisk, _ snapshots: SnapStore) throws -> SimulatedMember {
     if let founders = host.founders { host.clusterID = MemberRecord.clusterID(of: founders.map(\.id)) }
-    let copy = CopyRecord(
-      directory: RandomID(world.random.next()), isNew: true,
-      claim: host.founders == nil ? .unknown : .bootstrapping)
+    let copy = CopyRecord(founderCount: host.founders?.count ?? 0, unixSeconds: 0) { world.random.next() }
     try HistoryFile(disk, member: directory.member).write(copy.json)
     expect(
       host.promise.acknowledged == 0 || !world.hasOneHistory,

@@ -1,5 +1,6 @@
 import Base
 import Diagnosis
+import Event
 import HTTP
 import Recovery
 import Replica
@@ -16,8 +17,8 @@ package final class HistoryExchange {
   private let replica: Replica
   /// The edition of this member's statement that each peer was told last.
   private var told: [MemberID: UInt64] = [:]
-  /// Peers without statements that must be asked whether this member has taken part before.
-  private var silent: Set<MemberID> = []
+  /// Since when a peer without statements has been asked whether this member has taken part before.
+  private var silent: [MemberID: Instant] = [:]
   private var underWay: Set<MemberID> = []
 
   init(_ transport: PeerTransport, _ replica: Replica) {
@@ -45,7 +46,7 @@ package final class HistoryExchange {
   /// Whether a peer's request for a stream, or with a message or a snapshot, may be served.
   func admitsRequest(_ headers: HeaderList, from peer: MemberID) -> Bool {
     guard let statement = statement(in: headers, of: peer) else {
-      return keeper.statement(of: peer) != nil || admits(silent: peer)
+      return keeper.statement(of: peer) != nil || admits(silent: peer, isNewLink: false)
     }
     if transport.peers[peer] != nil, keeper.statement(of: peer)?.edition != statement.edition {
       told[peer] = nil
@@ -55,19 +56,19 @@ package final class HistoryExchange {
 
   /// Whether a stream that this member has asked for may be used.
   func admitsReply(_ headers: HeaderList, from peer: MemberID) -> Bool {
-    statement(in: headers, of: peer).map { keeper.hear($0) == nil } ?? admits(silent: peer)
+    statement(in: headers, of: peer).map { keeper.hear($0) == nil } ?? admits(silent: peer, isNewLink: true)
   }
 
-  /// Notes the statement with which a peer has refused a stream.
+  /// Notes the statement with which a peer has refused a stream or a message.
   func noteRefusal(_ headers: HeaderList, from peer: MemberID) {
     if let statement = statement(in: headers, of: peer) { keeper.hear(statement) }
   }
 
   /// A peer that was refused does not become acceptable by being rolled back to a release without statements.
-  private func admits(silent peer: MemberID) -> Bool {
-    if transport.peers[peer] != nil, keeper.met(silent: peer), silent.insert(peer).inserted {
-      askForMembers(peer)
-    }
+  private func admits(silent peer: MemberID, isNewLink: Bool) -> Bool {
+    if transport.peers[peer] != nil { keeper.met(silent: peer, isNewLink: isNewLink) }
+    // At once, so that no election has to wait for the answer.
+    if isNewLink, keeper.mustAsk(silent: peer) { transport.dialer.loop.post { [weak self] in self?.step() } }
     return keeper.disputes[peer] == nil
   }
 
@@ -84,7 +85,7 @@ package final class HistoryExchange {
   package func step() {
     keeper.noteParticipants()
     for (id, peer) in transport.peers where !underWay.contains(id) {
-      if silent.contains(id) {
+      if keeper.mustAsk(silent: id), peer.hasStream {
         askForMembers(id)
       } else if peer.isActive, keeper.statement(of: id) != nil, told[id] != keeper.edition {
         askForStatement(id)
@@ -106,22 +107,29 @@ package final class HistoryExchange {
     }
   }
 
-  /// The check that a new member makes at its start, for a peer that was not reachable then.
+  /// The membership is the only sign of a history that Go etcd and earlier releases give.
   private func askForMembers(_ id: MemberID) {
-    guard keeper.isBlank else { return silent = [] }
+    if silent[id] == nil { silent[id] = transport.dialer.loop.now }
     underWay.insert(id)
     transport.fetch(PeerPage("/members", timeout: Limits.History.replyTimeout), from: id) {
       [unowned self] reply in
       underWay.remove(id)
-      var members: [MemberRecord] = []
+      var members: [MemberRecord]?
       switch reply.outcome.read(MemberRecord.readList) {
-      case .noAnswer: return
+      case .noAnswer(let reason):
+        // Go etcd works over a link that only one side can open. Waiting would keep such a cluster from ever forming.
+        guard let since = silent[id], transport.activeSince(id) == nil,
+          transport.dialer.loop.now - since > Limits.History.replyTimeout * 3
+        else { return }
+        transport.log(
+          .warning,
+          "cannot ask peer \(id.hex) whether this member has taken part before, and goes on without: \(reason)")
       case .answered(let list): members = list
       case .refused, .notUnderstood: break
       }
-      silent.remove(id)
+      silent[id] = nil
       keeper.heard(
-        fromSilent: id, hasTakenPart: members.contains { $0.id == replica.id && !$0.clientURLs.isEmpty })
+        fromSilent: id, listsAsPublished: members?.contains { $0.id == replica.id && !$0.clientURLs.isEmpty })
     }
   }
 }

@@ -65,6 +65,7 @@ final class PeerPipeline {
     case .success(let reply) where reply.status == 204: break
     case .success(let reply):
       if reply.status == 403, transport.identity.isOfCluster(reply.headers) {
+        transport.histories.noteRefusal(reply.headers, from: id)
         transport.input.peerSaysRemoved()
       }
       let text = String(utf8: reply.body).split(separator: "\n").first.map { String($0) } ?? ""

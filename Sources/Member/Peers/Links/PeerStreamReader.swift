@@ -60,7 +60,9 @@ final class PeerStreamReader: PeerCallOwner {
       isOpen = true
       peer.transport.noteRelease(of: peer.id, headers)
       peer.streamOpened(kind)
-    case 410 where peer.transport.identity.isOfCluster(headers): peer.transport.input.peerSaysRemoved()
+    case 410 where peer.transport.identity.isOfCluster(headers):
+      peer.transport.histories.noteRefusal(headers, from: peer.id)
+      peer.transport.input.peerSaysRemoved()
     case 412: peer.transport.histories.noteRefusal(headers, from: peer.id)
     default: break  // the body has the reason
     }

@@ -203,7 +203,7 @@ package final class PeerPortHandler: ExchangeHandler {
         zap: ZapLine(
           .warning, "rejected stream from remote peer because it was removed",
           LogField("remote-peer-id-from", from.hex)))
-      return refuse(exchange, 410, "removed member", version)
+      return refuse(exchange, 410, "removed member", transport.histories.adding(to: version))
     }
     guard let peer = transport.peers[from] else {
       // A new member whose addition is not applied here yet. It will try again; meanwhile replies go to it by POST.
@@ -266,7 +266,9 @@ package final class PeerPortHandler: ExchangeHandler {
     transport.received(body.count, from: from)
     if membership.isRemoved(from) {
       // 3.4 sends 500 here, although its code intends 403.
-      return refuse(exchange, 403, "cannot process message from removed member")
+      return refuse(
+        exchange, 403, "cannot process message from removed member",
+        transport.histories.adding(to: HeaderList()))
     }
     network.input.receive(message, from: from)
     exchange.respond(204, identity.clusterHeader)

@@ -47,7 +47,7 @@ struct HistoryAdvice {
     return
       "this member and \(names) hold different histories: \(cause(others.map(\.value.conflict))). It cannot reach "
       + "a quorum of its own history, so it stops, and leaves its data in \(directory) untouched. "
-      + "This member has \(Self.text(replica.statement)); \(theirs).\(keepOwn) "
+      + "This member has \(Self.text(replica.statement)); \(theirs). First check the volumes: \(Self.remount).\(keepOwn) "
       + "To keep the data of \(names), \(givingUp(name, replica.statement, others.map(\.value.statement)))"
   }
 
@@ -73,6 +73,7 @@ struct HistoryAdvice {
       "member \(other) holds another history, so it is refused: \(cause([dispute.conflict])). "
         + "\(other) has \(Self.text(dispute.statement)); \(name) has \(Self.text(replica.statement))",
       remedy: Finding.Step("decide which data is right, and delete no directory before that"),
+      Finding.Step(Self.remount),
       dispute.statement.isWitness
         ? nil : Finding.Step("to keep the data of \(other), \(keeping(other, against: "the other members"))"),
       Finding.Step("to keep the data of \(name), \(givingUp(other, dispute.statement, [replica.statement]))"))
@@ -81,17 +82,45 @@ struct HistoryAdvice {
 
   /// A leader that states its history has a dispute instead.
   private var forkedLeader: Notice? {
-    guard let (id, term) = keeper.forkedLeader, keeper.disputes[id] == nil, replica.node.lead == 0,
-      term >= replica.node.term
-    else { return nil }
+    let forked = keeper.forkedLeader.flatMap { $0.term >= replica.node.term ? $0.id : nil }
+    guard let id = forked ?? keeper.foreignLeader, keeper.disputes[id] == nil, replica.node.lead == 0 else {
+      return nil
+    }
+    let reason =
+      forked != nil
+      ? cause([.forked]) : "\(name) has never served in that leader's cluster, so \(cause([.otherHistory]))"
     let finding = Finding(
       .problem, .history, member: name,
-      "member \(name) does not follow the leader \(title(id)): \(cause([.forked])). \(name) has \(Self.text(replica.statement))",
-      remedy: Finding.Step("to keep the data of \(name), \(keeping(name, against: "the other members"))"),
+      "member \(name) does not follow the leader \(title(id)): \(reason). \(name) has \(Self.text(replica.statement))",
+      remedy: Finding.Step(Self.remount),
+      Finding.Step("to keep the data of \(name), \(keeping(name, against: "the other members"))"),
       Finding.Step(
-        "to keep the data of \(title(id))",
-        run: EtcdctlCall()("member", "replace", "--force", name, at: clientURLs(of: [id]))))
+        "to keep the data of \(title(id)), \(adding(replica.id, as: name, at: clientURLs(of: [id])))"))
     return Notice(subject: "leader \(id.hex)", finding: finding)
+  }
+
+  /// For a member that `--force-new-cluster` on another one has removed. It stops, because two clusters would otherwise serve the same clients.
+  var removalByForce: String? {
+    guard let (id, dispute) = disputes.first(where: { $0.value.conflict != .missingData($0.key) }) else {
+      return nil
+    }
+    let other = title(id)
+    return
+      "this member was removed by \(other), which holds another history: \(Self.text(dispute.statement)). This member has "
+      + "\(Self.text(replica.statement)), and leaves its data in \(directory) untouched. It may have writes that \(other) lacks. "
+      + "To keep this member's data, stop \(other), move its data directory aside, and start the former members again. "
+      + "To keep the data of \(other), add this member there with `etcdctl member add`, and start it with an empty data directory"
+  }
+
+  private static let remount: String =
+    "if some members only started without their volumes or with the wrong ones, stop them, mount the right volumes, and start all members"
+
+  /// For a member that has never started in that cluster, which then does not know its name.
+  private func adding(_ id: MemberID, as name: String, at urls: [String]) -> String {
+    let peerURLs = membership[id]?.peerURLs.joined(separator: ",") ?? ""
+    return "run `\(EtcdctlCall()("member", "remove", id.hex, at: urls))` and "
+      + "`\(EtcdctlCall()("member", "add", name == id.hex ? "NAME" : name, "--peer-urls=" + peerURLs, at: urls))`, and start \(name) "
+      + "with the settings that this prints and an empty data directory"
   }
 
   private func cause(_ conflicts: [HistoryConflict]) -> String {
@@ -111,6 +140,11 @@ struct HistoryAdvice {
       return "move the data directory of the witness \(member) away and start it again: it holds no keys"
     }
     let urls = clientURLs(of: loser.member == replica.id ? winners.map(\.member) : compatibleMembers)
+    if !hasTakenPart, winners.contains(where: \.isRestored) {
+      return
+        "move the data directory of \(member) aside, restore the same snapshot or backup for it as for the others, and start it. "
+        + "Or \(adding(loser.member, as: member, at: urls))"
+    }
     return "run `\(EtcdctlCall()("member", "replace", member, at: urls))` while \(member) is stopped"
   }
 

@@ -26,6 +26,7 @@ final class HistoryUpkeep {
   private var announced: History?
   /// Since when the member has had a reason to stop.
   private var doomedSince: Instant?
+  private var foreignSince: Instant?
   /// What was logged last about the conflicts, and when.
   private var reported: (subjects: [String], at: Instant)?
   /// Set when the member must stop. The reason is logged already.
@@ -45,6 +46,9 @@ final class HistoryUpkeep {
 
   /// For the doctor.
   var conflicts: [Finding] { advice.notices.map(\.finding) }
+
+  /// Nil unless the member was removed by the start of another history.
+  var removalAdvice: String? { advice.removalByForce }
 
   /// Whether the member may publish itself and serve clients. Asking also brings that about.
   func isSettled() -> Bool {
@@ -94,7 +98,10 @@ final class HistoryUpkeep {
       log(.critical, advice.reasonToStop)
       return mustStop = true
     }
-    guard !keeper.disputes.isEmpty || keeper.forkedLeader != nil else {
+    // A leader that has just started may not have replayed this member's attributes yet.
+    foreignSince = keeper.foreignLeader == nil ? nil : foreignSince ?? now
+    if let since = foreignSince, now - since < Limits.History.replyTimeout { return }
+    guard !keeper.disputes.isEmpty || keeper.forkedLeader != nil || foreignSince != nil else {
       return reported = nil
     }
     let notices = advice.notices

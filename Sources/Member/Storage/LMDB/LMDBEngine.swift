@@ -1,4 +1,5 @@
 import Base
+import CLMDB
 import Glibc
 import Platform
 
@@ -40,7 +41,10 @@ struct LMDBEngine: StoreEngine {
   {
     guard try hasStore(at: path) else { return nil }
     let lock: Int32 = try lockFile(at: path)
-    defer { close(lock) }
+    defer {
+      clmdb_unlock(lock)
+      close(lock)
+    }
     let file: BoltFile = try BoltFile(path: path)
     defer { withExtendedLifetime(file) {} }
     // `open` refuses the store of a later release. Where only the first meta page claims that, it is damaged.

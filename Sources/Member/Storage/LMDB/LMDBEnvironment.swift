@@ -3,6 +3,7 @@ import CLMDB
 import CShim
 import Checksums
 import Glibc
+import Platform
 import Synchronization
 
 /// An open LMDB file with its tables. It closes when the last transaction that refers to it is gone.
@@ -19,6 +20,8 @@ final class LMDBEnvironment: @unchecked Sendable {
   let formatTable: MDB_dbi
   /// An exclusive flock on the file while it is open. LMDB itself would let a second process write.
   private let lock: Int32
+  /// Another environment of the same file holds the lock too.
+  private let isLockShared: AtomicFlag = AtomicFlag()
 
   private let flags: Int32
   /// As `sizes` saw it last; 0 before that.
@@ -65,6 +68,7 @@ final class LMDBEnvironment: @unchecked Sendable {
 
   deinit {
     mdb_env_close(handle)
+    if !isLockShared.isRaised { clmdb_unlock(lock) }
     close(lock)
   }
 
@@ -140,7 +144,9 @@ final class LMDBEnvironment: @unchecked Sendable {
   private func openAgain(flags: Int32) throws(BackendError) -> LMDBEnvironment {
     let shared: Int32 = fcntl(lock, F_DUPFD_CLOEXEC, 0)
     guard shared >= 0 else { throw .failed(call: "dup", path: path, code: errno) }
-    return try LMDBEnvironment(storePath, lock: shared, flags: flags, mapBytes: Limits.Store.mapBytes)
+    let opened = try LMDBEnvironment(storePath, lock: shared, flags: flags, mapBytes: Limits.Store.mapBytes)
+    for environment in [self, opened] { environment.isLockShared.raise() }
+    return opened
   }
 
   /// Grows with each commit that the file shows.

@@ -11,7 +11,10 @@ struct SalvagedStore {
     scratch = try ScratchDirectory()
     path = scratch.path + "/db"
     try Self.copy(original, to: path)
-    do throws(BackendError) { return try defaultStoreEngine.verify(path: path) } catch {
+    do throws(BackendError) {
+      try defaultStoreEngine.verify(path: path)
+      return
+    } catch {
       guard case .damaged = error else { throw error }
     }
     let salvage: Salvage

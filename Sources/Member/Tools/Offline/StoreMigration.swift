@@ -70,7 +70,7 @@ struct StoreMigration {
       let history: String = HistoryFile(SystemDisk(), member: directory.member).path
       if try SystemDisk().exists(history) {
         try SystemDisk().remove(history)
-        try SystemDisk().syncDirectory(directory.member)
+        try SystemDisk().syncDirectory(directory.snap)
       }
       try directory.keepingOwner {
         try saveRaftSnapshot(log, at: index)

@@ -4,3 +4,11 @@
 static inline void clmdb_prefetch(const void *start, size_t count) {
   for (size_t offset = 0; offset < count; offset += 64) __builtin_prefetch((const char *)start + offset, 0, 2);
 }
+
+// Releases the flock on a store. Closing its descriptor would not while a child process that is being started still has a copy.
+// <sys/file.h> is not included, because Swift would then attribute the system's types to this module.
+static inline void clmdb_unlock(int descriptor) {
+  extern int flock(int, int);
+  const int unlock = 8;  // LOCK_UN
+  flock(descriptor, unlock);
+}
