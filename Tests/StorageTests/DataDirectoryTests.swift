@@ -1,5 +1,6 @@
 import Base
 import Glibc
+import MemoryStore
 import Storage
 import Synchronization
 import Testing
@@ -41,6 +42,14 @@ private final class Lines: LogSink {
     try wal.close()
     try data.prepare(disk)
     #expect(try data.use(disk) == .member)
+  }
+
+  @Test func `directories that an interrupted start has made become durable`() throws {
+    let (disk, data) = (MemoryDisk(), DataDirectory("/data"))
+    for path in [data.member, data.snap] { try disk.makeDirectory(path) }
+    try data.prepare(disk)
+    var random = SeededRandom(seed: 1)
+    for _ in 0..<20 { #expect(try disk.afterPowerCut(&random).exists(data.snap)) }
   }
 
   @Test func `a directory open to others is warned of in etcd's words`() throws {

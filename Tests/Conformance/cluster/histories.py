@@ -1,9 +1,11 @@
 """Operator accidents on real processes: members of different histories never mix, and the data of each side stays."""
 import glob
 import json
+import os
 import re
 import shlex
 import shutil
+import signal
 
 from support.clusters import Cluster, ClusterMember, put_many
 from support.damage import flip_text, store_path
@@ -260,6 +262,19 @@ def quarantine(score):
     score.check("with the keys that were intact", recovered.metric("etcd_debugging_mvcc_keys_total") >= 45)
 
 
+def crash(score):
+    """A signal from outside is no fault, so the member is started as its fault handler would start it (`repair_restarts.py`)."""
+    cluster = filled(Cluster([OURS] * 2, FAST))
+    member = cluster.members[1]
+    until(lambda: glob.glob(member.data + "/member/peers"))
+    member.kill()
+    member.env = dict(os.environ, MEMBER_CRASH="%02d" % signal.SIGSEGV)
+    member.start(wait=False)
+    score.check("a crash with an intact store is reported as one", until(lambda: "Its store is intact" in log_of(member)), member.tail())
+    member.wait_ready()
+    score.check("and nothing is replaced", "repair" not in facts(member) and not facts(member)["quarantine"], facts(member))
+
+
 def lagging_source(score):
     """The follower has the last entry, but cannot learn that it is committed while the leader is down."""
     cluster = Cluster([OURS] * 2, FAST)
@@ -293,4 +308,4 @@ def stranger_as_source(score):
 
 
 Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, forced_minority, rolled_back_majority, restores,
-                        second_cluster, quarantine, lagging_source, stranger_as_source])
+                        second_cluster, quarantine, crash, lagging_source, stranger_as_source])
