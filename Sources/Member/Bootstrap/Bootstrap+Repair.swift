@@ -97,7 +97,11 @@ extension Bootstrap {
         return nil
       case .giveUp(let obstacles):
         if try disk.exists(downloadPath) { try disk.remove(downloadPath) }
-        let texts = obstacles.map { "\(member($0.key).shownName): \($0.value)" }.sorted()
+        let texts = obstacles.map { source, obstacle in
+          guard case .needsTerm(let voter) = obstacle else { return "\(member(source).shownName): \(obstacle)" }
+          return "\(member(source).shownName): a lost log needs the term of every voter, "
+            + "and \(member(voter).shownName) tells none"
+        }.sorted()
         return texts.isEmpty ? "no other member has the data" : texts.joined(separator: "; ")
       }
     }
