@@ -309,7 +309,8 @@ package final class HistoryKeeper {
     if let leader = forkedLeader, leader.id == sender, leader.term == message.term { return false }
     switch message.type {
     // Raft never elects a member that lacks a committed entry, unless a majority was rolled back.
-    case .vote, .preVote: return message.index >= committedElsewhere
+    // If this member has the entry, Raft refuses the vote by itself, and should note that the candidate is alive.
+    case .vote, .preVote: return max(message.index, lastIndex) >= committedElsewhere
     case .voteResp, .preVoteResp: return message.reject || lastIndex >= committedElsewhere
     case .app:
       let previous = LogPoint(index: message.index, term: message.logTerm)

@@ -48,6 +48,7 @@ extension SimulatedMember {
     let greeting = HistoryState.Greeting(
       process: peer.process, editions: [keeper.edition, peer.keeper.edition])
     guard histories.greetings.updateValue(greeting, forKey: peer.host.place) != greeting else { return true }
+    meet(peer.host)
     guard let statement = CopyStatement(text: peer.replica.statement.text) else {
       finding("the statement of \(peer.name) cannot be read back")
     }
@@ -73,7 +74,9 @@ extension SimulatedMember {
     {
       histories.savedEdition = keeper.edition
     }
-    if isPublished, ticks % 10 == 0 { host.peers = replica.releases.members }
+    if keeper.current != nil, host.peers.isEmpty || isPublished && ticks % 10 == 0 {
+      host.peers = replica.releases.members
+    }
     expect(!world.hasOneHistory || keeper.forkedLeader == nil, "\(name) takes its leader's log for a fork")
     histories.doomedTicks = keeper.mustStop ? histories.doomedTicks + 1 : 0
     guard histories.doomedTicks > World.electionTicks else { return }

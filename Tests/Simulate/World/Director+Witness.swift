@@ -1,5 +1,6 @@
 import Base
 import Raft
+import Recovery
 import Replica
 import Wire
 
@@ -62,7 +63,11 @@ extension Director {
         "\(survivor.name) commits nothing after the loss of \(lost.name):\n\(world.state)")
     }
     expect(tail >= start, "\(survivor.name) leads without the writes from \(tail + 1) to \(start)")
-    if !world.plan.hasGoMembers, lost.isUp, world.random.below(2) == 0 { world.loseLog(of: lost) }
+    if !world.plan.hasGoMembers, lost.isUp, lost.savedRecord?.history != nil, !lost.peers.isEmpty,
+      world.random.below(2) == 0
+    {
+      world.loseLog(of: lost)
+    }
     over(isPlayed: true)
   }
 
