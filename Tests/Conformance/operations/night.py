@@ -364,7 +364,7 @@ def another_token():
     night = Night(lambda m: m.set(initial_cluster_token="another" if m.name == "m3" else "ours"), is_whole=False)
     machine = night.machines[2]
     steps = night.finding("m3 runs, but .*another --initial-cluster-token")
-    wanted = "give m3 the --initial-cluster-token .* of the others, move its data directory away, and restart it"
+    wanted = "first check which .* has your data.* give m3 the --initial-cluster-token .* of the others, move its data directory away, and restart it.*"
     score.check("the remedy", re.fullmatch(wanted, steps[0]), steps)
     machine.wipe()
     machine.set(initial_cluster_token="ours")
