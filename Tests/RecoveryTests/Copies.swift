@@ -10,11 +10,14 @@ let stranger = History(system: RandomID(2), timeline: RandomID(2), origin: .boot
 let members = (1...3).map { MemberRecord(id: MemberID($0), peerURLs: ["http://m\($0):2380"]) }
 
 /// The statement of a member that has served.
-func statement(_ id: UInt64, _ claim: CopyRecord.Claim = .known(original), edit: (inout CopyStatement) -> Void = { _ in })
+func statement(
+  _ id: UInt64, _ claim: CopyRecord.Claim = .known(original), edit: (inout CopyStatement) -> Void = { _ in }
+)
   -> CopyStatement
 {
   var statement = CopyStatement(
-    member: MemberID(id), cluster: ClusterID(7), record: CopyRecord(directory: RandomID(id), isNew: true, claim: claim))
+    member: MemberID(id), cluster: ClusterID(7),
+    record: CopyRecord(directory: RandomID(id), isNew: true, claim: claim))
   edit(&statement)
   return statement
 }
@@ -30,7 +33,8 @@ final class Member {
     let membership = ClusterMembership(clusterID: ClusterID(7), tree: tree, backend: backend)
     membership.adopt(members, clusterID: ClusterID(7))
     state = StateMachine(
-      backend: backend, v2: tree, membership: membership, options: .init(quota: Quota(quotaBackendBytes: 0), seed: 1))
+      backend: backend, v2: tree, membership: membership,
+      options: .init(quota: Quota(quotaBackendBytes: 0), seed: 1))
     releases = ClusterReleases(own: MemberID(id), state)
     keeper = HistoryKeeper(
       CopyRecord(directory: RandomID(id), isNew: isNew, claim: claim), own: MemberID(id), state, releases,

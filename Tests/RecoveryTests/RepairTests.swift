@@ -11,7 +11,8 @@ import Wire
   private var late: Instant { start + Limits.Repair.patience * 2 }
 
   private func machine(own: CopyStatement = statement(1), sources: [UInt64] = []) -> RepairMachine {
-    RepairMachine(Damage("x", sources: sources.map { MemberID($0) }), own: own, log: .init(start: 10), now: start)
+    RepairMachine(
+      Damage("x", sources: sources.map { MemberID($0) }), own: own, log: .init(start: 10), now: start)
   }
 
   private func replies(_ statements: CopyStatement...) -> [MemberID: CallOutcome<CopyStatement>] {
@@ -21,16 +22,23 @@ import Wire
   @Test func `an unknown history is never a match`() {
     #expect(machine(own: statement(1, .unknown)).first == .giveUp([MemberID(1): .unknownHistory]))
     var machine = machine()
-    let step = machine.surveyed(members, replies(statement(2, .unknown), statement(3, .known(stranger))), now: late)
+    let step = machine.surveyed(
+      members, replies(statement(2, .unknown), statement(3, .known(stranger))), now: late)
     #expect(step == .giveUp([MemberID(2): .unknownHistory, MemberID(3): .conflict(.otherHistory)]))
   }
 
   @Test func `a source may lag as far as the member's log reaches`() {
     var machine = machine()
     let demand = StateDemand(leastIndex: 10, needsBarrier: false)
-    #expect(machine.surveyed(members, replies(statement(2), statement(3)), now: start) == .fetch(from: MemberID(2), demand))
-    #expect(machine.fetched(.complete(SnapshotMetadata(index: 9, term: 2)), now: start) == .fetch(from: MemberID(3), demand))
-    guard case .adopt(MemberID(3), true, let record) = machine.fetched(.complete(SnapshotMetadata(index: 10, term: 2)), now: start)
+    #expect(
+      machine.surveyed(members, replies(statement(2), statement(3)), now: start)
+        == .fetch(from: MemberID(2), demand))
+    #expect(
+      machine.fetched(.complete(SnapshotMetadata(index: 9, term: 2)), now: start)
+        == .fetch(from: MemberID(3), demand))
+    guard
+      case .adopt(MemberID(3), true, let record) = machine.fetched(
+        .complete(SnapshotMetadata(index: 10, term: 2)), now: start)
     else {
       Issue.record("the state was not adopted")
       return
@@ -40,7 +48,9 @@ import Wire
 
   @Test func `an outvoted member takes the state only from the majority`() {
     var machine = machine(sources: [3])
-    #expect(machine.surveyed(members, replies(statement(2)), now: start) == .survey(after: Limits.Repair.retryInterval))
+    #expect(
+      machine.surveyed(members, replies(statement(2)), now: start)
+        == .survey(after: Limits.Repair.retryInterval))
   }
 }
 
@@ -49,7 +59,9 @@ import Wire
     let member = Member(1, .known(original), lastTerm: 2)
     member.keeper.hear(statement(2))
     member.keeper.hear(third)
-    return RepairVerdict(.outvoted(by: [MemberID(2), MemberID(3)]), voters: members.map(\.id), member.keeper) { canQuarantine }
+    return RepairVerdict(.outvoted(by: [MemberID(2), MemberID(3)]), voters: members.map(\.id), member.keeper) {
+      canQuarantine
+    }
   }
 
   @Test func `only independent copies of the same history outvote a member`() {
@@ -72,12 +84,18 @@ import Wire
   }
 
   @Test func `copies of the same second get different names`() throws {
-    #expect(try [admit(.damaged, original, at: 0), admit(.damaged, original, at: 0)] == ["19700101T000000Z", "19700101T000000Z-2"])
+    #expect(
+      try [admit(.damaged, original, at: 0), admit(.damaged, original, at: 0)] == [
+        "19700101T000000Z", "19700101T000000Z-2",
+      ])
     #expect(quarantine.copies.count == 2)
   }
 
   @Test func `only the oldest damaged copies of the same history are removed`() throws {
-    let kept = try [admit(.damaged, stranger, at: 0), admit(.damaged, nil, at: 1), admit(.intact, original, at: 2), admit(.unverified, original, at: 3)]
+    let kept = try [
+      admit(.damaged, stranger, at: 0), admit(.damaged, nil, at: 1), admit(.intact, original, at: 2),
+      admit(.unverified, original, at: 3),
+    ]
     let damaged = try (10..<15).map { try admit(.damaged, original, at: $0) }
     #expect(try quarantine.prune(keeping: damaged[4], of: original) == Array(damaged[..<2]))
     #expect(quarantine.copies.map(\.stamp) == kept + damaged[2...])
