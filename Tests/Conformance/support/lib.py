@@ -4,7 +4,7 @@
 The client is gRPC's C core (Debian's python3-grpcio), so nothing of ours speaks on both ends of the wire.
 Run with /usr/bin/python3.
 """
-import atexit, fcntl, functools, importlib, json, os, random, re, shutil, signal, socket, struct, subprocess, sys, tempfile, threading, time, traceback, urllib.request
+import atexit, faulthandler, fcntl, functools, importlib, json, os, random, re, shutil, signal, socket, struct, subprocess, sys, tempfile, threading, time, traceback, urllib.request
 from support import originals
 
 HERE = os.path.dirname(os.path.realpath(__file__))
@@ -33,6 +33,8 @@ def _end():
     shutil.rmtree(_scratch, ignore_errors=True)
 
 
+# A crash in one of Python's native modules would otherwise leave no trace.
+faulthandler.enable()
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 # Run in the background, a shell has these ignored, and so would every program that is to be interrupted here.
 signal.signal(signal.SIGINT, signal.default_int_handler)
