@@ -88,6 +88,19 @@ import Wire
     #expect(ahead.conflict(with: member(2).commit(term: 2, "b").commit(term: 3, "", "x").statement) == .forked)
   }
 
+  @Test func `a fork is recognized after a snapshot that arrived before its sender's statement`() {
+    func member(_ id: UInt64, _ request: String) -> Member {
+      Member(id, .known(original)).commit(term: 2, "", request, "c")
+    }
+    let joiner = Member(3, .known(original))
+    var message = RaftMessage(type: .snap, to: 3, from: 1, term: 2)
+    message.snapshot.metadata = SnapshotMetadata(index: 6, term: 2)
+    #expect(joiner.keeper.admits(message, term: 2, lastIndex: 3))
+    joiner.keeper.installed(message.snapshot.metadata)
+    #expect(joiner.keeper.hear(member(1, "a").statement) == nil)
+    #expect(joiner.keeper.hear(member(2, "b").statement) == .forked)
+  }
+
   @Test func `no vote goes to a member that lacks what a peer has committed`() {
     let member = Member(1, .known(original)).commit(term: 2, "")
     member.keeper.hear(Member(3, .known(original)).commit(term: 2, "", "a", "b").statement)

@@ -10,9 +10,12 @@ import Wire
   private let start = Instant(nanoseconds: 0)
   private var late: Instant { start + Limits.Repair.patience * 2 }
 
-  private func machine(own: CopyStatement = statement(1), sources: [UInt64] = []) -> RepairMachine {
+  private func machine(own: CopyStatement = statement(1), sources: [UInt64] = [], committed: [Entry] = [])
+    -> RepairMachine
+  {
     RepairMachine(
-      Damage("x", sources: sources.map { MemberID($0) }), own: own, log: .init(start: 10), now: start)
+      Damage("x", sources: sources.map { MemberID($0) }), own: own,
+      log: IntactLog(start: WALSnapshot(index: 10, term: 2), committed: committed), now: start)
   }
 
   private func replies(_ statements: CopyStatement...) -> [MemberID: CallOutcome<CopyStatement>] {
@@ -44,6 +47,14 @@ import Wire
       return
     }
     #expect(!record.isIndependent)
+  }
+
+  @Test func `a source that contradicts the member's log is refused, although the saved record ends earlier`() {
+    var machine = machine(committed: (11...20).map { Entry(term: 2, index: $0) })
+    _ = machine.surveyed(members, replies(statement(2), statement(3, .known(stranger))), now: start)
+    #expect(
+      machine.fetched(.complete(SnapshotMetadata(index: 15, term: 3)), now: late)
+        == .giveUp([MemberID(2): .conflict(.forked), MemberID(3): .conflict(.otherHistory)]))
   }
 
   @Test func `an outvoted member takes the state only from the majority`() {

@@ -41,7 +41,8 @@ import Wire
   }
 
   @Test func `an intact log keeps its vote and the entries behind the snapshot`() throws {
-    #expect(try repair.intactStart() == 0)
+    let log = try #require(try repair.intactLog())
+    #expect(log.start.index == 0 && log.committed.last?.index == (try contents().state.commit))
     try repair.add(snapshot(index: 3, term: 1))
     let found = try contents()
     #expect(found.entries.map(\.index) == [4, 5] && found.state == HardState(term: 2, vote: 7, commit: 3))
@@ -55,7 +56,7 @@ import Wire
 
   @Test func `a new log cannot vote in the term of its snapshot, and the damaged one is kept`() throws {
     try damage()
-    #expect(try repair.intactStart() == nil)
+    #expect(try repair.intactLog() == nil)
     try repair.replace(
       by: snapshot(index: 9, term: 2), WALMetadata(nodeID: 4, clusterID: 5), keepingAs: ".broken")
     #expect(try contents().state == HardState(term: 2, vote: 4, commit: 9))

@@ -64,11 +64,12 @@ extension Bootstrap {
     let lock: any DiskLock = try directory.lock(disk)
     defer { lock.close() }
     let record = historyFile.read().flatMap { CopyRecord(json: $0) }
-    let own = CopyStatement(
+    var own = CopyStatement(
       member: cluster.own, cluster: cluster.id,
       record: record ?? CopyRecord(directory: RandomID(0), isNew: false, claim: .unknown))
-    let start = damage.isLogLost ? nil : try logRepair.intactStart()
-    var machine = RepairMachine(damage, own: own, log: start.map { .init(start: $0) }, now: clock)
+    own.isWitness = settings.isWitness
+    var machine = RepairMachine(
+      damage, own: own, log: damage.isLogLost ? nil : try logRepair.intactLog(), now: clock)
     var members = cluster.members
     var download: RaftSnapshot?
     var step = machine.first
@@ -85,7 +86,7 @@ extension Bootstrap {
         }
         step = machine.surveyed(members, Dictionary(replies) { first, _ in first }, now: clock)
       case .fetch(let source, let demand):
-        switch try fetch(StateRequest(of: cluster.own, demand), for: own, from: member(source)) {
+        switch try fetch(StateRequest(of: cluster.own, demand), for: machine.own, from: member(source)) {
         case .success(let snapshot):
           download = snapshot
           step = machine.fetched(.complete(snapshot.metadata), now: clock)

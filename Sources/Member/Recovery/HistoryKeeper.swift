@@ -38,7 +38,8 @@ package final class HistoryKeeper {
   private var silentPeers: [MemberID: SilentPeer] = [:]
   private var unconfirmedLeader: MemberID?
   private var snapshotSender: MemberID = .none
-  private var installedIndex: UInt64 = 0
+  /// The last snapshot that this process has installed.
+  private var installation: (index: UInt64, sender: MemberID) = (0, .none)
   private let own: MemberID
   private let isWitness: Bool
   private let state: StateMachine
@@ -166,7 +167,7 @@ package final class HistoryKeeper {
 
   /// All voters with data had the same digest as this member at this index.
   package func matchedAllCopies(at index: UInt64) {
-    if index > installedIndex { change { $0.isIndependent = true } }
+    if index > installation.index { change { $0.isIndependent = true } }
   }
 
   // MARK: Snapshots
@@ -179,7 +180,7 @@ package final class HistoryKeeper {
 
   package func installed(_ place: SnapshotMetadata) {
     let source = heard[snapshotSender]?.record.lineage
-    installedIndex = place.index
+    installation = (place.index, snapshotSender)
     change {
       $0.lineage.move(to: LogPoint(index: place.index, term: place.term), from: source)
       $0.isIndependent = false
@@ -225,6 +226,10 @@ package final class HistoryKeeper {
     }
     (heard[peer], disputes[peer]) = (statement, nil)
     let theirs = statement.record
+    // A snapshot may arrive before its sender's newest statement does.
+    if peer == installation.sender {
+      change { $0.lineage.complete(through: installation.index, from: theirs.lineage) }
+    }
     if current == nil, let history = theirs.history, !mine.hasTakenPart || theirs.participants[own] != nil {
       change { $0.claim = .known(history) }
     }

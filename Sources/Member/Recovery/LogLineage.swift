@@ -1,4 +1,5 @@
 import Base
+import Storage
 import Wire
 
 /// The index and term of one log entry.
@@ -58,6 +59,25 @@ package struct LogLineage: Equatable, Sendable {
       marks[marks.count - 1].fingerprint = CRC32C.of(entry.data ?? [])
     }
     end = point
+  }
+
+  /// Notes what a stopped member's log holds beyond `end`.
+  mutating func catchUp(with log: IntactLog, isComplete: Bool) {
+    if log.start.index > end.index { move(to: LogPoint(index: log.start.index, term: log.start.term)) }
+    for entry in log.committed where entry.index > end.index { note(entry, isComplete: isComplete) }
+  }
+
+  /// Fills the gaps up to `index` from the lineage of the member whose snapshot ended there. The two must not contradict each other.
+  mutating func complete(through index: UInt64, from source: LogLineage) {
+    for mark in source.marks where mark.first.index <= index {
+      let place = marks.firstIndex { $0.first.term >= mark.first.term } ?? marks.count
+      if place == marks.count || marks[place].first.term != mark.first.term {
+        marks.insert(mark, at: place)
+      } else if marks[place].fingerprint == nil, mark.first.index < index {
+        marks[place].fingerprint = mark.fingerprint
+      }
+    }
+    marks = marks.suffix(Limits.History.termMarks)
   }
 
   /// Continues at a snapshot.

@@ -1,5 +1,6 @@
 import Base
 import StateMachine
+import Storage
 import Wire
 
 // Decides, step by step, whether and from whom a stopped member takes the state that replaces its own.
@@ -32,23 +33,17 @@ package struct RepairMachine {
     case giveUp([MemberID: RepairObstacle])
   }
 
-  /// The parts of the member's log that matter here, if it is intact.
-  package struct IntactLog: Equatable, Sendable {
-    /// The index of the snapshot that the log begins at.
-    package var start: UInt64
-
-    package init(start: UInt64) { self.start = start }
-  }
-
   /// The result of a `fetch`.
   package enum Download {
     case complete(SnapshotMetadata)
     case failed(RepairObstacle)
   }
 
-  private let own: CopyStatement
+  /// What the member tells its sources. Its lineage includes the intact log.
+  package private(set) var own: CopyStatement
   private let damage: Damage
-  private let log: IntactLog?
+  /// The index of the snapshot that the member's log begins at. Nil if the log is lost.
+  private let logStart: UInt64?
   private var deadline: Instant
   /// Of the current round.
   private var statements: [MemberID: CopyStatement] = [:]
@@ -61,8 +56,10 @@ package struct RepairMachine {
   package init(_ damage: Damage, own: CopyStatement, log: IntactLog?, now: Instant) {
     self.damage = damage
     self.own = own
-    self.log = log
+    logStart = log?.start.index
     deadline = now + Limits.Repair.patience
+    // The record is not saved with every entry. Without the log's entries, a fork behind its end would go unnoticed.
+    if let log { self.own.record.lineage.catchUp(with: log, isComplete: !own.isWitness) }
   }
 
   package var first: Step {
@@ -82,7 +79,7 @@ package struct RepairMachine {
       if let obstacle { obstacles[member.id] = obstacle } else { candidates.append(member.id) }
     }
     let voters = members.filter { !$0.isLearner }.map(\.id)
-    if log == nil,
+    if logStart == nil,
       let silent = LostLog.votersToAsk(voters, own: own.member).first(where: { statements[$0] == nil })
     {
       for source in exchange(&candidates, with: []) { obstacles[source] = .needsTerm(of: silent) }
@@ -121,19 +118,19 @@ package struct RepairMachine {
 
   private func next(now: Instant) -> Step {
     if let source = candidates.first {
-      return .fetch(from: source, StateDemand(leastIndex: leastIndex, needsBarrier: log == nil))
+      return .fetch(from: source, StateDemand(leastIndex: leastIndex, needsBarrier: logStart == nil))
     }
     return now > deadline ? .giveUp(obstacles) : .survey(after: Limits.Repair.retryInterval)
   }
 
-  private var leastIndex: UInt64 { max(log?.start ?? 0, 1) }
+  private var leastIndex: UInt64 { max(logStart ?? 0, 1) }
 
   private func obstacle(to place: SnapshotMetadata) -> RepairObstacle? {
     if place.index < leastIndex { return .failed("it is behind") }
     if own.record.lineage.contradicts(LogPoint(index: place.index, term: place.term)) {
       return .conflict(.forked)
     }
-    guard log == nil else { return nil }
+    guard logStart == nil else { return nil }
     return LostLog.obstacle(to: place, own: own.member, terms: statements.mapValues(\.term)).map { .failed($0) }
   }
 
@@ -147,7 +144,7 @@ package struct RepairMachine {
     var record = own.record
     record.lineage.move(to: LogPoint(index: place.index, term: place.term), from: theirs.record.lineage)
     record.isIndependent = false
-    return .adopt(from: source, keepsLog: log != nil, record)
+    return .adopt(from: source, keepsLog: logStart != nil, record)
   }
 }
 

@@ -1,6 +1,19 @@
 import Base
 import Wire
 
+/// What an undamaged log holds of the committed history.
+package struct IntactLog: Sendable {
+  /// The snapshot that the log begins at.
+  package var start: WALSnapshot
+  /// The committed entries behind it.
+  package var committed: [Entry]
+
+  package init(start: WALSnapshot, committed: [Entry]) {
+    self.start = start
+    self.committed = committed
+  }
+}
+
 /// Makes the log of a stopped member begin at a snapshot from another member.
 package struct LogRepair {
   private let disk: any Disk
@@ -15,21 +28,24 @@ package struct LogRepair {
     self.options = options
   }
 
-  /// The index of the snapshot that an intact log begins at. Nil if the log is damaged or cut short.
-  package func intactStart() throws(WALError) -> UInt64? {
+  /// Nil if the log is damaged or cut short.
+  package func intactLog() throws(WALError) -> IntactLog? {
     do throws(WALError) {
-      let (wal, state, start) = try open()
+      let (wal, contents, start) = try open()
       defer { try? wal.close() }
-      return state.commit <= wal.lastIndex ? start : nil
+      let commit: UInt64 = contents.state.commit
+      guard commit <= wal.lastIndex else { return nil }
+      return IntactLog(start: start, committed: contents.entries.filter { $0.index <= commit })
     } catch {
       if case .disk = error { throw error }
       return nil
     }
   }
 
-  /// For an intact log: keeps term, vote, commit index and the entries behind the snapshot, which must not be older than `intactStart`.
+  /// For an intact log: keeps term, vote, commit index and the entries behind the snapshot, which must not be older than its start.
   package func add(_ snapshot: RaftSnapshot) throws {
-    let (wal, state, _) = try open()
+    let (wal, contents, _) = try open()
+    let state: HardState = contents.state
     let term: UInt64 = max(state.term, snapshot.metadata.term)
     try note(
       snapshot, in: wal, HardState(term: term, vote: term == state.term ? state.vote : 0, commit: state.commit))
@@ -46,12 +62,12 @@ package struct LogRepair {
     try note(snapshot, in: wal, HardState(term: snapshot.metadata.term, vote: metadata.nodeID, commit: 0))
   }
 
-  private func open() throws(WALError) -> (WAL, HardState, start: UInt64) {
+  private func open() throws(WALError) -> (WAL, WALContents, start: WALSnapshot) {
     let place: SnapshotMetadata = try snapshots.newest(knownToLogIn: directory)?.metadata ?? SnapshotMetadata()
-    var (wal, contents): (WAL, WALContents) = try WAL.open(
-      disk, in: directory, at: WALSnapshot(index: place.index, term: place.term), options: options)
+    let start: WALSnapshot = WALSnapshot(index: place.index, term: place.term)
+    var (wal, contents): (WAL, WALContents) = try WAL.open(disk, in: directory, at: start, options: options)
     contents.state.commit = max(contents.state.commit, place.index)
-    return (wal, contents.state, place.index)
+    return (wal, contents, start)
   }
 
   private func note(_ snapshot: RaftSnapshot, in wal: WAL, _ state: HardState) throws {

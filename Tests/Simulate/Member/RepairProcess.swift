@@ -33,7 +33,7 @@ final class RepairProcess {
   private let damage: Damage
   private let disk: MemoryDisk
   private let logRepair: LogRepair
-  private let own: CopyStatement
+  private var own: CopyStatement
   private var machine: RepairMachine?
   private var fetch: Fetch?
   private var download: CapturedState?
@@ -51,6 +51,7 @@ final class RepairProcess {
     own = CopyStatement(
       member: host.record.id, cluster: host.clusterID,
       record: host.savedRecord ?? CopyRecord(directory: RandomID(0), isNew: false, claim: .unknown))
+    own.isWitness = host.isWitness
   }
 
   private var now: Instant { host.clock(world.now) }
@@ -60,8 +61,9 @@ final class RepairProcess {
     host.repair = self
     if let failure = host.diskFailure.take() { disk.fail(after: failure.after, code: failure.code) }
     do {
-      let start = damage.isLogLost ? nil : try logRepair.intactStart()
-      machine = RepairMachine(damage, own: own, log: start.map { .init(start: $0) }, now: now)
+      let started = RepairMachine(
+        damage, own: own, log: damage.isLogLost ? nil : try logRepair.intactLog(), now: now)
+      (machine, own) = (started, started.own)
     } catch { return crash(error) }
     carryOut(machine?.first)
   }
