@@ -170,6 +170,15 @@ import Wire
     #expect(node.confState.voters == [1, 2])
   }
 
+  @Test func `a member that has heard of a term cannot bootstrap, even without entries`() {
+    let config = Node.Config(id: 1, random: SeededRandom(seed: 1))
+    let (new, joined) = (
+      Node(config, store: MemoryLog()),
+      Node(config, store: MemoryLog(), hardState: HardState(term: 2), confState: ConfState())
+    )
+    #expect(new.canBootstrap == true && joined.canBootstrap == false)
+  }
+
   @Test func `a member whose state was lost behind the entries of a new term starts in that term`() {
     let node: Node = makeNode(terms: [1, 2], term: 1, vote: 2)
     #expect(node.hardState == HardState(term: 2))

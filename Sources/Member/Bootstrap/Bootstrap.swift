@@ -271,7 +271,7 @@ package struct Bootstrap {
         "the log in \(settings.dataDirectory) is empty and was made for member \(id.hex), but the settings name member "
           + "\(membership.own.id.hex); remove the directory, or start with the settings it was made with")
     }
-    if membership.isNewCluster {
+    if membership.isNewCluster, node.canBootstrap {
       node.bootstrap(membership.members.map { (id: $0.id.rawValue, context: $0.json) })
     }
     return membership

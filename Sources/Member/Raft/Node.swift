@@ -126,6 +126,8 @@ package struct Node {
 
   // MARK: - Views
 
+  /// False for a member that has joined a running cluster and heard of its term, even if it has no entry yet. A bootstrap would lower the term.
+  package var canBootstrap: Bool { log.lastIndex == 0 && term == 0 }
   package var hardState: HardState { HardState(term: term, vote: vote, commit: log.committed) }
   package var softState: SoftState { SoftState(lead: lead, role: role) }
   package var isLeader: Bool { role == .leader }

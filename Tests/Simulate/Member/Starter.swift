@@ -84,7 +84,7 @@ struct Starter {
     }
     var node = Node(
       config(applied: position.index), store: raftLog, hardState: state, confState: position.confState)
-    if snapshot == nil, contents.entries.isEmpty { bootstrap(&node) }
+    if node.canBootstrap { bootstrap(&node) }
     return try assemble(disk, snapshots, wal, raftLog, node, snapshot: snapshot)
   }
 
