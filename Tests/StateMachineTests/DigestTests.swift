@@ -9,6 +9,12 @@ import Wire
 @Suite struct DigestTests {
   /// The digest of a member that applies the requests and then a compaction at revision 3.
   private func digest(_ bodies: [InternalRaftRequest.Body], minimumTTL: Int64 = 2) throws -> StateDigest {
+    try #require(member(bodies, minimumTTL: minimumTTL).digests.newest)
+  }
+
+  private func member(_ bodies: [InternalRaftRequest.Body], minimumTTL: Int64 = 2) -> (
+    state: StateMachine, digests: StateDigests
+  ) {
     let (backend, tree) = (MemoryBackend(), V2Store())
     let membership = ClusterMembership(clusterID: ClusterID(1), tree: tree, backend: backend)
     for id: UInt64 in [1, 2] { membership.add(MemberRecord(id: MemberID(id), peerURLs: ["http://a:\(id)"])) }
@@ -24,7 +30,7 @@ import Wire
       if entry.isCompaction { digests.applied(entry, applied.result) }
     }
     while hashes.step() {}
-    return try #require(digests.newest)
+    return (state, digests)
   }
 
   private static func put(_ value: String) -> InternalRaftRequest.Body {
@@ -49,6 +55,13 @@ import Wire
   {
     let (own, other) = (try digest(Self.usual), try digest(bodies))
     #expect(StateDigest.Part.allCases.filter { own.parts[$0] != other.parts[$0] } == [part])
+  }
+
+  @Test func `the digests of a store are dropped when a snapshot replaces it`() throws {
+    let (state, digests) = member(Self.usual)
+    let index = try #require(digests.newest).index
+    try state.install(LoadedSnapshot(backend: MemoryBackend(), options: LessorOptions()), v2: state.v2.save())
+    #expect(digests.newest == nil && digests.digest(at: index) == nil)
   }
 
   @Test func `a member whose compaction fails has a digest too`() throws {

@@ -14,6 +14,7 @@ package final class DigestComparison {
   /// The end of a comparison.
   package struct Outcome {
     package var index: UInt64
+    fileprivate var generation: Int
     /// Only the parts that differ.
     package var differences: [(part: StateDigest.Part, verdict: RepairVerdict)]
 
@@ -30,6 +31,8 @@ package final class DigestComparison {
   /// The digest that is being compared, and what the others have told so far.
   private var current: (digest: StateDigest, others: [MemberID: Parts], rounds: Int)?
   private var comparedIndex: UInt64 = 0
+  /// Of the store that `current` describes.
+  private var generation: Int = 0
 
   package init(own: MemberID, _ digests: StateDigests, _ releases: ClusterReleases, _ history: HistoryKeeper) {
     self.own = own
@@ -40,6 +43,7 @@ package final class DigestComparison {
 
   /// Nil if there is nothing to compare. Otherwise call `endRound` when all questions are answered or have failed.
   package func beginRound() -> [Question]? {
+    forgetReplacedStore()
     if current == nil, let newest = digests.newest, newest.index > comparedIndex {
       (current, comparedIndex) = ((newest, [:], 0), newest.index)
     }
@@ -55,6 +59,7 @@ package final class DigestComparison {
 
   /// Nil if another round is needed.
   package func endRound(canQuarantine: () -> Bool) -> Outcome? {
+    forgetReplacedStore()
     guard let (digest, told, rounds) = current else { return nil }
     let agreements = agreements
     let differences = agreements.filter { $0.agreement != .unanimous }.map { part, agreement in
@@ -77,7 +82,14 @@ package final class DigestComparison {
       digest.parts[part] != nil && others.allSatisfy { told[$0]?[part] != nil }
     }
     if differences.isEmpty, isComplete { history.matchedAllCopies(at: digest.index) }
-    return Outcome(index: digest.index, differences: differences)
+    return Outcome(index: digest.index, generation: generation, differences: differences)
+  }
+
+  /// False once a leader's snapshot has replaced the store that was compared.
+  package func isCurrent(_ outcome: Outcome) -> Bool { outcome.generation == digests.generation }
+
+  private func forgetReplacedStore() {
+    if generation != digests.generation { (current, generation) = (nil, digests.generation) }
   }
 
   /// Members of another history have no say.

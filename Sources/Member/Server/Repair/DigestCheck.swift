@@ -95,7 +95,7 @@ final class DigestCheck {
     awaitedReplies = 1
     disk.verifyNow { [unowned self] isIntact in
       awaitedReplies = 0
-      if isIntact { act(on: outcome) }
+      if isIntact, comparison.isCurrent(outcome) { act(on: outcome) }
     }
   }
 

@@ -43,6 +43,7 @@ package struct StateDigest: Equatable, Sendable {
 package final class StateDigests {
   private struct Slot {
     var digest: StateDigest
+    let generation: Int
     var awaitsKeys: Bool
     var awaitsTree: Bool = true
   }
@@ -80,7 +81,7 @@ package final class StateDigests {
         .users: state.auth.digest,
       ])
     let isScheduled: Bool = if case .compaction = result { true } else { false }
-    slots.append(Slot(digest: digest, awaitsKeys: isScheduled))
+    slots.append(Slot(digest: digest, generation: generation, awaitsKeys: isScheduled))
     if slots.count > Limits.Repair.digests { slots.removeFirst() }
     hashTree(state.v2.makeImage()) { [weak self] hash in
       guard let self, let place: Int = slots.firstIndex(where: { $0.digest.index == entry.index }) else {
@@ -94,7 +95,11 @@ package final class StateDigests {
   package func digest(at index: UInt64) -> StateDigest? { complete.first { $0.index == index } }
   package var newest: StateDigest? { complete.last }
 
+  /// Changes when a snapshot replaces the store. Earlier digests say nothing about the new one, and are dropped.
+  package var generation: Int { state.store.generation }
+
   private var complete: [StateDigest] {
+    slots.removeAll { $0.generation != generation }
     for place in slots.indices where slots[place].awaitsKeys {
       let revision: Int64 = slots[place].digest.compactRevision
       slots[place].awaitsKeys = !hashes.isSettled(revision)
