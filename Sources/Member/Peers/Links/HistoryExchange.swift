@@ -46,7 +46,9 @@ package final class HistoryExchange {
   /// Whether a peer's request for a stream, or with a message or a snapshot, may be served.
   func admitsRequest(_ headers: HeaderList, from peer: MemberID) -> Bool {
     guard let statement = statement(in: headers, of: peer) else {
-      return keeper.statement(of: peer) != nil || admits(silent: peer, isNewLink: false)
+      // Once the link is lost, the process that made the last statement may have been replaced by Go etcd.
+      let isKnown = keeper.statement(of: peer) != nil && transport.peers[peer]?.isActive == true
+      return isKnown || admits(silent: peer, isNewLink: false)
     }
     if transport.peers[peer] != nil, keeper.statement(of: peer)?.edition != statement.edition {
       told[peer] = nil
@@ -121,15 +123,20 @@ package final class HistoryExchange {
         guard let since = silent[id], transport.activeSince(id) == nil,
           transport.dialer.loop.now - since > Limits.History.replyTimeout * 3
         else { return }
-        transport.log(
-          .warning,
-          "cannot ask peer \(id.hex) whether this member has taken part before, and goes on without: \(reason)")
+        warnOfSkippedCheck(id, reason)
       case .answered(let list): members = list
-      case .refused, .notUnderstood: break
+      case .refused(_, let reason): warnOfSkippedCheck(id, reason)
+      case .notUnderstood: warnOfSkippedCheck(id, "its list of members cannot be read")
       }
       silent[id] = nil
       keeper.heard(
         fromSilent: id, listsAsPublished: members?.contains { $0.id == replica.id && !$0.clientURLs.isEmpty })
     }
+  }
+
+  private func warnOfSkippedCheck(_ id: MemberID, _ reason: String) {
+    transport.log(
+      .warning,
+      "cannot ask peer \(id.hex) whether this member has taken part before, and goes on without: \(reason)")
   }
 }
