@@ -105,6 +105,13 @@ extension Disk {
     try file.sync()
   }
 
+  /// Creates or replaces a file, durably. A crash leaves the old content or the new, and possibly `PATH.part`.
+  package func writeAtomically(_ bytes: [UInt8], to path: String) throws(DiskError) {
+    try write(bytes, to: path + ".part")
+    try rename(path + ".part", to: path)
+    try syncDirectory(parentPath(of: path))
+  }
+
   /// Removes a directory and everything below it. Does nothing if it is missing.
   package func removeTree(_ path: String) throws(DiskError) {
     guard let found = try status(of: path) else { return }

@@ -27,9 +27,7 @@ package struct HistoryFile {
   /// Durable when it returns.
   package func write(_ record: JSONValue) throws(DiskError) {
     let json = JSONValue(["record": record, "crc": .integer(Self.checksum(record))])
-    try disk.write(json.serialized() + "\n".bytes, to: path + ".part")
-    try disk.rename(path + ".part", to: path)
-    try disk.syncDirectory(directory)
+    try disk.writeAtomically(json.serialized() + "\n".bytes, to: path)
   }
 
   /// For tools that read a stopped member's directory. Nil if the history is unknown.

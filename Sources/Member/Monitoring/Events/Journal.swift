@@ -107,11 +107,7 @@ final class JournalFile<Line: JournalLine> {
     }
     failures.add(-failed)
     (count, nextRetry) = (current.count, now + Limits.Events.retryInterval)
-    journal.post(failures: failures) { disk in
-      try disk.write(Self.text(current), to: path + ".part")
-      try disk.rename(path + ".part", to: path)
-      try disk.syncDirectory(parentPath(of: path))
-    }
+    journal.post(failures: failures) { try $0.writeAtomically(Self.text(current), to: path) }
   }
 
   private static func append(_ lines: [Line], to path: String, on disk: any Disk, syncs: Bool) throws {

@@ -85,13 +85,9 @@ package struct RepairFiles {
   /// Durable when it returns. Nil removes the file.
   private func write(_ name: String, _ json: JSONValue?) throws(DiskError) {
     let path: String = directory + "/" + name
-    if let json {
-      try disk.write(json.serialized() + "\n".bytes, to: path + ".part")
-      try disk.rename(path + ".part", to: path)
-    } else {
-      guard try disk.exists(path) else { return }
-      try disk.remove(path)
-    }
+    if let json { return try disk.writeAtomically(json.serialized() + "\n".bytes, to: path) }
+    guard try disk.exists(path) else { return }
+    try disk.remove(path)
     try disk.syncDirectory(directory)
   }
 }
