@@ -24,7 +24,13 @@ package struct ByteReader {
   }
 
   /// A protobuf varint; nil if it is cut off or has more than ten bytes.
-  package mutating func varint() -> UInt64? {
+  @inline(__always) package mutating func varint() -> UInt64? {
+    guard offset < buffer.count, case let byte = buffer[offset], byte < 0x80 else { return longVarint() }
+    offset &+= 1
+    return UInt64(byte)
+  }
+
+  private mutating func longVarint() -> UInt64? {
     var value: UInt64 = 0
     for position in 0..<10 {
       guard offset + position < buffer.count else { return nil }

@@ -45,13 +45,21 @@ package struct RowChecksum {
 
   /// Fields 1 to 4 of mvccpb.KeyValue. Any bytes have a head, possibly an empty one.
   private static func head(of record: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
-    var reader: ByteReader = ByteReader(record)
     var end: Int = 0
-    while end < record.count, record[end] <= 4 << 3, let tag: UInt64 = reader.varint(),
-      let number: UInt64 = reader.varint()
-    {
-      guard tag == 1 << 3 | 2 ? reader.raw(Int(clamping: number)) != nil : tag & 7 == 0 else { break }
-      end = reader.offset
+    // Every put passes here. Only the key's length is decoded; the three numbers are skipped.
+    while end < record.count, case let tag = record[end], tag <= 4 << 3 {
+      var next: Int = end &+ 1
+      if tag == 1 << 3 | 2 {
+        var reader: ByteReader = ByteReader(UnsafeRawBufferPointer(rebasing: record[next...]))
+        guard let length: UInt64 = reader.varint(), length <= reader.remaining else { break }
+        next &+= reader.offset &+ Int(truncatingIfNeeded: length)
+      } else {
+        let limit: Int = min(record.count, next &+ 10)
+        while next < limit, record[next] >= 0x80 { next &+= 1 }
+        guard tag & 7 == 0, next < limit else { break }
+        next &+= 1
+      }
+      end = next
     }
     return UnsafeRawBufferPointer(rebasing: record[..<end])
   }

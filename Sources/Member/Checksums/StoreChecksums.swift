@@ -50,8 +50,18 @@ package struct StoreChecksums: Equatable, Sendable {
 
   private mutating func merge(_ other: StoreChecksums, sign: UInt64) {
     heads &+= other.heads &* sign
-    tables = zip(tables, other.tables).map { $0 &+ $1 &* sign }
-    cells = zip(cells, other.cells).map { $0 &+ $1 &* UInt32(truncatingIfNeeded: sign) }
+    Self.add(other.tables, times: sign, to: &tables)
+    Self.add(other.cells, times: UInt32(truncatingIfNeeded: sign), to: &cells)
+  }
+
+  /// Through pointers, so that the loop is vectorized. Every commit runs it.
+  @inline(__always)
+  private static func add<Sum: FixedWidthInteger>(_ terms: [Sum], times sign: Sum, to sums: inout [Sum]) {
+    terms.withUnsafeBufferPointer { terms in
+      sums.withUnsafeMutableBufferPointer { sums in
+        for place in 0..<min(sums.count, terms.count) { sums[place] &+= terms[place] &* sign }
+      }
+    }
   }
 
   // MARK: Comparing

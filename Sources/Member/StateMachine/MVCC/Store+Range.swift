@@ -235,7 +235,7 @@ extension Store {
   func plan(_ request: RangeRequest) throws(RPCStatus) -> RangePlan {
     let at = try revisionToRead(request.revision)
     counters.ranges += 1
-    txnOperations += txnChanges > 0 ? 1 : 0
+    counters.txnOperations += txnChanges > 0 ? 1 : 0
     let range = KeyRange(request.key, request.rangeEnd)
     var plan = RangePlan(revision: readRevision)
     if request.countOnly {

@@ -62,7 +62,7 @@ extension Store {
     } else {
       for record in keys.all { deleteKey(Bytes(record.key), detaches: false, into: &changes) }
     }
-    txnOperations += txnChanges
+    counters.txnOperations += txnChanges
     counters.deletes += UInt64(txnChanges)
     counters.deletedKeys += UInt64(txnChanges)
     endTxn()
@@ -74,9 +74,9 @@ extension Store {
   /// Ends the current transaction. If it changed anything, its changes become the newest revision.
   func endTxn() {
     if txnChanges > 0 { currentRevision += 1 }
-    if txnOperations > 1 { counters.txns += 1 }
+    if counters.txnOperations > 1 { counters.txns += 1 }
     txnChanges = 0
-    txnOperations = 0
+    counters.txnOperations = 0
   }
 
   /// Checks a put before it is applied. As etcd 3.4: etcdserver/apply.go, Put and checkRequestPut.
@@ -94,7 +94,7 @@ extension Store {
   }
 
   /// See `Backend.damagedReads`.
-  package var damagedReads: Int { backend.damagedReads }
+  package var damagedReads: Int { damage?.reads ?? 0 }
 
   /// Throws if a read has met a damaged row since `damagedReads` had this value.
   package func requireIntactReads(since count: Int) throws(RPCStatus) {
@@ -116,7 +116,7 @@ extension Store {
     }
     put(request.key, value, lease, into: &changes)
     counters.puts += 1
-    txnOperations += 1
+    counters.txnOperations += 1
     return previous
   }
 
@@ -162,7 +162,7 @@ extension Store {
     }
     counters.deletes += 1
     counters.deletedKeys += UInt64(txnChanges - before)
-    txnOperations += 1
+    counters.txnOperations += 1
     (result.revision, result.deleted) = (readRevision, Int64(txnChanges - before))
     return result
   }

@@ -9,6 +9,7 @@ import Storage
 /// etcdserver/apply.go.
 package final class Store {
   package private(set) var backend: any Backend
+  private(set) var damage: DamageCounter?
   let leases: any KnownLeases
   var index = KeyIndex()
   var leasedKeys: LeaseTable<LeasedKeys> = LeaseTable()
@@ -25,8 +26,6 @@ package final class Store {
 
   /// Number of changes in the current transaction.
   var txnChanges = 0
-  /// Number of operations in the current transaction, for the counters.
-  var txnOperations = 0
   var compaction = CompactionWork()
   /// Revisions that current readers still need.
   var pins = Slab<Int64>()
@@ -48,6 +47,7 @@ package final class Store {
   /// Reads the content of the backend.
   package init(backend: any Backend, leases: any KnownLeases) {
     self.backend = backend
+    damage = backend.damageCounter
     self.leases = leases
     restore()
   }
@@ -55,7 +55,7 @@ package final class Store {
   /// Replaces the whole content with that of another store, after a leader's snapshot was installed. The other store
   /// gets our keys.
   package func install(_ other: Store) {
-    backend = other.backend
+    (backend, damage) = (other.backend, other.damage)
     generation += 1
     swap(&index, &other.index)
     swap(&leasedKeys, &other.leasedKeys)

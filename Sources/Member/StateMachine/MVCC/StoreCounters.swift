@@ -6,6 +6,8 @@ package struct StoreCounters: Equatable, Sendable {
   package var ranges: UInt64 = 0
   /// Transactions of more than one operation.
   package var txns: UInt64 = 0
+  /// Operations in the current transaction.
+  var txnOperations: Int = 0
   /// Bytes of all keys and values put.
   package var putBytes: UInt64 = 0
   /// By requests and by the ends of leases.

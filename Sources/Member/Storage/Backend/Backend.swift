@@ -50,9 +50,8 @@ package protocol Backend: AnyObject {
     -> Bool
   /// Visits rows with `from <= revision <= through` in ascending order until `visit` returns false.
   func scanRows(from: Revision, through: Revision, _ visit: RowVisitor)
-  /// Number of times that a read has met a damaged row, and got a record without a value in its place. A caller that sees it grow must
-  /// discard what it has read. Always 0 without `DurableStore.isolatesDamage`.
-  var damagedReads: Int { get }
+  /// Nil if the backend never meets damage. It is an object, so that every request can read it without a call.
+  var damageCounter: DamageCounter? { get }
   /// Deletes a row (compaction). Unknown rows are ignored.
   func deleteRow(_ revision: Revision, isTombstone: Bool)
 
@@ -119,8 +118,17 @@ package enum StoreVerdict: Equatable, Sendable {
   case unknown
 }
 
+/// See `Backend.damagedReads`.
+package final class DamageCounter {
+  package internal(set) var reads: Int = 0
+}
+
 extension Backend {
-  package var damagedReads: Int { 0 }
+  package var damageCounter: DamageCounter? { nil }
+
+  /// Number of times that a read has met a damaged row, and got a record without a value in its place. A caller that sees it grow must
+  /// discard what it has read. Always 0 without `DurableStore.isolatesDamage`.
+  package var damagedReads: Int { damageCounter?.reads ?? 0 }
 }
 
 extension FrozenView {

@@ -188,7 +188,7 @@ final class LMDBBackend: DurableStore {
     return stored.sorted { compareBytes($0.key, $1.key) < 0 }
   }
 
-  var damagedReads: Int { verified.damagedReads }
+  var damageCounter: DamageCounter? { verified.damage }
   var isolatesDamage: Bool {
     get { verified.isolatesDamage }
     set { verified.isolatesDamage = newValue }

@@ -8,7 +8,7 @@ final class VerifiedRows {
   private var suspects: (count: Int, excess: StoreChecksums)?
   /// See `DurableStore.isolatesDamage`.
   var isolatesDamage: Bool
-  private(set) var damagedReads: Int = 0
+  let damage: DamageCounter = DamageCounter()
 
   init(_ inventory: LMDBInventory) {
     table = inventory.rows
@@ -83,7 +83,7 @@ final class VerifiedRows {
       "\(StoreChecksums.mismatch(in: [.key])): the row of revision \(revision.main) "
       + (record == nil ? "is missing" : "has changed")
     guard isolatesDamage else { damaged(rule) }
-    damagedReads += 1
+    damage.reads += 1
     environment.note(damage: rule)
     return record.map(checksum.intactHead) ?? UnsafeRawBufferPointer(start: nil, count: 0)
   }
