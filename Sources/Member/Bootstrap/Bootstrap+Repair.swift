@@ -21,6 +21,7 @@ extension Bootstrap {
   /// - Parameter found: the damage that ended this process's earlier program. A crash is none: only the verification of the store decides.
   package func openOrRepair(found: String? = nil) throws -> MemberStart {
     let damage: Damage
+    var isLogUnreadable: Bool = false
     if !isForced, let known: Damage = repairFiles.damage ?? found.map({ Damage($0) }) {
       damage = known
     } else {
@@ -29,25 +30,38 @@ extension Bootstrap {
         return try open()
       } catch BootstrapError.lostLog(let reason) {
         damage = Damage(reason, isLogLost: true)
-      } catch  where Self.meansLostData(error) { damage = Damage("\(error)") }
+      } catch  where Self.meansLostData(error) {
+        damage = Damage("\(error)")
+        if case WALError.damaged = error { isLogUnreadable = true }
+      }
     }
     // A log that is missing altogether may be on a disk that is not mounted. A repair notes the loss before it moves a log.
     guard let cluster: RepairFiles.Cluster = repairFiles.cluster, !isForced,
       damage.isLogLost || WAL.exists(disk, in: directory.wal)
     else {
-      throw BootstrapError.refused("\(damage.reason). \(repairAdvice())")
+      throw BootstrapError.refused(
+        "\(damage.reason). \(repairAdvice())"
+          + (isLogUnreadable ? ". " + lastResort(isLogUnreadable: true) : ""))
     }
     log(.error, "\(damage.reason). This member serves nobody until it has fetched the state of a healthy one")
     if let obstacle: String = try repair(damage, cluster) {
       if settings.forceNewCluster { warnOfIgnoredFlag(cluster.members.filter { $0.id != cluster.own }) }
       throw BootstrapError.refused(
         "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(repairAdvice()). "
-          + "If no member has an intact copy, restore a backup, or stop the others and start one member once with --force-new-cluster"
+          + lastResort(isLogUnreadable: isLogUnreadable)
       )
     }
     var start: MemberStart = try open()
     start.isRepaired = true
     return start
+  }
+
+  /// `--force-new-cluster` accepts a log that has lost its end, but not one with a wrong record in it.
+  private func lastResort(isLogUnreadable: Bool) -> String {
+    "If no member has an intact copy, restore a backup, or "
+      + (isLogUnreadable
+        ? "restore the keys in this member's store as a new cluster: `\(Quarantine.salvageCommand(storePath))`"
+        : "stop the others and start one member once with --force-new-cluster")
   }
 
   /// Only where a repair can follow: any other member serves what it can still read.

@@ -112,8 +112,10 @@ package struct Quarantine {
 
   private var storePath: String { directory.snap + "/db" }
 
-  package func restoreCommand(_ stamp: String) -> String {
-    let file = (storePath + Self.suffix(stamp)).map { $0 == "'" ? "'\\''" : String($0) }.joined()
+  package func restoreCommand(_ stamp: String) -> String { Self.salvageCommand(storePath + Self.suffix(stamp)) }
+
+  package static func salvageCommand(_ store: String) -> String {
+    let file = store.map { $0 == "'" ? "'\\''" : String($0) }.joined()
     return "etcdutl snapshot restore '\(file)' --salvage --data-dir recovered.etcd"
   }
 

@@ -46,7 +46,15 @@ enum ReplacementStep: Equatable {
       let ids = found.map { hex16($0.id) }.joined(separator: ", ")
       throw Failure(.error, "\(found.count) members are called \(wanted): give the id of one, \(ids)")
     }
-    if let member = found.first { return pending(member, isWitness: isWitness) ?? .remove(member) }
+    if let member = found.first {
+      if let step: ReplacementStep = pending(member, isWitness: isWitness) { return step }
+      guard member.name.isEmpty else { return .remove(member) }
+      throw Failure(
+        .error,
+        "member \(member.title) has never started in this cluster, so its name is unknown. Run `etcdctl member remove \(member.title)`, "
+          + "and then `etcdctl member replace NAME --peer-urls=\(member.peerURLs.joined(separator: ","))` with the name that it should have"
+      )
+    }
     if !peerURLs.isEmpty { return successor(wanted, at: peerURLs, members, isWitness: isWitness) }
     // A new member has no name until it has started.
     let unnamed: [ReplacementStep] = members.filter(\.name.isEmpty).compactMap {
