@@ -14,9 +14,10 @@ extension Finding {
     return groups.map(merge)
   }
 
+  /// Remedies for histories and repairs are about one member each. Applied to several, they could split the cluster.
   private func isLike(_ other: Finding) -> Bool {
     guard !member.isEmpty, !other.member.isEmpty, member != other.member, severity == other.severity,
-      subject == other.subject
+      subject == other.subject, subject != .history, subject != .repair
     else { return false }
     return sentences.elementsEqual(other.sentences) { own, others in
       own.elementsEqual(others) { word, otherWord in
