@@ -129,8 +129,25 @@ import Wire
     keeper.met(silent: MemberID(2), isNewLink: true)
     #expect(admits(logTerm: 1) && !keeper.mustAsk(silent: MemberID(2)))
     #expect(!admits(logTerm: 2) && keeper.mustAsk(silent: MemberID(2)))
-    keeper.heard(fromSilent: MemberID(2), listsAsPublished: true)
+    keeper.heard(fromSilent: MemberID(2), published: [MemberID(1)])
     #expect(!admits(logTerm: 2) && keeper.mustStop)
+  }
+
+  @Test func `a restored member ignores a peer without statements that has its data from before the restore`() {
+    let branch = Branch(origin: .restored, parent: nil, revision: 5, firstRevision: 5)
+    let keeper = Member(1, .branching(branch)).keeper
+    func admits(_ peer: UInt64) -> Bool {
+      keeper.admits(RaftMessage(type: .heartbeat, to: 1, from: peer, term: 2), term: 1, lastIndex: 3)
+    }
+    for peer in [MemberID(2), MemberID(3)] {
+      keeper.met(silent: peer, isNewLink: true)
+      // It has not replayed its log yet.
+      keeper.heard(fromSilent: peer, published: [])
+    }
+    #expect(!admits(2) && !admits(3))
+    keeper.heard(fromSilent: MemberID(2), published: [MemberID(2)])
+    keeper.heard(fromSilent: MemberID(3), published: Set(members.map(\.id)))
+    #expect(admits(2) && !admits(3) && keeper.unrestoredPeers == [MemberID(3)] && !keeper.mustStop)
   }
 
   @Test func `a statement survives its text, and garbage is none`() {

@@ -35,6 +35,7 @@ package struct CopyRecord: Equatable, Sendable {
 
   package var history: History? { if case .known(let history) = claim { history } else { nil } }
   package var branch: Branch? { if case .branching(let branch) = claim { branch } else { nil } }
+  var isRestored: Bool { (history?.origin ?? branch?.origin) == .restored }
 
   /// Whether both copies are known to be of one timeline. An unknown history is never a match.
   package func sharesHistory(with other: CopyRecord) -> Bool {

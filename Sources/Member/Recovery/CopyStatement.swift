@@ -53,7 +53,7 @@ package struct CopyStatement: Equatable, Sendable {
 
   var hasTakenPart: Bool { record.participants[member] != nil }
 
-  package var isRestored: Bool { (record.history?.origin ?? record.branch?.origin) == .restored }
+  package var isRestored: Bool { record.isRestored }
 
   private func remembersOtherDirectory(of other: CopyStatement) -> Bool {
     guard other.record.isNew, let directory = record.participants[other.member] else { return false }

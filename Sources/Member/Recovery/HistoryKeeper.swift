@@ -14,11 +14,14 @@ package final class HistoryKeeper {
   }
 
   /// Whether a peer without statements agrees that this member has, or has not, taken part before.
-  private enum SilentPeer {
+  private enum SilentPeer: Equatable {
     case unchecked
-    /// It has shown a blank member that the cluster has run before.
+    /// It campaigns or leads with an older log, so its answer is needed before any further message.
     case toAsk
-    case checked
+    /// After a restore: it shows no sign of an earlier history, but may not have replayed its log yet.
+    case provisional
+    /// With the members that it lists with client URLs.
+    case checked(published: Set<MemberID>)
   }
 
   package private(set) var record: CopyRecord
@@ -248,10 +251,10 @@ package final class HistoryKeeper {
     if isNewLink || silentPeers[peer] == nil { silentPeers[peer] = .unchecked }
   }
 
-  /// Whether the owner must ask this peer for its members, and report with `heard(fromSilent:listsAsPublished:)`.
+  /// Whether the owner must ask this peer for its members, and report with `heard(fromSilent:published:)`.
   package func mustAsk(silent peer: MemberID) -> Bool {
-    guard let check = silentPeers[peer], check != .checked else { return false }
-    return isBlank ? check == .toAsk : hasPublished
+    guard let check = silentPeers[peer], check == .unchecked || check == .toAsk else { return false }
+    return isUnproven(peer) || (isBlank ? check == .toAsk : hasPublished)
   }
 
   private var hasPublished: Bool { state.membership[own]?.clientURLs.isEmpty == false }
@@ -259,22 +262,55 @@ package final class HistoryKeeper {
   /// Client URLs enter the membership when a member first serves, so they show whether it has taken part in the peer's history. Their
   /// absence is never final: the peer may be lagging.
   ///
-  /// - Parameter listsAsPublished: nil if the peer cannot be asked.
-  package func heard(fromSilent peer: MemberID, listsAsPublished: Bool?) {
-    guard silentPeers[peer] != nil else { return }
-    if isBlank, listsAsPublished == true { expectedBy = peer }
-    if isBlank || listsAsPublished != false { silentPeers[peer] = .checked }
+  /// - Parameter published: the members that the peer lists with client URLs; nil if it cannot be asked.
+  package func heard(fromSilent peer: MemberID, published: Set<MemberID>?) {
+    guard let check = silentPeers[peer] else { return }
+    let listsOwn = published?.contains(own)
+    if isUnproven(peer) {
+      silentPeers[peer] =
+        check == .unchecked && published?.isEmpty == true ? .provisional : .checked(published: published ?? [])
+      return
+    }
+    if isBlank, listsOwn == true { expectedBy = peer }
+    if isBlank || listsOwn != false { silentPeers[peer] = .checked(published: published ?? []) }
   }
+
+  /// After a restore: nothing shows yet that this peer has served in the new timeline.
+  private func isUnproven(_ peer: MemberID) -> Bool {
+    guard record.isRestored, record.participants[peer] == nil else { return false }
+    // This member may have been down when the peer first served.
+    return !heard.values.contains {
+      record.sharesHistory(with: $0.record) && $0.record.participants[peer] != nil
+    }
+      && !silentPeers.contains { other, check in
+        guard case .checked(let published) = check else { return false }
+        return record.participants[other] != nil && published.contains(peer)
+      }
+  }
+
+  /// The peer has served together with this member, but not since the restore. Its log has the same first entries as a restored one, so Raft
+  /// would apply it on top of the restored store.
+  private func isUnrestored(_ peer: MemberID) -> Bool {
+    guard case .checked(let published) = silentPeers[peer] else { return false }
+    return published.contains(peer) && published.contains(own) && isUnproven(peer)
+  }
+
+  /// Peers without statements that still have their data from before the restore. Their messages are ignored.
+  package var unrestoredPeers: [MemberID] { silentPeers.keys.filter(isUnrestored).sorted() }
 
   /// A blank member does not ask when the link opens: a peer that has just started lists no client URLs until it has replayed its log.
   /// It has done that by the time it campaigns or leads. Replies always pass, because a lagging peer needs this member to catch up.
   private func admits(silent message: RaftMessage) -> Bool {
     let sender = MemberID(message.from)
-    guard let check = silentPeers[sender], check != .checked else { return true }
+    guard let check = silentPeers[sender] else { return true }
+    if case .checked = check { return !isUnrestored(sender) }
     let isLeading = [.app, .heartbeat, .snap].contains(message.type)
-    guard isLeading || (message.type == .vote || message.type == .preVote) && message.logTerm > 1 else {
-      return true
+    let hasOlderLog = isLeading || (message.type == .vote || message.type == .preVote) && message.logTerm > 1
+    if isUnproven(sender) {
+      if hasOlderLog { silentPeers[sender] = .toAsk }
+      return !mustAsk(silent: sender)
     }
+    guard hasOlderLog else { return true }
     if isBlank, record.isNew, record.branch == nil { silentPeers[sender] = .toAsk }
     guard mustAsk(silent: sender) else { return true }
     if isLeading, !isBlank { unconfirmedLeader = sender }

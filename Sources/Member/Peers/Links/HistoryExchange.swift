@@ -130,7 +130,7 @@ package final class HistoryExchange {
       }
       silent[id] = nil
       keeper.heard(
-        fromSilent: id, listsAsPublished: members?.contains { $0.id == replica.id && !$0.clientURLs.isEmpty })
+        fromSilent: id, published: members.map { Set($0.filter { !$0.clientURLs.isEmpty }.map(\.id)) })
     }
   }
 

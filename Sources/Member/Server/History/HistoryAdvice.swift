@@ -54,7 +54,21 @@ struct HistoryAdvice {
   /// The conflicts of a member that goes on.
   var notices: [Notice] {
     disputes.filter { $0.value.conflict != .missingData(replica.id) }.map(notice)
-      + [forkedLeader].compactMap(\.self)
+      + [forkedLeader].compactMap(\.self) + keeper.unrestoredPeers.map(notice(ofUnrestored:))
+  }
+
+  private func notice(ofUnrestored peer: MemberID) -> Notice {
+    let other = title(peer)
+    let finding = Finding(
+      .problem, .history, member: other,
+      "member \(other) holds another history, so it is refused: it still has its data from before the restore, and runs Go etcd or an "
+        + "earlier release, which cannot notice that. \(name) has \(Self.text(replica.statement))",
+      remedy: Finding.Step("stop \(other) now, because it may serve the old data to clients"),
+      Finding.Step(
+        "to keep the restored data, move the data directory of \(other) aside, and restore the same snapshot or backup for it"
+      ),
+      Finding.Step("to keep the data of \(other), \(keeping(other, against: "the other members"))"))
+    return Notice(subject: "\(peer.hex) unrestored", finding: finding)
   }
 
   private func notice(of peer: MemberID, _ dispute: HistoryKeeper.Dispute) -> Notice {
@@ -118,7 +132,8 @@ struct HistoryAdvice {
   /// For a member that has never started in that cluster, which then does not know its name.
   private func adding(_ id: MemberID, as name: String, at urls: [String]) -> String {
     let peerURLs = membership[id]?.peerURLs.joined(separator: ",") ?? ""
-    return "run `\(EtcdctlCall()("member", "remove", id.hex, at: urls))` and "
+    return
+      "run `\(EtcdctlCall()("member", "remove", id.hex, at: urls))`, then (repeat it while it answers \"unhealthy cluster\") "
       + "`\(EtcdctlCall()("member", "add", name == id.hex ? "NAME" : name, "--peer-urls=" + peerURLs, at: urls))`, and start \(name) "
       + "with the settings that this prints and an empty data directory"
   }

@@ -101,7 +101,10 @@ final class HistoryUpkeep {
     // A leader that has just started may not have replayed this member's attributes yet.
     foreignSince = keeper.foreignLeader == nil ? nil : foreignSince ?? now
     if let since = foreignSince, now - since < Limits.History.replyTimeout { return }
-    guard !keeper.disputes.isEmpty || keeper.forkedLeader != nil || foreignSince != nil else {
+    guard
+      !keeper.disputes.isEmpty || keeper.forkedLeader != nil || foreignSince != nil
+        || !keeper.unrestoredPeers.isEmpty
+    else {
       return reported = nil
     }
     let notices = advice.notices
