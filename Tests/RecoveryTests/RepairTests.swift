@@ -57,6 +57,15 @@ import Wire
         == .giveUp([MemberID(2): .conflict(.forked), MemberID(3): .conflict(.otherHistory)]))
   }
 
+  @Test func `without a log, a source that contradicts the member's intact store is refused`() {
+    var machine = RepairMachine(
+      Damage("x"), own: statement(1), log: nil, store: WALSnapshot(index: 20, term: 2), now: start)
+    _ = machine.surveyed(members, replies(statement(2), statement(3, .known(stranger))), now: start)
+    #expect(
+      machine.fetched(.complete(SnapshotMetadata(index: 15, term: 3)), now: late)
+        == .giveUp([MemberID(2): .conflict(.forked), MemberID(3): .conflict(.otherHistory)]))
+  }
+
   @Test func `an outvoted member takes the state only from the majority`() {
     var machine = machine(sources: [3])
     #expect(

@@ -42,7 +42,8 @@ import Wire
 
   @Test func `an intact log keeps its vote and the entries behind the snapshot`() throws {
     let log = try #require(try repair.intactLog())
-    #expect(log.start.index == 0 && log.committed.last?.index == (try contents().state.commit))
+    #expect(log.start.index == 0 && log.committed.last?.index == 2)
+    #expect(try repair.intactLog(applied: 4)?.committed.last?.index == 4)
     try repair.add(snapshot(index: 3, term: 1))
     let found = try contents()
     #expect(found.entries.map(\.index) == [4, 5] && found.state == HardState(term: 2, vote: 7, commit: 3))

@@ -171,9 +171,9 @@ struct StoreChecksumTests {
     let store: any DurableStore = try filled()
     let received: String = folder.write(try image(SnapshotWriter(store.frozenView())), "received")
     store.close()
-    #expect(defaultStoreEngine.lastAppliedIndex(path: path) == 305)
+    #expect(defaultStoreEngine.lastApplied(path: path).index == 305)
     try defaultStoreEngine.stage(image: received, path: path, unsafeNoSync: true).install()
-    #expect(defaultStoreEngine.lastAppliedIndex(path: path) == 0)
+    #expect(defaultStoreEngine.lastApplied(path: path).index == 0)
   }
 
   @Test func `the table of rows agrees with a sorted list`() {

@@ -12,7 +12,7 @@ extension Bootstrap {
   /// Opens the WAL, unless it has lost entries. A member applies an entry only after its own WAL has made it durable, so a store that is
   /// ahead of the WAL proves a loss.
   func openLog(at position: SnapshotMetadata) throws -> (WAL, WALContents) {
-    let applied: UInt64 = engine.lastAppliedIndex(path: storePath)
+    let applied: UInt64 = engine.lastApplied(path: storePath).index
     do throws(WALError) {
       return try WAL.open(
         disk, in: directory.wal, at: WALSnapshot(index: position.index, term: position.term),

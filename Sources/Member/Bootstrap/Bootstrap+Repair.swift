@@ -82,8 +82,11 @@ extension Bootstrap {
       member: cluster.own, cluster: cluster.id,
       record: record ?? CopyRecord(directory: RandomID(0), isNew: false, claim: .unknown))
     own.isWitness = settings.isWitness
+    let applied: WALSnapshot = engine.lastApplied(path: storePath)
+    let intactLog: IntactLog? = damage.isLogLost ? nil : try logRepair.intactLog(applied: applied.index)
+    let isStoreIntact: Bool = intactLog == nil && (try? engine.verify(path: storePath)) != nil
     var machine = RepairMachine(
-      damage, own: own, log: damage.isLogLost ? nil : try logRepair.intactLog(), now: clock)
+      damage, own: own, log: intactLog, store: isStoreIntact ? applied : nil, now: clock)
     var members = cluster.members
     var download: RaftSnapshot?
     var step = machine.first

@@ -53,13 +53,17 @@ package struct RepairMachine {
   /// - Parameters:
   ///   - own: what the member's directory records about itself.
   ///   - log: nil if the log is lost.
-  package init(_ damage: Damage, own: CopyStatement, log: IntactLog?, now: Instant) {
+  ///   - store: the last entry in the member's store, if that is intact and the log is lost.
+  package init(_ damage: Damage, own: CopyStatement, log: IntactLog?, store: WALSnapshot? = nil, now: Instant) {
     self.damage = damage
     self.own = own
     logStart = log?.start.index
     deadline = now + Limits.Repair.patience
     // The record is not saved with every entry. Without the log's entries, a fork behind its end would go unnoticed.
     if let log { self.own.record.lineage.catchUp(with: log, isComplete: !own.isWitness) }
+    if let store, store.term > 0 {
+      self.own.record.lineage.catchUp(with: IntactLog(start: store, committed: []), isComplete: true)
+    }
   }
 
   package var first: Step {

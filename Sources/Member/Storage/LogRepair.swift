@@ -28,14 +28,14 @@ package struct LogRepair {
     self.options = options
   }
 
-  /// Nil if the log is damaged or cut short.
-  package func intactLog() throws(WALError) -> IntactLog? {
+  /// Nil if the log is damaged or cut short. The store may have `applied` entries whose commit the log has not recorded yet.
+  package func intactLog(applied: UInt64 = 0) throws(WALError) -> IntactLog? {
     do throws(WALError) {
       let (wal, contents, start) = try open()
       defer { try? wal.close() }
       let commit: UInt64 = contents.state.commit
       guard commit <= wal.lastIndex else { return nil }
-      return IntactLog(start: start, committed: contents.entries.filter { $0.index <= commit })
+      return IntactLog(start: start, committed: contents.entries.filter { $0.index <= max(commit, applied) })
     } catch {
       if case .disk = error { throw error }
       return nil

@@ -163,6 +163,23 @@ def strangers_of_go(score):
     score.equal("its keys are unmixed", (count(old, b"old/"), count(old, b"new/")), (50, 0))
 
 
+def unrestored_go_member(score):
+    """Its log begins as that of the restored members does, and is longer, so Raft alone would elect it."""
+    cluster = filled(Cluster([OURS, OURS, GO], FAST))
+    *restored, old = cluster.members
+    path = save(restored[0])
+    put_many(restored[0], 10, b"later/")
+    assert count(old, b"later/") == 10
+    stop(*cluster.members)
+    restore(path, *restored)
+    old.start(wait=False)
+    start(*restored)
+    score.check("the restored members refuse it", until(lambda: "still has its data from before the restore" in log_of(restored[0])), restored[0].tail())
+    score.equal("and keep the restored state", [(count(member, b"old/"), count(member, b"later/")) for member in restored], [(50, 0)] * 2)
+    code, out, _ = doctor(*restored)
+    score.check("the doctor names it", code == 1 and "still has its data from before the restore" in out, out)
+
+
 def forced_minority(score):
     cluster = filled(Cluster([OURS] * 3, FAST))
     forced, former, _ = cluster.members
@@ -307,5 +324,5 @@ def stranger_as_source(score):
         score.check("a damaged copy is not replaced by another history", "m1: it holds another history" in said and store.read() == before, said)
 
 
-Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, forced_minority, rolled_back_majority, restores,
+Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, unrestored_go_member, forced_minority, rolled_back_majority, restores,
                         second_cluster, quarantine, crash, lagging_source, stranger_as_source])

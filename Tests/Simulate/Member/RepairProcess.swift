@@ -61,8 +61,10 @@ final class RepairProcess {
     host.repair = self
     if let failure = host.diskFailure.take() { disk.fail(after: failure.after, code: failure.code) }
     do {
-      let started = RepairMachine(
-        damage, own: own, log: damage.isLogLost ? nil : try logRepair.intactLog(), now: now)
+      let term = host.backend.get(.meta, MetaKey.term.bytes)?.withUnsafeBytes(MetaKey.decode)
+      let applied = WALSnapshot(index: host.backend.consistentIndex, term: term ?? 0)
+      let log = damage.isLogLost ? nil : try logRepair.intactLog(applied: applied.index)
+      let started = RepairMachine(damage, own: own, log: log, store: log == nil ? applied : nil, now: now)
       (machine, own) = (started, started.own)
     } catch { return crash(error) }
     carryOut(machine?.first)

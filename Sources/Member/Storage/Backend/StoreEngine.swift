@@ -1,4 +1,5 @@
 import Base
+import Wire
 
 /// One way to keep a store on disk. Another store is another conformer, named in `defaultStoreEngine`.
 ///
@@ -24,9 +25,9 @@ package protocol StoreEngine: Sendable {
   func hasStore(at path: String) throws(BackendError) -> Bool
   /// Throws `damaged` if a store of this engine has damage that its structure or its checksums show. Reads all of it.
   func verify(path: String) throws(BackendError)
-  /// The index of the last entry that this program has applied to the store. The log had that entry on disk before. 0 if unknown, as in a
+  /// The last entry that this program has applied to the store. The log had that entry on disk before. Index 0 if unknown, as in a
   /// store that another member has written.
-  func lastAppliedIndex(path: String) -> UInt64
+  func lastApplied(path: String) -> WALSnapshot
   /// Replaces a damaged store by a copy of what can be read, with new checksums, and keeps the damaged file. Only a person may ask for it.
   func salvage(path: String) throws(BackendError) -> Salvage
   /// Rewrites a store of this engine densely. A crash leaves the old store or the new one. A damaged store is refused.
@@ -48,7 +49,7 @@ package protocol StagedStore: AnyObject, Sendable {
 extension StoreEngine {
   /// Without a structure on disk there is nothing to verify.
   package func verify(path: String) throws(BackendError) {}
-  package func lastAppliedIndex(path: String) -> UInt64 { 0 }
+  package func lastApplied(path: String) -> WALSnapshot { WALSnapshot() }
   package func salvage(path: String) throws(BackendError) -> Salvage { throw .foreign(path: path) }
 
   /// As `stage`, but waits on a full disk: once the log has a snapshot, its store must follow. `waits` hears of each

@@ -2,6 +2,7 @@ import Base
 import CLMDB
 import Glibc
 import Platform
+import Wire
 
 /// The engine of members, mirrors and tools. No other place names one.
 package let defaultStoreEngine: any StoreEngine = LMDBEngine()
@@ -31,7 +32,7 @@ struct LMDBEngine: StoreEngine {
     _ = try reading(path) { (pages, meta) throws(BoltError) in try LMDBAudit.check(pages, meta) }
   }
 
-  func lastAppliedIndex(path: String) -> UInt64 { (try? reading(path, LMDBImage.lastAppliedIndex)) ?? 0 }
+  func lastApplied(path: String) -> WALSnapshot { (try? reading(path, LMDBImage.lastApplied)) ?? WALSnapshot() }
 
   func salvage(path: String) throws(BackendError) -> Salvage { try LMDBSalvage.run(path: path) }
 

@@ -1,5 +1,6 @@
 import Base
 import Checksums
+import Wire
 
 /// Reads a copy of a member's own store file.
 ///
@@ -137,8 +138,8 @@ final class LMDBImage: StoreImage {
     return walked != nil && walk.isComplete && !isOurs
   }
 
-  /// See `StoreEngine.lastAppliedIndex`. Reads only two small tables, and verifies no checksum.
-  static func lastAppliedIndex(_ pages: LMDBPages, _ meta: LMDBMeta) throws(BoltError) -> UInt64? {
+  /// See `StoreEngine.lastApplied`. Reads only two small tables, and verifies no checksum.
+  static func lastApplied(_ pages: LMDBPages, _ meta: LMDBMeta) throws(BoltError) -> WALSnapshot? {
     let tables: [Bytes: LMDBTable] = try tables(pages, meta.tables)
     func number(_ wanted: Bytes, in name: String) throws(BoltError) -> UInt64 {
       guard let table: LMDBTable = tables[name.bytes] else { return 0 }
@@ -150,7 +151,8 @@ final class LMDBImage: StoreImage {
       return number
     }
     let index: UInt64 = try number(MetaKey.consistentIndex.bytes, in: Bucket.meta.name)
-    return index > (try number(LMDBFormat.importedIndexKey, in: LMDBSeal.table)) ? index : nil
+    guard index > (try number(LMDBFormat.importedIndexKey, in: LMDBSeal.table)) else { return nil }
+    return WALSnapshot(index: index, term: try number(MetaKey.term.bytes, in: Bucket.meta.name))
   }
 
   private static func version(_ pages: LMDBPages, _ table: LMDBTable) throws(BoltError) -> UInt64 {
