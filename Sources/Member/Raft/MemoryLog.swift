@@ -124,6 +124,8 @@ extension ArraySlice<Entry> {
   /// The longest prefix that fits into `maxBytes` (encoded), but at least one entry.
   func limited(to maxBytes: Int) -> ArraySlice<Entry> {
     if maxBytes == .max || count <= 1 { return self }
+    // Mostly all fit by far. Type, term, index and the length of the data take less than 64 bytes.
+    if dataBytes + 64 * count <= maxBytes { return self }
     var size = 0
     for i in indices {
       size += self[i].encodedSize
