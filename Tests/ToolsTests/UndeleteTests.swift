@@ -41,7 +41,7 @@ struct UndeleteTests {
     var read: [UndeletePlan.Step] = []
     try plan.forEach { read.append($0) }
     #expect(read == steps)
-    #expect(plan.writeCount == 26)
+    #expect(plan.writeCount == 39)
   }
 
   @Test func `the arguments name a prefix, one key or a range`() throws {
@@ -63,5 +63,44 @@ struct UndeleteTests {
   func `a time is absolute or an age`(text: String) throws {
     let flags: FlagValues = try Invocation(["undelete", "a", "--at=" + text], on: EventLoop()).flags
     #expect(try UndeleteOptions.moment(flags, now: 3_600_500_000_000) == .time(3_000_000_000_000))
+  }
+}
+
+@Suite struct TypedTimeTests {
+  @Test(arguments: [
+    "1970-01-02T01:00:00Z", "1970-01-02 01:00Z", "1970-01-02 01:00:00 +0000", "1970-01-02t02:30+01:30",
+    "1970-01-02 00:00 -01", "1970-01-02 01:00 UTC",
+  ])
+  func `people spell a time in many ways`(text: String) {
+    #expect(TypedTime.nanoseconds(text, allowsLocal: false) == 90_000_000_000_000)
+  }
+
+  @Test(arguments: [
+    "", "1970-02-30 01:00Z", "1970-01-02 24:00Z", "1970-01-02 01:00", "1970-01-02 01:00+1",
+    "1970-01-02 01:00:00.Z", "1970-01-02",
+  ])
+  func `a time that is wrong or ambiguous is refused`(text: String) {
+    #expect(TypedTime.nanoseconds(text, allowsLocal: false) == nil)
+  }
+
+  @Test func `fractions and days are kept`() {
+    #expect(TypedTime.nanoseconds("1970-01-01T00:00:01.25Z", allowsLocal: false) == 1_250_000_000)
+    #expect(
+      ["1d", "1.5d", "1d12h", "2h ago", "d", "1h2d"].map(TypedTime.age) == [
+        .seconds(86_400), .seconds(129_600), .seconds(129_600), .seconds(7_200), nil, nil,
+      ])
+  }
+}
+
+@Suite struct MissingKeysTests {
+  @Test func `a series of deletions reaches back only as far as one state has all its keys`() {
+    var missing = MissingKeys()
+    for (revision, event) in ["-old", "+a", "+b", "+c", "+back", "-a", "-back", "+back", "-b", "-c"]
+      .enumerated()
+    {
+      missing.note(String(event.dropFirst()).bytes, at: Int64(revision + 10), isDeletion: event.hasPrefix("-"))
+    }
+    #expect(
+      missing.earlier(than: 19) == MissingKeys.Earlier(inSeries: 2, start: 15, beforeSeries: 1, lastBefore: 10))
   }
 }

@@ -16,6 +16,10 @@ package struct EtcdctlCall: Hashable, Sendable {
 
   /// `etcdctl --endpoints=… alarm list`. `endpoints`: other ones than the usual.
   package func callAsFunction(_ arguments: String..., at endpoints: [String]? = nil) -> String {
+    self(arguments, at: endpoints)
+  }
+
+  package func callAsFunction(_ arguments: [String], at endpoints: [String]? = nil) -> String {
     let list = (endpoints ?? self.endpoints).joined(separator: ",")
     let words =
       [program] + (list.isEmpty || hasEndpointsVariable ? [] : ["--endpoints=" + list]) + flags + arguments

@@ -12,7 +12,7 @@ import Transport
 
 /// `/diagnosis/events` and `/diagnosis/revision`, and the pages of the peer port by which members complete each other's journals.
 final class EventPages {
-  private typealias Moment = (revision: Int64, second: Int64)
+  private typealias Moment = (revision: Int64, second: Int64, nanoseconds: Int64)
 
   private let log: EventLog
   private let member: MemberContext
@@ -116,12 +116,15 @@ final class EventPages {
   // MARK: Times of revisions
 
   private enum Question {
-    case revisionAt(second: Int64)
+    case revisionAt(second: Int64, nanoseconds: Int64)
     case timeOf(revision: Int64)
 
     init?(_ request: PageRequest) {
       switch (request.query["at"].map { Int64($0) }, request.query["revision"].map { Int64($0) }) {
-      case (let second??, nil): self = .revisionAt(second: second)
+      case (let second??, nil):
+        guard let fraction = Int64(request.query["nanoseconds"] ?? "0"), (0..<1_000_000_000).contains(fraction)
+        else { return nil }
+        self = .revisionAt(second: second, nanoseconds: fraction)
       case (nil, let revision??): self = .timeOf(revision: revision)
       default: return nil
       }
@@ -130,9 +133,15 @@ final class EventPages {
 
   private func answer(_ question: Question) -> Moment? {
     switch question {
-    case .revisionAt(let second): log.revision(at: second)
+    case .revisionAt(let second, let fraction):
+      log.revision(at: second).map { whole in
+        guard fraction > 0, whole.second == second,
+          let exact = log.revision(atNanoseconds: second * 1_000_000_000 + fraction)
+        else { return (whole.revision, whole.second, 0) }
+        return (exact, second, fraction)
+      }
     case .timeOf(let revision) where revision > member.stateMachine.store.currentRevision: nil
-    case .timeOf(let revision): log.clock.second(of: revision).map { (revision, $0) }
+    case .timeOf(let revision): log.clock.second(of: revision).map { (revision, $0, 0) }
     }
   }
 
@@ -147,7 +156,7 @@ final class EventPages {
     switch question {
     case .timeOf where !answers.isEmpty: return Self.reply(request, answers.first)
     case .timeOf(let revision): query = "revision=\(revision)"
-    case .revisionAt(let second): query = "at=\(second)"
+    case .revisionAt(let second, let fraction): query = "at=\(second)&nanoseconds=\(fraction)"
     }
     guard lookups < Limits.Events.waitingLookups else {
       return PlainText.reply(request.exchange, 503, "too many requests\n")
@@ -158,7 +167,7 @@ final class EventPages {
     } each: { _, json in
       guard let revision: Int64 = json["revision"]?.int64, let second: Int64 = json["timeSeconds"]?.int64
       else { return }
-      answers.append((revision, second))
+      answers.append((revision, second, json["nanoseconds"]?.int64 ?? 0))
     } done: { [self] in
       lookups -= 1
       Self.reply(request, answers.isEmpty ? nil : answers.sorted(by: <)[answers.count / 2])
@@ -168,6 +177,10 @@ final class EventPages {
   private static func reply(_ request: PageRequest, _ moment: Moment?) {
     guard let moment else { return PlainText.reply(request.exchange, 404, "no member has seen that moment\n") }
     DiagnosisPages.reply(
-      request, JSONValue(["revision": moment.revision.json, "timeSeconds": moment.second.json]))
+      request,
+      JSONValue([
+        "revision": moment.revision.json, "timeSeconds": moment.second.json,
+        "nanoseconds": moment.nanoseconds == 0 ? nil : moment.nanoseconds.json,
+      ]))
   }
 }

@@ -551,4 +551,40 @@ def long(score):
     score.check("two million keys in bounded memory", "2000000 keys written back" in out and peak < 150, (out, peak))
 
 
-Score("undelete").run([accident, rules, one_deletion, arguments, times, backups, limits, disturbances, users, terminal], also={"long": long})
+def advice(score):
+    """What an undelete leaves out is reported with a command, which is run as it is printed."""
+    server = Server(OURS)
+    keys = Keys(server)
+
+    def follow(*words):
+        err = undelete(server, *words)[2]
+        commands = re.findall(r"^  (.* undelete .*)$", err, re.M)
+        score.check("%s names a command" % " ".join(words), commands, err)
+        score.equal("which succeeds", run(["sh", "-c", commands[0]], env=ENV)[0], 0)
+
+    good = keys.put(b"/deploy/it's", b"good")
+    keys.delete(b"/deploy/")
+    keys.put(b"/deploy/it's", b"bad")
+    follow("/deploy/it's", "--single-key", "--rev", str(good))
+    score.equal("a key that was created again has its old value", keys.values(b"/deploy/"), {b"it's": b"good"})
+
+    keys.put(b"/loop/early")
+    keys.delete(b"/loop/early")
+    keys.fill(b"/loop/", 150)
+    for number in range(150):
+        keys.delete(b"/loop/%06d" % number)
+    follow("/loop/")
+    score.equal("all keys of a loop of deletions are back", len(keys.values(b"/loop/")), 150)
+
+    assert until(lambda: undelete(server, "/loop/", "--at", "1s")[0] == 0)
+    assert until(lambda: 0.05 < time.time() % 1 < 0.3)
+    keys.put(b"/time/a")
+    time.sleep(0.1)
+    moment = time.time()
+    time.sleep(0.1)
+    keys.delete(b"/time/")
+    typed = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(moment)) + ".%03d +0000" % (moment % 1 * 1000)
+    score.equal("a fraction of a second counts", undelete(server, "/time/", "--at", typed)[:2], (0, {"gone": 1, "written": 1}))
+
+
+Score("undelete").run([accident, advice, rules, one_deletion, arguments, times, backups, limits, disturbances, users, terminal], also={"long": long})

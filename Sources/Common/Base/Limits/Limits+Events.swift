@@ -31,6 +31,9 @@ extension Limits {
     package static let minuteSeconds: Int64 = 86_400
     /// Times of revisions that stay when they are thinned out: over 30 days of a cluster that writes in every second.
     package static let revisionMarks: Int = 4_096
+    /// The newest revisions are dated this exactly, for at least this many steps with writes: almost three minutes under constant load.
+    package static let recentResolution: TimeSpan = .milliseconds(10)
+    package static let recentMarks: Int = 16_384
     /// A member whose timer of one second takes longer has stood still, and has not seen when the others wrote.
     package static let standstill: TimeSpan = .seconds(3)
     /// After a standstill or a time without a leader, a member dates no revisions for this long, while it catches up.

@@ -19,6 +19,10 @@ extension Limits {
     /// are recent, and Go's members send only 10,000 revisions a second.
     package static let searchedRevisions: Int64 = 5_000
     package static let searchGrowth: Int64 = 4
+    /// Keys that are tracked to tell what earlier deletions have left missing. Each takes about 60 bytes.
+    package static let trackedKeys: Int = 200_000
+    /// Revisions without a deletion, at the start of the searched history, after which a series of deletions counts as complete.
+    package static let seriesGap: Int64 = 1_000
     /// Between two requests for the progress of that search. Go's members serve watchers that are behind every 100 ms.
     package static let progressInterval: TimeSpan = .milliseconds(250)
     /// Wait for a backup that lacks the newest revisions, and the time between two looks: a member closes a file every ten seconds.

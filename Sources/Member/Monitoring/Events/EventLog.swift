@@ -16,6 +16,7 @@ package final class EventLog {
   private let markFile: JournalFile<RevisionClock.Mark>
   private let store: Store
   private let loop: EventLoop
+  private var recent: RecentRevisions = RecentRevisions(since: .max)
   /// The newest revision that `clock` has seen. Nil while the member catches up.
   private var revision: Int64?
   /// The revision before the member began to catch up.
@@ -60,11 +61,17 @@ package final class EventLog {
     clock.revision(at: min(second, loop.wallSeconds), current: revision)
   }
 
+  /// The same to a fraction of a second. Nil unless the time is recent.
+  package func revision(atNanoseconds time: Int64) -> Int64? {
+    revision.flatMap { recent.revision(at: time, current: $0) }
+  }
+
   /// The member has caught up, after its start or by a snapshot. From now on it sees each revision when it is written.
   func caughtUp() {
     let isGap: Bool = store.currentRevision != revision ?? lastRevision
     (revision, lastTick) = (store.currentRevision, loop.now)
-    note(store.currentRevision + 1, followsGap: isGap)
+    note(store.currentRevision + 1, at: loop.wallNanoseconds, followsGap: isGap)
+    recent = RecentRevisions(since: loop.wallNanoseconds)
   }
 
   /// Call it about once a second, once the member has caught up.
@@ -87,13 +94,15 @@ package final class EventLog {
     if hasStoodStill { fallBehind() }
     if let seen: Int64 = revision, store.currentRevision > seen {
       revision = store.currentRevision
-      note(seen + 1, followsGap: false)
+      let time: Int64 = loop.wallNanoseconds
+      note(seen + 1, at: time, followsGap: false)
+      recent.note(seen + 1, at: time)
     }
     if eventFile.unsavedCount > 0 { saveEvents() }
   }
 
-  private func note(_ next: Int64, followsGap: Bool) {
-    if let mark: RevisionClock.Mark = clock.note(next, at: loop.wallSeconds, followsGap: followsGap) {
+  private func note(_ next: Int64, at time: Int64, followsGap: Bool) {
+    if let mark: RevisionClock.Mark = clock.note(next, at: time / 1_000_000_000, followsGap: followsGap) {
       markFile.add(mark)
     }
   }

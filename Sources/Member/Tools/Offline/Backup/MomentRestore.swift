@@ -134,5 +134,5 @@ struct MomentRestore {
   }
 }
 
-/// Reads a time of `--at`, such as `2026-12-01T03:00:00Z`.
-package func unixNanoseconds(of time: String) -> Int64? { V2Time.nanoseconds(time) }
+/// Reads a time of `--at`, such as `2026-12-01T03:00:00Z`. It needs a zone: members are restored on machines whose zones may differ.
+package func unixNanoseconds(of time: String) -> Int64? { TypedTime.nanoseconds(time, allowsLocal: false) }

@@ -27,10 +27,20 @@ extension Invocation {
     }
   }
 
-  /// The revision that was current when a second began, or when an earlier one began. Nil if no member knows it.
-  func revision(at second: Int64) throws(Failure) -> (revision: Int64, seconds: Int64)? {
-    switch try page("/diagnosis/revision?at=\(second)") {
-    case .answered(let json): json["revision"]?.int64.map { ($0, json["timeSeconds"]?.int64 ?? second) }
+  /// The revision that was current at a time, or at the earlier time that is returned. Nil if no member knows it.
+  func revision(atNanoseconds time: Int64) throws(Failure) -> (revision: Int64, time: Int64)? {
+    let (second, fraction): (Int64, Int64) = time.quotientAndRemainder(dividingBy: 1_000_000_000)
+    return
+      switch try page("/diagnosis/revision?at=\(second)" + (fraction == 0 ? "" : "&nanoseconds=\(fraction)"))
+    {
+    case .answered(let json):
+      json["revision"]?.int64.map {
+        (
+          $0,
+          TimeSpan.seconds(json["timeSeconds"]?.int64 ?? second).nanoseconds
+            &+ (json["nanoseconds"]?.int64 ?? 0)
+        )
+      }
     case .refused, .notUnderstood: nil
     case .noAnswer(let reason): throw Failure(.error, "no endpoint tells the revision of that time: " + reason)
     }

@@ -18,6 +18,8 @@ final class DeletionSearch {
   /// Among the deletions that were read.
   private(set) var largest: Deletion?
   private var newest: Deletion?
+  /// The revision after which the history has been read, and whether it has deletions before the newest one.
+  private var searched: (start: Int64, hasEarlier: Bool) = (0, false)
   private let invocation: Invocation
   private let range: KeyRange
   private let report: (String) throws -> Void
@@ -32,7 +34,8 @@ final class DeletionSearch {
     var (end, length): (Int64, Int64) = (revision, Limits.Undelete.searchedRevisions)
     while newest == nil, end > compactedRevision ?? 1 {
       let start: Int64 = max(compactedRevision ?? 1, end - length)
-      if let compacted: Int64 = try read(after: start, through: end) {
+      searched = (start, false)
+      if let compacted: Int64 = try read(after: start, through: end, { if $2 { add(deletionAt: $1) } }) {
         (compactedRevision, newest) = (compacted, nil)
       } else {
         (end, length) = (start, min(length, .max / Limits.Undelete.searchGrowth) * Limits.Undelete.searchGrowth)
@@ -41,11 +44,41 @@ final class DeletionSearch {
     return newest
   }
 
+  /// The keys that deletions before `deletion` have left missing. Follows a series of deletions back to its start, as far as the history
+  /// reaches. Call it after `newest`.
+  func missingKeys(before deletion: Int64, through end: Int64) throws -> (
+    keys: MissingKeys.Earlier, isPartial: Bool
+  )? {
+    var start: Int64 = searched.start
+    func mayContinue(before first: Int64) -> Bool {
+      start > compactedRevision ?? 1 && first - start < Limits.Undelete.seriesGap
+    }
+    guard searched.hasEarlier || mayContinue(before: deletion) else { return nil }
+    while true {
+      var missing: MissingKeys = MissingKeys()
+      if let compacted: Int64 = try read(
+        after: start, through: end, { missing.note($0, at: $1, isDeletion: $2) })
+      {
+        (compactedRevision, start) = (compacted, compacted)
+        if start >= deletion { return nil }
+        continue
+      }
+      let found: MissingKeys.Earlier = missing.earlier(than: deletion)
+      guard found.lastBefore == nil, !missing.isPartial, mayContinue(before: found.start) else {
+        return (found, missing.isPartial)
+      }
+      start = max(compactedRevision ?? 1, end - (end - start) * Limits.Undelete.searchGrowth)
+    }
+  }
+
   /// Reads the events of a window. Returns the revision of a compaction that has removed some of them.
   ///
   /// The window has ended when an event behind it arrives. Otherwise only a report of progress tells, which members of Go etcd before 3.4.25
   /// and 3.5.8 send too early. So two reports without an event between them are needed, and the number of keys must agree.
-  private func read(after start: Int64, through end: Int64) throws -> Int64? {
+  private func read(
+    after start: Int64, through end: Int64,
+    _ visit: (_ key: Bytes, _ revision: Int64, _ isDeletion: Bool) -> Void
+  ) throws -> Int64? {
     var updates: ArraySlice<WatchStream.Update> = []
     var watch: Int = 0
     let stream: WatchStream = WatchStream(try invocation.client()) { if $0 == watch { updates.append($1) } }
@@ -72,7 +105,12 @@ final class DeletionSearch {
       let reply: WatchResponse = try Self.reply(update)
       if reply.compactRevision != 0 { return max(reply.compactRevision, start + 1) }
       if let last: Int64 = reply.events.last?.kv?.modRevision {
-        for event in reply.events where event.type == .delete { add(event.kv?.modRevision ?? 0, start, end) }
+        for event in reply.events {
+          guard let pair: KeyValue = event.kv, pair.modRevision > start, pair.modRevision <= end else {
+            continue
+          }
+          visit(pair.key, pair.modRevision, event.type == .delete)
+        }
         if last >= end, !reply.fragment { return nil }
         (seen, reports, deadline) = (last, 0, invocation.deadline)
       } else if reply.header?.revision ?? 0 >= end {
@@ -82,8 +120,8 @@ final class DeletionSearch {
     }
   }
 
-  private func add(_ revision: Int64, _ start: Int64, _ end: Int64) {
-    guard revision > start, revision <= end else { return }
+  private func add(deletionAt revision: Int64) {
+    if let newest, newest.revision != revision { searched.hasEarlier = true }
     let deletion: Deletion = Deletion(
       revision: revision, keys: (newest?.revision == revision ? newest?.keys ?? 0 : 0) + 1)
     newest = deletion

@@ -16,19 +16,24 @@ extension Command {
       --deletion undoes one deletion. Without these flags it undoes the newest one below the prefix.
       The prefix '' means all keys.
 
-      A key that somebody has created anew stays, and so does one that changes while the command runs. On a terminal the command
-      asks before it writes. It is safe to run it again.
+      A key that was created again stays unless you give --overwrite. A key that changes while the command runs always stays. On a
+      terminal the command asks before it writes. It is safe to run it again. At the end it reports what is still missing or
+      different, with the command that restores it.
 
       The old values come from the store's history. If that is compacted, name a backup with --from.
       """,
     flags: [
-      .text("at", "Go back to this time, such as 2026-12-01T03:00:00Z, or 10m for ten minutes ago"),
+      .text(
+        "at",
+        "Go back to this time, such as 2026-12-01T03:00:00Z or '2026-12-01 03:00' (local time), or by an age such as 10m or 1d"
+      ),
       .integer("rev", "Go back to this revision"),
       .integer("deletion", "Write only the keys that were deleted at this revision"),
       .text(
         "from",
         "Backups for what is compacted: a directory of --backup-dir, s3://BUCKET/PREFIX or a snapshot file"),
       .bool("only-deleted", "Leave overwritten keys as they are"),
+      .bool("overwrite", "Also replace the values of keys that were created again"),
       .bool("dry-run", "List every key of the plan, and write nothing"),
       .text("range-end", "The keys from <prefix> up to this one, which is left out; '' means no end"),
       .bool("single-key", "Only the key <prefix> itself"),
@@ -50,7 +55,7 @@ private func runUndelete(_ invocation: Invocation) throws(Failure) {
   // Refused transactions are part of the work, and the report names what matters of them.
   invocation.logsFailedAttempts = false
   let plan: UndeletePlan = try Failure.describing { try UndeletePlanner(invocation, options).plan() }
-  let report: UndeleteReport = UndeleteReport(plan, printer)
+  let report: UndeleteReport = UndeleteReport(plan, printer, try UndeleteAdvice(invocation))
   let isDryRun: Bool = invocation.flags.bool("dry-run")
   let asks: Bool = invocation.needsConfirmation && !isDryRun && plan.writeCount > 0
   try report.showPlan(listsAll: isDryRun, isAsking: asks)
@@ -80,6 +85,7 @@ struct UndeleteOptions {
   let range: KeyRange
   let moment: Moment
   let writesOverwritten: Bool
+  let replacesRecreated: Bool
   let dropsLeases: Bool
   let isOtherCluster: Bool
 
@@ -91,8 +97,10 @@ struct UndeleteOptions {
     dropsLeases = flags.bool("drop-leases")
     isOtherCluster = flags.bool("other-cluster")
     // Only the revisions of the same cluster tell an overwritten key from one that was created anew.
+    replacesRecreated = flags.bool("overwrite")
     writesOverwritten =
-      (flags.isChanged("at") || flags.isChanged("rev")) && !flags.bool("only-deleted") && !isOtherCluster
+      (flags.isChanged("at") || flags.isChanged("rev")) && !flags.bool("only-deleted")
+      && (!isOtherCluster || replacesRecreated)
     for name in ["other-cluster", "history"] + Command.backupFlags.map(\.name)
     where flags.isChanged(name) && !flags.isChanged("from") {
       throw .badArguments("--\(name) needs --from")
@@ -146,11 +154,12 @@ struct UndeleteOptions {
   }
 
   private static func time(_ text: String, now: Int64) throws(Failure) -> Int64 {
-    if let age: TimeSpan = try? GoDuration.parse(String(text.trimmingPrefix("-"))), age > .zero {
-      // A whole second, which the members' record of times can tell exactly.
-      return max(0, now - age.nanoseconds) / 1_000_000_000 * 1_000_000_000
+    if let age: TimeSpan = TypedTime.age(text), age > .zero {
+      let time: Int64 = max(0, now - age.nanoseconds)
+      // The members know whole seconds for much longer than fractions.
+      return age.nanoseconds % 1_000_000_000 == 0 ? time / 1_000_000_000 * 1_000_000_000 : time
     }
-    guard let time: Int64 = unixNanoseconds(of: text), time >= 0 else {
+    guard let time: Int64 = TypedTime.nanoseconds(text, allowsLocal: true), time >= 0 else {
       throw .badArguments(
         "--at \(text): a time such as 2026-12-01T03:00:00Z or 2026-12-01T04:00:00+01:00 is expected, or an age such as 10m"
       )

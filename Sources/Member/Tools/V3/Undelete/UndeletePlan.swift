@@ -6,13 +6,13 @@ import Wire
 /// What `undelete` found out about a key, or did with it. The raw values are those of `-w json`.
 enum KeyFate: String, CaseIterable {
   // To be written.
-  case gone, overwritten
+  case gone, overwritten, recreated
   // Staying, by the plan.
   case createdAnew, keptOverwritten, leaseEnded, alreadyBack, lock
   // Results of writing.
   case written, changedMeanwhile, refused
 
-  var isToBeWritten: Bool { self == .gone || self == .overwritten }
+  var isToBeWritten: Bool { self == .gone || self == .overwritten || self == .recreated }
 
   /// Compares a key's old pair with its present one. Nil if there is no difference.
   init?(old: KeyValue, present: KeyValue?, writesOverwritten: Bool) {
@@ -47,6 +47,10 @@ final class UndeletePlan {
   var backup: String?
   /// Lines for a person on how the old state was chosen.
   var notes: [String] = []
+  /// The plan undoes the deletion at the next revision, and nothing else.
+  var isOneDeletion: Bool = false
+  /// The keys that earlier deletions have left missing, if the search has seen any.
+  var earlier: (keys: MissingKeys.Earlier, isPartial: Bool)?
   /// Keys that the old state does not have. They are only counted.
   var createdCount: Int = 0
   private(set) var counts: [KeyFate: Int] = [:]
@@ -64,11 +68,11 @@ final class UndeletePlan {
 
   deinit { file?.close() }
 
-  var writeCount: Int { counts[.gone, default: 0] + counts[.overwritten, default: 0] }
+  var writeCount: Int { counts.reduce(0) { $0 + ($1.key.isToBeWritten ? $1.value : 0) } }
 
   /// True if a key of the old state was deleted since, whatever became of it.
   var showsDeletion: Bool {
-    [.gone, .createdAnew, .leaseEnded, .alreadyBack, .lock].contains { counts[$0] != nil }
+    [.gone, .recreated, .createdAnew, .leaseEnded, .alreadyBack, .lock].contains { counts[$0] != nil }
   }
 
   func add(_ step: Step) throws {

@@ -74,23 +74,25 @@ final class UndeletePlanner {
   // MARK: The old state
 
   private func plan(atTime time: Int64) throws -> UndeletePlan {
-    let known: (revision: Int64, seconds: Int64)? =
-      options.isOtherCluster ? nil : try invocation.revision(at: time / 1_000_000_000)
-    let knownTime: Int64? = known.map { TimeSpan.seconds($0.seconds).nanoseconds }
+    let known: (revision: Int64, time: Int64)? =
+      options.isOtherCluster ? nil : try invocation.revision(atNanoseconds: time)
     // Backups know the time of each change.
-    if let backup, backup.hasTimes, knownTime != time {
+    if let backup, backup.hasTimes, known?.time != time {
       return try plan(at: backup.open(time: time), isInBackup: true)
     }
-    guard let known, let knownTime else {
+    guard let known else {
       throw Failure(
         .error,
         "the revision of that time is not known: members of Go etcd and snapshot files record no times, and members of ours only "
           + "while they run. Give --rev, or --from with a directory or bucket of --backup-dir")
     }
     let plan: UndeletePlan = try plan(at: known.revision, isInBackup: false)
-    plan.notes = [
-      "Revision \(known.revision) was the newest at \(CivilTime(nanoseconds: knownTime).text(decimals: 0))."
-    ]
+    let shown: String = CivilTime(nanoseconds: known.time).text(
+      decimals: known.time % 1_000_000_000 == 0 ? 0 : 3)
+    plan.notes = ["Revision \(known.revision) was the newest at \(shown)."]
+    if known.time < time {
+      plan.notes.append("The members do not know the requested time more exactly; backups (--from) do.")
+    }
     return plan
   }
 
@@ -107,6 +109,7 @@ final class UndeletePlanner {
         "An earlier one took \(larger.keys) keys at revision \(larger.revision). "
           + "To undo that one, add --deletion \(larger.revision)")
     }
+    plan.earlier = try search.missingKeys(before: found.revision, through: header.revision)
     return plan
   }
 
@@ -138,6 +141,7 @@ final class UndeletePlanner {
   /// Walks both states in the order of their keys, with one page of each in memory.
   private func plan(at revision: Int64, isInBackup: Bool) throws -> UndeletePlan {
     let plan: UndeletePlan = UndeletePlan(revision: revision)
+    plan.isOneDeletion = deletion != nil || options.moment == .newestDeletion && !options.isOtherCluster
     var old: PairCursor = PairCursor(options.range, at: revision)
     var present: PairCursor = PairCursor(options.range, at: header.revision)
     var survivors: PairCursor? = deletion.map { PairCursor(options.range, at: $0) }
@@ -240,10 +244,11 @@ final class UndeletePlanner {
     else {
       return nil
     }
+    if fate == .createdAnew, options.replacesRecreated { fate = .recreated }
     var put: KeyValue = KeyValue(
       key: old.key, modRevision: present?.modRevision ?? 0, value: old.value, lease: old.lease)
     // Its owner may have released it since, and would never delete it again.
-    if fate == .gone, old.lease != 0,
+    if fate == .gone || fate == .recreated, old.lease != 0,
       old.key.withUnsafeBytes({ LockSearch.prefixLength(of: $0, LeaseID(old.lease)) }) != nil
     {
       fate = .lock

@@ -5,13 +5,15 @@ import Wire
 /// Prints the plan and the results of `undelete`, key by key, and counts them.
 final class UndeleteReport {
   private let plan: UndeletePlan
+  private let advice: UndeleteAdvice
   private let isJSON: Bool
   private let isHex: Bool
   /// Of the keys that were to be written.
   private var results: [KeyFate: Int] = [:]
   private var hasJSONKeys: Bool = false
 
-  init(_ plan: UndeletePlan, _ printer: Printer) {
+  init(_ plan: UndeletePlan, _ printer: Printer, _ advice: UndeleteAdvice) {
+    self.advice = advice
     self.plan = plan
     isJSON = printer.format == .json
     isHex = printer.isHex
@@ -68,11 +70,7 @@ final class UndeleteReport {
 
   private func showSums(isDryRun: Bool) {
     let all: [KeyFate: Int] = plan.counts.merging(results, uniquingKeysWith: +)
-    if all[.leaseEnded] != nil {
-      Output.errorLine(
-        "Keys whose lease has ended are not written. --drop-leases writes them without a lease, so they never expire."
-      )
-    }
+    defer { advice.lines(plan, all).forEach { Output.errorLine($0) } }
     if isJSON {
       let counts: [JSONValue.Member] =
         KeyFate.allCases.map { JSONValue.Member($0.rawValue, .integer(all[$0, default: 0])) }
@@ -112,6 +110,7 @@ extension KeyFate {
     switch self {
     case .gone: "gone"
     case .overwritten: "overwritten"
+    case .recreated: "created anew"
     case .createdAnew: "created anew (kept)"
     case .keptOverwritten: "overwritten (kept)"
     case .leaseEnded: "lease ended (skipped)"

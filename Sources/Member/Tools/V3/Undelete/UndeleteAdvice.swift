@@ -1,0 +1,66 @@
+import Base
+import CLI
+import Config
+import Diagnosis
+import OfflineCommands
+
+/// Says what an `undelete` leaves missing or different, with the command that restores it.
+struct UndeleteAdvice {
+  private let call: EtcdctlCall
+  /// The arguments that name the keys and the source. Each command repeats them.
+  private let flags: [String]
+  private let prefix: String
+
+  init(_ invocation: Invocation) throws(Failure) {
+    call = try EtcdctlCall(invocation)
+    prefix = invocation.arguments[0].text
+    let kept: [String] =
+      ["range-end", "single-key", "from", "other-cluster", "history", "drop-leases"]
+      + Command.backupFlags.map(\.name)
+    flags = kept.filter(invocation.flags.isChanged).compactMap { name in
+      let text: String = invocation.flags.text(name)
+      if invocation.flags.bool(name) { return "--\(name)" }
+      return text.isEmpty && name != "range-end" ? nil : "--\(name)=\(text)"
+    }
+  }
+
+  private func command(_ more: String...) -> String {
+    call(["undelete"] + flags + more + (prefix.hasPrefix("-") ? ["--"] : []) + [prefix])
+  }
+
+  /// - Parameter counts: the keys by their fate, after writing.
+  func lines(_ plan: UndeletePlan, _ counts: [KeyFate: Int]) -> [String] {
+    var lines: [String] = []
+    let state: String = plan.isOneDeletion ? "--deletion=\(plan.revision + 1)" : "--rev=\(plan.revision)"
+    let different: Int = [.createdAnew, .keptOverwritten, .changedMeanwhile].reduce(0) {
+      $0 + counts[$1, default: 0]
+    }
+    if different > 0 {
+      lines.append(
+        "Still different from revision \(plan.revision): \(keysText(different)), written since. To replace the newer values with the old ones:"
+      )
+      lines.append("  " + command(state, "--overwrite"))
+    }
+    if let count: Int = counts[.leaseEnded] {
+      lines.append(
+        "Still missing: \(keysText(count)) whose lease has ended. To write them without a lease, so that they never expire:"
+      )
+      lines.append("  " + command(state, "--drop-leases"))
+    }
+    guard let (earlier, isPartial) = plan.earlier else { return lines }
+    let bound: String = isPartial ? "at least " : ""
+    if earlier.inSeries > 0 {
+      lines.append(
+        "Still missing: \(bound)\(keysText(earlier.inSeries)) of earlier deletions, from revision \(earlier.start) on. To restore those too:"
+      )
+      lines.append("  " + command("--rev=\(earlier.start - 1)", "--only-deleted"))
+    }
+    if let last: Int64 = earlier.lastBefore {
+      lines.append(
+        "Still missing: \(bound)\(keysText(earlier.beforeSeries)) deleted up to revision \(last). To restore those of that revision:"
+      )
+      lines.append("  " + command("--deletion=\(last)"))
+    }
+    return lines
+  }
+}
