@@ -7,7 +7,7 @@ import Testing
   @Test func `a healthy cluster has no findings, and says so in one line`() {
     let cluster = healthyCluster()
     #expect(cluster.lines == [])
-    #expect(cluster.summary == "3 members, leader m1, revision 9000")
+    #expect(cluster.summary == "3 members, leader m1, revision 9000, failure tolerance 1")
   }
 
   @Test func `a member that is down is named, and so is what one more failure would do`() {
@@ -151,7 +151,7 @@ import Testing
     #expect(cluster.lines == ["warning m4: is a learner and 9990 entries behind"])
     cluster.members[3].facts?.appliedIndex = 9_999
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 member promote 4"])
-    #expect(cluster.summary == "3 members and 1 learner, leader m1, revision 9000")
+    #expect(cluster.summary == "3 members and 1 learner, leader m1, revision 9000, failure tolerance 1")
   }
 
   @Test func `a voter that is far behind is named`() {

@@ -23,7 +23,7 @@ import Testing
     cluster.members[2].facts?.appliedIndex = 1_000
     cluster.members[2].facts?.disk?.freeBytes = 20_000_000
     #expect(cluster.lines == [])
-    #expect(cluster.summary == "2 members and the witness m3, leader m1, revision 9000")
+    #expect(cluster.summary == "2 members and the witness m3, leader m1, revision 9000, failure tolerance 1")
     cluster.members[2].facts?.disk?.freeBytes = 2_000_000
     #expect(cluster.findings().map(\.subject) == [.disk])
   }

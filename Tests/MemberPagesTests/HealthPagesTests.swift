@@ -20,7 +20,7 @@ import Wire
   private func server(read: RPCStatus? = nil) -> MemoryClient {
     var table = PageTable()
     replica.failure = read
-    HealthPages(replica.context(), log: .silent).install(in: &table)
+    HealthPages(replica.context(), log: .silent) { $1(nil) }.install(in: &table)
     return MemoryClient(table)
   }
 

@@ -17,7 +17,9 @@ private final class FakeDisk: StorageSpace {
   var unwrittenBytes = 0
   var isInstallWaiting = false
   var isStalled = false
-  func setStalled(_ isStalled: Bool) { self.isStalled = isStalled }
+  var isStoreHanging = false
+  var expectsSuccessor = false
+  func setSpace(isLow: Bool, isExhausted: Bool) { isStalled = isExhausted }
   private(set) var tasks: [DiskTask] = []
   func post(_ task: DiskTask) { tasks.append(task) }
 }
@@ -29,11 +31,7 @@ private final class FakeDisk: StorageSpace {
 
   init() { admission = WriteAdmission(replica.context()) }
 
-  private func monitor(passLeadership: @escaping (Int, @escaping () -> Void) -> Bool = { _, _ in false })
-    -> SpaceMonitor
-  {
-    SpaceMonitor(replica.context(), admission, storage: disk, passLeadership: passLeadership)
-  }
+  private func monitor() -> SpaceMonitor { SpaceMonitor(replica.context(), admission, storage: disk) }
 
   private var hasAlarm: Bool { replica.stateMachine.alarms.isActive(.nospace) }
 
@@ -57,21 +55,16 @@ private final class FakeDisk: StorageSpace {
     #expect(!hasAlarm && !admission.refusesWrites)
   }
 
-  @Test func `a leader without space first passes its leadership on, and raises the alarm if it leads again`() {
+  @Test func `a leader without space raises the alarm only when no member can take over`() {
     replica.isAlone = false
-    var transfers: [() -> Void] = []
-    let monitor = monitor { successor, done in
-      if successor < 2 { transfers.append(done) }
-      return successor < 2
-    }
-    for count in 1...2 {
-      fillDisk(monitor)
-      monitor.logSpaceChanged(.short)
-      #expect(transfers.count == count && !hasAlarm)
-      transfers.last?()
-    }
+    let monitor = monitor()
+    disk.expectsSuccessor = true
+    fillDisk(monitor)
+    monitor.logSpaceChanged(.short)
+    #expect(!hasAlarm)
+    disk.expectsSuccessor = false
     monitor.check(isBusy: false)
-    #expect(transfers.count == 2 && hasAlarm)
+    #expect(hasAlarm)
   }
 
   @Test func `a follower without space serves until its memory or its log is full, and stops nobody else`() {

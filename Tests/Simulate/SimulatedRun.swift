@@ -81,7 +81,7 @@ extension World {
     network.heal()
     for host in hosts {
       host.setRate(1, now: now)
-      host.diskSlowness = 1
+      (host.diskSlowness, host.isDiskHanging) = (1, false)
       host.diskFailure = nil
       resume(host)
       // The scene has ended before a compaction showed the difference.

@@ -114,11 +114,12 @@ private struct RetryingCall {
     let next = attempt + 1
     if failure.isPastDeadline || next >= Limits.Client.attempts { return done(.failure(failure)) }
     if needsToken(failure, hadToken: hadToken) { return signIn(before: next) }
-    // A learner, a witness, or a member without space or the required leader did nothing, and another endpoint may serve. A single
+    // A learner, a witness, or a member without a working disk or the required leader did nothing, and another endpoint may serve. A single
     // endpoint would refuse again.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
     if failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
-      || failure.means(.diskFull) || options.requiresLeader && failure.means(.noLeader)
+      || failure.means(.diskFull) || failure.means(.diskHangs)
+      || options.requiresLeader && failure.means(.noLeader)
     {
       return client.router.endpointCount > 1 ? startLater(attempt: next) : done(.failure(failure))
     }

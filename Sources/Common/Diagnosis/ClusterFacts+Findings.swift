@@ -5,9 +5,11 @@ extension ClusterFacts {
   package func findings() -> [Finding] {
     // A blocked election explains the missing leader, and the silent client port of a member that waits for one.
     var found: [Finding] = blockedElection().map { [$0] } ?? availability()
+    found += members.compactMap(fitness)
     // A member that holds another history must not simply be restarted or replaced, as the other findings would advise.
     let conflicts: [Finding] = historyConflicts()
     found = conflicts + found.filter { finding in !conflicts.contains { $0.member == finding.member } }
+    found += foreignEndpoints()
     found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
     found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
     found += members.compactMap(repair) + members.compactMap(quarantine) + [difference()].compactMap(\.self)
@@ -35,7 +37,7 @@ extension ClusterFacts {
     }
   }
 
-  /// One line for a cluster without findings: `3 members, leader m1, revision 4711`.
+  /// One line for a cluster without findings: `3 members, leader m1, revision 4711, failure tolerance 1`.
   package var summary: String {
     var kinds: [String] = [Self.count(members.count { !$0.isLearner && !$0.isWitness }, "member")]
     let learners: Int = members.count(where: \.isLearner)
@@ -46,6 +48,7 @@ extension ClusterFacts {
     if let revision = members.compactMap({ $0.facts?.revision }).max(), revision > 0 {
       parts.append("revision \(revision)")
     }
+    parts.append("failure tolerance " + (failureTolerance.map { "\($0)" } ?? "unknown"))
     return parts.joined(separator: ", ")
   }
 

@@ -91,6 +91,17 @@ extension ClusterFacts {
     }
   }
 
+  func foreignEndpoints() -> [Finding] {
+    foreigners.sorted { $0.key < $1.key }.map { endpoint, evidence in
+      Finding(
+        .problem, .history, "the endpoints belong to different clusters: \(endpoint) \(evidence)",
+        remedy: Finding.Step(
+          "clients with these endpoints write to either cluster. Find out which one is meant, and correct their settings"
+        ),
+        Finding.Step("examine the other cluster", run: etcdctl("doctor", at: [endpoint])))
+    }
+  }
+
   private func obstructed(_ member: Member, _ obstacle: LinkObstacle) -> Finding {
     let settings: String = "the --initial-cluster-token and --initial-cluster of the others"
     let step: Finding.Step? =

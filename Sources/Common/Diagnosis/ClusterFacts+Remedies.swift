@@ -61,7 +61,7 @@ extension ClusterFacts {
     guard member.id == leader, let url: String = member.reachableURLs.first else { return nil }
     let able: [(member: Member, facts: MemberFacts)] = replies.filter { other, facts in
       other.id != member.id && !other.isLearner && !other.isWitness && facts.leader == member.id
-        && facts.disk?.isSlow != true && facts.disk?.isFull != true && progress(of: other) == nil
+        && facts.disk?.isSlow != true && facts.disk?.isFull != true && standing(of: other) == .fit
     }
     guard
       let best: (member: Member, facts: MemberFacts) = able.max(by: {

@@ -29,6 +29,15 @@ extension ClusterFacts {
   }
 
   private func corrupt(_ name: String, _ member: Member?) -> Finding {
+    if let member, member.facts?.isStoreDamaged == true {
+      return Finding(
+        .problem, .alarm, member: name,
+        "CORRUPT: its store is damaged, and no other member can repair it. Writes are refused",
+        remedy: replacement(of: member),
+        withQuorum(
+          "or, if its log says that only values are damaged, disarm the alarm, write or delete those keys, and compact",
+          run: etcdctl("alarm", "disarm")))
+    }
     // The alarm of a removed member only has to be disarmed.
     let first: Finding.Step? =
       name.isEmpty

@@ -7,6 +7,8 @@ package struct ClusterFacts: Hashable, Sendable {
   package var clock: TimeSpan?
   /// Endpoints that do not reply and belong to no member, with the reason. Only `etcdctl doctor` knows such.
   package var strangers: [String: String] = [:]
+  /// Endpoints that reply for another cluster, with the evidence. Only `etcdctl doctor` knows such.
+  package var foreigners: [String: String] = [:]
   /// How the commands in remedies reach the cluster.
   package var etcdctl = EtcdctlCall()
   /// A linearizable read has just succeeded. So there is a quorum, however few members reply to the program that asked.
@@ -37,6 +39,8 @@ package struct ClusterFacts: Hashable, Sendable {
     package var unreachable: [String: String] = [:]
     /// Hash of the keys at a revision that all members have. Only `etcdctl doctor` asks for it.
     package var hash: KeyHash?
+    /// It is behind, and has applied nothing while `etcdctl doctor` waited.
+    package var isStuck: Bool = false
     /// Checks that were refused or got no answer, with the reason.
     package var unchecked: [String: String] = [:]
 
@@ -69,6 +73,7 @@ extension ClusterFacts.Member: JSONRecord {
       JSONField("error", \.error), JSONField("roundTripSeconds", \.roundTrip),
       JSONField("clockOffsetSeconds", \.clockOffset), JSONField("unreachable", \.unreachable),
       JSONField("hash", \.hash), JSONField("unchecked", \.unchecked), JSONField("isWitness", \.isWitness),
+      JSONField("isStuck", \.isStuck),
     ]
   }
 }
@@ -83,7 +88,7 @@ extension ClusterFacts.KeyHash: JSONRecord {
 }
 
 extension ClusterFacts {
-  /// `{"members":[…],"findings":[…],"mergedFindings":[…],"omissions":[…],"events":[…]}`
+  /// `{"members":[…],"findings":[…],"mergedFindings":[…],"omissions":[…],"events":[…],"failureTolerance":1}`
   package var json: JSONValue { json(with: findings()) }
 
   /// `findings` has one for each member, for programs. `mergedFindings` is for people.
@@ -91,6 +96,7 @@ extension ClusterFacts {
     JSONValue([
       "members": members.json, "findings": findings.json, "mergedFindings": Finding.merged(findings).json,
       "omissions": omissions.json, "events": events.json,
+      "failureTolerance": failureTolerance.map { .integer($0) },
     ])
   }
 }

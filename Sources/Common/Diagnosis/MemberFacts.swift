@@ -26,6 +26,12 @@ package struct MemberFacts: Hashable, Sendable {
   package var leaderPriority: Int64?
   /// This leader commits with the witness in place of a member with data. On the witness: a leader of Go's does.
   package var reliesOnWitness: Bool = false
+  /// Nil if it is fit to lead, or does not tell.
+  package var impairment: Impairment?
+  /// Only on a leader: the voters that it cannot count on.
+  package var unfitVoters: [MemberID]?
+  /// It has found damage that no other member can repair.
+  package var isStoreDamaged: Bool = false
   /// Within the last hour, or since the start of the process if that is later.
   package var leaderChanges: Int64?
 
@@ -124,6 +130,8 @@ extension MemberFacts: JSONRecord {
       JSONField("protocolLevel", \.protocolLevel), JSONField("clusterProtocolLevel", \.clusterProtocolLevel),
       JSONField("isWitness", \.isWitness), JSONField("leaderPriority", \.leaderPriority),
       JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("repair", \.repair),
+      JSONField("impairment", \.impairment), JSONField("unfitVoters", \.unfitVoters),
+      JSONField("isStoreDamaged", \.isStoreDamaged),
       JSONField("difference", \.difference), JSONField("lastTerm", \.lastTerm),
       JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
       JSONField("compactRevision", \.compactRevision), JSONField("backupTarget", \.backupTarget),

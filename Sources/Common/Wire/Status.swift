@@ -107,6 +107,10 @@ extension RPCStatus {
   /// The same for a write that was proposed already, and may still be applied.
   package static let timeoutDiskFull: RPCStatus = etcd(
     .unavailable, "request timed out, this member's disk is full")
+  /// Ours, as `diskFull` and `timeoutDiskFull`.
+  package static let diskHangs: RPCStatus = etcd(.unavailable, "this member's disk does not respond")
+  package static let timeoutDiskHangs: RPCStatus = etcd(
+    .unavailable, "request timed out, this member's disk does not respond")
   package static let corrupt = etcd(.dataLoss, "corrupt cluster")
   /// Go etcd has no such error: it does not verify what it reads.
   package static let damagedValue = etcd(

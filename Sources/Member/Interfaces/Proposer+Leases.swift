@@ -25,7 +25,8 @@ extension Proposer {
     let look: (RPCStatus?) -> Void = { failure in
       guard failure == nil, lessor.isPrimary else { return failed() }
       guard let lease = lessor.state(of: LeaseID(request.id), now: loop.now) else { return done(nil) }
-      let times = LeaseTimeToLiveResponse(id: request.id, ttl: lease.remaining, grantedTTL: lease.grantedTTL)
+      let times = LeaseTimeToLiveResponse(
+        id: request.id, ttl: max(0, lease.remaining), grantedTTL: lease.grantedTTL)
       done(EncodedLease(times, keysIn: request.keys ? state.store : nil))
     }
     // A new leader may not have applied the grant yet. Only a read index proves that the lease does not exist.

@@ -16,7 +16,7 @@ package protocol ReplicaStatus: ServerStatus {
   var isWitness: Bool { get }
   /// Shutdown has begun: new requests are refused.
   var isStopping: Bool { get }
-  /// This member takes no entries from its leader, because its disk is full. To a client that requires a leader, it has none.
+  /// This member takes no entries from its leader, because its disk is full or hangs. To a client that requires a leader, it has none.
   var isStalledFollower: Bool { get }
   /// Zero while no leader is known.
   var leaderID: UInt64 { get }

@@ -12,7 +12,7 @@ import Transport
 /// Requests that come while the members are being asked wait for the same replies, so that many open pages cost no more than one.
 final class ClusterSurvey {
   /// Of this member.
-  let facts: () -> MemberFacts
+  let facts: (@escaping (MemberFacts) -> Void) -> Void
   private let member: MemberContext
   private let transport: PeerTransport
   private var waiting: [(ClusterFacts) -> Void] = []
@@ -22,7 +22,10 @@ final class ClusterSurvey {
   /// The members whose certificates have passed a recent handshake, with its time.
   private var handshakes: [MemberID: Instant] = [:]
 
-  init(_ member: MemberContext, _ transport: PeerTransport, facts: @escaping () -> MemberFacts) {
+  init(
+    _ member: MemberContext, _ transport: PeerTransport,
+    facts: @escaping (@escaping (MemberFacts) -> Void) -> Void
+  ) {
     self.member = member
     self.transport = transport
     self.facts = facts
@@ -46,15 +49,16 @@ final class ClusterSurvey {
     handshakes = handshakes.filter { member.loop.now - $0.value < Limits.Peer.probeInterval }
     pending = records.count
     for record in records {
-      var row = ClusterFacts.Member(record)
-      if record.id == member.status.id {
-        row.facts = facts()
-        row.roundTrip = .zero
-        row.clockOffset = .zero
-        finish(row)
-      } else {
-        ask(row)
-      }
+      let row = ClusterFacts.Member(record)
+      if record.id == member.status.id { addOwn(row) } else { ask(row) }
+    }
+  }
+
+  private func addOwn(_ row: ClusterFacts.Member) {
+    facts { [unowned self] facts in
+      var row = row
+      (row.facts, row.roundTrip, row.clockOffset) = (facts, .zero, .zero)
+      finish(row)
     }
   }
 

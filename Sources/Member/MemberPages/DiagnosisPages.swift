@@ -12,7 +12,7 @@ struct DiagnosisPages {
   let events: EventPages?
 
   func install(in table: inout PageTable) {
-    table["/diagnosis"] = authorizer.rootPage { Self.reply($0, survey.facts().json) }
+    table["/diagnosis"] = authorizer.rootPage { request in survey.facts { Self.reply(request, $0.json) } }
     table["/diagnosis/cluster"] = authorizer.rootPage(cluster)
   }
 

@@ -15,10 +15,15 @@ final class HealthPages {
   private let loop: EventLoop
   private unowned let replica: any ReplicaStatus
   private unowned let proposer: any Proposer
+  private let checkFitness: FitnessCheck
   /// The last problem of each page. Probes ask every few seconds, and the log needs no line for each.
   private var problems: [String: (text: String, pace: NoticePace)] = [:]
 
-  init(_ member: MemberContext, log: Log) {
+  /// As `Replica.checkFitness`. A passive check makes no test write.
+  typealias FitnessCheck = (_ isPassive: Bool, _ done: @escaping (Impairment?) -> Void) -> Void
+
+  init(_ member: MemberContext, log: Log, checkFitness: @escaping FitnessCheck) {
+    self.checkFitness = checkFitness
     replica = member.status
     proposer = member.proposer
     alarms = member.stateMachine.alarms
@@ -31,7 +36,8 @@ final class HealthPages {
     table["/health"] = .get { [self] in health($0) }
     install(Group(name: "livez", checks: [.serializableRead]), in: &table)
     install(
-      Group(name: "readyz", checks: [.dataCorruption, .serializableRead, .linearizableRead, .nonLearner]),
+      Group(
+        name: "readyz", checks: [.dataCorruption, .serializableRead, .linearizableRead, .nonLearner, .disk]),
       in: &table)
   }
 
@@ -53,12 +59,17 @@ final class HealthPages {
 
   /// As etcd 3.5: etcdserver/api/etcdhttp/health.go. `serializable=true` checks only this member.
   private func health(_ request: PageRequest) {
-    let isLocal = request.query["serializable"] == "true"
-    if let problem = problem(excluding: request.names("exclude"), isLocal: isLocal) {
-      return reply(request, problem)
+    let (isLocal, excluded) = (request.query["serializable"] == "true", request.names("exclude"))
+    if let problem = problem(excluding: excluded, isLocal: isLocal) { return reply(request, problem) }
+    // Proxies ask every few seconds, and should not keep an idle disk busy.
+    checkFitness(request.exchange.headers.contains("etcd-proxy-check")) { [self] impairment in
+      let isAboutSpace = impairment == .diskFull || impairment == .lowSpace
+      if let impairment, impairment != .fewPeers, !excluded.contains(isAboutSpace ? "NOSPACE" : "DISK") {
+        return reply(request, impairment.healthReason)
+      }
+      if isLocal { return reply(request, nil) }
+      probe { [self] status in reply(request, status.map { "RANGE ERROR:\($0.message)" }) }
     }
-    if isLocal { return reply(request, nil) }
-    probe { [self] status in reply(request, status.map { "RANGE ERROR:\($0.message)" }) }
   }
 
   private func problem(excluding excluded: Set<String>, isLocal: Bool) -> String? {
@@ -94,6 +105,14 @@ final class HealthPages {
     case serializableRead = "serializable_read"
     case linearizableRead = "linearizable_read"
     case nonLearner = "non_learner"
+    /// Ours. A list of checks shows it only when it fails, so that a healthy member's list is that of Go etcd.
+    case disk
+  }
+
+  /// The results of the checks that take time.
+  private struct Findings {
+    var read: String?
+    var impairment: Impairment?
   }
 
   /// Checks that one page makes together, and that each have a page of their own below it.
@@ -121,16 +140,23 @@ final class HealthPages {
   }
 
   private func run(_ checks: [Check], _ group: Group, _ request: PageRequest) {
-    guard checks.contains(.linearizableRead) else { return reply(request, group, checks, readProblem: nil) }
-    probe { [self] status in reply(request, group, checks, readProblem: status?.message) }
+    let read: (Impairment?) -> Void = { [self] impairment in
+      guard checks.contains(.linearizableRead) else {
+        return reply(request, group, checks, Findings(impairment: impairment))
+      }
+      probe { [self] in reply(request, group, checks, Findings(read: $0?.message, impairment: impairment)) }
+    }
+    if checks.contains(.disk) { checkFitness(false, read) } else { read(nil) }
   }
 
-  private func reply(_ request: PageRequest, _ group: Group, _ checks: [Check], readProblem: String?) {
+  private func reply(_ request: PageRequest, _ group: Group, _ checks: [Check], _ findings: Findings) {
     var details = ""
     var isHealthy = true
     for check in checks {
-      let problem = problem(check, readProblem: readProblem)
-      metrics.count(check: check.rawValue, of: group.name, isHealthy: problem == nil)
+      let problem = problem(check, findings)
+      // `etcd_server_impaired` has the state of the disk.
+      if check != .disk { metrics.count(check: check.rawValue, of: group.name, isHealthy: problem == nil) }
+      if check == .disk, problem == nil, checks.count > 1 { continue }
       details += problem.map { "[-]\(check.rawValue) failed: \($0)\n" } ?? "[+]\(check.rawValue) ok\n"
       if problem != nil { isHealthy = false }
     }
@@ -145,13 +171,16 @@ final class HealthPages {
     }
   }
 
-  private func problem(_ check: Check, readProblem: String?) -> String? {
+  private func problem(_ check: Check, _ findings: Findings) -> String? {
     switch check {
     case .dataCorruption where alarms.isActive(.corrupt): "alarm activated: CORRUPT"
     case .dataCorruption: metrics.scrub.isStoreDamaged ? "the store is damaged" : nil
     // It needs no other member, so this reply proves it.
     case .serializableRead: nil
-    case .linearizableRead: readProblem
+    case .linearizableRead: findings.read
+    // During NOSPACE no member is better, and the operator needs one to delete keys and compact.
+    case .disk where findings.impairment == .lowSpace && alarms.isActive(.nospace): nil
+    case .disk: findings.impairment == .fewPeers ? nil : findings.impairment?.text
     case .nonLearner: replica.isLearner ? "not supported for learner" : nil
     }
   }

@@ -60,7 +60,7 @@ package struct MemberPages {
     var table: PageTable = monitoring
     table["/version"] = .get { version($0) }
     table[History.path] = .get { history($0) }
-    let survey: ClusterSurvey = ClusterSurvey(member, transport, facts: facts)
+    let survey: ClusterSurvey = ClusterSurvey(member, transport, facts: checkedFacts)
     DiagnosisPages(authorizer: authorizer, survey: survey, events: events).install(in: &table)
     events?.install(in: &table, authorizer)
     let debug: DebugPages = DebugPages(calls: member.metrics.calls, replica: replica, hashes: hashes)
@@ -122,7 +122,7 @@ package struct MemberPages {
       pages.downgradeEnabled($0, awaitReadIndex: member.proposer.awaitReadIndex)
     }
     table["/members"] = .get { pages.members($0) }
-    table["/diagnosis"] = .get { DiagnosisPages.reply($0, facts().json) }
+    table["/diagnosis"] = .get { request in checkedFacts { DiagnosisPages.reply(request, $0.json) } }
     table["/raft/probing"] = .any { pages.probing($0) }
     for (path, route) in more { table[path] = route }
     console?.installForPeers(in: &table)
@@ -157,11 +157,25 @@ package struct MemberPages {
     // For any method, as promhttp.
     table["/metrics"] = .any { request in
       member.metrics.scrapes += 1
+      // A scrape must not wait for the disk. The next one has the result.
+      replica.probeDisk()
       request.exchange.respond(
         200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"],
         body: MetricFamily.page(of: metricsSnapshot()))
     }
-    HealthPages(member, log: log).install(in: &table)
+    let health: HealthPages = HealthPages(member, log: log) { [replica, loop = member.loop] isPassive, done in
+      if isPassive { done(replica.impairment) } else { replica.checkFitness(now: loop.now, done) }
+    }
+    health.install(in: &table)
     return table
+  }
+
+  /// This member's facts, once its disk has been checked.
+  private func checkedFacts(_ done: @escaping (MemberFacts) -> Void) {
+    replica.checkFitness(now: member.loop.now) { impairment in
+      var facts: MemberFacts = facts()
+      facts.impairment = impairment
+      done(facts)
+    }
   }
 }

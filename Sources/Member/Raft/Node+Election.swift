@@ -20,7 +20,9 @@ extension Node {
     electionElapsed += 1
     leaderlessTicks += 1
     // The campaigns of others must not prolong this wait: it may be that none of them can win.
-    let yields: Bool = config.candidacy == .last && leaderlessTicks < electionTimeout + 2 * config.electionTicks
+    let yields: Bool =
+      (config.candidacy == .last || campaignsLast)
+      && leaderlessTicks < electionTimeout + 2 * config.electionTicks
     // The witness ignores a campaign for one election timeout after the leader's last message.
     let succeeds: Bool = electionElapsed >= config.electionTicks && isOnlySuccessor
     guard succeeds ? electionElapsed > config.electionTicks : electionElapsed >= electionTimeout && !yields

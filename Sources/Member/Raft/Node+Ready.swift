@@ -123,6 +123,8 @@ extension Node {
       case .prop, .readIndex: leaving.append(message)
       // These promise something about this member's log or vote. All earlier writes must be durable first.
       case .appResp, .voteResp, .preVoteResp, .vote: writes.hold(message)
+      // These would pile up for as long as the disk hangs, and the next heartbeat gets a response of its own.
+      case .heartbeatResp where isUnfit && !hasTerm: break
       // The others only state this member's term. That must be durable too: a member that forgets its term in a crash
       // could lead the same term twice.
       default: if hasTerm { leaving.append(message) } else { writes.hold(message) }

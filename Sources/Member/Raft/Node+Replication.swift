@@ -223,6 +223,7 @@ extension Node {
   mutating func handleHeartbeatResponse(_ m: RaftMessage, at place: Int) {
     tracker.members[place].isRecentlyActive = true
     tracker.members[place].isProbeSent = false
+    tracker.members[place].isFit = m.rejectHint == 0
     if tracker.members[place].state == .replicate && tracker.members[place].inflights.isFull {
       tracker.members[place].inflights.freeFirst()
     }
@@ -274,6 +275,6 @@ extension Node {
   mutating func handleHeartbeat(_ m: RaftMessage) throws(RaftError) {
     if m.commit > log.lastIndex { throw .logCutShort }
     log.commit(through: m.commit)
-    send(RaftMessage(type: .heartbeatResp, to: m.from, context: m.context))
+    send(RaftMessage(type: .heartbeatResp, to: m.from, rejectHint: isUnfit ? 1 : 0, context: m.context))
   }
 }

@@ -60,6 +60,11 @@ package struct Node {
   /// The last term whose election a leader asked for, as far as this member has seen.
   package internal(set) var transferTerm: UInt64 = 0
 
+  /// Set by the owner. Heartbeat responses tell the leader, in `rejectHint`, which Go etcd and earlier releases ignore there.
+  package var isUnfit: Bool = false
+  /// Set by the owner: the others get their turn in an election first, as with `Candidacy.last`.
+  package var campaignsLast: Bool = false
+
   // Effects gathered for the next `ready()`.
   var messages: [RaftMessage] = []
   /// The followers have not been sent the newest entries or commit index. See `broadcastAppend`.

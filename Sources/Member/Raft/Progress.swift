@@ -29,6 +29,8 @@ package struct Progress: Equatable, Sendable {
   package var silentTicks: Int = 0
   /// Set while the member is silent or catching up: it keeps up again when it has this index. Only in a cluster with a witness.
   package var catchUpIndex: UInt64?
+  /// The member has answered a heartbeat of this leader, and has not reported that it is unfit.
+  package var isFit: Bool = false
 
   package init(
     id: UInt64, match: UInt64 = 0, next: UInt64, inflightMessages: Int, isLearner: Bool = false,

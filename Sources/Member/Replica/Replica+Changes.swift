@@ -14,7 +14,7 @@ extension Replica {
   /// Proposes a change of members. A caller that proposes it again, after the leader was lost, gives it the same `id`.
   package func propose(_ change: ConfChange, by caller: any ReplicaCaller, now: Instant) throws(RPCStatus) {
     if isStopped { throw .stopped }
-    if isStalled { throw .diskFull }
+    if let stall { throw stall }
     var change = change
     if change.id == 0 { change.id = requestIDs.next() }
     let entry = Entry(type: .confChange, data: change.encoded())

@@ -17,7 +17,7 @@ extension Replica {
     now: Instant
   ) throws(RPCStatus) {
     if isStopped { throw .stopped }
-    if isStalled { throw .diskFull }
+    if isStalled, let stall { throw stall }
     let backlog: UInt64 = Limits.Replica.unappliedEntries * (isRevocation && options.prefersRevocations ? 2 : 1)
     if node.log.committed > node.log.applied + backlog { throw .tooManyRequests }
     if data.count > options.maxRequestBytes, !isOwn { throw .requestTooLarge }

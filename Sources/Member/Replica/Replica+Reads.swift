@@ -8,7 +8,7 @@ extension Replica {
   /// Adds a read. The owner calls `canRead` of `caller` when everything that is committed now is applied.
   package func read(_ caller: any ReplicaCaller, now: Instant) throws(RPCStatus) {
     if isStopped { throw .stopped }
-    if isStalled, !isLeader { throw .diskFull }
+    if isStalled, !isLeader, let stall { throw stall }
     reads.add(caller, now: now)
   }
 

@@ -69,6 +69,7 @@ extension Replica {
   package func written(through batch: UInt64, taskCount: Int, byteCount: Int) {
     snapshots.logBytes += byteCount
     writes.underWay -= taskCount
+    (fitness.walTicks, fitness.unprovenTicks) = (0, 0)
     node.stable(through: batch)
     if writes.underWay == 0, let later = writes.deferredBatch {
       writes.deferredBatch = nil
@@ -97,6 +98,7 @@ extension Replica {
 
   /// The store has made a batch durable.
   package func committed() {
+    fitness.storeTicks = 0
     if let sealed = snapshots.sealed {
       snapshots.sealed = nil
       finishCapture(sealed)

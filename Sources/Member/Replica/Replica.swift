@@ -50,7 +50,10 @@ package final class Replica {
   package var isLinked: (MemberID) -> Bool = { _ in true }
   var applying: Applying = Applying()
   package private(set) var isStopped = false
-  /// The disk takes nothing more, so no further entry can be applied here. See `setStalled`.
+  var fitness: Fitness = Fitness()
+  var leaseClock: LeaseClock = LeaseClock()
+  /// The error for requests while no further entry can be applied here, because the disk is full or hangs.
+  package internal(set) var stall: RPCStatus? { didSet { isStalled = stall != nil } }
   package private(set) var isStalled: Bool = false
 
   package init(_ start: ReplicaStart, options: ReplicaOptions, log: Log) {
@@ -89,7 +92,9 @@ package final class Replica {
   package func tick(now: Instant) {
     node.tick()
     releaseDelayedAppends()
-    followPriorities(now: now)
+    leaseClock.tick(period: options.electionTicks)
+    tickFitness(now: now)
+    tickSuccession(now: now)
     if writes.underWay == 0 { writeDeferredState() }
     failLateProposals(now: now)
     failLateReads(now: now)
@@ -126,19 +131,12 @@ package final class Replica {
   /// The leader's process has ended: an election may begin at once.
   package func leaderIsGone() { node.leaderIsGone() }
 
-  /// While the replica is stalled, its callers fail at once instead of at their timeouts. A leader still serves reads.
-  package func setStalled(_ isStalled: Bool) {
-    self.isStalled = isStalled
-    guard isStalled else { return }
-    for waiting in proposals.removeAll() { output.failures.append((waiting.caller, .timeoutDiskFull)) }
-    if !isLeader { for waiting in reads.removeAll() { output.failures.append((waiting.caller, .diskFull)) } }
-  }
-
   /// Refuses new requests, and fails every caller that waits.
   package func stop(_ status: RPCStatus) {
     isStopped = true
     for waiting in proposals.removeAll() { output.failures.append((waiting.caller, status)) }
     for waiting in reads.removeAll() { output.failures.append((waiting.caller, status)) }
+    for check in exchange(&fitness.checks, with: []) { check.done(impairment) }
   }
 
   // MARK: Turns
@@ -158,7 +156,9 @@ package final class Replica {
   package func beginTurn(now: Instant) {
     applying.isPaused = false
     captureIfPossible()
-    if let due = stateMachine.lessor.nextExpiry, due <= now { expireLeases(now: now) }
+    if let due = stateMachine.lessor.nextExpiry, due <= now, due <= leaseClock.time(at: now) {
+      expireLeases(now: now)
+    }
     requestReadIndex(now: now)
     proposeHeld(now: now)
     proposeWaitingChange(now: now)
@@ -223,7 +223,7 @@ package final class Replica {
       leadership.lostLeader = former
       proposals.orphan(until: now + options.electionTimeout) { waiters.held.contains($0) }
     }
-    leadership.leader = leader
+    (leadership.leader, leadership.succession.reignTicks) = (leader, 0)
     leadership.leaderlessSince = leader == 0 ? now : nil
     output.events.append(.leaderChanged)
     if leader != 0, reads.isWaitingForIndex { sendReadIndex(now: now) }

@@ -32,6 +32,7 @@ extension Member {
     snapshot.reliesOnWitness = reliesOnWitness
     snapshot.repairs = UInt64(clamping: checks.repair.last?.count ?? 0)
     snapshot.historyConflicts = checks.history.conflicts.count
+    snapshot.fitness = FitnessMetrics(driver.replica)
     snapshot.committedIndex = driver.committedIndex
     snapshot.appliedIndex = driver.appliedIndex
     snapshot.pendingProposals = driver.replica.proposals.count
@@ -82,6 +83,8 @@ extension Member {
     facts.isWitness = driver.isWitness
     facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)
     facts.reliesOnWitness = reliesOnWitness
+    (facts.impairment, facts.isStoreDamaged) = (driver.replica.impairment, context.metrics.scrub.isStoreDamaged)
+    facts.unfitVoters = driver.isLeader ? driver.replica.voterFitness.filter { !$0.isFit }.map(\.id) : nil
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
     (facts.history, facts.conflicts) = (context.history.current?.name, checks.history.conflicts)
     facts.quarantine = checks.repair.quarantine.copies.map { checks.repair.quarantine.notePath($0.stamp) }

@@ -31,6 +31,7 @@ extension Member {
     if checks.history.mustStop { stop(.failure) }
     if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {
+      housekeeping.noteBlockedLoop()
       services.sendRenewals()
       driver.run(apply: applyCommitted, handle)
       settleGracefulExit()
@@ -44,7 +45,7 @@ extension Member {
     }
     services.deliverEvents()
     v2API?.watches.deliver()
-    services.settle(isStalled: replica.isStalled)
+    services.settle(isImpaired: replica.impairment?.preventsServing == true)
     ports.clients.flush()
     ports.peers.flush()
     driver.store.endTurn()

@@ -98,7 +98,7 @@ final class Member {
       context, driver, hashes, peers.transport, journal,
       replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
-      context, driver, requests, members, services, v2API, checks, ports, peers, costs, recorder)
+      context, driver, requests, services, v2API, checks, ports, peers, costs, recorder)
   }
 
   var settings: Settings { context.settings }

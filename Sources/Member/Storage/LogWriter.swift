@@ -16,6 +16,8 @@ package enum DiskTask: Sendable {
   case giveUpNextFile
   /// Reports anew whether there is space for the log.
   case checkSpace
+  /// Writes, syncs and removes a small file beside the log and beside the store.
+  case probe
 }
 
 package enum DiskReport: Sendable {
@@ -25,6 +27,7 @@ package enum DiskReport: Sendable {
   /// There was no space for it. The log keeps its entries.
   case snapshotLeftOut(index: UInt64, reason: String)
   case logSpace(LogSpace)
+  case probed(failure: String?)
   /// The disk failed. Nothing on it can be trusted any more, so the member must stop.
   case failed(String)
 }
@@ -163,7 +166,19 @@ package final class LogWriter {
       _ = try whenThereIsSpace { try wal.flush() }
     case .giveUpNextFile: _ = wal.giveUpNextFile()
     case .checkSpace: break  // `perform` does it after every task.
+    case .probe:
+      report(
+        .probed(failure: probe(wal.directory + "/probe.tmp") ?? probe(snapshots.directory + "/db.tmp.probe")))
     }
+  }
+
+  /// A start removes files with these names. A lack of space or of descriptors is no fault of the disk.
+  private func probe(_ path: String) -> String? {
+    defer { try? disk.remove(path) }
+    do throws(DiskError) { try disk.write([0], to: path) } catch {
+      return error.isDeviceFault ? "\(error)" : nil
+    }
+    return nil
   }
 
   /// A file that cannot be removed now is tried again later. The log itself is not at risk.

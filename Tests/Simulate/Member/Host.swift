@@ -42,6 +42,8 @@ final class Host {
   var waiting: [Event] = []
   /// Multiplies the time its disk takes.
   var diskSlowness: Int64 = 1
+  /// No write completes meanwhile.
+  var isDiskHanging: Bool = false
   /// The fault to meet at the next use of the disk.
   var diskFailure: (after: Int, code: Int32)?
   /// What it has told others about its log and vote, which no crash may take back.

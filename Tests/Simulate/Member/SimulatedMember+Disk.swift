@@ -24,6 +24,7 @@ extension SimulatedMember {
 
   /// The disk thread has done the tasks that it took.
   func finishDiskWork() {
+    if host.isDiskHanging { return retry(.diskDone(host: host.place, process: process)) }
     if let failure = host.diskFailure {
       disk.fail(after: failure.after, code: failure.code)
       host.diskFailure = nil
@@ -47,6 +48,8 @@ extension SimulatedMember {
     wake()
   }
 
+  private func retry(_ event: Event) { world.agenda.add(event, at: world.now + 50_000_000) }
+
   private func handle(_ report: DiskReport) {
     switch report {
     case .written(let batch, let taskCount, let work):
@@ -59,6 +62,7 @@ extension SimulatedMember {
         post(.purge(logs: world.plan.keptFiles, snapshots: world.plan.keptFiles))
       }
     case .snapshotLeftOut(let index, let reason): replica.snapshotLeftOut(index: index, reason: reason)
+    case .probed(let failure): replica.probed(failure: failure)
     case .logSpace, .failed: break
     }
   }
@@ -85,6 +89,7 @@ extension SimulatedMember {
   }
 
   func commitDone() {
+    if host.isDiskHanging { return retry(.commitDone(host: host.place, process: process)) }
     isCommitScheduled = false
     backend.completeCommit()
     backend.reapCommit()

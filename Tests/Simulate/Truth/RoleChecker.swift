@@ -112,8 +112,9 @@ struct RoleChecker {
 
   // MARK: Priorities
 
-  /// Only a priority makes a tick begin a transfer.
+  /// Only a priority or an impairment makes a tick begin a transfer.
   private mutating func checkHandOver(_ member: SimulatedMember) {
+    guard member.replica.impairment == nil else { return member.world.count(.handedOver) }
     let own: Int = member.host.role.leaderPriority
     let successor: Host? = member.world.hosts.first { $0.record.id.rawValue == member.node.transferee }
     expect(

@@ -38,6 +38,10 @@ enum Scene: String, CaseIterable {
   case oddMember
   /// A member loses its log, and reaches only one that lacks entries which it has acknowledged.
   case lostLog
+  /// The disk of one member hangs. Writes must resume soon, and a lease that is renewed must not expire.
+  case hangingDisk, hangingDiskBesideWitness
+  /// All disks hang for longer than a lease lives, so no member can take over.
+  case allDisksHang
 
   /// The scene is the only fault.
   func arrange(_ plan: inout Plan) {
@@ -54,6 +58,8 @@ enum Scene: String, CaseIterable {
     case .lastVoter: (plan.members, plan.clients, plan.pace) = (2, 1, 10_000_000_000)
     case .savedSnapshot: (plan.snapshotCount, plan.segmentBytes, plan.keptFiles) = (20, 4 * 1024, 1)
     case .lostMachine, .returningMember, .staleMember, .slowWitnessDisk: plan.hasWitness = true
+    case .hangingDisk, .hangingDiskBesideWitness, .allDisksHang:
+      (plan.hasWitness, plan.prefersGoMembers) = (self == .hangingDiskBesideWitness, false)
     case .oddMember, .lostLog: (plan.snapshotCount, plan.catchUpEntries) = (600, 100)
     }
   }
@@ -109,6 +115,7 @@ final class Director {
     case .slowWitnessDisk: slowWitnessDisk()
     case .oddMember: oddMember()
     case .lostLog: lostLog()
+    case .hangingDisk, .hangingDiskBesideWitness, .allDisksHang: hangingDisk()
     }
   }
 
@@ -398,7 +405,7 @@ final class Director {
     world.say("scene \(scene) is over\(isPlayed ? "" : ", unfinished")")
     if isPlayed { played += 1 }
     world.network.heal()
-    for host in world.hosts { host.diskSlowness = 1 }
+    for host in world.hosts { (host.diskSlowness, host.isDiskHanging) = (1, false) }
     act = -1
     since = world.now
   }

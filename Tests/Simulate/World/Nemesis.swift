@@ -120,6 +120,10 @@ final class Nemesis {
       let factor: Int64 = fault == .slowDisk ? Int64(20 + below(300)) : 8_000
       host.diskSlowness = factor
       until((fault == .slowDisk ? 30 : 5) * Self.second) { host.diskSlowness = 1 }
+    case .hangingDisk:
+      guard let host = below(2) == 0 ? world.leader : some else { return false }
+      host.isDiskHanging = true
+      until(20 * Self.second) { host.isDiskHanging = false }
     case .ioError, .noSpace:
       guard let host = some else { return false }
       host.diskFailure = (after: below(6), code: fault == .ioError ? EIO : ENOSPC)

@@ -28,7 +28,7 @@ struct Plan {
   /// The last founder is a witness, and the operator may add others.
   var hasWitness: Bool
   var hasPriorities: Bool
-  private var prefersGoMembers: Bool
+  var prefersGoMembers: Bool
 
   /// The members with data behave as Go's: they do not know the witness, tell no protocol level and repair nobody.
   var hasGoMembers: Bool { prefersGoMembers && hasWitness && !changesMembers }
@@ -79,7 +79,7 @@ enum Fault: Int, CaseIterable {
   // Processes.
   case kill, killLeader, powerCut, powerCutLeader, powerCutAll, killInWrite, pause, pauseLeader, restartLoop
   // Disks.
-  case slowDisk, stuckDisk, ioError, noSpace, ioErrorAtStart, bitRot, logLost, storeLost
+  case slowDisk, stuckDisk, hangingDisk, ioError, noSpace, ioErrorAtStart, bitRot, logLost, storeLost
   // Clocks.
   case fastClock, slowClock, wallForward, wallBack
   // Members.

@@ -60,7 +60,7 @@ final class ServiceBench {
       replica.responder?.scheduler.step()
       services.sendRenewals()
       services.deliverEvents()
-      services.settle(isStalled: false)
+      services.settle(isImpaired: false)
       hashes.step()
     }
   }

@@ -6,9 +6,9 @@ extension Limits {
     package static let dialTimeout = TimeSpan.seconds(5)
     /// Interval between checks of the endpoints while all are down. Otherwise `--retry-delay`.
     package static let outageCheckInterval = TimeSpan.seconds(1)
-    /// Interval between probes of an endpoint's role. A restart is noticed at once, by the end of the probe's connection.
+    /// Interval between probes of a witness. A restart is noticed at once, by the end of the probe's connection.
     package static let roleInterval: TimeSpan = .seconds(2)
-    /// The same for a learner, which may be promoted, and for an endpoint that refuses connections.
+    /// The same for a voter, which may become unfit, for a learner, which may be promoted, and for an endpoint that refuses connections.
     package static let roleRetryInterval: TimeSpan = .milliseconds(250)
     /// The backoff for an endpoint that rejects the probe ends here, since the member logs each rejection.
     package static let longestRoleInterval: TimeSpan = .seconds(300)

@@ -18,8 +18,6 @@ extension Limits {
     package static let repeatedWrites: Int = 3
     /// Writes that a follower holds in memory while its disk is full, before it takes no more entries.
     package static let fullDiskHeldBytes = 128 * 1024 * 1024
-    /// A successor that keeps the leadership for this many checks of the disk, one a second, has space itself.
-    package static let handOverChecks: Int = 5
     /// Address space reserved for the store, so that the map never has to grow. Halved until the system grants it.
     package static let mapBytes = 1 << 40
     /// A smaller map would be of no use.

@@ -23,6 +23,7 @@
 /// | `Snapshot` | snapshots of the store that are sent or written |
 /// | `Peer` | other members, and the links to them |
 /// | `History` | what members remember about their history, and the quarantine |
+/// | `Fitness` | when a member counts as unfit, and how the cluster reacts |
 /// | `Page` | pages for operators: health, metrics, profiles, key prefixes |
 /// | `AccessLog` | the access log, which must neither delay requests nor fill the memory |
 /// | `Input` | files and encoded values from outside, and the log's lines |

@@ -88,7 +88,7 @@ extension MetricFamily {
       },
       .gauge("etcd_debugging_auth_revision", "The current revision of auth store.", \.authRevision),
     ]
-    + faultFamilies + healthFamilies + applyFamilies
+    + faultFamilies + fitnessFamilies + healthFamilies + applyFamilies
 
   /// Etcd has none of these.
   private static let faultFamilies: [MetricFamily] = [

@@ -30,6 +30,7 @@ package struct MetricsSnapshot {
   package var reliesOnWitness: Bool = false
   /// Of this data directory, not of this process: a repair restarts it.
   package var repairs: UInt64 = 0
+  package var fitness: FitnessMetrics = FitnessMetrics()
   package var historyConflicts: Int = 0
   package var committedIndex: UInt64 = 0
   package var appliedIndex: UInt64 = 0

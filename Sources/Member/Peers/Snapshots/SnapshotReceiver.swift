@@ -88,7 +88,7 @@ final class SnapshotReceiver {
     guard message.to == network.member.status.id.rawValue, message.isValid else {
       return refuse(400, "a snapshot that no member sends")
     }
-    if network.replica.isStalled { return refuse(500, RPCStatus.diskFull.message) }
+    if let stall: RPCStatus = network.replica.stall { return refuse(500, stall.message) }
     // A witness needs the store only if the members are nowhere else.
     if network.replica.isWitness, message.snapshot.hasTree { return (self.message, head) = (message, []) }
     if let earlier = network.snapshotReceiver {

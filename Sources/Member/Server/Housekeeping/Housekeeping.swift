@@ -31,11 +31,13 @@ final class Housekeeping {
   private let settings: Settings
   /// From `settings`, which each turn would have to copy.
   private let batchLimit: Int
+  private let tickInterval: TimeSpan
   private let loop: EventLoop
   private var timers: [Timer] = []
+  private var lastTick: Instant?
 
   init(
-    _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests, _ members: Reconfiguration,
+    _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests,
     _ services: ClientServices, _ v2API: V2API?, _ checks: DataChecks, _ ports: MemberPorts,
     _ peers: PeerNetwork,
     _ costs: CostLog, _ recorder: EventRecorder?
@@ -49,9 +51,10 @@ final class Housekeeping {
     self.peers = peers
     settings = member.settings
     batchLimit = member.settings.backendBatch.limit
+    tickInterval = member.settings.heartbeatInterval
     loop = member.loop
     compactions = requests.compactions
-    space = SpaceMonitor(member, requests.admission, storage: driver, passLeadership: members.passLeadership)
+    space = SpaceMonitor(member, requests.admission, storage: driver)
     // The cluster knows this member, and the log of earlier runs is applied: clients may come.
     publisher = Publisher(member, mayPublish: checks.history.isSettled) {
       requests.admission.recallAlarm()
@@ -102,10 +105,18 @@ final class Housekeeping {
     if store.pendingOperations >= batchLimit || store.pendingBytes >= Limits.Store.batchBytes { store.seal() }
   }
 
+  /// Renewals wait in their sockets while the loop is blocked, as by a disk that a single member writes to directly. Call it before
+  /// anything that may expire a lease.
+  func noteBlockedLoop() {
+    if let lastTick { driver.replica.noteDelay(loop.now - lastTick - tickInterval) }
+  }
+
   // MARK: Timers
 
   private func tick() {
     let now = loop.now
+    noteBlockedLoop()
+    lastTick = now
     driver.replica.tick(now: now)
     let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
     services.tick(now: now, lacksLeader: isLeaderLost || driver.isStalledFollower)

@@ -67,8 +67,10 @@ final class Publisher {
 
   private func failed(_ reason: String) {
     state = .waiting
-    // A full disk is logged already, and would fail each tick.
-    guard !status.isStopping, reason != RPCStatus.diskFull.message else { return }
+    // A full or hanging disk is logged already, and would fail each tick.
+    guard !status.isStopping, reason != RPCStatus.diskFull.message, reason != RPCStatus.diskHangs.message else {
+      return
+    }
     log(.warning, "failed to publish local member to cluster: \(reason); trying again")
   }
 

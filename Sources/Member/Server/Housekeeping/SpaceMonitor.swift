@@ -15,35 +15,30 @@ protocol StorageSpace: AnyObject {
   func post(_ task: DiskTask)
   /// A received snapshot cannot be installed for lack of space.
   var isInstallWaiting: Bool { get }
-  /// Refuses requests and further entries, or accepts them again.
-  func setStalled(_ isStalled: Bool)
+  var isStoreHanging: Bool { get }
+  /// This leader will hand over to a fit member.
+  var expectsSuccessor: Bool { get }
+  /// See `Replica.setSpace`.
+  func setSpace(isLow: Bool, isExhausted: Bool)
 }
 
-/// Watches the quota and the disks: warns before the quota is reached, and stalls a member or passes its leadership on when its disk is full.
+/// Watches the quota and the disks: warns before the quota is reached, and tells the replica when a disk is full.
 final class SpaceMonitor {
   private let stateMachine: StateMachine
   private let admission: WriteAdmission
   private unowned let status: any ReplicaStatus
   private unowned let storage: any StorageSpace
-  /// Transfers the leadership to the connected voter with this number, and calls back at the end. False if there are not that many.
-  private let passLeadership: (_ successor: Int, _ done: @escaping () -> Void) -> Bool
   private let log: Log
 
   private var disk = DiskSpace()
   private var didWarnOfQuota = false
-  /// Leadership transfers for lack of space: how many began, whether one is under way, and the checks since this member led.
-  private var transfers: (count: Int, isUnderWay: Bool, checksAsFollower: Int) = (0, false, 0)
 
-  init(
-    _ member: MemberContext, _ admission: WriteAdmission, storage: any StorageSpace,
-    passLeadership: @escaping (Int, @escaping () -> Void) -> Bool
-  ) {
+  init(_ member: MemberContext, _ admission: WriteAdmission, storage: any StorageSpace) {
     stateMachine = member.stateMachine
     self.admission = admission
     status = member.status
     self.storage = storage
     log = member.log
-    self.passLeadership = passLeadership
   }
 
   /// Measures the disk and the store. Call once a second.
@@ -78,11 +73,14 @@ final class SpaceMonitor {
     if disk.isShort != wasShort { logChange(freeBytes: free) }
     // A store that cannot be written is in memory, and the member serves from there for a while.
     let holdsTooMuch: Bool =
-      disk.isStoreFull && !status.isLeader && storage.unwrittenBytes > Limits.Store.fullDiskHeldBytes
-    storage.setStalled(disk.log == .full || holdsTooMuch || storage.isInstallWaiting)
-    transfers.checksAsFollower = status.isLeader ? 0 : transfers.checksAsFollower + 1
-    if !disk.isShort || transfers.checksAsFollower > Limits.Store.handOverChecks { transfers.count = 0 }
-    if disk.isShort, status.isLeader, !transfers.isUnderWay { endWrites() }
+      (disk.isStoreFull || storage.isStoreHanging) && !status.isLeader
+      && storage.unwrittenBytes > Limits.Store.fullDiskHeldBytes
+    storage.setSpace(
+      isLow: disk.isShort, isExhausted: disk.log == .full || holdsTooMuch || storage.isInstallWaiting)
+    // The cluster continues with the members that have space. If none can take over, the alarm ends all writes.
+    if disk.isShort, status.isLeader, !storage.expectsSuccessor {
+      admission.endWrites(isLogFull: disk.log == .full)
+    }
   }
 
   private func logChange(freeBytes: Int64) {
@@ -92,13 +90,5 @@ final class SpaceMonitor {
       .critical,
       "no space left on device: \(freeBytes) bytes are free for \(storage.directory)\(reason). Reads are answered, writes are "
         + "refused until there is room; nothing acknowledged was lost")
-  }
-
-  /// The cluster continues with the members that have space, so a leader without space transfers its leadership. If it has tried each other
-  /// voter and still leads, they have no space either. Then it raises the alarm, which ends all writes.
-  private func endWrites() {
-    transfers.isUnderWay = passLeadership(transfers.count) { [unowned self] in transfers.isUnderWay = false }
-    if transfers.isUnderWay { return transfers.count += 1 }
-    admission.endWrites(isLogFull: disk.log == .full)
   }
 }

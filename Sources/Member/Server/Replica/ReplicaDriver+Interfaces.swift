@@ -52,5 +52,7 @@ extension ReplicaDriver: StorageSpace {
   var directory: String { files.snapshots.directory }
   var freeBytes: Int64? { try? files.disk.freeBytes(at: directory) }
   var unwrittenBytes: Int { store.pendingBytes }
-  func setStalled(_ isStalled: Bool) { replica.setStalled(isStalled) }
+  var isStoreHanging: Bool { replica.impairment == .storeHangs }
+  var expectsSuccessor: Bool { replica.expectsSuccessor }
+  func setSpace(isLow: Bool, isExhausted: Bool) { replica.setSpace(isLow: isLow, isExhausted: isExhausted) }
 }

@@ -216,6 +216,7 @@ final class ReplicaDriver {
       replica.snapshotSaved(index: index, now: loop.now)
     case .snapshotLeftOut(let index, let reason): replica.snapshotLeftOut(index: index, reason: reason)
     case .logSpace(let space): handler(.logSpace(space))
+    case .probed(let failure): replica.probed(failure: failure)
     case .failed(let reason):
       log(.critical, "the log cannot be written, so nothing more may be acknowledged: \(reason)")
       handler(.diskFailed)

@@ -144,7 +144,7 @@ final class Reconfiguration: ClusterChanges {
     replica.transferLeadership(to: target, now: loop.now, done)
   }
 
-  /// The other voters that are connected and can lead: by their priority, then those with the oldest links first.
+  /// The other voters that are connected and can lead: by their fitness and priority, then those with the oldest links first.
   var successors: [MemberID] {
     replica.preferred(
       among: replica.confState.voters.map { MemberID($0) }
@@ -152,10 +152,10 @@ final class Reconfiguration: ClusterChanges {
         .sorted { $0.1 < $1.1 }.map(\.0))
   }
 
-  /// Transfers the leadership to one of the `successors`; false if there are not that many.
-  func passLeadership(to successor: Int = 0, _ done: @escaping () -> Void = {}) -> Bool {
-    guard let target = successors.dropFirst(successor).first else { return false }
-    transferLeadership(to: target) { _ in done() }
+  /// Transfers the leadership to the first of the `successors`; false if there is none.
+  func passLeadership() -> Bool {
+    guard let target = successors.first else { return false }
+    transferLeadership(to: target) { _ in }
     return true
   }
 }

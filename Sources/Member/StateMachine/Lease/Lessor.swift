@@ -135,11 +135,11 @@ package final class Lessor {
   // MARK: Requests answered from memory
 
   /// Renews a lease on the leader. An expired lease is refused even while its revocation is in progress, since that
-  /// cannot be stopped. The client gets TTL 0.
-  package func renew(_ id: LeaseID, now: Instant) throws(LeaseError) -> LeaseRenewal {
+  /// cannot be stopped. The client gets TTL 0. `judged` is the time of `expiring`, if that is behind `now`.
+  package func renew(_ id: LeaseID, now: Instant, judged: Instant? = nil) throws(LeaseError) -> LeaseRenewal {
     guard isPrimary else { throw .notPrimary }
     guard let lease = leases[id] else { throw .notFound }
-    if let expiry = expiry(of: lease), expiry <= now { throw .notFound }
+    if let expiry = expiry(of: lease), expiry <= judged ?? now { throw .notFound }
     if options.checkpoints, lease.remainingTTL > 0 { return .needsCheckpointClear }
     setExpiry(of: id, from: now, now: now)
     counters.renewed += 1

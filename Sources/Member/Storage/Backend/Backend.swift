@@ -74,6 +74,8 @@ package protocol Backend: AnyObject {
   /// True while a sealed batch is not durable yet. There is only one at a time: `seal` then does nothing and returns
   /// false.
   var isCommitting: Bool { get }
+  /// The size of that batch, in changes and kilobytes together.
+  var committingChanges: Int { get }
   /// Set while rows of entries up to the consistent index are still to come. Nothing is sealed then, not even to close the store.
   var holdsCommits: Bool { get set }
   /// Passes the running batch to the commit thread, unless a commit is in progress or commits are held. True if it did, or if there was
@@ -125,6 +127,7 @@ package final class DamageCounter {
 
 extension Backend {
   package var damageCounter: DamageCounter? { nil }
+  package var committingChanges: Int { 0 }
 
   /// Number of times that a read has met a damaged row, and got a record without a value in its place. A caller that sees it grow must
   /// discard what it has read. Always 0 without `DurableStore.isolatesDamage`.

@@ -211,6 +211,7 @@ final class LMDBBackend: DurableStore {
   var pendingOperations: Int { running.operations }
   var pendingBytes: Int { running.estimatedBytes }
   var isCommitting: Bool { committing != nil }
+  var committingChanges: Int { committing.map { $0.operations + $0.estimatedBytes / 1_024 } ?? 0 }
   /// True if a commit would write anything. Entries that change nothing still raise the consistent index.
   var hasUnsealed: Bool { !running.isEmpty || index != sealedIndex }
 

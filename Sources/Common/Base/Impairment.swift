@@ -1,0 +1,39 @@
+/// Why a member is not fit to lead. This is the one definition of fitness: leadership transfers, priorities, elections, the health
+/// endpoints, the proxies and the doctor all follow it. The raw values appear in JSON and in metrics.
+package enum Impairment: String, CaseIterable, Sendable {
+  /// A write to the WAL has not completed for an election timeout.
+  case walHangs = "wal_hangs"
+  /// A commit of the store takes far longer than its size explains.
+  case storeHangs = "store_hangs"
+  /// A test write was refused, as after a remount as read-only.
+  case diskFails = "disk_fails"
+  /// The disk takes no further entries.
+  case diskFull = "disk_full"
+  /// Only the reserve is left. The member still replicates and serves, but as leader it would have to stop all writes.
+  case lowSpace = "low_space"
+  /// The member follows a leader, but is connected to too few voters to win an election.
+  case fewPeers = "few_peers"
+
+  /// Clients should use another member.
+  package var preventsServing: Bool { self != .lowSpace && self != .fewPeers }
+
+  /// A clause about the member.
+  package var text: String {
+    switch self {
+    case .walHangs: "its disk does not complete writes to the WAL"
+    case .storeHangs: "its disk does not complete writes to the store"
+    case .diskFails: "its disk refuses writes"
+    case .diskFull: "its disk is full"
+    case .lowSpace: "its disk is almost full"
+    case .fewPeers: "it is not connected to a quorum"
+    }
+  }
+
+  /// The `reason` of `/health`.
+  package var healthReason: String { rawValue.split(separator: "_").joined(separator: " ").uppercased() }
+}
+
+/// How many more voters may fail before writes stop. A witness helps with the quorum, but one voter with data must remain.
+package func failureTolerance(voters: Int, fit: Int, fitWithData: Int) -> Int {
+  max(0, min(fit - (voters / 2 + 1), fitWithData - 1))
+}

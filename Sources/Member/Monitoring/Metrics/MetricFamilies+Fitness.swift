@@ -1,0 +1,53 @@
+import Base
+import Replica
+import Telemetry
+
+/// Whether this member, and on a leader each voter, is fit.
+package struct FitnessMetrics: Sendable {
+  var impairment: Impairment?
+  var isFitToServe: Bool = false
+  var voters: [(id: MemberID, isFit: Bool)] = []
+  var failureTolerance: Int?
+
+  init() {}
+
+  package init(_ replica: Replica) {
+    (impairment, isFitToServe) = (replica.impairment, replica.isFitToServe)
+    (voters, failureTolerance) = (replica.voterFitness, replica.failureTolerance)
+  }
+}
+
+extension MetricFamily {
+  /// Etcd has none of these.
+  static let fitnessFamilies: [MetricFamily] = [
+    .gauge(
+      "etcd_server_is_fit_to_serve",
+      "1 if this member has a leader and its disk completes writes, 0 otherwise.",
+      \.fitness.isFitToServe),
+    .vector(
+      .gauge, "etcd_server_impaired", "1 for the reason why this member is not fit to lead, 0 for all others."
+    ) {
+      snapshot, page in
+      for impairment in Impairment.allCases {
+        page.sample(
+          "reason=\"\(impairment.rawValue)\"", (snapshot.fitness.impairment == impairment ? 1 : 0) as UInt64)
+      }
+    },
+    .vector(
+      .gauge, "etcd_server_voter_is_fit",
+      "On the leader: 1 for each voter that is fit and keeps up, 0 otherwise."
+    ) {
+      snapshot, page in
+      for voter in snapshot.fitness.voters {
+        page.sample("member_id=\"\(voter.id.hex)\"", (voter.isFit ? 1 : 0) as UInt64)
+      }
+    },
+    .vector(
+      .gauge, "etcd_server_failure_tolerance",
+      "On the leader: how many more voters may fail before writes stop."
+    ) {
+      snapshot, page in
+      if let tolerance: Int = snapshot.fitness.failureTolerance { page.sample(UInt64(tolerance)) }
+    },
+  ]
+}

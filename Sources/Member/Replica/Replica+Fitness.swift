@@ -1,0 +1,174 @@
+import Base
+import Raft
+import StateMachine
+import Storage
+import Wire
+
+// Finds out whether this member is fit (see `Impairment`), and keeps an unfit one from harming its clients.
+//
+// Fault model: a disk may stop answering at any time, for any length of time, while the process keeps running. Raft alone does not notice
+// that, because heartbeats need no write. Time is counted in ticks, so a process that was paused does not blame its disk.
+
+/// What a replica knows about its disk.
+struct Fitness {
+  struct Check {
+    var deadline: Instant
+    var done: (Impairment?) -> Void
+  }
+
+  var impairment: Impairment?
+  /// Ticks since the WAL last made progress, while it has work.
+  var walTicks: Int = 0
+  /// Further ticks that the write under way gets for its size.
+  var walAllowance: Int = 0
+  var storeTicks: Int = 0
+  /// Ticks since the disk last completed a write.
+  var unprovenTicks: Int = 0
+  var isProbing: Bool = false
+  var hasProbeFailed: Bool = false
+  /// Callers that wait for the test write. Each is a request of a client.
+  var checks: [Check] = []
+  /// As the owner has measured it.
+  var space: (isLow: Bool, isExhausted: Bool) = (false, false)
+}
+
+extension Replica {
+  /// Nil while the member is fit to lead.
+  package var impairment: Impairment? { fitness.impairment }
+  package var isFitToServe: Bool { node.lead != 0 && impairment?.preventsServing != true }
+
+  /// - Parameters:
+  ///   - isLow: only the reserve is left.
+  ///   - isExhausted: no further entry can be applied here.
+  package func setSpace(isLow: Bool, isExhausted: Bool) {
+    fitness.space = (isLow, isExhausted)
+    reviewFitness()
+  }
+
+  /// Calls back with the impairment, after a test write if no recent write has shown that the disk works. An idle member would
+  /// otherwise look healthy on any disk.
+  package func checkFitness(now: Instant, _ done: @escaping (Impairment?) -> Void) {
+    guard impairment?.preventsServing != true, probeDisk() else { return done(impairment) }
+    fitness.checks.append(Fitness.Check(deadline: now + Limits.Fitness.probeTimeout, done: done))
+  }
+
+  /// Starts a test write. Returns false if a recent write makes it unnecessary.
+  @discardableResult
+  package func probeDisk() -> Bool {
+    guard !isStopped, fitness.unprovenTicks >= ticks(in: Limits.Fitness.provenTime) else { return false }
+    if !exchange(&fitness.isProbing, with: true) { output.diskTasks.append(.probe) }
+    return true
+  }
+
+  /// The disk has finished the test write.
+  package func probed(failure: String?) {
+    if let failure, !fitness.hasProbeFailed { log(.error, "a test write has failed: \(failure)") }
+    (fitness.isProbing, fitness.hasProbeFailed) = (false, failure != nil)
+    (fitness.walTicks, fitness.unprovenTicks) = (0, 0)
+    reviewFitness()
+    for check in exchange(&fitness.checks, with: []) { check.done(impairment) }
+  }
+
+  func tickFitness(now: Instant) {
+    fitness.unprovenTicks += 1
+    fitness.storeTicks = backend.isCommitting ? fitness.storeTicks + 1 : 0
+    fitness.walTicks = writes.underWay > 0 || fitness.isProbing ? fitness.walTicks + 1 : 0
+    // By the second tick, the write under way has all its entries.
+    if fitness.walTicks == 2 { fitness.walAllowance = allowanceForUnstableEntries }
+    if fitness.walTicks > 1 { noteDelay(options.heartbeatInterval * Int64(fitness.walTicks - 1)) }
+    if fitness.hasProbeFailed { probeDisk() }
+    reviewFitness()
+    while let check = fitness.checks.first, now >= check.deadline || impairment?.preventsServing == true {
+      fitness.checks.removeFirst()
+      check.done(impairment?.preventsServing == true ? impairment : .walHangs)
+    }
+  }
+
+  private func ticks(in span: TimeSpan) -> Int { Int(span.nanoseconds / options.heartbeatInterval.nanoseconds) }
+  private var hangTicks: Int { max(options.electionTicks, ticks(in: Limits.Fitness.shortestHang)) }
+
+  private var allowanceForUnstableEntries: Int {
+    let unstable: [Entry] =
+      node.log.entries(min(node.stableIndex, node.log.lastIndex) + 1..<node.log.lastIndex + 1, maxBytes: .max)
+      ?? []
+    let bytes: Int = unstable.reduce(0) { $0 + ($1.data?.count ?? 0) }
+    return ticks(in: .milliseconds(Int64(bytes / (Limits.Fitness.slowBytesPerSecond / 1_000))))
+  }
+
+  private var isStoreHanging: Bool {
+    let limit: Int = hangTicks * Limits.Fitness.storeHangFactor
+    guard fitness.storeTicks > limit else { return false }
+    let seconds: Int = backend.committingChanges / Limits.Fitness.slowChangesPerSecond
+    return fitness.storeTicks > limit + ticks(in: .seconds(Int64(seconds)))
+  }
+
+  /// A disk without space also makes writes wait, and space is the more useful diagnosis.
+  private func findImpairment() -> Impairment? {
+    let (isLow, isExhausted) = fitness.space
+    if isLow, isExhausted { return .diskFull }
+    if fitness.walTicks > hangTicks + fitness.walAllowance { return .walHangs }
+    if fitness.hasProbeFailed { return .diskFails }
+    if isLow { return .lowSpace }
+    if isStoreHanging { return .storeHangs }
+    if isExhausted { return .diskFull }
+    guard node.lead != 0, !isLeader else { return nil }
+    let connected: Int = confState.voters.count { $0 == id.rawValue || isLinked(MemberID($0)) }
+    return connected > confState.voters.count / 2 ? nil : .fewPeers
+  }
+
+  private func reviewFitness() {
+    let found: Impairment? = findImpairment()
+    logChange(from: exchange(&fitness.impairment, with: found), to: found)
+    (node.isUnfit, node.campaignsLast) = (found != nil, found != nil && found != .fewPeers)
+    // Failing requests early helps only if another member can serve them. A commit without this disk shows that one can.
+    let isLeftBehind: Bool =
+      found == .walHangs && fitness.walTicks > 2 * hangTicks + fitness.walAllowance
+      && node.log.committed > node.stableIndex
+    let isHanging: Bool = found == .walHangs || found == .storeHangs
+    setStall(isLeftBehind || fitness.space.isExhausted ? (isHanging ? .diskHangs : .diskFull) : nil)
+  }
+
+  /// Lack of space and lost connections are logged where they are found.
+  private func logChange(from former: Impairment?, to new: Impairment?) {
+    guard former != new else { return }
+    let logged: [Impairment?] = [.walHangs, .storeHangs, .diskFails]
+    if let new, logged.contains(new) {
+      log(.error, "this member is not fit to lead or to serve, because \(new.text)")
+    } else if logged.contains(former), new?.preventsServing != true {
+      log(.notice, "the disk completes writes again")
+    }
+  }
+
+  /// While the replica is stalled, its callers fail at once instead of at their timeouts. A leader still serves reads.
+  private func setStall(_ refusal: RPCStatus?) {
+    stall = refusal
+    guard let refusal else { return }
+    let timeout: RPCStatus = refusal == .diskFull ? .timeoutDiskFull : .timeoutDiskHangs
+    for waiting in proposals.removeAll() { output.failures.append((waiting.caller, timeout)) }
+    if !isLeader { for waiting in reads.removeAll() { output.failures.append((waiting.caller, refusal)) } }
+  }
+
+  // MARK: The leader's view
+
+  /// Whether a member is fit and replicates, as this leader sees it. Go etcd and earlier releases do not report an impairment, so only
+  /// their progress counts.
+  func isFit(_ progress: Progress) -> Bool {
+    if progress.id == id.rawValue { return impairment == nil }
+    return progress.isFit && progress.state != .snapshot && progress.catchUpIndex == nil
+      && progress.silentTicks <= options.electionTicks
+  }
+
+  /// Each voter, and whether it is fit. Empty unless this member leads.
+  package var voterFitness: [(id: MemberID, isFit: Bool)] {
+    node.progress.filter { !$0.isLearner }.map { (MemberID($0.id), isFit($0)) }
+  }
+
+  /// Nil unless this member leads.
+  package var failureTolerance: Int? {
+    guard isLeader else { return nil }
+    let voters = voterFitness
+    return Base.failureTolerance(
+      voters: voters.count, fit: voters.count(where: \.isFit),
+      fitWithData: voters.count { $0.isFit && $0.id.rawValue != node.witness })
+  }
+}

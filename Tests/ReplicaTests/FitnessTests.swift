@@ -1,0 +1,94 @@
+import Base
+import Raft
+import StateMachine
+import Storage
+import Testing
+import Wire
+
+@testable import Replica
+
+@Suite struct FitnessTests {
+  private let lone = LoneReplica()
+  private var replica: Replica { lone.replica }
+
+  private func time(_ tick: Int) -> Instant { Instant(nanoseconds: Int64(tick) * 100_000_000) }
+  private func tick(_ ticks: ClosedRange<Int>) { for number in ticks { replica.tick(now: time(number)) } }
+
+  /// Proposes a put whose write the disk does not report.
+  private func beginWrite(bytes: Int = 1) throws {
+    let put = PutRequest(key: [1], value: Bytes(repeating: 0, count: bytes))
+    try replica.proposeOwn(.put(put), id: replica.requestIDs.next(), by: nil, now: time(0))
+    _ = replica.advance(now: time(0))
+  }
+
+  @Test func `a write without progress for an election timeout makes the member unfit until it completes`()
+    throws
+  {
+    try beginWrite()
+    tick(1...10)
+    #expect(replica.impairment == nil)
+    tick(11...40)
+    // Nobody else could serve its clients, so they keep waiting.
+    #expect(replica.impairment == .walHangs && !replica.isFitToServe && !replica.isStalled)
+    lone.write()
+    tick(41...41)
+    #expect(replica.impairment == nil)
+  }
+
+  @Test func `a large write gets more time`() throws {
+    for _ in 0..<16 { try beginWrite(bytes: Limits.Fitness.slowBytesPerSecond / 16) }
+    tick(1...19)
+    #expect(replica.impairment == nil)
+    tick(20...22)
+    #expect(replica.impairment == .walHangs)
+  }
+
+  @Test func `an idle member proves its disk by a test write`() {
+    tick(1...1)
+    lone.write()
+    var results: [Impairment?] = []
+    replica.checkFitness(now: time(1)) { results.append($0) }
+    #expect(results == [nil])
+    tick(2...15)
+    replica.checkFitness(now: time(15)) { results.append($0) }
+    #expect(results.count == 1 && replica.output.diskTasks.count == 1)
+    tick(16...27)
+    #expect(results == [nil, .walHangs])
+    replica.probed(failure: "read-only file system")
+    #expect(replica.impairment == .diskFails)
+  }
+
+  @Test func `a lease does not expire while its renewal waits for the disk, and does afterwards`() throws {
+    try replica.proposeOwn(
+      .leaseGrant(LeaseGrantRequest(ttl: 2, id: 5)), id: replica.requestIDs.next(), by: nil, now: time(0))
+    lone.run()
+    try beginWrite()
+    tick(1...100)
+    lone.write()
+    lone.run()
+    tick(101...102)
+    #expect(try replica.renewLease(LeaseID(5), now: time(102)) == 2)
+    for number in 103...130 {
+      replica.tick(now: time(number))
+      lone.write()
+      lone.run()
+    }
+    #expect(!replica.stateMachine.lessor.exists(LeaseID(5)))
+  }
+
+  @Test func `the clock for leases never runs backwards`() {
+    var clock = LeaseClock()
+    #expect(clock.time(at: time(50)) == time(50))
+    clock.note(delay: .seconds(1))
+    #expect(clock.time(at: time(60)) == time(50) && clock.time(at: time(100)) == time(60))
+  }
+
+  @Test func `the pause after failed transfers doubles`() {
+    var succession = Succession()
+    let waits = (1...4).map { count in
+      succession.attempts[MemberID(2)] = Succession.Attempts(count: count, last: time(0))
+      return (0...200).first { succession.mayTry(MemberID(2), base: .seconds(1), now: time($0)) }
+    }
+    #expect(waits == [10, 20, 40, 80] && succession.mayTry(MemberID(3), base: .seconds(1), now: time(0)))
+  }
+}

@@ -1,0 +1,59 @@
+import Base
+import Raft
+import Replica
+import StateMachine
+import Wire
+
+// The scenes in which disks stop answering while their processes go on.
+
+extension Director {
+  /// An election timeout until the hang is noticed, and another one until a new leader relies on the witness.
+  private static let longestPause: Int64 = 3_000 * millisecond
+  private static let hangTime: Int64 = 6_000 * millisecond
+
+  /// `term` holds the ID of the lease, `start` the newest applied index that was seen, and `span` the time of that.
+  func hangingDisk() {
+    switch act {
+    case 0:
+      guard let leader: Host = readyLeader() else { return }
+      term = 1 << 60 + UInt64(world.now)
+      _ = world.ask(
+        .grant(LeaseGrantRequest(ttl: World.minimumTTL, id: Int64(term))), client: 0, host: leader.place)
+      next("a lease is requested")
+    case 1:
+      guard let first, hasLease(first) else { return }
+      let hanging: [Host] =
+        scene == .allDisksHang
+        ? world.hosts : [world.random.below(2) == 0 ? first : world.pick(world.hosts) ?? first]
+      for host in hanging { host.isDiskHanging = true }
+      (start, span) = (world.truth.index, world.now)
+      next("the disks of \(hanging.map(\.name)) hang")
+    case 2:
+      writeAndRenew()
+      if world.truth.index > start { (start, span) = (world.truth.index, world.now) }
+      expect(
+        scene == .allDisksHang || world.now - span <= Self.longestPause,
+        "writes pause for too long while a disk hangs:\n\(world.state)")
+      guard world.now - since > Self.hangTime else { return }
+      for host in world.hosts { host.isDiskHanging = false }
+      next("the disks work again")
+    case 3:
+      writeAndRenew()
+      guard world.now - since > 2_000 * Self.millisecond, let leader: Host = world.leader else { return }
+      expect(hasLease(leader), "a lease that was renewed all the time has expired while a disk hung")
+      over(isPlayed: true)
+    default: settle()
+    }
+  }
+
+  private func hasLease(_ host: Host) -> Bool {
+    host.member?.stateMachine.lessor.exists(LeaseID(Int64(term))) == true
+  }
+
+  private func writeAndRenew() {
+    guard world.now - proposedAt > 100 * Self.millisecond, let leader: Host = world.leader else { return }
+    proposedAt = world.now
+    propose(1, at: leader)
+    _ = world.ask(.keepAlive(Int64(term)), client: 0, host: leader.place)
+  }
+}
