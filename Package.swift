@@ -180,7 +180,8 @@ let package = Package(
     module(
       "TCPGateway", "Proxy/TCPGateway",
       uses: [
-        "Base", "Platform", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery", "Upstream",
+        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
+        "Upstream",
         "ProxyHistory", "Downstream",
       ]),
     module(

@@ -64,7 +64,7 @@ extension Mirror {
   }
 
   /// True if the store shows a state of the cluster, new or old.
-  private var isReadable: Bool {
+  package var isReadable: Bool {
     // Events of several ranges cannot be put together without progress replies.
     store.isCopy && !isContradicted && !lineage.mayBeMixed && state != .stopped
       && (trustsProgress || options.coverage.ranges.count == 1)

@@ -28,6 +28,12 @@ struct EndpointChoice {
     var isRoleOutdated: Bool = false
     /// Its member belongs to another history, so it gets no connection even as a last resort.
     var isForeign: Bool = false
+    /// Its member has no leader, or reports that it cannot serve.
+    var isUnfit: Bool = false
+    /// Since when it has been unfit while another endpoint was fit, and whether its connections were closed for that.
+    var lagging: (since: Instant, isAbandoned: Bool)?
+
+    var isGood: Bool { isActive && !isRoleOutdated && !isUnfit }
   }
   private var preference: EndpointPreference
   private var entries: [Entry] = []
@@ -71,10 +77,12 @@ struct EndpointChoice {
     func isLeft(_ entry: Entry) -> Bool {
       entry.role ?? .voter == role && !entry.isForeign && !tried.contains(entry.endpoint)
     }
-    func isGood(_ entry: Entry) -> Bool { entry.isActive && !entry.isRoleOutdated }
     // After a rolling restart every endpoint may be inactive, and every member back.
-    let needsGood = entries.contains { isGood($0) && isLeft($0) }
-    func isUsable(_ entry: Entry) -> Bool { isLeft(entry) && (isGood(entry) || !needsGood) }
+    let needsGood = entries.contains { $0.isGood && isLeft($0) }
+    let needsActive = entries.contains { $0.isActive && !$0.isRoleOutdated && isLeft($0) }
+    func isUsable(_ entry: Entry) -> Bool {
+      isLeft(entry) && (needsGood ? entry.isGood : !needsActive || entry.isActive && !entry.isRoleOutdated)
+    }
     let best = entries.filter(isUsable).map(\.endpoint.priority).min()
     let index = preference.choose(among: entries.count) { index in
       let entry = entries[index]
@@ -94,6 +102,20 @@ struct EndpointChoice {
     guard let index = index(of: name) else { return false }
     entries[index].isRoleOutdated = false
     return exchange(&entries[index].role, with: role) ?? .voter != role ?? .voter
+  }
+
+  /// A probe has shown whether the member can serve. Returns true, once, when its connections should end so that clients move on.
+  mutating func found(isFit: Bool, at name: String, now: Instant) -> Bool {
+    guard let index = index(of: name) else { return false }
+    entries[index].isUnfit = !isFit
+    guard !isFit, serving.contains(where: { $0.isGood && $0.role != nil }) else {
+      entries[index].lagging = nil
+      return false
+    }
+    let (since, wasAbandoned): (Instant, Bool) = entries[index].lagging ?? (now, false)
+    let isDue: Bool = now - since >= Limits.Fitness.abandonTime
+    entries[index].lagging = (since, isDue)
+    return isDue && !wasAbandoned
   }
 
   /// Returns true if that is news.

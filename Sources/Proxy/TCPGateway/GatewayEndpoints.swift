@@ -29,8 +29,8 @@ final class GatewayEndpoints {
   /// What each endpoint's probe found last.
   private var identities: [String: ClusterIdentity] = [:]
   private lazy var historyTimer: Timer = Timer(loop) { [unowned self] in reviewHistory() }
-  /// Called with the name of an endpoint whose open connections lead to another history now.
-  var onForeign: (String) -> Void = { _ in }
+  /// Called with the name of an endpoint whose open connections must end: they lead to another history, or to an unfit member.
+  var onAbandon: (String) -> Void = { _ in }
   /// Failed attempts to connect, by the endpoint's name.
   private(set) var failures: [String: UInt64] = [:]
   /// The gateway listens here, so no endpoint may lead here.
@@ -117,7 +117,7 @@ final class GatewayEndpoints {
   private func found(_ finding: RoleProbe.Finding, at name: String) {
     let address: LogField = LogField("address", name)
     let before: RoleProbe.Finding? = findings.updateValue(finding, forKey: name)
-    if case .role(let role, let identity) = finding {
+    if case .role(let role, let identity, _) = finding {
       identities[name] = identity
       history.report(identity, at: name)
       history.report(isVoter: role == .voter, at: name)
@@ -127,7 +127,8 @@ final class GatewayEndpoints {
     reviewHistory()
     switch finding {
     case .unreachable: choice.missed(name)
-    case .role(let role, _):
+    case .role(let role, _, let isFit):
+      defer { review(name, isFit: isFit) }
       guard choice.found(role, at: name) else { return }
       log(.info, "endpoint changed its role; only voters get connections", address, LogField("role", "\(role)"))
       // A promoted learner may have been deactivated when the member that it replaces stopped.
@@ -166,11 +167,19 @@ final class GatewayEndpoints {
       let verdict = history.verdict(on: identities[name] ?? ClusterIdentity())
       guard choice.set(name, isForeign: verdict != .admit), case .refuse(let reason) = verdict else { continue }
       log(.warning, "endpoint gets no connections", LogField("address", name), LogField("error", reason))
-      onForeign(name)
+      onAbandon(name)
     }
   }
 
   // MARK: Health
+
+  private func review(_ name: String, isFit: Bool) {
+    guard choice.found(isFit: isFit, at: name, now: loop.now) else { return }
+    log(
+      .warning, "closing the connections to a member that cannot serve, while another one can",
+      LogField("address", name))
+    onAbandon(name)
+  }
 
   func failed(_ endpoint: Endpoint, _ reason: String) {
     guard choice.contains(endpoint.name) else { return }

@@ -5,15 +5,17 @@ import ProxyHistory
 import TLS
 import Transport
 import Upstream
+import Wire
 
-/// Finds out whether an endpoint of the gateway is a voter, a learner or a witness, and which history it belongs to.
+/// Finds out whether an endpoint of the gateway is a voter, a learner or a witness, whether it is fit to serve, and which history it belongs to.
 ///
 /// The gateway does not read its clients' bytes, so it asks the member itself: learners and witnesses refuse gRPC's health check, and
 /// name their role in the error. The probe keeps its connection open, because another member can take over an address only after that
 /// connection has ended. The gateway is not told which endpoints use TLS, so the probe tries both.
 final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   enum Finding: Equatable {
-    case role(EndpointRole, ClusterIdentity)
+    /// An unfit member has no leader, or reports that it cannot serve.
+    case role(EndpointRole, ClusterIdentity, isFit: Bool)
     /// The endpoint is down or does not answer in time.
     case unreachable
     /// It accepts connections, but not the probe: it requires a client certificate, or does not serve gRPC.
@@ -36,6 +38,7 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   /// Of the present connection; nil until it is checked.
   private var checked: IdentityProbe.Finding?
   private var identityProbe: IdentityProbe?
+  private var reply: Bytes = []
   private var usesTLS: Bool = false
   /// The other choice of `usesTLS` has just failed.
   private var hasTriedOther: Bool = false
@@ -99,8 +102,11 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   }
 
   private func askForRole(_ connection: OutgoingConnection) {
-    let call: Call? = connection.open(
-      .grpc(HealthProbe.callPath, authority: endpoint.name, scheme: usesTLS ? "https" : "http"), self)
+    var request: Request = .grpc(
+      HealthProbe.callPath, authority: endpoint.name, scheme: usesTLS ? "https" : "http")
+    request.headers.add("hasleader", "true")
+    reply = []
+    let call: Call? = connection.open(request, self)
     call?.sendMessage([])
     call?.finish()
   }
@@ -126,15 +132,21 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     backoff = min(backoff * 2, Limits.Gateway.longestRoleInterval)
   }
 
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) { call.consumed(bytes.count) }
+  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+    if reply.count + bytes.count <= Limits.Page.bodyBytes { reply.append(contentsOf: bytes) }
+    call.consumed(bytes.count)
+  }
 
   func callEnded(_ call: Call) {
     let role: EndpointRole = EndpointRole(refusal: call.grpcStatus.message) ?? .voter
     backoff = Limits.Gateway.roleInterval
-    // A learner may be promoted at any time.
+    let isFit: Bool =
+      call.grpcStatus.message != RPCStatus.noLeader.message
+      && (try? HealthCheckResponse(decoding: reply.dropFirst(5)))?.status != .notServing
+    // A learner may be promoted at any time, and a voter may become unfit.
     finish(
-      .role(role, checked?.identity ?? ClusterIdentity()),
-      nextAfter: role == .learner ? Limits.Gateway.roleRetryInterval : Limits.Gateway.roleInterval)
+      .role(role, checked?.identity ?? ClusterIdentity(), isFit: isFit),
+      nextAfter: role == .witness ? Limits.Gateway.roleInterval : Limits.Gateway.roleRetryInterval)
   }
 
   /// `outgoingClosed` or the timeout follows.

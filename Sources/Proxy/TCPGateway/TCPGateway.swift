@@ -48,7 +48,7 @@ final class TCPGateway: ProxyProgram {
     budget = ConnectionBudget(limit: max((limit - Limits.Server.reservedDescriptors) / 2, 1))
     if threadCount > 1 { threads = (0..<threadCount).map { _ in GatewayThread(loop) } }
     eviction = ConnectionEviction(loop, budget) { [unowned self] in sessions }
-    endpoints.onForeign = { [weak self] name in
+    endpoints.onAbandon = { [weak self] name in
       for session in Array(self?.sessions ?? []) where session.endpointName == name { session.close() }
     }
   }

@@ -31,7 +31,7 @@ package struct Director {
     case probe(ID, EndpointURL)
     /// The endpoint has left the cluster: send it no new requests.
     case remove(ID)
-    /// The endpoint no longer answers: close its connections, so that their requests fail now.
+    /// The endpoint no longer answers or applies entries: close its connections, so that their requests fail now.
     case disconnect(ID)
     /// With `staysConnected`: the endpoint gets calls from now on.
     case connected(ID)
@@ -53,6 +53,7 @@ package struct Director {
     case healthy
     /// The endpoint asks for no requests. Its open ones may still succeed.
     case unhealthy
+    /// It has no leader, or takes no entries from it. Its watches get no events.
     case leaderless
     /// Its connection stands, but brings nothing.
     case silent
@@ -87,6 +88,8 @@ package struct Director {
     var isConnected: Bool?
     /// The last probe that passed a connection, and since when probes find the same.
     var health: (found: Health, since: Instant)?
+    /// When a probe last found it healthy.
+    var healthyAt: Instant?
 
     var isFailed: Bool { if case .failed = state { true } else { false } }
 
@@ -344,13 +347,34 @@ package struct Director {
 
   // MARK: Health
 
-  package mutating func probed(_ id: ID, _ health: Health, _ reason: String, at now: Instant) -> [Effect] {
+  package mutating func probed(
+    _ id: ID, _ health: Health, _ reason: String, isCheap: Bool = false, at now: Instant
+  ) -> [Effect] {
     guard let index = index(of: id) else { return [] }
     if health == .unreachable || health == .loop { return missed(index, health, reason, at: now) }
-    guard rules.staysConnected else { return answered(index, health, reason, at: now) }
+    guard rules.staysConnected else {
+      let effects: [Effect] = answered(index, health, reason, at: now)
+      if isCheap, endpoints.count > 1 { endpoints[index].nextProbe = now + Limits.Fitness.cheapProbeInterval }
+      return effects + abandonIfStuck(index, health, at: now)
+    }
     // A single endpoint gets the calls whatever its health.
     let health: Health = endpoints.count > 1 ? health : .healthy
     return answered(index, health, reason, at: now) + checked(index, health, reason, at: now)
+  }
+
+  /// Ends the open requests of an endpoint that applies no entries, so that watches resume elsewhere. Another endpoint must have been
+  /// healthy since: during an election all are leaderless.
+  private mutating func abandonIfStuck(_ index: Int, _ health: Health, at now: Instant) -> [Effect] {
+    if health == .healthy { endpoints[index].healthyAt = now }
+    if health != endpoints[index].health?.found { endpoints[index].health = (health, now) }
+    guard health == .leaderless, endpoints[index].facts.openRequests > 0,
+      let since = endpoints[index].health?.since
+    else { return [] }
+    guard serving.contains(where: { $0.state == .ready && $0.healthyAt ?? since > since }) else {
+      for other in serving where other.state == .ready { probeSoon(other.id, at: now) }
+      return []
+    }
+    return now - since >= Limits.Fitness.abandonTime ? [.disconnect(endpoints[index].id)] : []
   }
 
   private mutating func missed(_ index: Int, _ health: Health, _ reason: String, at now: Instant) -> [Effect] {

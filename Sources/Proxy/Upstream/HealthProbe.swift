@@ -12,6 +12,8 @@ package struct EndpointHealth: Sendable {
   var roundTrip: TimeSpan?
   /// Nil if the probe did not show it.
   var role: EndpointRole?
+  /// The endpoint answers `/health` without a proposal, as our members and Go etcd since 3.5 do.
+  var isCheap: Bool = false
 }
 
 /// Checks an endpoint once, on one of the proxy's own connections. The check also finds out whether the endpoint leads back to this proxy,
@@ -74,10 +76,14 @@ package final class HealthProbe: UpstreamWaiter {
     }
   }
 
-  private func finish(_ health: Director.Health, _ reason: String = "", role: EndpointRole? = nil) {
+  private func finish(
+    _ health: Director.Health, _ reason: String = "", role: EndpointRole? = nil, isCheap: Bool = false
+  ) {
     timer = nil
     call.take()?.cancel()
-    done.take()?(EndpointHealth(health: health, reason: reason, roundTrip: connection?.roundTrip, role: role))
+    done.take()?(
+      EndpointHealth(
+        health: health, reason: reason, roundTrip: connection?.roundTrip, role: role, isCheap: isCheap))
   }
 
   func connected(_ connection: UpstreamConnection) {
@@ -110,9 +116,15 @@ package final class HealthProbe: UpstreamWaiter {
     case (.version, _): finish(.unhealthy, "no answer to GET /health in time")
     case (.health, .success(let body)):
       // Members answer 503 and `{"health":"false"}`. A proxy in between may answer 503 alone.
-      let isUnhealthy: Bool =
-        call.status == 503 || (try? JSONValue(parsing: body))?["health"]?.string == "false"
-      isUnhealthy ? finish(.unhealthy, "it says so itself") : finish(.healthy)
+      let page: JSONValue? = try? JSONValue(parsing: body)
+      let reason: String? = page?["reason"]?.string
+      guard call.status == 503 || page?["health"]?.string == "false" else {
+        return finish(.healthy, isCheap: reason != nil)
+      }
+      let appliesNothing: Bool = [
+        "RAFT NO LEADER", Impairment.walHangs.healthReason, Impairment.diskFull.healthReason,
+      ].contains(reason)
+      finish(appliesNothing ? .leaderless : .unhealthy, "it says so itself")
     }
   }
 

@@ -12,7 +12,7 @@ final class ProbeCall: CallHandler {
 
   /// Nil if the connection cannot be used. Otherwise calls `done` once, after `init` has returned.
   init?(_ connection: UpstreamConnection, get path: String, _ done: @escaping Done) {
-    guard let call = connection.get(path, HeaderList(), self) else { return nil }
+    guard let call = connection.get(path, [IdentityProbe.field: "true"], self) else { return nil }
     (self.call, self.done) = (call, done)
   }
 

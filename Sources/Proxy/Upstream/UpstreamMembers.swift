@@ -328,7 +328,7 @@ package final class UpstreamMembers {
     if let roundTrip = found.roundTrip { director.measured(id, roundTrip) }
     if found.health == .unreachable || found.health == .loop { waiting.lastReason = found.reason }
     let effects: [Director.Effect] = found.role.map { director.found($0, at: id) } ?? []
-    perform(effects + director.probed(id, found.health, found.reason, at: now))
+    perform(effects + director.probed(id, found.health, found.reason, isCheap: found.isCheap, at: now))
     guard let pool = pool(id) else { return }
     let answers: Bool = pool.refusedIdentity != nil || ![.unreachable, .silent, .loop].contains(found.health)
     let isNews: Bool = history.choice.report(answers: answers, at: pool.url)

@@ -91,8 +91,10 @@ class ForwardedCall: ForwardedRequest {
     }
     replyGauge = FrameGauge(limit: proxy.limits.receive)
     guard call.didReceiveAll else { return messagesBegan(call) }
-    // A member with a full disk did nothing, and another one may have space.
-    guard RPCStatus(call.grpcStatus) == .diskFull, hasWholeBody, attempts < proxy.members.pools.count else {
+    // A member with a full or hanging disk did nothing, and another one may serve.
+    guard [.diskFull, .diskHangs].contains(RPCStatus(call.grpcStatus)), hasWholeBody,
+      attempts < proxy.members.pools.count
+    else {
       return sendHead(call, isWholeReply: true)
     }
     passOverMember()

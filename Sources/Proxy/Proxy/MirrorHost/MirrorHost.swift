@@ -343,7 +343,9 @@ final class MirrorHost {
     return UInt64(max(0, age == .always ? loop.wallNanoseconds : age.nanoseconds)) / 1_000_000_000
   }
 
-  var answersDuringOutage: Bool { mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now)) }
+  var answersDuringOutage: Bool {
+    mirror.isReadable && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
+  }
 
   /// For replies while the cluster cannot be reached; otherwise 0.
   var staleSeconds: UInt64 { mirror.isClusterAway ? max(1, ageSeconds) : 0 }
