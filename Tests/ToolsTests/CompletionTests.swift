@@ -11,7 +11,7 @@ import Testing
 
   @Test func `commands are completed at every depth, shortened ones above them included`() {
     #expect(names("mem") == ["member"])
-    #expect(names("mem", "") == ["add", "list", "promote", "remove", "replace", "update"])
+    #expect(names("mem", "") == ["add", "can-stop", "list", "promote", "remove", "replace", "update"])
     #expect(names("--endpoints", "get", "lease", "k") == ["keep-alive"])
     #expect(names("-w", "json", "snapshot", "s") == ["save", "status"])
     #expect(names("help", "le") == ["lease"])

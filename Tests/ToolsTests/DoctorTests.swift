@@ -17,11 +17,13 @@ import Wire
                    etcdctl space recover
         note     the members have different versions: 3.4.45 (m1), 3.4.46 (m2)
                    upgrade the older ones at the next occasion
-        1 problem, 1 note: 2 members, leader m1, revision 9
+        1 problem, 1 note: 2 members, leader m1, revision 9, failure tolerance 0
 
         """)
     cluster.members[0].facts?.alarms = []
-    #expect(DoctorReport(cluster).text().hasSuffix("\nhealthy: 2 members, leader m1, revision 9\n"))
+    #expect(
+      DoctorReport(cluster).text().hasSuffix(
+        "\nhealthy: 2 members, leader m1, revision 9, failure tolerance 0\n"))
   }
 
   @Test func `a small screen keeps findings before members, and members before remedies`() {

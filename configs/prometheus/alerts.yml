@@ -227,6 +227,25 @@ groups:
           summary: "{{ $labels.instance }} found its data damaged and repaired it within the last day."
           description: It serves again, but its disk may be failing. `etcdctl doctor` names the cause and the directory.
 
+      - alert: etcdMemberUnfit
+        expr: etcd_server_impaired{job=~".*etcd.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdmemberunfit
+          summary: "{{ $labels.instance }} is not fit to lead: {{ $labels.reason }}."
+          description: Its disk hangs, fails or is full, or it is not connected to a quorum. The cluster cannot count on it.
+
+      # Only the leader has these metrics. It also sees a witness that nobody scrapes.
+      - alert: etcdVoterNotKeepingUp
+        expr: max by (job, member_id) (etcd_server_voter_is_fit{job=~".*etcd.*"}) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdvoternotkeepingup
+          summary: "The leader of {{ $labels.job }} cannot count on member {{ $labels.member_id }}."
+          description: The member is down, unfit or behind, so the cluster tolerates one failure less.
+
       - alert: etcdHistoryConflict
         expr: etcd_server_history_conflicts{job=~".*etcd.*"} > 0
         for: 1m

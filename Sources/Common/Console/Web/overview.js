@@ -121,7 +121,7 @@ export class Overview {
     const activity = page(`console/activity?since=${history.since}`).then(reply => history.add(reply), () => {})
     try {
       this.facts = await page('diagnosis/cluster').catch(error => {
-        if (error.isForbidden) return publicFacts('Only users with the role root may see its state.')
+        if (error.isForbidden) return publicFacts('Unknown. Only users with the role root may see its state.')
         // Behind this proxy are members of Go etcd.
         if (error.status === 404) return publicFacts('Its state is not known here.')
         throw error
@@ -184,21 +184,26 @@ export class Overview {
 
   drawState(members, findings) {
     const answering = members.filter(member => member.facts)
-    const worst = ['problem', 'warning'].find(kind => findings.some(finding => finding.severity === kind)) ?? 'good'
+    const { isPublic, failureTolerance } = this.facts
+    // Without a term, all that is known of a member is that it runs.
+    const isUnknown = isPublic || failureTolerance === undefined && members.some(({ facts }) => facts && !Number(facts.term))
+    const worst = ['problem', 'warning'].find(kind => findings.some(finding => finding.severity === kind)) ?? (isUnknown ? 'note' : 'good')
     const leader = members.find(member => answering.some(({ facts }) => parseInt(facts.leader, 16) && facts.leader === member.id))
     const number = findings.filter(finding => finding.severity === worst).length
     const refusesWrites = findings.some(({ severity, subject }) => severity === 'problem' && subject === 'alarm')
     const title = !leader ? 'No leader: the cluster accepts no writes'
       : refusesWrites ? 'The cluster refuses writes'
       : worst === 'problem' ? `The cluster works, but has ${plural(number, 'problem')}`
-      : worst === 'warning' ? `The cluster works; ${plural(number, 'thing needs', 'things need')} your attention` : 'All is well'
+      : worst === 'warning' ? `The cluster works; ${plural(number, 'thing needs', 'things need')} your attention`
+      : isUnknown ? 'The health of the cluster is unknown' : 'All is well'
     this.state.className = `state ${leader ? worst : 'problem'}`
     document.title = `${leader ? signs[worst] : signs.problem} etcd`
     show(this.state, sign(leader ? worst : 'problem'), h('h1', null, title),
-      h('p.quiet', null, this.facts.isPublic ? plural(members.length, 'member')
+      h('p.quiet', null, isPublic ? plural(members.length, 'member')
         : `${answering.length} of ${plural(members.length, 'member')} ${members.length === 1 ? 'answers' : 'answer'}`,
         leader && `, ${leader.name || leader.id} leads`,
-        answering.length > 0 && `. Revision ${count(Math.max(...answering.map(({ facts }) => facts.revision)))}.`))
+        answering.length > 0 && `. Revision ${count(Math.max(...answering.map(({ facts }) => facts.revision)))}.`,
+        ` Failure tolerance: ${failureTolerance ?? 'unknown'}.`))
   }
 
   drawMembers(members) {
@@ -215,6 +220,7 @@ export class Overview {
     const name = h('td', null, h(`i.swatch.${this.colors.get(member.id)}`), h('b', null, member.name || 'not started yet'), ' ',
       facts?.leader === member.id && h('span.badge', null, 'leader'), member.isLearner && h('span.badge', null, 'learner'),
       member.isWitness && h('span.badge', { title: 'It votes, stores no keys and never leads' }, 'witness'),
+      facts?.impairment && [' ', h('span.badge.plain', { title: 'It is not fit to lead' }, facts.impairment.replace('_', ' '))],
       priority !== 1 && [' ', h('span.badge.plain', { title: 'A leader hands over to a member with a higher --leader-priority' }, `priority ${priority}`)],
       h('small', null, member.clientURLs?.join(', ') || member.id))
     if (member.hidden) return h('tr', null, name, h('td.quiet', { colspan: 9 }, member.hidden))

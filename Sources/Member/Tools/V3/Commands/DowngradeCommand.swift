@@ -21,6 +21,18 @@ private func step(_ action: DowngradeRequest.DowngradeAction, _ use: String, _ s
     let printer = try invocation.printer()
     let reply = try invocation.reply(EtcdRPC.downgrade, query)
     try printer.show(reply, "Downgrade \(use.prefix { $0 != " " }) success, cluster version \(reply.version)")
+    if action != .cancel { warnOfWitness(invocation) }
+  }
+}
+
+/// The request has succeeded, so a member list that cannot be read is no error.
+private func warnOfWitness(_ invocation: Invocation) {
+  let members: [ClusterMember] = (try? invocation.reply(EtcdRPC.memberList, MemberListRequest()).members) ?? []
+  for member in members where member.isWitness || member.mayBeWitness {
+    Output.errorLine(
+      "Warning: \(member.title) is a witness, and Go etcd cannot run as one. Keep this program on its machine, or replace it by a "
+        + "member with data first. Before you stop a member, check with `etcdctl member can-stop`: Go's `endpoint health` ignores a witness."
+    )
   }
 }
 

@@ -16,7 +16,7 @@ extension Command {
     commands: [
       Command(
         use: "health", short: "Checks the healthiness of endpoints specified in `--endpoints` flag",
-        run: endpointHealth),
+        run: { invocation throws(Failure) in try EndpointHealthCheck(invocation: invocation).run() }),
       Command(
         use: "status", short: "Prints out the status of endpoints specified in `--endpoints` flag",
         long:
@@ -40,13 +40,20 @@ extension Command {
     short: "Transfers leadership to another etcd cluster member.", run: runMoveLeader)
 }
 
+extension Invocation {
+  /// Nil without `--cluster`.
+  func clusterMembers() throws(Failure) -> [ClusterMember]? {
+    guard flags.bool("cluster") else { return nil }
+    return try reply(EtcdRPC.memberList, MemberListRequest(linearizable: true)) {
+      "failed to fetch endpoints from etcd cluster member list: \($0)"
+    }.members
+  }
+}
+
 /// The endpoints of `--endpoints`, or with `--cluster` those of all members.
 private func targets(_ invocation: Invocation) throws(Failure) -> [String] {
-  guard invocation.flags.bool("cluster") else { return try invocation.endpoints() }
-  let reply = try invocation.reply(EtcdRPC.memberList, MemberListRequest(linearizable: true)) {
-    "failed to fetch endpoints from etcd cluster member list: \($0)"
-  }
-  return reply.members.flatMap(\.clientURLs)
+  if let members: [ClusterMember] = try invocation.clusterMembers() { return members.flatMap(\.clientURLs) }
+  return try invocation.endpoints()
 }
 
 /// Calls the endpoints one after another. For each that fails, prints what `failed` says of it, and the reason. Returns the last failure.
@@ -86,33 +93,6 @@ private func endpointHashKV(_ invocation: Invocation) throws(Failure) {
     failed: { "Failed to get the hash of endpoint \($0)" }, replied: { replies.append(($0, $1)) })
   try printer.hashKV(replies)
   if let failure { throw Failure(.error, failure.explained) }
-}
-
-/// Calls all endpoints at once. A reply of "permission denied" counts as healthy, because it too needs a quorum.
-private func endpointHealth(_ invocation: Invocation) throws(Failure) {
-  let printer = try invocation.printer()
-  let endpoints = try targets(invocation)
-  var clients: [Client] = []
-  for endpoint in endpoints { clients.append(try invocation.client(for: [endpoint])) }
-  let loop = invocation.loop
-  let deadline = invocation.deadline
-  var list: [EndpointHealth] = []
-  var failures: [(failure: RPCFailure, client: Client)] = []
-  for (endpoint, client) in zip(endpoints, clients) {
-    let start = loop.now
-    client.call(EtcdRPC.range, RangeRequest(key: "health".bytes), deadline: deadline) { result in
-      var health = EndpointHealth(endpoint: endpoint, took: GoDuration.text(loop.now - start))
-      if case .failure(let failure) = result, !failure.means(.permissionDenied) {
-        health.error = failure.description
-        failures.append((failure, client))
-      }
-      list.append(health)
-    }
-  }
-  while list.count < endpoints.count { loop.turn(waits: true) }
-  let causes = failures.map { invocation.explaining($0.failure, $0.client).causes }.joined()
-  try printer.health(list)
-  if list.contains(where: { !$0.isHealthy }) { throw Failure(.error, "unhealthy cluster\(causes)") }
 }
 
 private func runDefrag(_ invocation: Invocation) throws(Failure) {

@@ -30,7 +30,7 @@ extension Command {
       Command(
         use: "promote <memberID>", short: "Promotes a non-voting member in the cluster",
         long: "Promotes a non-voting learner member to a voting one in the cluster.", run: promote),
-      replaceMember,
+      replaceMember, canStopMember,
     ])
 }
 

@@ -9,7 +9,8 @@ import Wire
 
 /// Asks every member over each of its client URLs, all at once, and puts together what they say.
 final class ClusterVisit {
-  private let invocation: Invocation
+  let invocation: Invocation
+  private let comparesData: Bool
   private let signer: Client
   /// Empty without a user, or if none can sign in now: without a quorum nobody can.
   private var token: String { signer.token }
@@ -25,8 +26,11 @@ final class ClusterVisit {
   private var known: [ClusterMember] = []
   /// The endpoints are proxies with a namespace. Nil until that matters and is known.
   private var hasNamespace: Bool?
+  /// The cluster ID that most endpoints have named.
+  private var clusterID: UInt64?
 
-  init(_ invocation: Invocation) throws(Failure) {
+  init(_ invocation: Invocation, comparesData: Bool) throws(Failure) {
+    self.comparesData = comparesData
     self.invocation = invocation
     // A member that is down is a finding, and no reason for a line each.
     invocation.logsFailedAttempts = false
@@ -142,9 +146,11 @@ final class ClusterVisit {
       try askPeerPort(of: &cluster.members[index])
     }
     chooseEndpoints(for: &cluster, given)
-    if !invocation.flags.bool("no-hash"), !invocation.flags.bool("watch") {
-      try readHashes(of: &cluster.members, places, omissions: &cluster.omissions)
+    cluster.foreigners = try foreignHistories(among: given, cluster).merging(foreignClusters(given, records)) {
+      $1
     }
+    try checkProgress(of: &cluster.members, places)
+    if comparesData { try readHashes(of: &cluster.members, places, omissions: &cluster.omissions) }
   }
 
   /// Events name keys, and come from the members themselves. A user of a namespace is not meant to see those of other namespaces.
@@ -172,6 +178,8 @@ final class ClusterVisit {
       answers.count { $0.header?.clusterID == answer.header?.clusterID }
     }
     let lists: [[ClusterMember]] = zip(answers, votes).filter { $1 == votes.max() }.map(\.0.members)
+    clusterID =
+      zip(answers, votes).first { $1 == votes.max() && $0.members.contains { $0.id != 0 } }?.0.header?.clusterID
     if let list = lists.first(where: { $0.contains { $0.id != 0 } }) ?? lists.first {
       return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     }
@@ -238,6 +246,31 @@ final class ClusterVisit {
     return found
   }
 
+  /// Endpoints with another cluster ID. A member's own URL is left to the findings about that member.
+  private func foreignClusters(_ given: [String], _ records: [ClusterMember]) -> [String: String] {
+    let advertised: Set<String> = Set(records.flatMap(\.clientURLs).map { ClientEndpoint($0).authority })
+    var found: [String: String] = [:]
+    for endpoint in given where !advertised.contains(ClientEndpoint(endpoint).authority) {
+      guard let own: UInt64 = clusterID, let id: UInt64 = try? statuses[endpoint]?.get().header?.clusterID,
+        id != own
+      else { continue }
+      found[endpoint] =
+        "serves the cluster \(ClusterID(id).hex), and the examined cluster is \(ClusterID(own).hex)"
+    }
+    return found
+  }
+
+  func isAnswering(_ endpoint: String) -> Bool { statuses[endpoint]?.reason == nil }
+
+  /// The member that answered at an endpoint during the last visit.
+  func member(at endpoint: String) -> MemberID? {
+    if let id: UInt64 = try? statuses[endpoint]?.get().header?.memberID { return MemberID(id) }
+    let authority: String = ClientEndpoint(endpoint).authority
+    return known.first { $0.clientURLs.contains { ClientEndpoint($0).authority == authority } }.map {
+      MemberID($0.id)
+    }
+  }
+
   // MARK: Pages
 
   private func readPages(of members: inout [ClusterFacts.Member], _ places: [String?]) throws(Failure) {
@@ -260,6 +293,8 @@ final class ClusterVisit {
       case _ where statuses[place]?.reason != nil: continue
       case .refused(_, let reason), .noAnswer(let reason):
         members[index].unchecked[Self.machine] = reason
+        // This makes the member test its disk, and needs no user. The metrics then have the result.
+        if case .refused = page.body { _ = try fetch("/health", [place]) }
         members[index].facts = try statusFacts(of: members[index], at: place)
       case .notUnderstood: members[index].facts = try statusFacts(of: members[index], at: place)
       }
@@ -379,7 +414,7 @@ final class ClusterVisit {
     if usable != given { cluster.etcdctl.endpoints = usable.isEmpty ? cluster.reachable : usable }
   }
 
-  private struct Page {
+  struct Page {
     var body: CallOutcome<Bytes>
     /// What the server has shown.
     var certificate: CertificateValidity?
@@ -388,7 +423,7 @@ final class ClusterVisit {
   }
 
   /// The pages by endpoint.
-  private func fetch(
+  func fetch(
     _ path: String, _ endpoints: [String], received: @escaping (String) -> Void = { _ in }
   ) throws(Failure) -> [String: Page] {
     var targets: [(endpoint: String, settings: ClientSettings)] = []
@@ -412,39 +447,10 @@ final class ClusterVisit {
       uniquingKeysWith: { first, _ in first })
   }
 
-  // MARK: Hashes
-
-  /// Hashes each member's keys at the newest revision that all have.
-  private func readHashes(
-    of members: inout [ClusterFacts.Member], _ places: [String?], omissions: inout [String]
-  ) throws(Failure) {
-    let reached: [Int] = members.indices.filter { index in
-      places[index].map { statuses[$0]?.reason == nil } == true && (members[index].facts?.revision ?? 0) > 0
-    }
-    guard reached.count > 1, let revision = reached.compactMap({ members[$0].facts?.revision }).min() else {
-      return
-    }
-    let replies = try call(
-      EtcdRPC.hashKV, HashKVRequest(revision: revision), reached.compactMap { places[$0] },
-      timeout: Limits.Etcdctl.doctorHashTime)
-    for (index, reply) in zip(reached, replies) {
-      switch reply {
-      case .success(let reply) where reply.header?.memberID == members[index].id.rawValue:
-        members[index].hash = ClusterFacts.KeyHash(
-          hash: Int64(reply.hash), revision: revision, compactRevision: reply.compactRevision)
-      case .success: members[index].unchecked["the data"] = "another member answered"
-      // Learners serve no hashes, and no member has one at the revision of a compaction.
-      case .failure(let failure) where members[index].isLearner || failure.means(.compacted):
-        omissions.append("the data of \(members[index].title): \(failure.status.message)")
-      case .failure(let failure): members[index].unchecked["the data"] = failure.status.message
-      }
-    }
-  }
-
   // MARK: Calls
 
   /// Calls all endpoints at once. The replies are in the order of the endpoints.
-  private func call<Query, Reply>(
+  func call<Query, Reply>(
     _ unary: Unary<Query, Reply>, _ query: Query, _ endpoints: [String],
     timeout: TimeSpan = Limits.Etcdctl.doctorTime
   ) throws(Failure) -> [Result<Reply, RPCFailure>] {

@@ -12,8 +12,8 @@ extension Command {
     use: "doctor", short: "Says what is wrong with the cluster, and what to do",
     long: """
       Asks every member, over each URL that it advertises, and says what is wrong: members and URLs that do not reply, a lost
-      quorum, alarms, data, clocks, versions and settings that differ, certificates that end soon, disks that are slow or full,
-      stores near their quota.
+      quorum, alarms, data, clocks, versions and settings that differ, certificates that end soon, disks that are slow, full or
+      hanging, members that make no progress, stores near their quota. The last line says how many more voters may fail.
 
       Below each line is what to do. Commands run as they are printed. The newest events of the last hour follow.
 
@@ -34,7 +34,8 @@ private func examine(_ invocation: Invocation) throws(Failure) {
   try invocation.expectArguments(0, "doctor command accepts no arguments")
   let printer = try invocation.printer()
   try printer.require(.simple, .json)
-  let visit: ClusterVisit = try ClusterVisit(invocation)
+  let visit: ClusterVisit = try ClusterVisit(
+    invocation, comparesData: !invocation.flags.bool("no-hash") && !invocation.flags.bool("watch"))
   if invocation.flags.bool("watch") { return try DoctorWatch(invocation, visit, printer).run() }
   let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try visit.facts() }
   for notice in visit.notices { Output.errorLine(notice) }

@@ -98,6 +98,7 @@ struct DoctorReport {
   private func role(of member: ClusterFacts.Member) -> String {
     if member.facts == nil { return "no reply" }
     if !member.isServing { return "no leader" }
+    if case .unfit = facts.standing(of: member) { return "unfit" }
     return member.isWitness
       ? "witness" : member.isLearner ? "learner" : member.id == facts.leader ? "leader" : "follower"
   }

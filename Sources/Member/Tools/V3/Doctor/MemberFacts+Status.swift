@@ -16,6 +16,7 @@ extension MemberFacts {
     revision = status.header?.revision ?? 0
     isLearner = status.isLearner
     alarms = status.errors.compactMap(AlarmFacts.init(error:))
+    if let metrics { readFitness(from: metrics) }
     guard status.dbSize > 0 else { return }
     var store = StoreFacts()
     store.sizeBytes = status.dbSize
@@ -26,6 +27,19 @@ extension MemberFacts {
       residentBytes = ClusterPlaces.metric("process_resident_memory_bytes", in: metrics)
     }
     self.store = store
+  }
+
+  /// Our members tell this to users who may not read `/diagnosis`.
+  private mutating func readFitness(from metrics: Bytes) {
+    let lines: [String] = metrics.split(separator: UInt8(ascii: "\n")).map { String(utf8: Bytes($0)) }
+    impairment = Impairment.allCases.first {
+      lines.contains("etcd_server_impaired{reason=\"\($0.rawValue)\"} 1")
+    }
+    let voters: [String] = lines.filter { $0.hasPrefix("etcd_server_voter_is_fit{") }
+    guard !voters.isEmpty else { return }
+    unfitVoters = voters.filter { $0.hasSuffix(" 0") }.compactMap { line in
+      line.split(separator: "\"").dropFirst().first.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
+    }
   }
 }
 

@@ -40,7 +40,7 @@ enum ClusterPlaces {
     }
     let endpoints: [String] = places.compactMap(\.response?.endpoint)
     for index in places.indices where places[index].member.mayBeWitness {
-      let row: ClusterFacts.Member = try ClusterVisit(invocation).visit(
+      let row: ClusterFacts.Member = try ClusterVisit(invocation, comparesData: false).visit(
         places[index].member, through: endpoints)
       (places[index].member.isWitness, places[index].facts) = (row.isWitness, row.facts)
     }
