@@ -41,7 +41,7 @@ WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-p
          "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
          "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate", "extreme_inputs", "client_ports", "start_forms", "flags",
          "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates", "deployments", "watch_history", "formats_of_38",
-         "false_alarms", "repair_restarts"]
+         "false_alarms", "repair_restarts", "stop_checks"]
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
 MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway", "readonly-proxy",
@@ -56,6 +56,7 @@ MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes 
 MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
 LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts lists locks", "packages", "migration"]
+LONG += ["health_table three", "health_table witness", "health_table single", "hanging_disks single_member full_disk_with_priority"]
 LONG += ["backup_histories bucket releases", "proxy_history long"]
 LONG += ["proxy_memory", "kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
@@ -68,7 +69,8 @@ LONG += ["etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages
 LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling", "upgrades under_load", "upgrades with_witness"] + SHORT_MATRIX
 # These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
 PROOF = ["auth guessing load", "grpc_proxy profiles", "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas",
-         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs", "night", "console million"]
+         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs", "night", "console million",
+         "hanging_disks leader leader_beside_witness follower_beside_witness"]
 
 
 class Job:

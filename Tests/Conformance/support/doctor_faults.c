@@ -1,7 +1,8 @@
 // Preloaded: faults of a machine, switched by files in the folder FAULTS while a process runs. `clock` holds the seconds by which its clock
-// is ahead, `sync` the milliseconds that each sync takes longer.
+// is ahead, `sync` the milliseconds that each sync takes longer. While `hang` holds 1 no sync returns, and while `readonly` does, each fails.
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -27,7 +28,15 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
   return result;
 }
 
+static int sync_with(const char *name, int descriptor) {
+  while (fault("hang")) usleep(20000);
+  if (fault("readonly")) { errno = EROFS; return -1; }
+  return ((int (*)(int))dlsym(RTLD_NEXT, name))(descriptor);
+}
+
 int fdatasync(int descriptor) {
   usleep(fault("sync") * 1000);
-  return ((int (*)(int))dlsym(RTLD_NEXT, "fdatasync"))(descriptor);
+  return sync_with("fdatasync", descriptor);
 }
+
+int fsync(int descriptor) { return sync_with("fsync", descriptor); }

@@ -1,4 +1,4 @@
-"""Wrong clocks and slow disks for single members; see doctor_faults.c."""
+"""Wrong clocks and slow, hanging or read-only disks for single members; see doctor_faults.c."""
 import functools
 import os
 import shutil

@@ -1,0 +1,242 @@
+"""Broken states against every health check. No check that covers the broken part may say healthy, and each must say so once it is mended.
+
+usage: health_table.py [case ...]
+
+Authentication is on, so that the console can be read as root and as another user. The alerts are evaluated by promtool on the members' real metrics.
+"""
+import contextlib
+import json
+import os
+import re
+import shutil
+import signal
+
+from support.browser import Browser
+from support.clusters import Cluster
+from support.damage import flip_text, store_path
+from support.faults import Faults
+from support.fronts import fetch
+from support.lib import OURCTL, OURS, ROOT, Score, free_port, need, run, scratch, until
+from support.mounts import may_mount, mounted
+from support.witnesses import WitnessCluster
+
+need(OURS, "our etcd")
+need(shutil.which("promtool") or "promtool", "Debian's prometheus")
+RULES = os.path.join(ROOT, "configs", "prometheus", "alerts.yml")
+MEMBER = ["/health", "/readyz"]
+CLUSTER = ["endpoint health", "doctor", "console as root", "console as another user", "alerts"]
+# Alerts about the machine that runs the test.
+UNRELATED = "etcdDiskNearlyFull|etcdDiskLowSpace|etcdClocksDiffer"
+
+
+class Checks:
+    """The health checks of one cluster. Each method returns True if its check says healthy."""
+
+    def __init__(self, score, cluster, backups=None):
+        self.score, self.cluster, self.backups = score, cluster, backups
+        self.members = list(getattr(cluster, "everyone", cluster.members))
+        self.entry = self.subject = cluster.members[0]
+        self.extra_endpoints = []
+        for member in self.members:
+            member.stop()
+            member.faults = Faults()
+            member.env = member.faults.env
+            member.start()
+        for words in ("user add root:r", "user grant-role root root", "user add other:o", "auth enable"):
+            assert run([OURCTL, "--endpoints", self.entry.endpoint, *words.split()])[0] == 0
+        self.by_name = {"/health": lambda: self.page("/health"), "/readyz": lambda: self.page("/readyz"),
+                        "endpoint health": lambda: self.ctl("endpoint", "health", "--cluster")[0] == 0,
+                        "doctor": lambda: re.search("^healthy", self.ctl("doctor")[1], re.M) is not None,
+                        "console as root": lambda: self.console("root", "r"), "console as another user": lambda: self.console("other", "o"),
+                        "alerts": self.alerts, "backup verify": lambda: run([OURCTL, "backup", "verify", self.backups, "--max-age", "30s"])[0] == 0}
+        self.tokens = {}
+
+    def ctl(self, *words):
+        endpoints = ",".join([self.entry.endpoint, *self.extra_endpoints])
+        return run([OURCTL, "--endpoints", endpoints, "--user", "root:r", "--command-timeout", "2s", *words])
+
+    def page(self, path):
+        try:
+            return fetch(self.subject.url + path, timeout=3)[0] == 200
+        except OSError:
+            return False
+
+    def console(self, user, password):
+        with Browser(self.entry.url) as page:
+            assert page.shows("This cluster has users and roles"), page.text
+            page.fill("user", user)
+            page.fill("password", password)
+            page.click("Sign in", "dialog button")
+            # Without a quorum nobody can sign in.
+            return until(lambda: page.rows(".state h1")[0].startswith(("All", "The", "No")), 10) and "All is well" in page.text
+
+    def alerts(self):
+        """No alert fires if the metrics stay as they are for twenty minutes."""
+        with open(RULES) as rules:
+            names = set(re.findall(r"etcd_\w+", rules.read()))
+        series = []
+        for member in self.members:
+            try:
+                lines = fetch(member.url + "/metrics", timeout=2)[1].splitlines()
+            except OSError:
+                lines = []
+            for line in [line for line in lines if re.match(r"\w*", line)[0] in names and "_bucket" not in line] + ["up %d" % bool(lines)]:
+                name, labels, value = re.fullmatch(r"(\w+)(?:\{(.*)\})? (\S+)", line).groups()
+                labels = ",".join(filter(None, ['job="etcd",instance="%s"' % member.name, labels]))
+                series.append({"series": "%s{%s}" % (name, labels), "values": "%sx20" % value})
+        quiet = {"expr": 'ALERTS{alertstate="firing",alertname!~"%s"}' % UNRELATED, "eval_time": "20m", "exp_samples": []}
+        path = scratch("alerts.json")
+        with open(path, "w") as file:
+            json.dump({"rule_files": [RULES], "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [quiet]}]}, file)
+        code, out, err = run(["promtool", "test", "rules", path])
+        assert code == 0 or "ALERTS" in out + err, out + err
+        return code == 0
+
+    def row(self, state, subject, covering, fault):
+        """`fault` is a context in which the state is broken."""
+        self.subject = subject
+        # The console never tells another user that all is well.
+        healthy = [name for name in covering if name != "console as another user"]
+        for name in healthy:
+            self.score.check("before %s: %s says healthy" % (state, name), until(self.by_name[name], 40), self.ctl("doctor"))
+        with fault:
+            for name in covering:
+                self.score.check("%s: %s does not say healthy" % (state, name), until(lambda name=name: not self.by_name[name](), 40))
+
+
+@contextlib.contextmanager
+def killed(*members):
+    for member in members:
+        member.kill()
+    yield
+    for member in members:
+        member.start(wait=False)
+
+
+@contextlib.contextmanager
+def paused(member):
+    member.process.send_signal(signal.SIGSTOP)
+    yield
+    member.process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def disk_fault(member, name):
+    member.faults.set(name, 1)
+    yield
+    member.faults.end(name)
+    # A real write to a read-only disk ends the member.
+    if not member.is_up():
+        member.start(wait=False)
+
+
+@contextlib.contextmanager
+def as_leader(checks, member, fault):
+    leader = checks.cluster.leader()
+    token = leader.call("Auth/Authenticate", name="root", password="r").token
+    leader.call("Maintenance/MoveLeader", targetID=member.member_id, metadata=[("token", token)])
+    with fault:
+        yield
+
+
+@contextlib.contextmanager
+def alarm(checks, kind):
+    token = checks.entry.call("Auth/Authenticate", name="root", password="r").token
+    fields = {"memberID": checks.entry.member_id, "alarm": kind, "metadata": [("token", token)]}
+    checks.entry.call("Maintenance/Alarm", action=1, **fields)
+    yield
+    checks.entry.call("Maintenance/Alarm", action=2, **fields)
+
+
+@contextlib.contextmanager
+def unstarted_voter(checks):
+    added = until(lambda: re.search(r"Member +(\w+) added", checks.ctl("member", "add", "new", "--peer-urls", "http://127.0.0.1:%d" % free_port())[1]))
+    yield
+    assert until(lambda: checks.ctl("member", "remove", added[1])[0] == 0)
+
+
+@contextlib.contextmanager
+def other_cluster(checks):
+    checks.extra_endpoints = [Cluster([OURS]).members[0].endpoint]
+    yield
+    checks.extra_endpoints = []
+
+
+@contextlib.contextmanager
+def filled(place):
+    def is_full():
+        run(["sh", "-c", "dd if=/dev/zero bs=1M >> %s/filler" % place])
+    for _ in range(3):
+        until(is_full, 1)
+    yield
+    os.remove(place + "/filler")
+
+
+@contextlib.contextmanager
+def cut_off(member):
+    member.cluster.cut_off.add(member)
+    yield
+    member.cluster.cut_off.clear()
+
+
+def three(score):
+    with mounted(200) if may_mount() else contextlib.nullcontext() as place:
+        checks = Checks(score, Cluster([OURS] * 3, places={2: place and place + "/data"}))
+        entry, second, third = checks.members
+        checks.row("a member is killed", second, MEMBER + CLUSTER, killed(second))
+        checks.row("a member is paused", second, MEMBER + CLUSTER, paused(second))
+        checks.row("the quorum is lost", entry, MEMBER + CLUSTER, killed(second, third))
+        checks.row("an idle follower's disk hangs", second, MEMBER + CLUSTER, as_leader(checks, entry, disk_fault(second, "hang")))
+        checks.row("the leader's disk hangs", second, MEMBER + CLUSTER, as_leader(checks, second, disk_fault(second, "hang")))
+        checks.row("a follower's disk is read-only", second, MEMBER + CLUSTER, as_leader(checks, entry, disk_fault(second, "readonly")))
+        if place:
+            checks.row("a follower's disk is full", third, MEMBER + CLUSTER, filled(place))
+        checks.row("a voter was added and never started", entry, CLUSTER, unstarted_voter(checks))
+        checks.row("the endpoints belong to two clusters", entry, ["doctor"], other_cluster(checks))
+        checks.cluster.kill()
+
+
+def witness(score):
+    checks = Checks(score, WitnessCluster(relayed=True))
+    entry, second, voter = checks.members
+    checks.row("the witness is killed", voter, MEMBER + CLUSTER, killed(voter))
+    checks.row("the witness is paused", voter, MEMBER + CLUSTER, paused(voter))
+    checks.row("the witness's disk hangs", voter, MEMBER + CLUSTER, disk_fault(voter, "hang"))
+    checks.row("the witness is cut off", voter, MEMBER + CLUSTER, cut_off(voter))
+    checks.row("the second member is killed", second, MEMBER + CLUSTER, as_leader(checks, entry, killed(second)))
+    checks.row("the second member is cut off", second, MEMBER + CLUSTER, as_leader(checks, entry, cut_off(second)))
+    checks.row("the disk of the leader beside a witness hangs", second, MEMBER + CLUSTER, as_leader(checks, second, disk_fault(second, "hang")))
+    checks.cluster.kill()
+
+
+@contextlib.contextmanager
+def moved_away(place):
+    os.rename(place, place + ".away")
+    yield
+    os.rename(place + ".away", place)
+
+
+@contextlib.contextmanager
+def damaged_value(checks):
+    assert checks.ctl("put", "key", "the-precious-value")[0] == 0
+    checks.entry.stop()
+    flip_text(store_path(checks.entry), b"the-precious-value")
+    checks.entry.start(wait=False)
+    assert until(lambda: "CORRUPT" in checks.ctl("alarm", "list")[1]), checks.entry.tail()
+    yield
+
+
+def single(score):
+    backups = scratch("backups")
+    os.mkdir(backups)
+    checks = Checks(score, Cluster([OURS], ["--backup-dir", backups]), backups)
+    member = checks.entry
+    checks.row("the alarm NOSPACE is raised", member, ["/health", *CLUSTER], alarm(checks, 1))
+    checks.row("the alarm CORRUPT is raised", member, MEMBER + CLUSTER, alarm(checks, 2))
+    checks.row("the only member's disk hangs", member, MEMBER + CLUSTER, disk_fault(member, "hang"))
+    checks.row("the backup location is gone", member, ["doctor", "console as root", "console as another user", "alerts", "backup verify"],
+               moved_away(backups))
+    checks.row("a value of the only member is damaged", member, MEMBER + CLUSTER, damaged_value(checks))
+
+
+Score("health_table").run([three, witness, single])
