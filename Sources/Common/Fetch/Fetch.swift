@@ -14,8 +14,12 @@ package struct WebRequest: Sendable {
   package var body: Bytes?
   /// For the whole request. Nil: it may take for ever.
   package var timeout: TimeSpan?
-  /// Ends a request that transfers nothing for so long. Nil: never.
+  /// Ends a request that transfers less than a byte per second for so long. Nil: never.
   package var stallTimeout: TimeSpan?
+  /// Ends a request that transfers no byte at all for so long. Nil: never.
+  package var silenceTimeout: TimeSpan?
+  /// CA certificates in PEM, in place of the system's file of them. The system's directory of certificates is trusted in any case.
+  package var caCertificates: Bytes?
   package var followsRedirects = false
   package var signature: AWSSignature?
   /// A longer reply is an error, unless it is received in pieces.

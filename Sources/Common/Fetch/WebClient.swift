@@ -27,7 +27,7 @@ package final class WebClient {
     _ request: WebRequest, receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
   ) -> Result<WebReply, WebFailure> {
     ccurl_easy_reset(easy)  // keeps the connection
-    let received = ReceivedReply(limit: request.replyBytes, sink: receive)
+    let received = ReceivedReply(limit: request.replyBytes, silence: request.silenceTimeout, sink: receive)
     // libcurl 7.88 would sign this line, which it does not send.
     var headers = request.signature == nil ? ccurl_list_append(nil, "Expect:") : nil
     for line in request.headers { headers = ccurl_list_append(headers, line) }
@@ -66,7 +66,9 @@ package final class WebClient {
     setTimes(request)
     sign(request)
     trust()
+    if let certificates: Bytes = request.caCertificates { trust(certificates) }
     receive(received)
+    if request.silenceTimeout != nil { watchProgress(received) }
   }
 
   private func add(_ body: UnsafeRawBufferPointer) {
@@ -113,6 +115,16 @@ package final class WebClient {
     ccurl_set_pointer(easy, CURLOPT_HEADERDATA, context)
   }
 
+  /// libcurl calls back about once a second, also while nothing is transferred.
+  private func watchProgress(_ received: ReceivedReply) {
+    let callback: curl_xferinfo_callback = { context, _, downloaded, _, uploaded in
+      ReceivedReply.of(context).isSilent(after: Int64(downloaded + uploaded)) ? 1 : 0
+    }
+    ccurl_set_pointer(easy, CURLOPT_XFERINFOFUNCTION, unsafeBitCast(callback, to: UnsafeRawPointer.self))
+    ccurl_set_pointer(easy, CURLOPT_XFERINFODATA, Unmanaged.passUnretained(received).toOpaque())
+    set(CURLOPT_NOPROGRESS, 0)
+  }
+
   /// libcurl ignores these two variables, which choose the CA certificates of Go programs. As Go: crypto/x509,
   /// root_unix.go.
   private func trust() {
@@ -122,11 +134,24 @@ package final class WebClient {
     }
   }
 
+  private func trust(_ certificates: Bytes) {
+    certificates.withUnsafeBytes { bytes in
+      var blob: curl_blob = curl_blob(
+        data: UnsafeMutableRawPointer(mutating: bytes.baseAddress), len: bytes.count,
+        flags: UInt32(CURL_BLOB_COPY))
+      ccurl_set_pointer(easy, CURLOPT_CAINFO_BLOB, &blob)
+    }
+  }
+
   private func perform(_ request: WebRequest, _ received: ReceivedReply) -> Result<WebReply, WebFailure> {
     let result: CURLcode = ccurl_easy_perform(easy)
     if received.isStopped { return .failure(.cancelled) }
     if received.isTooLarge {
       return .failure(.unreachable("\(request.url): the answer is larger than \(request.replyBytes) bytes"))
+    }
+    if result == CURLE_ABORTED_BY_CALLBACK, let silence: TimeSpan = request.silenceTimeout {
+      return .failure(
+        .unreachable("\(request.method) \(request.url): no reply for \(GoDuration.text(silence))"))
     }
     guard result == CURLE_OK else {
       return .failure(.unreachable("\(request.method) \(request.url): \(received.reason(result))"))
@@ -144,10 +169,14 @@ private final class ReceivedReply {
   private var isSuccess = false
   private let limit: Int
   private let sink: ((UnsafeRawBufferPointer) -> Bool)?
+  private let silence: TimeSpan?
+  /// The bytes transferred so far, and the monotonic second in which that number last changed.
+  private var progress: (bytes: Int64, second: Int)?
   let failure: UnsafeMutablePointer<CChar>
 
-  init(limit: Int, sink: ((UnsafeRawBufferPointer) -> Bool)?) {
+  init(limit: Int, silence: TimeSpan?, sink: ((UnsafeRawBufferPointer) -> Bool)?) {
     self.limit = limit
+    self.silence = silence
     self.sink = sink
     failure = .allocate(capacity: Int(CURL_ERROR_SIZE))
     failure.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
@@ -185,6 +214,17 @@ private final class ReceivedReply {
       headers[name.lowercased()] = String(value.drop { $0.isWhitespace }.prefix { !$0.isNewline })
     }
     return count
+  }
+
+  /// Whether the number of transferred bytes has stayed the same for too long.
+  func isSilent(after bytes: Int64) -> Bool {
+    var now: timespec = timespec()
+    clock_gettime(CLOCK_MONOTONIC, &now)
+    guard let progress, progress.bytes == bytes, let silence else {
+      progress = (bytes, now.tv_sec)
+      return false
+    }
+    return Double(now.tv_sec - progress.second) > silence.seconds
   }
 
   func reason(_ code: CURLcode) -> String {
