@@ -120,7 +120,8 @@ let package = Package(
         "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "Watchers", "StateMachine",
       ]),
     module(
-      "Backup", "Member/Backup", uses: ["Base", "Platform", "Wire", "Fetch", "Storage", "V2Tree", "CShim"]),
+      "Backup", "Member/Backup",
+      uses: ["Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CShim"]),
     module(
       "Monitoring", "Member/Monitoring",
       uses: [
@@ -245,7 +246,7 @@ let package = Package(
     support("KeyIndexCheck", uses: ["Base", "StateMachine"]),
     support("MemoryNetwork", uses: ["Base", "Event", "HTTP"]),
     support("MemoryStore", uses: ["Base", "Storage"]),
-    tests("BackupTests", uses: ["Base", "Platform", "Wire", "Storage", "Backup"]),
+    tests("BackupTests", uses: ["Base", "Platform", "Wire", "Diagnosis", "Storage", "Backup"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Checksums", "Storage", "MemoryStore"]),
     tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),

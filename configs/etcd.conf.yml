@@ -119,6 +119,10 @@ backup-interval: 6h0m0s
 # keeps all.
 backup-retention: 168h0m0s
 
+# File with keys from `openssl rand -hex 32`, one per line; the first one encrypts the backups.
+# Empty: they are not encrypted.
+backup-encryption-key-file:
+
 # URL of an S3-compatible store; empty takes $AWS_ENDPOINT_URL, or Amazon's.
 backup-s3-endpoint:
 

@@ -21,10 +21,10 @@ import Testing
     #expect(AWSProfile("third", in: text).keys == nil)
   }
 
-  @Test func `the little XML that is needed`() {
-    let text = "<?xml version=\"1.0\"?><L><C><Key>a&amp;lt;b</Key></C><C><Key>c</Key></C><T>false</T></L>"
-    #expect(XMLText.elements("C", in: text).compactMap { XMLText.value("Key", in: $0) } == ["a&lt;b", "c"])
-    #expect(XMLText.value("T", in: text) == "false" && XMLText.value("U", in: text) == nil)
+  @Test func `a nested setting is not one of the profile`() {
+    let text: String = "[default]\ns3 =\n  region = nested\n\n  ca_bundle = nested\nregion = eu\n"
+    #expect(AWSProfile("default", in: text)["region"] == "eu")
+    #expect(AWSProfile("default", in: text)["ca_bundle"] == nil)
   }
 
   @Test(arguments: ["s3://b/p/q", "s3://b", "s3://b/"])

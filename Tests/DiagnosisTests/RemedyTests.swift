@@ -62,6 +62,8 @@ import Testing
     cluster.members[0].facts?.compactRevision = 8_000
     #expect(cluster.commands == [])
     cluster.members[1].facts?.backupTarget = "s3://b/c"
+    cluster.members[1].facts?.backup = BackupFacts(
+      json: JSONValue(["restorableSeconds": .integer(1_800_000_000)]))
     #expect(cluster.commands.first?.hasSuffix(" undelete --from=s3://b/c /a --deletion 8000") == true)
     cluster.events[0].time = .seconds(1_799_990_000)
     #expect(cluster.lines == [] && cluster.recentEvents == [])

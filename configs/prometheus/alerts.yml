@@ -283,6 +283,16 @@ groups:
           summary: "The backups of {{ $labels.instance }} end {{ $value | humanizeDuration }} ago."
           description: Its log says why. Until the target of --backup-dir is back, changes wait in the data directory.
 
+      - alert: etcdBackupsMissing
+        expr: |
+          etcd_backup_last_success_timestamp_seconds{job=~".*etcd.*"} == 0 and etcd_backup_enabled{job=~".*etcd.*"} == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdbackupsmissing
+          summary: "No backup of {{ $labels.instance }} is known to be restorable."
+          description: The target of --backup-dir has no snapshot of this member, or cannot be reached. `etcdctl doctor` says why.
+
       - alert: etcdCertificateEndsSoon
         expr: etcd_server_certificate_expiry_timestamp_seconds{job=~".*etcd.*"} - time() < 7 * 24 * 60 * 60
         for: 1h

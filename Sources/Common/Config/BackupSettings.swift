@@ -16,6 +16,8 @@ package struct BackupSettings: Hashable, Sendable {
   package var credentialsFile = ""
   /// Where a request names the bucket: `auto`, `path` or `virtual`.
   package var addressing: String = "auto"
+  /// The keys that encrypt the backups. Empty: they are not encrypted.
+  package var keyFile: String = ""
 
   /// What is wrong with the settings; nil if nothing is.
   var fault: String? {
@@ -24,6 +26,7 @@ package struct BackupSettings: Hashable, Sendable {
     }
     if target.isEmpty {
       if addressing != "auto" { return "--backup-s3-addressing belongs to --backup-dir" }
+      if !keyFile.isEmpty { return "--backup-encryption-key-file belongs to --backup-dir" }
       return endpoint.isEmpty && region.isEmpty && credentialsFile.isEmpty
         ? nil
         : "--backup-s3-endpoint, --backup-s3-region and --backup-s3-credentials-file belong to --backup-dir"

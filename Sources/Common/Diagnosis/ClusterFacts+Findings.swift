@@ -13,6 +13,7 @@ extension ClusterFacts {
     found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
     found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
     found += members.compactMap(repair) + members.compactMap(quarantine) + [difference()].compactMap(\.self)
+    found += members.compactMap(backups)
     found += versions() + settings() + failedChecks() + deletions()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)
@@ -49,6 +50,7 @@ extension ClusterFacts {
       parts.append("revision \(revision)")
     }
     parts.append("failure tolerance " + (failureTolerance.map { "\($0)" } ?? "unknown"))
+    if let backupSummary { parts.append(backupSummary) }
     return parts.joined(separator: ", ")
   }
 

@@ -50,6 +50,8 @@ package struct MemberFacts: Hashable, Sendable {
   package var quarantine: [String] = []
   /// `--backup-dir`. Nil without backups.
   package var backupTarget: String?
+  /// Nil without backups, and for earlier releases.
+  package var backup: BackupFacts?
   package var isAuthEnabled: Bool?
   package var residentBytes: Int64?
   package var certificates: [CertificateFacts] = []
@@ -136,7 +138,7 @@ extension MemberFacts: JSONRecord {
       JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
       JSONField("compactRevision", \.compactRevision), JSONField("backupTarget", \.backupTarget),
       JSONField("history", \.history), JSONField("conflicts", \.conflicts),
-      JSONField("quarantine", \.quarantine),
+      JSONField("quarantine", \.quarantine), JSONField("backup", \.backup),
     ]
   }
 }

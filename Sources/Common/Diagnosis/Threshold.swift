@@ -18,6 +18,9 @@ enum Threshold {
   static let freeWitnessDisk: Int64 = 10 * 1_000 * 1_000
   /// A repair stays a finding for a week, so that a weekly look sees it.
   static let recentRepair: TimeSpan = .seconds(7 * 86_400)
+  /// Working backups are at most half a minute old. The second age is that of the alert `etcdBackupsBehind`.
+  static let lateBackup: TimeSpan = .seconds(2 * 60)
+  static let staleBackup: TimeSpan = .seconds(15 * 60)
   /// Older events seldom explain what is wrong now. `etcdctl events` has them.
   static let recentEvent: TimeSpan = .seconds(3_600)
   /// So many events and deletions leave the findings room on a screen.

@@ -8,8 +8,11 @@
 // A `BackupLabel` names the history of each chain. `BackupCatalog` chooses among the histories in a location, `BackupLineage` finds the
 // timeline of a moment, and `RestorePlanner` its files.
 //
-// It may import Base, Platform, Wire, Storage, V2Tree and Fetch. It has no threads of its own: `Server` runs it on three threads, and
-// passes the time. Only the keys for a bucket read a clock.
+// `BackupAudit` checks that the target still has what was written, and `BackupStatus` is what the member reports of that. A
+// `BackupCheckpoint` lets `backup verify` compare a restore with the live store. `EncryptingTarget` encrypts all files.
+//
+// It may import Base, Platform, Wire, Diagnosis, TLS, Storage, V2Tree and Fetch. It never uses the event loop: a member runs it on the three
+// threads of `BackupThreads`, and the tools call it directly.
 
 import Base
 import Glibc
@@ -17,8 +20,21 @@ import Platform
 
 /// Why a backup could not be written or read. The text says what to do.
 package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible {
+  package enum Kind: Sendable {
+    /// A file was read, and its content is wrong.
+    case damage
+    /// A file needs a key that is not there, or is not encrypted although there is a key.
+    case key
+    case other
+  }
+
   package var description: String
-  package init(_ description: String) { self.description = description }
+  package var kind: Kind
+
+  package init(_ description: String, kind: Kind = .other) {
+    self.description = description
+    self.kind = kind
+  }
 
   static let stopped: BackupError = BackupError("the member stops")
 }

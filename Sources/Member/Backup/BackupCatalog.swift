@@ -15,7 +15,10 @@ package struct BackupCatalog {
     let groups: [BackupLabel?: [BackupChain]] = Dictionary(grouping: chains.filter { !$0.isEmpty }, by: \.label)
     let found: [BackupTimeline] = groups.map { label, chains in
       var history: History?
-      for chain in chains where history == nil {
+      // After a key rotation only the newer folders may be readable.
+      let newestFirst: [BackupChain] = chains.sorted { lastPart(of: $0.path) > lastPart(of: $1.path) }
+      let isEncrypted: Bool = chains.contains { $0.keyID != nil }
+      for chain in isEncrypted ? newestFirst : chains where history == nil {
         do throws(BackupError) { history = try label?.read(in: chain.path, of: target) } catch {
           warnings.append("\(target.text)/\(chain.path)/\(label?.name ?? "") cannot be used: \(error)")
         }

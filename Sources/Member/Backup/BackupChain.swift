@@ -12,8 +12,13 @@ package struct BackupChain: Sendable {
   private(set) var superseded: [BackupFile] = []
   /// Empty while the history is unknown. More than one only if two clones of a data directory labeled the folder at the same time.
   package internal(set) var labels: Set<BackupLabel>
+  /// Ascending by index and time.
+  package internal(set) var checkpoints: [BackupCheckpoint]
 
-  package init(path: String, _ files: [BackupFile], labels: Set<BackupLabel> = []) {
+  package init(
+    path: String, _ files: [BackupFile], labels: Set<BackupLabel> = [], checkpoints: [BackupCheckpoint] = []
+  ) {
+    self.checkpoints = checkpoints.sorted()
     self.path = path
     self.labels = labels
     snapshots = files.filter(\.isSnapshot).sorted { ($0.last, $0.through) < ($1.last, $1.through) }
@@ -28,6 +33,8 @@ package struct BackupChain: Sendable {
   package var through: BackupTime? { files.map(\.through).max() }
   /// Nil if the history is unknown.
   package var label: BackupLabel? { labels.count == 1 ? labels.first : nil }
+  /// The ID of the key that encrypts the files, as the name of the folder gives it.
+  package var keyID: String? { BackupKey.id(ofFolder: path) }
   /// The folders above the chain's own. Empty if the listing began below them.
   package var cluster: String { String(path.split(separator: "/").dropLast(2).last ?? "") }
   package var member: String { String(path.split(separator: "/").dropLast().last ?? "") }
@@ -47,13 +54,14 @@ package struct BackupChain: Sendable {
   }
 
   func filter(_ isKept: (BackupFile) -> Bool) -> BackupChain {
-    BackupChain(path: path, files.filter(isKept), labels: labels)
+    BackupChain(path: path, files.filter(isKept), labels: labels, checkpoints: checkpoints)
   }
 
   /// Mostly the newest one: then nothing is sorted, since a chain may have tens of thousands of files.
   package mutating func add(_ file: BackupFile) {
     if !file.isSnapshot, file.first > entries.last?.last ?? 0 { return entries.append(file) }
-    self = BackupChain(path: path, files.filter { $0 != file } + [file], labels: labels)
+    self = BackupChain(
+      path: path, files.filter { $0 != file } + [file], labels: labels, checkpoints: checkpoints)
   }
 
   package mutating func remove(_ removed: Set<BackupFile>) {
@@ -70,6 +78,7 @@ package struct BackupChain: Sendable {
   package static func chains(of paths: some Sequence<String>) -> [BackupChain] {
     var found: [String: [BackupFile]] = [:]
     var labels: [String: Set<BackupLabel>] = [:]
+    var checkpoints: [String: [BackupCheckpoint]] = [:]
     for path in paths {
       let parts = path.split(separator: "/")
       guard let name = parts.last else { continue }
@@ -78,10 +87,12 @@ package struct BackupChain: Sendable {
         found[folder, default: []].append(file)
       } else if let label = BackupLabel(name: name) {
         labels[folder, default: []].insert(label)
+      } else if let checkpoint = BackupCheckpoint(name: name) {
+        checkpoints[folder, default: []].append(checkpoint)
       }
     }
     return Set(found.keys).union(labels.keys).sorted().map {
-      BackupChain(path: $0, found[$0] ?? [], labels: labels[$0] ?? [])
+      BackupChain(path: $0, found[$0] ?? [], labels: labels[$0] ?? [], checkpoints: checkpoints[$0] ?? [])
     }
   }
 
@@ -98,6 +109,9 @@ package struct BackupChain: Sendable {
     }
     return found
   }
+
+  /// The files that restore the newest state: a snapshot and the entries behind it. Empty without a snapshot.
+  package var newestState: [BackupFile] { snapshots.last.map { [$0] + continuation(of: $0.last) } ?? [] }
 
   /// Times between which every moment can be restored. What lies between two of them is lost.
   package var spans: [ClosedRange<BackupTime>] {

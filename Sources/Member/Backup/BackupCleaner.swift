@@ -74,7 +74,8 @@ package final class BackupCleaner {
       !chain.overlaps(current)
       && chain.files.allSatisfy { $0.last <= newest.last && $0.revision <= newest.revision }
     try expire(isReplaced ? chain.files : chain.unneeded(since: oldest), in: &chain)
-    if chain.isEmpty { try target.remove("\(chain.path)/\(label.name)") }
+    guard chain.isEmpty else { return }
+    for name in chain.checkpoints.map(\.name) + [label.name] { try target.remove("\(chain.path)/\(name)") }
   }
 
   private func expire(_ unneeded: [BackupFile], in chain: inout BackupChain) throws(BackupError) {
@@ -162,18 +163,26 @@ package final class BackupCleaner {
   private func fetch(
     _ file: BackupFile, in folder: String, adding: (AppliedLogReader.Record) -> Void = { _ in }
   ) throws -> Bool {
-    try target.copy("\(folder)/\(file.name)", to: scratch, on: disk)
+    do { try target.copy("\(folder)/\(file.name)", to: scratch, on: disk) } catch let error as BackupError
+      where error.kind != .other
+    {
+      noteDamage(of: file, in: folder, "\(error)")
+      return false
+    }
     let source: any DiskFile = try disk.open(scratch, .read)
     defer { source.close() }
     do { try file.checkLog(source, adding) } catch {
-      let fault: String = (error as? WALError)?.fault ?? "\(error)"
-      log(
-        .warning,
-        "\(target.text)/\(folder)/\(file.name) cannot be merged: \(fault); run `etcdctl backup verify`")
-      damaged.insert(file)
+      noteDamage(of: file, in: folder, (error as? WALError)?.fault ?? "\(error)")
       return false
     }
     return true
+  }
+
+  private func noteDamage(of file: BackupFile, in folder: String, _ fault: String) {
+    log(
+      .warning,
+      "\(target.text)/\(folder)/\(file.name) cannot be merged: \(fault); run `etcdctl backup verify`")
+    damaged.insert(file)
   }
 }
 

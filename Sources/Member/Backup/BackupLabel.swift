@@ -32,28 +32,14 @@ package struct BackupLabel: Hashable, Sendable {
   static func write(_ history: History, in folder: String, of target: any BackupTarget, stop: AtomicFlag)
     throws(BackupError)
   {
-    var content: Bytes? = Self.content(history)
-    _ = try target.writeChecked("\(folder)/\(BackupLabel(history).name)", stop: stop) { content.take() }
+    try target.writeRecord(
+      history.json, as: "history", to: "\(folder)/\(BackupLabel(history).name)", stop: stop)
   }
 
   package func read(in folder: String, of target: any BackupTarget) throws(BackupError) -> History {
-    var bytes: Bytes = []
-    try target.read("\(folder)/\(name)") { piece throws(BackupError) in
-      guard bytes.count + piece.count <= Limits.Backup.labelBytes else {
-        throw BackupError("the file is too long")
-      }
-      bytes += piece
-    }
-    guard let json: JSONValue = try? JSONValue(parsing: bytes), let record: JSONValue = json["history"],
-      json["crc"]?.uint64 == Self.checksum(record), let history: History = History(json: record),
+    guard let history: History = History(json: try target.readRecord("history", from: "\(folder)/\(name)")),
       BackupLabel(history) == self
-    else { throw BackupError("the file is damaged") }
+    else { throw .damagedRecord }
     return history
   }
-
-  private static func content(_ history: History) -> Bytes {
-    JSONValue(["history": history.json, "crc": .integer(checksum(history.json))]).serialized() + "\n".bytes
-  }
-
-  private static func checksum(_ record: JSONValue) -> UInt64 { UInt64(CRC32C.of(record.serialized())) }
 }

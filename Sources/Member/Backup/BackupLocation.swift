@@ -8,7 +8,7 @@ package enum BackupLocation: Sendable {
 
   /// - Parameters:
   ///   - endpoint: URL of the object store. Empty: that of `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`, or Amazon's.
-  ///   - region: empty: that of `AWS_REGION` or `AWS_DEFAULT_REGION`, or `us-east-1`.
+  ///   - region: empty: that of `AWS_REGION` or `AWS_DEFAULT_REGION`, that of the AWS profile, or `us-east-1`.
   ///   - credentialsFile: empty: that of `AWS_SHARED_CREDENTIALS_FILE`, or `~/.aws/credentials` and `~/.aws/config`.
   ///   - addressing: `auto`, `path` or `virtual`. Empty: `auto`.
   package init(
@@ -34,13 +34,22 @@ package enum BackupLocation: Sendable {
         addressing: style, keys: S3KeySource(file: credentialsFile)))
   }
 
-  /// - Parameter stop: ends a transfer that is under way. Nil in a tool.
-  package func open(stop: AtomicFlag? = nil) throws(BackupError) -> any BackupTarget {
-    switch self {
-    case .directory(let path): DirectoryTarget(path)
-    case .bucket(let location): try S3Target(location, stop: stop)
-    }
+  /// - Parameters:
+  ///   - keys: nil: files are not encrypted.
+  ///   - allowsUnencrypted: read unencrypted files even though there are keys.
+  ///   - stop: ends a transfer that is under way. Nil in a tool.
+  package func open(keys: BackupKeyFile?, allowsUnencrypted: Bool = false, stop: AtomicFlag? = nil)
+    throws(BackupError) -> any BackupTarget
+  {
+    let stored: any BackupTarget =
+      switch self {
+      case .directory(let path): DirectoryTarget(path)
+      case .bucket(let location): try S3Target(location, stop: stop)
+      }
+    return EncryptingTarget(stored, keys: keys, allowsUnencrypted: allowsUnencrypted)
   }
+
+  var isDirectory: Bool { if case .directory = self { true } else { false } }
 
   /// Call it after `stop` was raised: waits until a `credential_process` is gone, so that it does not outlive the member.
   package func close() {

@@ -35,6 +35,8 @@ package final class BackupReader {
     _ file: BackupFile, in folder: String, to local: String, _ received: (Int64) throws -> Void = { _ in }
   ) throws -> BackupFile {
     do { try target.copy("\(folder)/\(file.name)", to: local, on: disk, received) } catch {
+      // The file is there, so another listing would explain nothing.
+      if let error = error as? BackupError, error.kind != .other { throw error }
       if relisted?.path != folder || relisted?.files.contains(file) == true {
         guard let paths: [String] = try? target.list(folder).map(\.path) else { throw error }
         relisted = BackupChain.chains(of: paths).first { $0.path == folder } ?? BackupChain(path: folder, [])

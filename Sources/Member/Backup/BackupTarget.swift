@@ -22,13 +22,13 @@ extension BackupTarget {
   /// As `scan`, for a reader that runs beside the members. A scan during a merge may miss both the merged file and its parts, which would
   /// look like a gap. The next scan has the merged file.
   package func list(_ folder: String) throws(BackupError) -> [BackupObject] {
-    Array(Set(try scan(folder) + scan(folder)))
+    Array(Dictionary(try (scan(folder) + scan(folder)).map { ($0.path, $0) }) { $1 }.values)
   }
 
-  /// Writes a file and compares what the target returns. Returns its size.
+  /// Writes a file and compares what the target returns.
   func writeChecked(
     _ path: String, stop: AtomicFlag, _ next: () throws(BackupError) -> Bytes?
-  ) throws(BackupError) -> UInt64 {
+  ) throws(BackupError) -> WrittenFile {
     let written: Digest256 = Digest256()
     var count: UInt64 = 0
     try write(path) { () throws(BackupError) in
@@ -39,11 +39,14 @@ extension BackupTarget {
       return piece
     }
     let found: Digest256 = Digest256()
-    try read(path) { piece throws(BackupError) in
-      if stop.isRaised { throw .stopped }
-      found.update(piece)
-    }
-    if written.finish() == found.finish() { return count }
+    do throws(BackupError) {
+      try read(path) { piece throws(BackupError) in
+        if stop.isRaised { throw .stopped }
+        found.update(piece)
+      }
+      let digest: Bytes = written.finish()
+      if digest == found.finish() { return WrittenFile(bytes: count, digest: digest) }
+    } catch { if error.kind == .other { throw error } }
     let outcome: String = (try? remove(path)) == nil ? "cannot be removed" : "is removed again"
     throw BackupError("\(text)/\(path) was not what had been written, and \(outcome)")
   }
@@ -69,4 +72,12 @@ extension BackupTarget {
 package struct BackupObject: Hashable, Sendable {
   package var path: String
   package var bytes: Int64
+  /// Changes when the file is written again: its ETag, or the time of its last change. Empty if the target does not tell.
+  var version: String = ""
+}
+
+/// The size and the SHA-256 of a file's content, before any encryption.
+struct WrittenFile {
+  var bytes: UInt64
+  var digest: Bytes
 }

@@ -3,34 +3,42 @@ import Platform
 import Storage
 
 /// How the backups of a member stand after a step.
-package struct BackupProgress: Hashable, Sendable {
+package struct BackupProgress: Equatable, Sendable {
   /// Everything up to this entry can be restored from the target.
   package var last: UInt64 = 0
   package var through = BackupTime(milliseconds: 0)
   /// Written since the start.
   package var bytes: UInt64 = 0
   package var needsSnapshot = false
+  /// The target was listed in this step.
+  package var isChecked: Bool = false
+  /// Something is wrong although the step has succeeded: files were lost, or the key file cannot be read.
+  package var problem: BackupError?
+  /// The ID of the key that encrypts the files. Nil without encryption.
+  package var key: String?
   package init() {}
 }
 
 /// Copies a member's entries and snapshots to the target, and reads each file back. Blocks its thread.
 ///
-/// A folder holds one timeline from one data directory. When either changes, the backups continue in a new folder.
+/// A folder holds one timeline from one data directory, under one key. When one of them changes, the backups continue in a new folder.
 package final class BackupUploader {
-  private let target: any BackupTarget
+  let target: any BackupTarget
   /// Between two snapshots.
-  private let interval: TimeSpan
-  private let disk: any Disk
+  let interval: TimeSpan
+  let disk: any Disk
   /// Where the closed files of `BackupSpool` are.
-  private let spool: String
+  let spool: String
   /// `CLUSTER/MEMBER` in the target.
   private let folder: String
-  private let log: Log
-  private let stop: AtomicFlag
+  let log: Log
+  let stop: AtomicFlag
   /// What the target has. Nil: it has to be listed, at the start and after a failure.
-  private var chain: BackupChain?
-  private var copiedThrough: UInt64 = 0
-  private var bytes: UInt64 = 0
+  var chain: BackupChain?
+  var copiedThrough: UInt64 = 0
+  var checks: Checks = Checks()
+  /// Nil without encryption.
+  let keys: BackupKeyFile?
   /// The last entry that an earlier process wrote to the spool.
   private let inherited: UInt64
   /// Nil while it is unknown.
@@ -40,12 +48,14 @@ package final class BackupUploader {
   ///   - spool: the directory of a `BackupSpool`.
   ///   - folder: of `BackupChain.folder`.
   ///   - inherited: `BackupSpool.last` when the spool was opened.
+  ///   - keys: those with which `target` was opened.
   ///   - stop: ends a transfer that is under way.
   package init(
     _ target: any BackupTarget, interval: TimeSpan, _ disk: any Disk, spool: String, folder: String,
-    inherited: UInt64 = 0, log: Log, stop: AtomicFlag
+    inherited: UInt64 = 0, keys: BackupKeyFile? = nil, log: Log, stop: AtomicFlag
   ) {
     self.inherited = inherited
+    self.keys = keys
     self.target = target
     self.interval = interval
     self.disk = disk
@@ -67,7 +77,8 @@ package final class BackupUploader {
       let waiting = try onDisk(BackupSpool.closed(disk, in: spool))
       for file in waiting {
         if file.last > copiedThrough {
-          try copy(file, to: chain.path)
+          let written: WrittenFile = try copy(file, to: chain.path)
+          audit(of: chain.path).wrote(file, written, now: now)
           copiedThrough = file.last
           chain.add(file)
           self.chain = chain
@@ -82,11 +93,12 @@ package final class BackupUploader {
     }
   }
 
-  private func copy(_ file: BackupFile, to folder: String) throws(BackupError) {
+  private func copy(_ file: BackupFile, to folder: String) throws(BackupError) -> WrittenFile {
     let source = try onDisk(disk.open(spool + "/" + file.name, .read))
     defer { source.close() }
     var offset = 0
-    bytes += try target.writeChecked("\(folder)/\(file.name)", stop: stop) { () throws(BackupError) in
+    let written: WrittenFile = try target.writeChecked("\(folder)/\(file.name)", stop: stop) {
+      () throws(BackupError) in
       var piece = Bytes(repeating: 0, count: Limits.Backup.pieceBytes)
       let count = try piece.withUnsafeMutableBufferPointer { buffer throws(BackupError) in
         try onDisk(source.read(into: UnsafeMutableRawBufferPointer(buffer), at: offset))
@@ -95,16 +107,8 @@ package final class BackupUploader {
       piece.removeSubrange(count...)
       return piece.isEmpty ? nil : piece
     }
-  }
-
-  private func progress(_ chain: BackupChain, now: BackupTime) -> BackupProgress {
-    let snapshot = chain.snapshots.last
-    let end = snapshot.flatMap { chain.continuation(of: $0.last).last } ?? snapshot
-    var progress = BackupProgress()
-    if let end { (progress.last, progress.through) = (end.last, end.through) }
-    progress.bytes = bytes
-    progress.needsSnapshot = chain.needsSnapshot(now: now, interval: interval)
-    return progress
+    checks.writtenBytes += written.bytes
+    return written
   }
 
   // MARK: Snapshots
@@ -121,7 +125,8 @@ package final class BackupUploader {
       var chain = try knownChain(now: now)
       let writer = SnapshotWriter(ExportSource(view, v2: v2, history: history))
       var isAtEnd = false
-      bytes += try target.writeChecked("\(chain.path)/\(file.name)", stop: stop) { () throws(BackupError) in
+      let written: WrittenFile = try target.writeChecked("\(chain.path)/\(file.name)", stop: stop) {
+        () throws(BackupError) in
         if isAtEnd { return nil }
         do throws(BoltError) {
           if let piece = try writer.nextChunk(bytes: Limits.Backup.pieceBytes) { return piece }
@@ -129,11 +134,15 @@ package final class BackupUploader {
         isAtEnd = true
         return writer.digest()
       }
+      checks.writtenBytes += written.bytes
+      audit(of: chain.path).wrote(file, written, now: now)
       chain.add(file)
+      (self.chain, checks.isSnapshotOwed) = (chain, false)
       // Files were merged or removed since the last snapshot.
-      let kept: BackupChain = try listed().first { $0.path == chain.path } ?? chain
-      self.chain = kept
-      return progress(kept, now: now)
+      try check(now: now)
+      var progress: BackupProgress = progress(try knownChain(now: now), now: now)
+      (progress.isChecked, progress.problem) = (true, checks.loss.take())
+      return progress
     } catch {
       self.chain = nil
       throw error
@@ -146,7 +155,7 @@ package final class BackupUploader {
     BackupChain.chains(of: try target.scan(folder).map(\.path))
   }
 
-  private func knownChain(now: BackupTime) throws(BackupError) -> BackupChain {
+  func knownChain(now: BackupTime) throws(BackupError) -> BackupChain {
     if let chain { return chain }
     let name: String = try chosenName()
     let existing: BackupChain? = try listed().first { $0.path == "\(folder)/\(name)" }
@@ -162,11 +171,15 @@ package final class BackupUploader {
         .warning,
         "the backups have entries that this data directory does not have; they continue in \(found.path)")
     } else if !isOfOwnTimeline(found) {
-      try finishParent(found, with: waiting)
+      if hasCurrentKey(found) { try finishParent(found, with: waiting) }
       found = try beginChain(now.name)
       log(
         .info,
         "the backups of the history \(history?.name ?? BackupTimeline.unknownName) begin in \(found.path)")
+    } else if !hasCurrentKey(found) {
+      found = try beginChain(now.name)
+      let manner: String = keys.map { "encrypted with the key \(hex($0.current.id))" } ?? "without encryption"
+      log(keys == nil ? .warning : .info, "the backups continue \(manner) in \(found.path)")
     }
     if let history, found.labels.isEmpty {
       try BackupLabel.write(history, in: found.path, of: target, stop: stop)
@@ -181,6 +194,10 @@ package final class BackupUploader {
     guard let end: BackupFile = chain.entries.last else { return true }
     guard let own: BackupFile = waiting.first(where: { $0.last >= end.last }) else { return false }
     return own.first > end.last || own.last == end.last && own.through == end.through
+  }
+
+  func hasCurrentKey(_ chain: BackupChain) -> Bool {
+    chain.keyID == keys.map { hex($0.current.id) }
   }
 
   private func isOfOwnTimeline(_ chain: BackupChain) -> Bool {
@@ -198,7 +215,7 @@ package final class BackupUploader {
     }
     for file in waiting
     where file.last > copiedThrough && file.last <= inherited && file.revision <= branch.revision {
-      try copy(file, to: parent.path)
+      _ = try copy(file, to: parent.path)
       copiedThrough = file.last
     }
   }
@@ -206,7 +223,8 @@ package final class BackupUploader {
   /// Chooses a folder that no other member has, even if one with the same flags starts in the same millisecond. The name is kept in the
   /// spool, where earlier releases find it too.
   private func beginChain(_ start: String) throws(BackupError) -> BackupChain {
-    let name: String = "\(start)-\(hex16(UInt64.random(in: 0...UInt64.max)).prefix(8))"
+    let name: String =
+      "\(start)-\(hex16(UInt64.random(in: 0...UInt64.max)).prefix(8))" + (keys?.current.folderSuffix ?? "")
     let earlier: [String] = try onDisk(disk.names(in: spool)).filter { $0.hasPrefix(Self.renamePrefix) }
     try onDisk(disk.open("\(spool)/\(Self.renamePrefix)\(name)", .create).close())
     for file in earlier { try onDisk(disk.remove("\(spool)/\(file)")) }

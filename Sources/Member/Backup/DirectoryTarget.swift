@@ -31,14 +31,20 @@ package final class DirectoryTarget: BackupTarget {
       // Another member may remove its old files meanwhile.
       guard let status = try disk.status(of: full(path)) else { continue }
       if status.isDirectory {
-        // Below an unreadable folder, such as `lost+found`, are no backups of ours.
+        // An unreadable folder such as `lost+found` is skipped. One of a chain may hold the newest state.
         do throws(DiskError) { try collect(path, into: &found) } catch {
-          guard error.code == EACCES || error.isMissing else { throw error }
+          let isChain: Bool = BackupTime(name: lastPart(of: error.path).prefix { $0 != "-" }) != nil
+          guard error.code == EACCES && !isChain || error.isMissing else { throw error }
         }
       } else if !name.hasSuffix(Self.partSuffix) {
-        found.append(BackupObject(path: path, bytes: Int64(status.size)))
+        found.append(BackupObject(path: path, bytes: Int64(status.size), version: modification(of: path)))
       }
     }
+  }
+
+  private func modification(of path: String) -> String {
+    var status: stat = stat()
+    return stat(full(path), &status) == 0 ? "\(status.st_ctim.tv_sec).\(status.st_ctim.tv_nsec)" : ""
   }
 
   /// The directory itself is not created: it may be a mount point that is not mounted, and the backups would fill the disk below it.

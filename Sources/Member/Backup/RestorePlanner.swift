@@ -1,4 +1,5 @@
 import Base
+import Storage
 
 /// Plans the restore of one moment within one timeline, and plans again when a file turns out to be unusable.
 ///
@@ -50,7 +51,8 @@ package struct RestorePlanner {
     throws(BackupError)
   {
     let related: [BackupChain] = chains.filter { isOneLog || $0.path == plan.path }
-    let highest: Int64 = related.flatMap(\.files).map(\.revision).max() ?? 0
+    let revisions: [Int64] = related.flatMap { $0.files.map(\.revision) + $0.checkpoints.map(\.revision) }
+    let highest: Int64 = revisions.max() ?? 0
     if plan.end.revision < highest { plan.borrow(from: related) }
     if plan.end.revision >= highest { return }
     throw BackupError(
@@ -64,6 +66,17 @@ package struct RestorePlanner {
     throws(BackupError)
   {
     let end: (revision: Int64, index: UInt64) = plan.end
+    // After a change of the key, the member's next folder has the entries from before its first snapshot.
+    if !plan.isCovered, isOneLog,
+      let next: BackupChain = chains.first(where: { chain in
+        parentPath(of: chain.path) == parentPath(of: plan.path)
+          && chain.keyID != BackupKey.id(ofFolder: plan.path)
+          && chain.continuation(of: end.index).contains { $0.covers(time) }
+      })
+    {
+      plan.borrow(from: [next])
+      return plan.isCovered = true
+    }
     guard !plan.isCovered, let own: BackupChain = chains.first(where: { $0.path == plan.path }),
       let next: BackupFile = own.entries.first(where: { $0.last > end.index }), next.first - 1 > end.index
     else { return }

@@ -47,8 +47,9 @@ extension Member {
     if let status = backups?.status {
       snapshot.backupBytes = status.progress.bytes
       snapshot.backupFailures = status.failures
-      snapshot.lastGoodBackup = status.lastGoodTime(applied: driver.appliedIndex, now: loop.wallNanoseconds)
+      snapshot.lastGoodBackup = Double(status.restorable?.milliseconds ?? 0) / 1_000
     }
+    snapshot.makesBackups = !settings.backup.target.isEmpty
     snapshot.v2 = v2API?.metrics ?? V2Metrics()
     snapshot.clientPort = MetricsSnapshot.ClientPort(ports.clients)
     snapshot.peers = peers.transport.sortedMetrics
@@ -79,6 +80,7 @@ extension Member {
     facts.revision = driver.isWitness ? 0 : stateMachine.store.currentRevision
     facts.compactRevision = driver.isWitness ? nil : stateMachine.store.compactRevision
     facts.backupTarget = settings.backup.target.isEmpty ? nil : settings.backup.target
+    facts.backup = backups?.status.facts
     facts.isLearner = driver.isLearner
     facts.isWitness = driver.isWitness
     facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)

@@ -1,4 +1,5 @@
 import API
+import Backup
 import Base
 import Bootstrap
 import Config
@@ -51,7 +52,7 @@ final class Member {
   /// - Parameter wake: other threads signal it when they have something for the loop.
   init(
     _ start: MemberStart, _ settings: Settings, _ tokens: TokenProvider, _ tls: MemberTLS, seed: UInt64,
-    wake: Wake,
+    wake: Wake, backupKeys: BackupKeyFile? = nil,
     loop: EventLoop, log: Log
   ) {
     let state: StateMachine = start.stateMachine
@@ -70,7 +71,6 @@ final class Member {
     recorder =
       settings.isWitness
       ? nil : EventRecorder(journal, driver.replica, name: settings.name, loop: loop, log: log)
-    backups = Backups(context, driver, replayedThrough: start.raftLog.lastIndex)
 
     peers = PeerNetwork(context, driver.replica, tls: tls.peers.client)
     members = Reconfiguration(context, own, peers.transport)
@@ -82,6 +82,8 @@ final class Member {
       accounting: costs,
       loop: loop, requestBytes: settings.maxRequestBytes)
     hashes = HashQueue(context)
+    backups = Backups(
+      context, driver, hashes, recorder, keys: backupKeys, replayedThrough: start.raftLog.lastIndex)
     requests = Requests(
       own, responder, authorizer, WriteAdmission(context),
       Compactions(context, storage: driver, hashes.ofCompactions, responder, costs))
@@ -136,7 +138,7 @@ final class Member {
     for server in ports.servers { server.close() }
     housekeeping.stop()
     // Before the data directory is free for the next process, which continues its files.
-    backups?.stop()
+    backups?.stop(isIntact: exit != .failure && exit != .damaged)
     costs.activity.save(now: loop.now)
     recorder?.stopped(isOrderly: exit != .failure)
     checks.history.save()

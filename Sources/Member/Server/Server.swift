@@ -1,4 +1,5 @@
 import API
+import Backup
 import Base
 import Bootstrap
 import CShim
@@ -52,6 +53,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
       try makeTLS(settings, log.named("embed")), try makePeerTLS(settings, log.named("embed"))
     )
     let tokens = try TokenProvider(settings, log.named("auth"))
+    let backupKeys: BackupKeyFile? = try BackupKeyFile(path: settings.backup.keyFile)
     var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
     bootstrap.seed = seed
     bootstrap.tokens = tokens.kind
@@ -64,7 +66,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
       reportCrash(restartReason?.text ?? "", isRepaired: start.isRepaired, main)
     }
     member = Member(
-      start, settings, tokens, tls, seed: seed, wake: wake,
+      start, settings, tokens, tls, seed: seed, wake: wake, backupKeys: backupKeys,
       loop: loop,
       log: log.named("etcdserver"))
     member.ports.clients.onRequestEnd = accessLog?.record

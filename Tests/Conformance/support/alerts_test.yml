@@ -83,3 +83,21 @@ tests:
       - eval_time: 20m
         expr: count by (instance) (ALERTS{alertname="etcdDatabaseQuotaLowSpace",alertstate="firing"})
         exp_samples: [{labels: '{instance="full"}', value: 1}, {labels: '{instance="go"}', value: 1}]
+
+  - name: backups that cannot be restored are named, but not a member without backups
+    interval: 1m
+    input_series:
+      - {series: 'etcd_backup_enabled{job="etcd",instance="never"}', values: 1x30}
+      - {series: 'etcd_backup_last_success_timestamp_seconds{job="etcd",instance="never"}', values: 0x30}
+      - {series: 'etcd_backup_enabled{job="etcd",instance="old"}', values: 1x30}
+      - {series: 'etcd_backup_last_success_timestamp_seconds{job="etcd",instance="old"}', values: 60x30}
+      - {series: 'etcd_backup_enabled{job="etcd",instance="good"}', values: 1x30}
+      - {series: 'etcd_backup_last_success_timestamp_seconds{job="etcd",instance="good"}', values: 1+60x30}
+      - {series: 'etcd_backup_enabled{job="etcd",instance="off"}', values: 0x30}
+      - {series: 'etcd_backup_last_success_timestamp_seconds{job="etcd",instance="off"}', values: 0x30}
+    promql_expr_test:
+      - eval_time: 30m
+        expr: count by (alertname, instance) (ALERTS{alertname=~"etcdBackups.*",alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdBackupsMissing",instance="never"}', value: 1}
+          - {labels: '{alertname="etcdBackupsBehind",instance="old"}', value: 1}

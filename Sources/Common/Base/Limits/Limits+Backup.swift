@@ -29,6 +29,41 @@ extension Limits {
     package static let replyBytes = 4 * 1024 * 1024
     /// An object store that transfers nothing for so long is given up.
     package static let stallTime = TimeSpan.seconds(30)
+    /// An object store may need minutes to complete a multipart upload, and sends blanks meanwhile. It gets this long in all.
+    package static let completionTime: TimeSpan = .seconds(60 * 60)
+    /// And this long between two bytes, because some stores send nothing until they are done.
+    package static let completionSilence: TimeSpan = .seconds(2 * 60)
+    /// Nesting of elements in an object store's reply. A listing has four levels.
+    package static let xmlDepth: Int = 32
+    /// A listing with more objects is taken to be endless. A locked bucket, where nothing is merged, gets three million a year.
+    package static let listedObjects: Int = 10_000_000
+    /// Consecutive empty pages of a listing. A versioned bucket returns one for each thousand delete markers.
+    package static let emptyPages: Int = 1_000
+    /// A full page of a listing, if the store does not state its size.
+    package static let pageObjects: Int = 1_000
+    /// A member lists its folder this often, to confirm that the target still has the files of a restore.
+    package static let checkTime: TimeSpan = .seconds(10)
+    /// The pause is that much longer for each so many files, so that a large folder costs no more requests than a small one.
+    package static let checkedObjects: Int = 1_000
+    /// But a loss must be noticed before the alert about old backups could fire.
+    package static let longestCheckTime: TimeSpan = .seconds(10 * 60)
+    /// One check reads no further file after this time, because new files wait meanwhile. The next check continues.
+    package static let rereadBudget: TimeSpan = .seconds(2)
+    /// Files that look unchanged are read again after this time, to find decay. Only an idle cluster depends on a file for so long.
+    package static let rereadTime: TimeSpan = .seconds(24 * 60 * 60)
+    /// Between two checkpoints, which show `backup verify --max-age` that the backups of an idle cluster are current.
+    package static let checkpointTime: TimeSpan = .seconds(30)
+    /// A replaced checkpoint is removed after this time, when no reader that has listed it still needs it.
+    package static let checkpointLife: TimeSpan = .seconds(10 * 60)
+    /// A member hashes its keys for checkpoints at no more than this average rate, which takes under 1 % of a CPU.
+    package static let hashedBytesPerSecond: Int64 = 1_000_000
+    /// A member that stops hashes a store up to this size at once, which takes some tens of milliseconds.
+    package static let hashedBytesAtStop: Int64 = 16_000_000
+    /// Between two snapshots that replace entries which the member could not keep. A disk that stays full must not cause a series.
+    package static let catchUpTime: TimeSpan = .seconds(5 * 60)
+    /// Failures that become events within `eventPeriod`. A target that comes and goes must not displace the other events.
+    package static let failureEvents: Int = 3
+    package static let eventPeriod: TimeSpan = .seconds(60 * 60)
     /// Requests to an object store that does not answer, before the whole file is tried again later.
     package static let attempts = 3
     /// The same if it replies that it is overloaded. A snapshot's parts would all be sent again, so it gets more time: six seconds.

@@ -107,6 +107,10 @@ extension MemberFlag {
       "How long every moment can be restored, such as 168h; older backups of this member are removed, 0 keeps all."
     ),
     MemberFlag(
+      "backup-encryption-key-file", .text(\.backup.keyFile), "", .backup,
+      "File with keys from `openssl rand -hex 32`, one per line; the first one encrypts the backups. Empty: they are not encrypted."
+    ),
+    MemberFlag(
       "backup-s3-endpoint", .text(\.backup.endpoint), "", .backup,
       "URL of an S3-compatible store; empty takes $AWS_ENDPOINT_URL, or Amazon's."),
     MemberFlag(

@@ -29,7 +29,7 @@ export function eventList(events, proxy) {
     return h('li', null,
       // Swedish dates are those of ISO 8601.
       h('time', { datetime: time.toISOString() }, time.toLocaleString('sv-SE'), ' ', h('small', null, ago(now() - timeSeconds))),
-      h(`span.badge${['deletion', 'alarm', 'quota', 'repair'].includes(kind) ? '.warning' : '.plain'}`, null, kind),
+      h(`span.badge${['deletion', 'alarm', 'quota', 'repair', 'backup'].includes(kind) ? '.warning' : '.plain'}`, null, kind),
       h('div', null, h('bdi', null, text), command && h('code.command', null, command)))
   }))
 }

@@ -15,6 +15,9 @@ const signs = { good: '✓', note: 'i', warning: '!', problem: '✕' }
 const words = { good: 'well', note: 'Note', warning: 'Warning', problem: 'Problem' }
 const sign = kind => h(`span.sign.${kind}`, { title: words[kind] }, signs[kind])
 
+const backupText = backup => !backup ? 'Backups: unknown' : !backup.restorableSeconds ? 'No backup can be restored'
+  : `Restorable to ${new Date(backup.restorableSeconds * 1000).toISOString().slice(0, 19)}Z`
+
 /** The last hour of each member, by the number of the step. */
 class History {
   members = new Map()
@@ -222,7 +225,7 @@ export class Overview {
       member.isWitness && h('span.badge', { title: 'It votes, stores no keys and never leads' }, 'witness'),
       facts?.impairment && [' ', h('span.badge.plain', { title: 'It is not fit to lead' }, facts.impairment.replace('_', ' '))],
       priority !== 1 && [' ', h('span.badge.plain', { title: 'A leader hands over to a member with a higher --leader-priority' }, `priority ${priority}`)],
-      h('small', null, member.clientURLs?.join(', ') || member.id))
+      h('small', null, member.clientURLs?.join(', ') || member.id), facts?.backupTarget && h('small', null, backupText(facts.backup)))
     if (member.hidden) return h('tr', null, name, h('td.quiet', { colspan: 9 }, member.hidden))
     if (!facts) return h('tr', null, name, h('td.problem', { colspan: 9 }, `Does not answer: ${member.error || 'the reason is unknown'}`))
     const behind = newest - Number(facts.appliedIndex)

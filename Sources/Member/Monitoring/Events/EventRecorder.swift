@@ -130,6 +130,9 @@ package final class EventRecorder {
     if !isForgotten, !known.contains(where: { $0.id == event.id }) { events.record(event) }
   }
 
+  /// The member's backups have begun to fail, or work again.
+  package func backupsChanged(_ text: String) { events.record(own(.backup, text)) }
+
   /// Call it about once a second.
   package func tick(now: Instant, repair: RepairFacts?) {
     placeStart()

@@ -60,8 +60,10 @@ extension MetricFamily {
       \.counters.snapStoreSave),
     .gauge(
       "etcd_backup_last_success_timestamp_seconds",
-      "Unix time up to which everything can be restored from the backups of this member; 0 without --backup-dir.",
+      "Unix time of the newest state that can be restored from the backups of this member, as checked against the target; 0 if there is none.",
       \.lastGoodBackup),
+    .gauge(
+      "etcd_backup_enabled", "Whether this member has --backup-dir. 1 if it has, 0 otherwise.", \.makesBackups),
     .counter(
       "etcd_backup_failures_total", "The total number of backup files that could not be written or checked.",
       \.backupFailures),

@@ -44,7 +44,8 @@ package struct MetricsSnapshot {
   // Backups.
   package var backupBytes: UInt64 = 0
   package var backupFailures: UInt64 = 0
-  /// Unix time; 0 without backups.
+  package var makesBackups: Bool = false
+  /// Unix time; 0 if nothing can be restored.
   package var lastGoodBackup: Double = 0
 
   // The store.

@@ -1,8 +1,10 @@
+import API
 import Backup
 import Base
 import Config
 import Event
 import Interfaces
+import Monitoring
 import Platform
 import Recovery
 import Replica
@@ -32,10 +34,16 @@ final class Backups {
   private(set) var status = BackupStatus()
   private var isCapturing = false
   private var retryAt: Instant?
-  private var nextNotice = Instant(nanoseconds: 0)
+  /// When the uploader is asked to check the target, unless it reports earlier.
+  private var nextCheck: Instant = Instant(nanoseconds: 0)
+  private let checkpoints: BackupCheckpoints
+  private let recorder: EventRecorder?
 
   /// - Parameter replayedThrough: the last entry that was in the log at the start.
-  init?(_ member: MemberContext, _ driver: ReplicaDriver, replayedThrough: UInt64) {
+  init?(
+    _ member: MemberContext, _ driver: ReplicaDriver, _ hashes: HashQueue, _ recorder: EventRecorder?,
+    keys: BackupKeyFile?, replayedThrough: UInt64
+  ) {
     let settings: Settings = member.settings
     let wanted = settings.backup
     if wanted.target.isEmpty { return nil }
@@ -53,16 +61,17 @@ final class Backups {
       return nil
     }
     history = member.history
-    status.startedWall = loop.wallNanoseconds
+    self.recorder = recorder
+    checkpoints = BackupCheckpoints(member.stateMachine.store, hashes, interval: wanted.interval)
     threads = BackupThreads(
       .init(
         spool: DataDirectory(settings.dataDirectory).member + "/backup",
         folder: BackupChain.folder(cluster: driver.clusterID, member: settings.name),
         metadata: WALMetadata(nodeID: driver.id.rawValue, clusterID: driver.clusterID.rawValue),
-        replayedThrough: replayedThrough, passwordCost: settings.bcryptCost,
-        interval: wanted.interval, retention: wanted.retention,
-        target: location),
-      log: log)
+        replayedThrough: replayedThrough, interval: wanted.interval, retention: wanted.retention,
+        target: location, keys: keys),
+      log: log
+    ) { [cost = settings.bcryptCost] in ClearPasswords.hash(in: &$0, cost: cost) }
   }
 
   func start() {
@@ -72,12 +81,17 @@ final class Backups {
     timer = Timer(loop, every: Limits.Backup.batchTime) { [unowned self] in step() }
   }
 
-  func stop() {
+  /// - Parameter isIntact: the store can be trusted, so a last checkpoint is written.
+  func stop(isIntact: Bool) {
     timer = nil
     identify()
     pass()
     threads.close(wall: currentWall)
-    if let writer { threads.stop(writer, isReachable: status.failure == nil) }
+    if isIntact, isSettled {
+      checkpoints.hashAtOnce(storeBytes: driver.store.sizeInUseBytes, applied: driver.appliedIndex)
+      addCheckpoint()
+    }
+    if let writer { threads.stop(writer, isReachable: status.isTargetWorking) }
     writer = nil
   }
 
@@ -132,11 +146,38 @@ final class Backups {
       openSince = nil
       threads.close(wall: currentWall)
     }
-    if let time = retryAt, now >= time {
-      retryAt = nil
-      threads.copyEntries()
-    }
+    if let time = retryAt, now >= time { (retryAt, nextCheck) = (nil, now) }
+    if now >= nextCheck { check() }
     if status.progress.needsSnapshot, retryAt == nil { capture() }
+    // Only between two files, so that no file is closed early for a checkpoint.
+    if isSettled, status.progress.last > 0,
+      checkpoints.isDue(
+        now: now, storeBytes: driver.store.sizeInUseBytes, applied: { [unowned self] in driver.appliedIndex }),
+      openSince == nil
+    {
+      addCheckpoint()
+    }
+  }
+
+  // MARK: Checks
+
+  private func check() {
+    nextCheck = loop.now + Limits.Backup.checkTime
+    guard threads.silence > Limits.Backup.checkTime * 2 else { return threads.copyEntries() }
+    tell(
+      status.failed(
+        BackupError("the target of the backups hangs: a request to it gets no answer"), now: loop.now))
+  }
+
+  /// The store is exactly at the applied entry, and the member is part of its cluster.
+  private var isSettled: Bool {
+    driver.leaderID != 0 && !history.isPending && driver.appliedIndex > 0
+      && driver.appliedIndex == driver.replica.stateMachine.backend.consistentIndex
+      && !driver.replica.stateMachine.store.isDeleting
+  }
+
+  private func addCheckpoint() {
+    threads.add(checkpoints.take(applied: driver.appliedIndex, wall: loop.wallNanoseconds, now: loop.now))
   }
 
   // MARK: Snapshots
@@ -144,6 +185,7 @@ final class Backups {
   private func capture() {
     guard !isCapturing, driver.leaderID != 0, driver.appliedIndex > 0 else { return }
     isCapturing = true
+    checkpoints.willCapture()
     driver.captureState { [unowned self] captured in
       // Files of clients' snapshots have no v2 bucket without v2 keys. Here it also holds the members, which the entries need.
       let v2 = V2TreeCopy(keyCount: captured.v2KeyCount ?? 0, tree: captured.snapshot.data ?? [])
@@ -161,50 +203,30 @@ final class Backups {
 
   private func received(_ report: BackupThreads.Report) {
     switch report {
-    case .copied(let progress): succeeded(progress)
-    case .savedSnapshot(let progress):
+    case .copied(let progress): update(progress)
+    case .savedSnapshot(let file, let progress):
       isCapturing = false
-      succeeded(progress)
+      checkpoints.saved(file, now: loop.now) { [threads] in threads.add($0) }
+      update(progress)
     case .failed(let error, let work):
       if work == .snapshot { isCapturing = false }
       if work != .writing { retryAt = loop.now + Limits.Backup.retryTime }
-      failed(error)
+      tell(status.failed(error, now: loop.now))
     }
   }
 
-  private func succeeded(_ progress: BackupProgress) {
-    if status.failure != nil {
-      log(.info, "the backups go on, and have everything up to \(progress.through.text)")
+  private func update(_ progress: BackupProgress) {
+    nextCheck = loop.now + Limits.Backup.checkTime
+    // A target that loses every snapshot at once must not get them back to back.
+    if progress.problem != nil, status.failure != nil, retryAt == nil {
+      retryAt = loop.now + Limits.Backup.retryTime
     }
-    status.failure = nil
-    status.progress = progress
+    tell(status.update(progress, applied: driver.appliedIndex, wall: currentWall, now: loop.now))
   }
 
-  private func failed(_ error: BackupError) {
-    status.failures += 1
-    // While a target is away, its error comes every few seconds.
-    if status.failure == nil || status.failure != error && loop.now >= nextNotice {
-      log(.error, "\(error.description); the member tries again")
-      nextNotice = loop.now + Limits.Backup.noticeTime
-    }
-    status.failure = error
-  }
-}
-
-/// How the backups stand, for metrics.
-struct BackupStatus {
-  /// Wall time in nanoseconds; 0 without backups.
-  var startedWall: Int64 = 0
-  var progress = BackupProgress()
-  /// The last failure, if nothing succeeded since.
-  var failure: BackupError?
-  var failures: UInt64 = 0
-
-  /// Unix time up to which everything can be restored. Until the first backup it is the start of the member, so that an alert notices
-  /// when none comes.
-  func lastGoodTime(applied: UInt64, now: Int64) -> Double {
-    if startedWall == 0 { return 0 }
-    if progress.last > 0, progress.last >= applied { return Double(now) / 1e9 }
-    return Double(max(progress.through.nanoseconds, startedWall)) / 1e9
+  private func tell(_ notice: BackupStatus.Notice?) {
+    guard let notice else { return }
+    log(notice.isFailure ? .error : .info, notice.logLine)
+    if let event: String = notice.event { recorder?.backupsChanged(event) }
   }
 }

@@ -102,6 +102,7 @@ private func restore(_ invocation: Invocation) throws(Failure) {
       "--\(flag) needs the place of the backups: --from DIRECTORY or --from s3://BUCKET/PREFIX")
   }
   let path = try invocation.expectArguments(1, "snapshot restore requires exactly one argument")[0]
+  try invocation.refuseEncryption(ofFile: path)
   guard invocation.flags.bool("salvage") else { return try Restore(path: path, invocation.flags).run() }
   try Restore(path: path, invocation.flags).refuseUsedDirectories()
   let salvaged: SalvagedStore = try Failure.describing { try SalvagedStore(copyOf: path) }

@@ -19,15 +19,29 @@ extension Command {
           A member that got a new data directory, or began a new timeline, begins a new row. The history is shown as SYSTEM/TIMELINE.
           """, flags: backupFlags, run: list),
       Command(
-        use: "verify <directory or s3://bucket/prefix>", short: "Reads all backups and checks them",
-        long: "Reads every file, and checks its checksums and that no entry is missing between two files.",
-        flags: backupFlags, run: verify),
+        use: "verify <directory or s3://bucket/prefix>",
+        short: "Reads all backups, and restores the newest state as a test",
+        long: """
+          Reads every file, and checks its checksums and that no entry is missing. Then restores the newest state into a
+          temporary directory, and compares the hash of its keys with the one that the member has recorded.
+
+          The exit code is 0 only if all of that succeeds. $TMPDIR needs three times the size of the store.
+          """,
+        flags: [
+          .duration(
+            "max-age", "Fail if the newest restorable state is older than this, such as 15m", default: "0s"),
+          .text("history", "Restore this system or timeline; without it, the newest timeline of each cluster"),
+        ] + backupFlags, run: verify),
     ], isOurs: true)
 
-  /// What an object store needs. The keys come from the environment or a file.
+  /// What reading backups needs. Secrets come from the environment or from files, never from a flag.
   package static let backupFlags: [CommandFlag] = [
+    .text("encryption-key-file", "File with the keys of encrypted backups, one per line"),
+    .bool(
+      "allow-unencrypted",
+      "With --encryption-key-file, also read files that are not encrypted, and so not authenticated"),
     .text("s3-endpoint", "URL of an S3-compatible store; without it $AWS_ENDPOINT_URL, or Amazon's"),
-    .text("s3-region", "Region of the bucket; without it $AWS_REGION, or us-east-1"),
+    .text("s3-region", "Region of the bucket; without it $AWS_REGION, that of ~/.aws/config, or us-east-1"),
     .text(
       "s3-credentials-file",
       "File with the keys or a credential_process; without it $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, "
@@ -41,11 +55,32 @@ extension Command {
 
 extension Invocation {
   func backupTarget(_ place: String) throws(Failure) -> any BackupTarget {
-    try Failure.describing(code: .badArguments) {
+    let keyFile: String = flags.text("encryption-key-file")
+    if keyFile.isEmpty, flags.isChanged("encryption-key-file") {
+      throw .badArguments("--encryption-key-file needs the name of a file")
+    }
+    return try Failure.describing(code: .badArguments) {
       try BackupLocation(
         place, endpoint: flags.text("s3-endpoint"), region: flags.text("s3-region"),
         credentialsFile: flags.text("s3-credentials-file"), addressing: flags.text("s3-addressing")
-      ).open()
+      ).open(keys: BackupKeyFile(path: keyFile), allowsUnencrypted: flags.bool("allow-unencrypted"))
+    }
+  }
+
+  /// Throws if a single snapshot file is encrypted, or is expected to be. Only whole backup folders can be decrypted.
+  func refuseEncryption(ofFile path: String) throws(Failure) {
+    var start: Bytes = Bytes(repeating: 0, count: 8)
+    if let file: any DiskFile = try? SystemDisk().open(path, .read) {
+      _ = start.withUnsafeMutableBytes { try? file.read(into: $0, at: 0) }
+      file.close()
+    }
+    if EncryptedFile.begins(start) {
+      throw .badArguments(
+        "\(path) is part of an encrypted backup: give its folder with --from, and --encryption-key-file")
+    }
+    if flags.isChanged("encryption-key-file") {
+      throw .badArguments(
+        "--encryption-key-file needs a directory or bucket of backups in --from, not a snapshot file")
     }
   }
 
@@ -74,54 +109,9 @@ private func list(_ invocation: Invocation) throws(Failure) {
 }
 
 private func verify(_ invocation: Invocation) throws(Failure) {
+  if invocation.flags.isChanged("max-age"), invocation.flags.duration("max-age") <= .zero {
+    throw .badArguments("--max-age must be positive, such as 15m")
+  }
   let (target, objects) = try invocation.listedTarget("verify")
-  let directory: ScratchDirectory = try Failure.describing { try ScratchDirectory() }
-  defer { withExtendedLifetime(directory) {} }
-  let reader: BackupReader = BackupReader(target)
-  var problems = 0
-  let progress = Progress(besideOutput: true)
-  for chain in BackupChain.chains(of: objects.map(\.path)) {
-    let files = chain.files
-    for (number, file) in files.enumerated() {
-      progress.show(at: invocation.loop.clock) { "\(chain.path): \(number + 1) of \(files.count) files" }
-      do {
-        let local: String = directory.path + "/" + file.name
-        guard let found: BackupFile = try reader.fetch(file, in: chain.path, to: local) else { continue }
-        try check(local, found, label: chain.label)
-        try SystemDisk().remove(local)
-      } catch is BackupReader.Expired {
-        continue
-      } catch {
-        progress.clear()
-        let fault = (error as? WALError)?.fault ?? "\(error)"
-        Output.line("\(chain.path)/\(file.name): \(fault)")
-        problems += 1
-      }
-    }
-    progress.clear()
-    for label in chain.labels {
-      do throws(BackupError) { _ = try label.read(in: chain.path, of: target) } catch {
-        Output.line("\(chain.path)/\(label.name): \(error)")
-        problems += 1
-      }
-    }
-    for gap in BackupRow.gaps(chain) {
-      Output.line("\(chain.path): moments are missing \(gap)")
-      problems += 1
-    }
-    Output.line("\(chain.path): \(files.count) files read")
-  }
-  if problems > 0 { throw Failure(.error, "\(problems) problems were found") }
-}
-
-private func check(_ path: String, _ file: BackupFile, label: BackupLabel?) throws {
-  if file.isSnapshot {
-    let snapshot = try SnapshotFile(path: path)
-    try snapshot.checkDigest()
-    _ = try snapshot.status()
-    return try snapshot.checkHistory(is: label)
-  }
-  let source = try SystemDisk().open(path, .read)
-  defer { source.close() }
-  try file.checkLog(source)
+  try Failure.describing { try BackupVerification(invocation, target, objects).run() }
 }

@@ -60,6 +60,7 @@ package final class BackupHistory {
       throw Failure.badArguments("--from \(goQuoted(place)): there is no such directory or snapshot file")
     }
     target = status?.isDirectory == false ? nil : try invocation.backupTarget(place)
+    if target == nil { try invocation.refuseEncryption(ofFile: place) }
     if target == nil, !wanted.isEmpty {
       throw Failure.badArguments("--history needs backups, not a snapshot file")
     }

@@ -10,6 +10,7 @@ extension BackupReplay {
     var folder: String
     var file: BackupFile
     var reason: String
+    var lacksKey: Bool
   }
 
   /// Replays a timeline up to the moment. After an unusable file it warns, and starts again with other files.
@@ -17,10 +18,12 @@ extension BackupReplay {
   /// - Parameters:
   ///   - scratch: an empty directory.
   ///   - searched: the range whose newest deletion `search` finds.
+  ///   - onState: gets the folder of the snapshot, the last applied entry and the store: at the start, and after each entry.
   ///   - report: gets the progress, and may end the work by throwing.
   static func run(
     _ moment: RestoreMoment, of timeline: BackupTimeline, from target: any BackupTarget, in scratch: String,
-    searched: KeyRange? = nil, report: (String) throws -> Void
+    searched: KeyRange? = nil, onState: ((String, UInt64, Store) -> Void)? = nil,
+    report: (String) throws -> Void
   ) throws -> (BackupReplay, RestorePlan) {
     var planner: RestorePlanner = try RestorePlanner(
       moment, in: timeline, BackupReader(target), scratch: scratch)
@@ -34,6 +37,10 @@ extension BackupReplay {
         let replay: BackupReplay = try open(
           planner.plan, timeline.label, until: moment, reader, in: directory, report)
         replay.search = searched.map { DeletionScan($0, in: replay.store) }
+        if let onState {
+          replay.onEntry = { [folder = planner.plan.path] in onState(folder, $0, $1) }
+          onState(planner.plan.path, planner.plan.snapshot.last, replay.store)
+        }
         try replay.applyEntries(of: planner.plan, reader, in: directory, report)
         return (replay, planner.plan)
       } catch let unusable as UnusableFile {
@@ -41,6 +48,10 @@ extension BackupReplay {
         try report("")
         let path: String = "\(target.text)/\(unusable.folder)/\(unusable.file.name)"
         let fault: String = "\(path) cannot be used: \(unusable.reason)"
+        // Every other snapshot would fail in the same way.
+        if unusable.lacksKey, unusable.file.isSnapshot, Set(timeline.chains.map(\.keyID)).count == 1 {
+          throw BackupError(fault, kind: .key)
+        }
         let loss: String? = try planner.avoid(unusable.file, in: unusable.folder, fault: fault)
         Output.errorLine(
           "Warning: \(fault). Falling back to \(planner.plan.path)/\(planner.plan.snapshot.name)")
@@ -60,7 +71,7 @@ extension BackupReplay {
       }
       let file: SnapshotFile = try SnapshotFile(path: local)
       try file.checkDigest()
-      try file.checkHistory(is: label)
+      try file.check(is: plan.snapshot, label: label)
       guard let v2: V2TreeCopy = try file.v2Tree() else {
         throw BackupError("it is no snapshot of --backup-dir: restore it by its file name, without --from")
       }
@@ -95,15 +106,21 @@ extension BackupReplay {
     -> Value
   {
     do { return try body() } catch let error as DiskError { throw error } catch {
-      throw UnusableFile(folder: folder, file: file, reason: "\(error)")
+      throw UnusableFile(
+        folder: folder, file: file, reason: "\(error)", lacksKey: (error as? BackupError)?.kind == .key)
     }
   }
 }
 
 extension SnapshotFile {
-  /// Throws if the snapshot lies in the folder of another history.
-  func checkHistory(is label: BackupLabel?) throws(BackupError) {
-    guard let label, let history, BackupLabel(history) != label else { return }
-    throw BackupError("it has the history \(history.name), but its folder has \(label.text)")
+  /// Throws if the snapshot is not the one that its name says, or lies in the folder of another history.
+  func check(is file: BackupFile, label: BackupLabel?) throws {
+    if let label, let history, BackupLabel(history) != label {
+      throw BackupError("it has the history \(history.name), but its folder has \(label.text)")
+    }
+    let index: UInt64 = try consistentIndex()
+    if index != file.last {
+      throw BackupError("it has the state after entry \(index), but its name says \(file.last)")
+    }
   }
 }

@@ -25,6 +25,8 @@ final class BackupReplay {
   private(set) var isFinished = false
   /// Sees the history before each compaction removes it.
   var search: DeletionScan?
+  /// Gets the index of each applied entry, and the store after it.
+  var onEntry: ((UInt64, Store) -> Void)?
   var store: Store { state.store }
 
   /// - Parameters:
@@ -103,6 +105,7 @@ final class BackupReplay {
       search?.advance(in: store)
       store.finishCompactions()
     }
+    onEntry?(last, store)
     if appliedCount % Limits.Backup.restoredEntries == 0 || backend.pendingBytes >= Limits.Store.batchBytes {
       backend.commitAndWait()
     }

@@ -6,6 +6,7 @@ import Storage
 /// Backups in a bucket of an S3-compatible store. Large files are sent in parts, so only one part is in memory.
 package final class S3Target: BackupTarget {
   private let location: S3Location
+  private let caFile: String?
   private let client: WebClient
   private let stop: AtomicFlag?
   /// Requests name the bucket in the host name.
@@ -13,7 +14,9 @@ package final class S3Target: BackupTarget {
 
   init(_ location: S3Location, stop: AtomicFlag?) throws(BackupError) {
     isVirtual = location.addressing == .virtual
-    self.location = location
+    var resolved: S3Location = location
+    resolved.region = location.resolvedRegion
+    (self.location, caFile) = (resolved, location.caFile)
     self.stop = stop
     do throws(WebClient.Missing) { client = try WebClient(proxy: nil) } catch {
       throw BackupError("backups to s3:// need libcurl (Debian's libcurl4): \(error.reason)")
@@ -27,23 +30,13 @@ package final class S3Target: BackupTarget {
   package func scan(_ folder: String) throws(BackupError) -> [BackupObject] {
     let root = location.prefix.map { $0 + "/" }.joined()
     let folder = folder.split(separator: "/").map { $0 + "/" }.joined()
-    var found: [BackupObject] = []
-    var next: String?
-    repeat {
-      // Signed as written: sorted by name.
-      var query = next.map { "continuation-token=\(PercentEncoding.component($0.utf8))&" } ?? ""
-      query += "list-type=2&prefix=\(PercentEncoding.component((root + folder).utf8))"
-      let page = String(utf8: try send("GET", "", query).body)
-      for object in XMLText.elements("Contents", in: page) {
-        guard let key = XMLText.value("Key", in: object), key.hasPrefix(root) else { continue }
-        let size = XMLText.value("Size", in: object).flatMap { Int64($0) } ?? 0
-        found.append(BackupObject(path: String(key.dropFirst(root.count)), bytes: size))
-      }
-      next =
-        XMLText.value("IsTruncated", in: page) == "true"
-        ? XMLText.value("NextContinuationToken", in: page) : nil
-    } while next != nil
-    return found
+    var listing: S3Listing = S3Listing(root: root, folder: folder)
+    while let query: String = listing.query {
+      if stop?.isRaised == true { throw .stopped }
+      let page: Bytes = try send("GET", "", query).body
+      do throws(BackupError) { try listing.add(page) } catch { throw BackupError("\(text): \(error)") }
+    }
+    return listing.objects
   }
 
   package func write(_ path: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError) {
@@ -97,7 +90,7 @@ package final class S3Target: BackupTarget {
 
   private func begin(_ path: String) throws(BackupError) -> Upload {
     let reply = try send("POST", path, "uploads=", body: [])
-    guard let id = XMLText.value("UploadId", in: String(utf8: reply.body)) else {
+    guard let id = (try? XMLElement(parsing: reply.body))?.find("UploadId")?.text, !id.isEmpty else {
       throw BackupError("\(text) began no upload: \(String(utf8: reply.body.prefix(200)))")
     }
     return Upload(path: path, id: PercentEncoding.component(id.utf8))
@@ -113,7 +106,7 @@ package final class S3Target: BackupTarget {
   private func finish(_ upload: Upload?) throws(BackupError) {
     guard let upload else { return }
     let parts = upload.tags.enumerated().map { number, tag in
-      "<Part><PartNumber>\(number + 1)</PartNumber><ETag>\(tag)</ETag></Part>"
+      "<Part><PartNumber>\(number + 1)</PartNumber><ETag>\(XMLElement.escaped(tag))</ETag></Part>"
     }
     let list = "<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>"
     _ = try send("POST", upload.path, "uploadId=\(upload.id)", body: list.bytes)
@@ -171,6 +164,17 @@ package final class S3Target: BackupTarget {
       " (a store's certificate rarely covers a bucket with dots as a host name: address it by path, or use a bucket without dots)"
   }
 
+  /// The bundle adds to `SSL_CERT_FILE`, which was the only way to name a CA in earlier releases. Both are read for each request, so a new
+  /// CA needs no restart.
+  private func caCertificates() throws(BackupError) -> Bytes? {
+    guard let caFile else { return nil }
+    let (bundle, failure): (Bytes, String?) = PipedFiles.read(caFile, limit: .max)
+    if let failure {
+      throw BackupError("the CA bundle of AWS_CA_BUNDLE or ca_bundle cannot be read: \(failure)")
+    }
+    return bundle + [0x0A] + (setting(or: "SSL_CERT_FILE").map { PipedFiles.read($0, limit: .max).bytes } ?? [])
+  }
+
   private func signed(
     _ method: String, _ path: String, _ query: String, _ body: Bytes?
   ) throws(BackupError) -> WebRequest {
@@ -189,7 +193,14 @@ package final class S3Target: BackupTarget {
       request.headers.append("Content-MD5: \(Base64.encode(checksum))")
     }
     request.body = body
-    request.stallTimeout = Limits.Backup.stallTime
+    if url.hasPrefix("https:") { request.caCertificates = try caCertificates() }
+    if method == "POST", query.hasPrefix("uploadId=") {
+      (request.timeout, request.silenceTimeout) = (
+        Limits.Backup.completionTime, Limits.Backup.completionSilence
+      )
+    } else {
+      request.stallTimeout = Limits.Backup.stallTime
+    }
     request.signature = AWSSignature(
       region: location.resolvedRegion, service: "s3", accessKey: credentials.accessKey,
       secretKey: credentials.secretKey)
@@ -209,12 +220,13 @@ struct S3Refusal {
   /// Nil if the request succeeded.
   init?(_ reply: WebReply, method: String) {
     let isSuccess: Bool = (200..<300).contains(reply.status)
+    if isSuccess, method != "POST" { return nil }
     // At the end of an upload in parts, the store begins its reply before it knows whether it succeeds.
-    if isSuccess, method != "POST" || !String(utf8: reply.body).contains("<Error>") { return nil }
-    let body: String = String(utf8: reply.body)
+    let error: XMLElement? = (try? XMLElement(parsing: reply.body))?.find("Error")
+    if isSuccess, error == nil { return nil }
     status = reply.status
-    code = XMLText.value("Code", in: body) ?? ""
-    let reasons: [String] = ["Code", "Message"].compactMap { XMLText.value($0, in: body) }
+    code = error?["Code"]?.word ?? ""
+    let reasons: [String] = ["Code", "Message"].compactMap { error?[$0]?.word }
     text = reasons.isEmpty ? "status \(status)" : reasons.joined(separator: ": ")
     wait = min(.seconds(reply.headers["retry-after"].flatMap { Int64($0) } ?? 0), Limits.Backup.longestPause)
   }
@@ -235,30 +247,5 @@ struct S3Refusal {
     ["ExpiredToken", "InvalidToken", "TokenRefreshRequired", "InvalidAccessKeyId", "SignatureDoesNotMatch"]
       .contains(code)
       || code.contains("SecurityToken")
-  }
-}
-
-/// The little XML that object stores reply with: elements without attributes.
-enum XMLText {
-  /// The content of each element with this name.
-  static func elements(_ name: String, in text: some StringProtocol) -> [Substring] {
-    var found: [Substring] = []
-    var rest = Substring(text)
-    while let start = rest.firstRange(of: "<\(name)>"),
-      let end = rest[start.upperBound...].firstRange(of: "</\(name)>")
-    {
-      found.append(rest[start.upperBound..<end.lowerBound])
-      rest = rest[end.upperBound...]
-    }
-    return found
-  }
-
-  /// The text of the first element with this name.
-  static func value(_ name: String, in text: some StringProtocol) -> String? {
-    guard let content = elements(name, in: text).first else { return nil }
-    let names = [
-      ("&quot;", "\""), ("&#34;", "\""), ("&apos;", "'"), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&"),
-    ]
-    return names.reduce(String(content)) { $0.replacing($1.0, with: $1.1) }
   }
 }

@@ -1,4 +1,3 @@
-import Backup
 import Base
 import CShim
 import Glibc
@@ -7,15 +6,19 @@ import Storage
 import Synchronization
 import Wire
 
-/// The threads behind `Backups`. One writes applied entries to the member's own disk, so they are safe however slow the target is. One
+/// The threads behind a member's backups. One writes applied entries to the member's own disk, so they are safe however slow the target is. One
 /// copies files to the target. One removes and merges old files, which may take minutes and must not delay new ones.
-final class BackupThreads: Sendable {
-  enum WriteTask: Sendable {
+package final class BackupThreads: Sendable {
+  package typealias Checkpoint = (file: BackupCheckpoint, hash: BackupCheckpoint.KeysHash?)
+
+  private enum WriteTask: Sendable {
     case add(BackupBatch)
     /// The member knew the state of its cluster until this time. Nil: it has no leader.
     case close(wall: Int64?)
     /// Closes the file too, which is copied before the snapshot.
     case snapshot(BackupFile, any FrozenView, V2TreeCopy)
+    /// Passes through this thread to stay behind the entries before it.
+    case checkpoint(Checkpoint)
   }
 
   private enum CopyTask: Sendable {
@@ -24,6 +27,7 @@ final class BackupThreads: Sendable {
     /// Nothing is copied before the first of these.
     case identify(History?)
     case entries
+    case checkpoint(Checkpoint)
     case snapshot(BackupFile, any FrozenView, V2TreeCopy)
   }
 
@@ -34,14 +38,14 @@ final class BackupThreads: Sendable {
     var removesOld: Bool
   }
 
-  enum Report: Sendable {
+  package enum Report: Sendable {
     case copied(BackupProgress)
-    case savedSnapshot(BackupProgress)
+    case savedSnapshot(BackupFile, BackupProgress)
     case failed(BackupError, Work)
   }
-  enum Work: Sendable { case writing, copying, snapshot }
+  package enum Work: Sendable { case writing, copying, snapshot }
 
-  struct Settings: Sendable {
+  package struct Settings: Sendable {
     /// `DATA/member/backup`.
     var spool: String
     /// Of this member in the target.
@@ -49,19 +53,28 @@ final class BackupThreads: Sendable {
     var metadata: WALMetadata
     /// The last entry that was in the log at the start.
     var replayedThrough: UInt64
-    /// `--bcrypt-cost`.
-    var passwordCost: Int
     /// Between two snapshots.
     var interval: TimeSpan
     /// How long every moment can be restored. Zero: for ever.
     var retention: TimeSpan
     var target: BackupLocation
+    var keys: BackupKeyFile?
+
+    package init(
+      spool: String, folder: String, metadata: WALMetadata, replayedThrough: UInt64, interval: TimeSpan,
+      retention: TimeSpan, target: BackupLocation, keys: BackupKeyFile?
+    ) {
+      (self.spool, self.folder, self.metadata, self.replayedThrough) = (
+        spool, folder, metadata, replayedThrough
+      )
+      (self.interval, self.retention, self.target, self.keys) = (interval, retention, target, keys)
+    }
   }
 
   private let settings: Settings
   private let log: Log
   /// From the first two threads. The loop looks ten times a second.
-  let reports: Mailbox<Report> = Mailbox()
+  package let reports: Mailbox<Report> = Mailbox()
   private let writes = Mailbox<WriteTask>()
   private let copies = Mailbox<CopyTask>()
   private let cleanups: Mailbox<CleanTask> = Mailbox()
@@ -69,14 +82,18 @@ final class BackupThreads: Sendable {
   private let queued = Atomic(0)
   private let stopFlag = AtomicFlag()
   private let isCopied = AtomicFlag()
+  private let activity: TargetActivity = TargetActivity()
+  private let prepare: @Sendable (inout BackupBatch) -> Void
 
-  init(_ settings: Settings, log: Log) {
+  /// - Parameter prepare: runs on the thread of the spool, before a batch is written.
+  package init(_ settings: Settings, log: Log, prepare: @escaping @Sendable (inout BackupBatch) -> Void) {
+    self.prepare = prepare
     self.settings = settings
     self.log = log
   }
 
   /// Returns the thread that writes. It ends after `stop`.
-  func start() -> Thread {
+  package func start() -> Thread {
     _ = Thread(name: "etcd-upload") { [self] in copyAll() }
     _ = Thread(name: "etcd-cleanup", givesWay: true) { [self] in cleanAll() }
     return Thread(name: "etcd-backup") { [self] in writeAll() }
@@ -84,24 +101,28 @@ final class BackupThreads: Sendable {
 
   // MARK: Called on the loop
 
-  var queuedBytes: Int { queued.load(ordering: .relaxed) }
+  package var queuedBytes: Int { queued.load(ordering: .relaxed) }
 
-  func add(_ batch: BackupBatch) {
+  /// How long the target has kept the uploader waiting without any progress.
+  package var silence: TimeSpan { activity.silence }
+
+  package func add(_ checkpoint: Checkpoint) { writes.post(.checkpoint(checkpoint)) }
+  package func add(_ batch: BackupBatch) {
     queued.add(batch.bytes, ordering: .relaxed)
     writes.post(.add(batch))
   }
 
-  func close(wall: Int64?) { writes.post(.close(wall: wall)) }
-  func identify(_ history: History?) { copies.post(.identify(history)) }
-  func copyEntries() { copies.post(.entries) }
-  func save(_ file: BackupFile, _ view: any FrozenView, _ v2: V2TreeCopy) {
+  package func close(wall: Int64?) { writes.post(.close(wall: wall)) }
+  package func identify(_ history: History?) { copies.post(.identify(history)) }
+  package func copyEntries() { copies.post(.entries) }
+  package func save(_ file: BackupFile, _ view: any FrozenView, _ v2: V2TreeCopy) {
     writes.post(.snapshot(file, view, v2))
   }
 
   /// Writes what waits, and gives the target a moment to take it. What it does not take is copied after the next start.
   ///
   /// - Parameter isReachable: otherwise nothing is waited for.
-  func stop(_ writer: Thread, isReachable: Bool) {
+  package func stop(_ writer: Thread, isReachable: Bool) {
     writes.close()
     writer.join()
     copies.close()
@@ -122,12 +143,13 @@ final class BackupThreads: Sendable {
           let spool = try spool ?? opened(&spool)
           switch task {
           case .add(var batch):
-            ClearPasswords.hash(in: &batch, cost: settings.passwordCost)
+            prepare(&batch)
             try spool.add(batch)
           case .close(let wall):
             _ = try spool.close(at: wall)
             copies.post(.entries)
           case .snapshot: _ = try spool.close()
+          case .checkpoint(let checkpoint): copies.post(.checkpoint(checkpoint))
           }
         } catch { reports.post(.failed(BackupError("entries are missing in the backups: \(error)"), .writing)) }
         // Also if the file could not be closed: a snapshot needs no entries before it.
@@ -166,12 +188,15 @@ final class BackupThreads: Sendable {
           (history, isIdentified, hasEntries) = (known, true, true)
           uploader?.history = known
         case .entries: hasEntries = true
+        case .checkpoint(let checkpoint):
+          uploader?.add(checkpoint.file, checkpoint.hash)
+          hasEntries = true
         case .snapshot(let file, let view, let v2):
           copyEntries(with: uploader)
           perform(.snapshot, uploader) { (uploader) throws(BackupError) in
             let progress: BackupProgress = try uploader.save(file, view, v2: v2, now: now)
             hasSnapshot = true
-            return .savedSnapshot(progress)
+            return .savedSnapshot(file, progress)
           }
         }
       }
@@ -186,16 +211,18 @@ final class BackupThreads: Sendable {
   }
 
   private func copyEntries(with uploader: BackupUploader?) {
-    perform(.copying, uploader) { uploader throws(BackupError) in .copied(try uploader.copyEntries(now: now)) }
+    perform(.copying, uploader) { uploader throws(BackupError) in .copied(try uploader.pass(now: now)) }
   }
 
   private var now: BackupTime { BackupTime(roundingUp: cshim_realtime_now()) }
 
   private func opened(_ spool: String, inherited: UInt64) -> BackupUploader? {
     do throws(BackupError) {
+      let target: any BackupTarget = try settings.target.open(keys: settings.keys, stop: stopFlag)
       return BackupUploader(
-        try settings.target.open(stop: stopFlag), interval: settings.interval, SystemDisk(), spool: spool,
-        folder: settings.folder, inherited: inherited, log: log, stop: stopFlag)
+        ObservedTarget(target, activity, observesSnapshots: settings.target.isDirectory),
+        interval: settings.interval, SystemDisk(), spool: spool,
+        folder: settings.folder, inherited: inherited, keys: settings.keys, log: log, stop: stopFlag)
     } catch {
       reports.post(.failed(error, .copying))
       return nil
@@ -216,7 +243,9 @@ final class BackupThreads: Sendable {
     // The newest request does the work of the others too.
     while let task: CleanTask = cleanups.waitForAll()?.last, !stopFlag.isRaised {
       // The uploader has opened the same target, and would have reported an error.
-      if cleaner == nil, let target: any BackupTarget = try? settings.target.open(stop: stopFlag) {
+      if cleaner == nil,
+        let target: any BackupTarget = try? settings.target.open(keys: settings.keys, stop: stopFlag)
+      {
         cleaner = BackupCleaner(
           target, SystemDisk(), spool: task.spool, metadata: settings.metadata, log: log, stop: stopFlag)
       }

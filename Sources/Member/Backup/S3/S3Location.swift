@@ -21,7 +21,12 @@ package struct S3Location: Sendable {
 
   var text: String { (["s3:/", bucket] + prefix).joined(separator: "/") }
 
-  var resolvedRegion: String { setting(region, or: "AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1" }
+  var resolvedRegion: String {
+    setting(region, or: "AWS_REGION", "AWS_DEFAULT_REGION") ?? keys.profileSetting("region") ?? "us-east-1"
+  }
+
+  /// A file with more CA certificates to trust.
+  var caFile: String? { setting(or: "AWS_CA_BUNDLE") ?? keys.profileSetting("ca_bundle") }
 
   /// With a scheme, and without a slash at its end.
   var resolvedEndpoint: String {

@@ -23,12 +23,29 @@ final class S3KeySource: Sendable {
     var renewal: Int64
   }
 
-  /// If it is not empty, nothing else is read.
+  /// If it is not empty, keys come from nowhere else.
   private let file: String
   /// Locked while the process runs, so two threads do not both start it.
   private let cached: Mutex<Cached?> = Mutex(nil)
 
   init(file: String) { self.file = file }
+
+  private var profileName: String { setting(or: "AWS_PROFILE", "AWS_DEFAULT_PROFILE") ?? "default" }
+  private var sharedFile: String? {
+    setting(file, or: "AWS_SHARED_CREDENTIALS_FILE") ?? setting(or: "HOME").map { $0 + "/.aws/credentials" }
+  }
+  private var configFile: String? {
+    setting(or: "AWS_CONFIG_FILE") ?? setting(or: "HOME").map { $0 + "/.aws/config" }
+  }
+
+  /// A setting of the profile, wherever the keys come from. As botocore: the credentials file overrides the config file.
+  func profileSetting(_ name: String) -> String? {
+    for path in [sharedFile, configFile].compactMap({ $0 }) {
+      let text: String = String(utf8: BlockingIO.read(file: path, limit: Limits.Backup.credentialsBytes).bytes)
+      if let value: String = AWSProfile(profileName, in: text)[name], !value.isEmpty { return value }
+    }
+    return nil
+  }
 
   /// - Parameter stop: of the member. Nil in a tool.
   func current(stop: AtomicFlag?) throws(BackupError) -> S3Credentials {
@@ -38,12 +55,9 @@ final class S3KeySource: Sendable {
       return S3Credentials(
         accessKey: key, secretKey: secret, sessionToken: setting(or: "AWS_SESSION_TOKEN") ?? "")
     }
-    let home: String? = setting(or: "HOME")
-    let shared: String? =
-      setting(file, or: "AWS_SHARED_CREDENTIALS_FILE") ?? home.map { $0 + "/.aws/credentials" }
-    let config: String? =
-      file.isEmpty ? setting(or: "AWS_CONFIG_FILE") ?? home.map { $0 + "/.aws/config" } : nil
-    let name: String = setting(or: "AWS_PROFILE") ?? "default"
+    let shared: String? = sharedFile
+    let config: String? = file.isEmpty ? configFile : nil
+    let name: String = profileName
     var reasons: [String] = []
     for path in [shared, config].compactMap({ $0 }) {
       let (bytes, failure): (Bytes, String?) = BlockingIO.read(
@@ -105,7 +119,12 @@ struct AWSProfile {
   /// Reads `[NAME]` and `[profile NAME]`.
   init(_ name: String, in text: String) {
     var isOurs: Bool = false
-    for line in text.split(whereSeparator: \.isNewline).map(Self.trimmed) {
+    /// The indentation of a name without a value, such as `s3 =`. The deeper lines below it are not settings of the profile.
+    var parentDepth: Int?
+    for whole in text.split(whereSeparator: \.isNewline) {
+      let (line, depth): (String, Int) = (Self.trimmed(whole), whole.prefix(while: \.isWhitespace).count)
+      if line.isEmpty || line.hasPrefix("#") || line.hasPrefix(";") || depth > parentDepth ?? .max { continue }
+      parentDepth = line.firstIndex(of: "=") == line.indices.last ? depth : nil
       if line.hasPrefix("[") {
         let words: [String]? = CredentialProcess.words(String(line.dropFirst().prefix { $0 != "]" }))
         isOurs = words == [name] || words == ["profile", name]
@@ -114,6 +133,8 @@ struct AWSProfile {
       }
     }
   }
+
+  subscript(name: String) -> String? { values[name] }
 
   var command: String? { values["credential_process"] }
 
