@@ -33,6 +33,7 @@ SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records",
          "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
          "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
          "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics"]
+SPLIT += ["backup_checks"]
 SPLIT += ["backup_histories", "histories", "proxy_history", "checksums", "random_damage"]
 # `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
 # GO_ETCD_37 name them.
@@ -56,6 +57,7 @@ MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes 
 MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
 LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts lists locks", "packages", "migration"]
+LONG += ["backup_checks real_store", "backup_checks hanging", "backup_checks slow_completion"]
 LONG += ["health_table three", "health_table witness", "health_table single", "hanging_disks single_member full_disk_with_priority"]
 LONG += ["backup_histories bucket releases", "proxy_history long"]
 LONG += ["proxy_memory", "kubernetes direct", "kubernetes mirrored"]

@@ -39,7 +39,7 @@ class ObjectStore:
         self.before, self.mutex = lambda request: None, threading.Lock()
         self.url = "%s://%s:%d" % ("https" if pair else "http", "s3.localhost" if hosts else "127.0.0.1", self.port)
         self.env = {"AWS_ACCESS_KEY_ID": "KEY", "AWS_SECRET_ACCESS_KEY": "the/secret+", "AWS_SESSION_TOKEN": "",
-                    "AWS_ENDPOINT_URL_S3": self.url, "no_proxy": "*"}
+                    "AWS_ENDPOINT_URL_S3": self.url, "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "*"}
         self.server = Listener(("127.0.0.1", self.port), Handler)
         self.server.store = self
         if pair:

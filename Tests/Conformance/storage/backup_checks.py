@@ -1,0 +1,431 @@
+"""Backups are reported as good only if they can be restored: lost targets, `backup verify`, encryption, and object stores.
+
+usage: backup_checks.py [part] ...   only some of the parts; `hanging`, `slow_completion` and `real_store` run only when they are named
+"""
+import base64
+import glob
+import json
+import os
+import shutil
+import threading
+import time
+
+from support import logfiles, object_store, originals, pki
+from support.lib import OURCTL, OURS, Client, Score, Server, need, run, scratch, until
+from support.object_store import ObjectStore, Refusal
+from support.real_store import RealStore
+
+need(OURS, "our etcd")
+os.environ.update(ETCDCTL_API="3", AWS_EC2_METADATA_DISABLED="true", AWS_ACCESS_KEY_ID="dummy", AWS_SECRET_ACCESS_KEY="dummy")
+QUICK = ["--heartbeat-interval", "20", "--election-timeout", "200"]
+# An idle member then checks its target every second.
+OFTEN = ["--backup-interval", "1s"]
+RESTORABLE = "etcd_backup_last_success_timestamp_seconds"
+SECRET = "a-secret-that-must-not-show"
+
+
+def ctl(*words, env=None):
+    """The exit code, and all output."""
+    code, out, err = run([OURCTL, *words], env=env, timeout=120)
+    return code, out + err
+
+
+def new_place():
+    place = scratch("backups")
+    os.mkdir(place)
+    return place
+
+
+def member(place, *flags, env=None, waits=True):
+    server = Server(OURS, flags=QUICK + ["--backup-dir", place, *flags], env=env and {**os.environ, **env})
+    assert not waits or until(lambda: server.metric(RESTORABLE) > 0, 60), server.tail()
+    return server
+
+
+def put(server, value, key="a"):
+    client = Client(server.endpoint)
+    try:
+        return client.call("KV/Put", key=key.encode(), value=value.encode(), timeout=60).header.revision
+    finally:
+        client.close()
+
+
+def restored_value(place, *words, env=None):
+    """The value of `a` in a member that starts on the restored data, or the error of the restore."""
+    data = scratch("restored")
+    code, said = ctl("snapshot", "restore", "--from", place, "--data-dir", data, *words, env=env)
+    if code:
+        return "failed: " + said
+    server = Server(OURS, data=data, flags=QUICK)
+    found = Client(server.endpoint).call("KV/Range", key=b"a").kvs
+    server.kill()
+    return found[0].value.decode() if found else None
+
+
+def files(place, suffix):
+    return sorted(glob.glob(glob.escape(place) + "/*/*/*/*" + suffix))
+
+
+def read(path):
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def write(path, content):
+    """As a whole, because a member may read it at any time."""
+    with open(path + ".part", "wb") as file:
+        file.write(content)
+    os.rename(path + ".part", path)
+    return path
+
+
+def flipped(content, place=None):
+    place = len(content) // 2 if place is None else place
+    return content[:place] + bytes([content[place] ^ 1]) + content[place + 1:]
+
+
+def doctor(server):
+    return ctl("--endpoints", server.endpoint, "doctor")
+
+
+def events(server):
+    return ctl("--endpoints", server.endpoint, "events", "--kind", "backup")[1]
+
+
+def stamp(seconds):
+    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(seconds)) + ".%06dZ" % (seconds % 1 * 10**6)
+
+
+def never(score):
+    """Backups that have never worked show everywhere, and so does their first success."""
+    place = scratch("not-mounted")
+    server = member(place, waits=False)
+    assert until(lambda: server.metric("etcd_backup_failures_total") > 0), server.tail()
+    score.equal("the metrics", (server.metric(RESTORABLE), server.metric("etcd_backup_enabled")), (0, 1))
+    code, said = doctor(server)
+    score.check("the doctor", code == 1 and "has failing backups" in said and "No backup is known to be restorable" in said, said)
+    findings = json.loads(server.get("/diagnosis/cluster"))["findings"]
+    score.check("the console's findings", any((each["subject"], each["severity"]) == ("backup", "problem") for each in findings), findings)
+    score.check("an event", "does not exist" in events(server), events(server))
+    os.mkdir(place)
+    score.check("the recovery is an event too", until(lambda: "makes backups again" in events(server)), server.tail())
+    code, said = doctor(server)
+    score.check("the doctor shows what can be restored", code == 0 and "backups restorable to 20" in said and "failing" not in said, said)
+
+
+def losses(score):
+    """Whatever happens to the target, the member notices it without a write, and makes the backups whole again."""
+    place = new_place()
+    server = member(place, *OFTEN)
+
+    def newest():
+        return files(place, ".db")[-1]
+
+    def replace_folder():
+        os.rename(place, scratch("hidden"))
+        os.mkdir(place)
+
+    for number, (name, spoil) in enumerate({
+        "the folder is replaced by an empty one": replace_folder,
+        "the snapshot is deleted": lambda: os.remove(newest()),
+        "the snapshot is truncated": lambda: os.truncate(newest(), 4096),
+        "a byte of the snapshot changes": lambda: write(newest(), flipped(read(newest()))),
+    }.items()):
+        assert until(lambda: not json.loads(server.get("/diagnosis"))["backup"].get("failure")), server.tail()
+        revision = put(server, str(number))
+        # Only a restart closes the file of entries before its ten seconds are over.
+        server.stop()
+        server.start()
+        assert until(lambda wanted=".r%d." % revision: any(wanted in path for path in files(place, ".db"))), server.tail()
+        since = time.time()
+        assert until(lambda since=since: server.metric(RESTORABLE) > since), server.tail()
+        spoil()
+        score.check(name + ": it is counted", until(lambda: server.metric("etcd_backup_failures_total") > 0), server.tail())
+        score.check(name + ": and repaired", until(lambda: not json.loads(server.get("/diagnosis"))["backup"].get("failure")), server.tail())
+        score.equal(name + ": a restore", restored_value(place), str(number))
+    score.check("the loss is an event", "disappeared" in events(server), events(server))
+    label, = files(place, ".history")
+    content = read(label)
+    for spoil in (os.remove, lambda path: write(path, b"other")):
+        spoil(label)
+        score.check("the label is written again", until(lambda: os.path.exists(label) and read(label) == content), server.tail())
+
+
+def read_only(score):
+    """An idle member finds out that the target no longer takes writes."""
+    store = ObjectStore()
+    server = member("s3://backups", *OFTEN, env=store.env)
+
+    def refuse(request):
+        if request.method == "PUT":
+            raise Refusal(403, "AccessDenied")
+    store.before = refuse
+    score.check("the doctor names the refusal", until(lambda: "AccessDenied" in doctor(server)[1]), doctor(server))
+    store.before = lambda request: None
+    score.check("and its end", until(lambda: doctor(server)[0] == 0), doctor(server))
+
+
+def hanging(score):
+    store, released = ObjectStore(), threading.Event()
+    server = member("s3://backups", *OFTEN, env=store.env)
+    store.before = lambda request: released.wait(120)
+    since = time.time()
+    score.check("it is counted", until(lambda: server.metric("etcd_backup_failures_total") > 0, 60), server.tail())
+    score.check("the doctor names it", "hangs" in doctor(server)[1], doctor(server))
+    score.check("the metric stands still", server.metric(RESTORABLE) < since + 2, server.metric(RESTORABLE) - since)
+    score.check("the member serves", put(server, "1") > 1)
+    released.set()
+    score.check("it goes on by itself", until(lambda: doctor(server)[0] == 0, 60), doctor(server))
+
+
+def stopped_history(place, *flags, env=None):
+    """A stopped member with one snapshot, and three files of entries behind it."""
+    server = member(place, *flags, env=env)
+    for number in range(3):
+        revision = put(server, SECRET + str(number))
+        if number == 1:
+            Client(server.endpoint).call("KV/Compact", revision=revision, physical=True)
+        server.stop()
+        if number < 2:
+            server.start()
+    return server
+
+
+def spoiled(place, spoil):
+    """A copy of the backups, after `spoil` has changed it."""
+    copy = shutil.copytree(place, scratch("copy"))
+    spoil(copy)
+    return copy
+
+
+def verify(score):
+    place = new_place()
+    server = stopped_history(place)
+    code, said = ctl("backup", "verify", place, "--max-age", "10m")
+    score.check("good backups", code == 0 and "restored revision 4" in said and "at revision 4 matches the recorded one" in said, said)
+
+    def change_value(copy):
+        """With correct checksums, so that only the hash can tell."""
+        path, crc, frames = files(copy, ".log")[-1], 0, []
+        for kind, data in logfiles.records(read(path)):
+            changed = data and data.replace(SECRET.encode(), SECRET.upper().encode())
+            crc = logfiles.crc32c(crc, changed or b"")
+            frames.append(logfiles.frame(kind, crc, changed))
+        write(path, b"".join(frames))
+
+    without_end = spoiled(place, lambda copy: os.remove(files(copy, ".log")[-1]))
+    for name, words, text in (
+            ("an empty place", [new_place()], "no backups"),
+            ("a mistyped place", [place + "x"], "does not exist"),
+            ("no snapshot", [spoiled(place, lambda copy: os.remove(files(copy, ".db")[0]))], "no snapshot"),
+            ("a missing file", [spoiled(place, lambda copy: os.remove(files(copy, ".log")[-2]))], "entries are missing"),
+            ("a missing last file", [without_end], "entries are missing after revision 3"),
+            ("another value", [spoiled(place, change_value)], "restored keys differ"),
+            ("old backups", [place, "--max-age", "1ms"], "more than --max-age"),
+            ("an age of nothing", [place, "--max-age", "0s"], "must be positive")):
+        code, said = ctl("backup", "verify", *words)
+        score.check(name, code != 0 and text in said, (code, said))
+    score.check("a restore does not take the state before the missing file for the newest", "--revision 3" in restored_value(without_end))
+
+    server.flags += OFTEN
+    server.start()
+    assert until(lambda: len(files(place, ".db")) > 1), server.tail()
+    since = time.time()
+
+    def is_current():
+        said = ctl("backup", "verify", place)[1]
+        return said.partition("the state of ")[2][:24] > stamp(since + 1) and "matches" in said
+    score.check("the backups of an idle member stay current", until(is_current), ctl("backup", "verify", place))
+
+
+def busy(score):
+    """Under load, a new snapshot gets a hash at once, and not only with the next file of entries."""
+    place, ending = new_place(), threading.Event()
+    server = member(place, *OFTEN)
+
+    def load():
+        while not ending.wait(0.03):
+            put(server, "busy")
+    writer = threading.Thread(target=load, daemon=True)
+    writer.start()
+    assert until(lambda: len(files(place, ".db")) > 1, 40), server.tail()
+    index = os.path.basename(files(place, ".db")[1])[:16]
+    score.check("a checkpoint at the snapshot", until(lambda: files(place, "." + index + ".*.checkpoint")), files(place, ""))
+    ending.set()
+    writer.join()
+    server.kill()
+    code, said = ctl("backup", "verify", place)
+    score.check("its hash is compared", code == 0 and "matches" in said, said)
+
+
+def new_key():
+    return os.urandom(32).hex().encode() + b"\n"
+
+
+def encrypted(score):
+    place, key = new_place(), write(scratch("key"), new_key())
+    given = ["--encryption-key-file", key]
+    server = stopped_history(place, "--backup-encryption-key-file", key)
+    score.check("nothing is in clear text", all(read(path).startswith(b"ETCDENC") and SECRET.encode() not in read(path) for path in files(place, "")))
+    score.equal("a restore", restored_value(place, *given), SECRET + "2")
+    code, said = ctl("backup", "verify", place, *given)
+    score.check("verify", code == 0 and "matches" in said, said)
+    score.check("a list needs no key", "1 snapshots" in ctl("backup", "list", place)[1])
+    for name, words, text in (
+            ("no key", [], "is encrypted with the key"),
+            ("a wrong key", ["--encryption-key-file", write(scratch("key"), new_key())], "wrong encryption key"),
+            ("a missing key file", ["--encryption-key-file", key + "x"], "cannot be read"),
+            ("a short key", ["--encryption-key-file", write(scratch("key"), read(key)[2:])], "line 1 of the encryption key file")):
+        code, said = ctl("backup", "verify", place, *words)
+        score.check(name + ": verify", code != 0 and text in said and read(key)[2:40].decode() not in said, said)
+        score.check(name + ": a restore", text in restored_value(place, *words))
+    score.check("a single file", "encrypted backup" in ctl("snapshot", "restore", files(place, ".db")[0], "--data-dir", scratch("data"))[1])
+
+    plain = new_place()
+    stopped_history(plain)
+
+    def last(change):
+        return lambda copy: write(files(copy, ".log")[-1], change(read(files(copy, ".log")[-1])))
+    for name, spoil, text in (
+            ("a changed byte", last(flipped), "fails authentication"),
+            ("another file's content", last(lambda _: read(files(place, ".log")[-2])), "fails authentication"),
+            ("a file in clear text", last(lambda _: read(files(plain, ".log")[-1])), "is not encrypted")):
+        copy = spoiled(place, spoil)
+        code, said = ctl("backup", "verify", copy, *given)
+        score.check(name + ": verify", code == 1 and text in said, said)
+        score.check(name + ": a restore", text in restored_value(copy, *given))
+
+    server.start()
+    client = Client(server.endpoint)
+    client.call("KV/DeleteRange", key=b"a")
+    client.call("KV/Compact", revision=put(server, "", "later"), physical=True)
+    server.stop()
+    server.start()
+    code, said = ctl("--endpoints", server.endpoint, "undelete", "a", "--from", place, *given)
+    score.equal("undelete: " + said, [pair.value.decode() for pair in Client(server.endpoint).call("KV/Range", key=b"a").kvs], [SECRET + "2"])
+    server.stop()
+    write(key, b"password\n")
+    server.start(wait=False)
+    score.check("a member does not start with a malformed key", server.process.wait(20) == 1 and "is not a key" in server.tail(), server.tail())
+
+
+def rotation(score):
+    """Encryption is turned on for existing backups, and the key is then rotated while the member runs."""
+    place, old, new = new_place(), new_key(), base64.b64encode(os.urandom(32)) + b"\n"
+    key = write(scratch("key"), old)
+    given = ["--encryption-key-file", key]
+    server = member(place, *OFTEN)
+    revisions = [put(server, "plain")]
+    server.stop()
+    server.flags += ["--backup-encryption-key-file", key]
+    server.start()
+
+    def folders():
+        return {os.path.dirname(path) for path in files(place, ".db")}
+    assert until(lambda: len(folders()) == 2), server.tail()
+    revisions.append(put(server, "old"))
+    moment = time.time()
+    put(server, "between")
+    write(key, b"# rotated\n" + new + old)
+    score.check("a new key begins a folder without a restart", until(lambda: len(folders()) == 3), server.tail())
+    put(server, "new")
+    write(key, b"")
+    score.check("a key file that is spoiled later is a problem", until(lambda: "has no key" in doctor(server)[1]), doctor(server))
+    server.stop()
+    write(key, new)
+    score.equal("the newest state needs only the new key", restored_value(place, *given), "new")
+    write(key, new + old)
+    score.equal("a time just before the rotation", restored_value(place, *given, "--at", stamp(moment)), "old")
+    score.equal("a revision before it", restored_value(place, *given, "--revision", str(revisions[1])), "old")
+    score.check("clear text must be allowed", "--allow-unencrypted" in ctl("backup", "verify", place, *given)[1])
+    code, said = ctl("backup", "verify", place, *given, "--allow-unencrypted")
+    score.check("all three folders", code == 0 and said.count("files read") == 3, said)
+    score.equal("a revision from before encryption", restored_value(place, *given, "--allow-unencrypted", "--revision", str(revisions[0])), "plain")
+
+
+def aws_settings(score):
+    """The region of ~/.aws/config, and AWS_CA_BUNDLE."""
+    authority, home, scopes = pki.root(), new_place(), []
+    made = pki.make("/CN=store", authority, names=[pki.x509.DNSName(name) for name in ("s3.localhost", "*.s3.localhost")])
+    store = ObjectStore(hosts="SecondLevelDomainForbidden", pair=write(scratch("pair"), made.pem + made.key_pem()))
+    check = store.check_signature
+
+    def note(method, path, query, headers, body):
+        scopes.append(headers["Authorization"].split("/")[2])
+        check(method, path, query, headers, body)
+    store.check_signature = note
+    os.mkdir(home + "/.aws")
+    write(home + "/.aws/config", b"[default]\nregion = eu-west-9\ns3 =\n  region = nested\n")
+    env = {**store.env, "HOME": home, **dict.fromkeys(["AWS_REGION", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE", "AWS_PROFILE", "AWS_CA_BUNDLE"], "")}
+    code, said = ctl("backup", "list", "s3://backups", env=env)
+    score.check("an unknown CA is refused", code == 1 and "certificate" in said, said)
+    code, said = ctl("backup", "list", "s3://backups", env={**env, "AWS_CA_BUNDLE": write(scratch("ca"), authority.pem)})
+    score.equal("the CA and the region: " + said, (code, set(scopes)), (0, {"eu-west-9"}))
+
+
+def slow_completion(score):
+    """The store needs 45 seconds to complete an upload, and sends a blank every five."""
+    class Slow(object_store.Handler):
+        def do_POST(self):  # noqa: N802
+            if "uploadId" not in self.path:
+                return self.serve()
+            content, _ = self.server.store.answer("POST", self.path, self.headers, self.rfile.read(int(self.headers["Content-Length"])))
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(content) + 9))
+            self.end_headers()
+            for _ in range(9):
+                time.sleep(5)
+                self.wfile.write(b" ")
+            return self.wfile.write(content)
+    store, server = ObjectStore(), Server(OURS, flags=QUICK)
+    store.server.RequestHandlerClass = Slow
+    for number in range(18):
+        put(server, "v" * 10**6, "large%d" % number)
+    server.stop()
+    server.flags, server.env = server.flags + ["--backup-dir", "s3://backups"], {**os.environ, **store.env}
+    server.start()
+    score.check("the snapshot arrives", until(lambda: server.metric(RESTORABLE) > 0, 90), server.tail())
+    score.equal("at the first attempt", server.metric("etcd_backup_failures_total"), 0)
+
+
+def real_store(score):
+    """An encrypted backup in a real S3 server, with a multipart snapshot and a listing of several pages, is restored to chosen moments."""
+    try:
+        store = RealStore()
+    except originals.Missing as missing:
+        print("SKIPPED: %s" % missing)
+        return
+    place, folder, key = "s3://backups/bob's & co/ü", store.folder + "/bob's & co/ü", write(scratch("key"), new_key())
+    given = ["--encryption-key-file", key]
+    # These sort before the backups, and fill the first page of a listing.
+    os.makedirs(folder + "/0")
+    for number in range(1100):
+        write(folder + "/0/%04d" % number, b"x")
+    server = Server(OURS, flags=QUICK)
+    for number in range(18):
+        put(server, SECRET * 37000, "large%d" % number)
+    server.stop()
+    server.flags, server.env = server.flags + ["--backup-dir", place, "--backup-encryption-key-file", key], {**os.environ, **store.env}
+    server.start()
+    assert until(lambda: server.metric(RESTORABLE) > 0, 90), server.tail()
+    moments = []
+    for number in range(5):
+        put(server, str(number))
+        moments.append(time.time())
+    assert until(lambda: server.metric(RESTORABLE) > moments[-1], 60), server.tail()
+    score.equal("no failures", server.metric("etcd_backup_failures_total"), 0)
+    score.check("the objects are encrypted", files(folder, ".db") and all(SECRET.encode() not in read(path) for path in files(folder, "")))
+    for number in (1, 3):
+        score.equal("moment %d" % number, restored_value(place, *given, "--at", stamp(moments[number]), env=store.env), str(number))
+    score.check("not without the key", "is encrypted with the key" in restored_value(place, env=store.env))
+    code, said = ctl("backup", "verify", place, *given, "--max-age", "5m", env=store.env)
+    score.check("verify", code == 0 and "matches" in said, said)
+    score.check("a mistyped prefix", ctl("backup", "verify", "s3://backups/bob", *given, env=store.env)[0] == 1)
+    for path in files(folder, ""):
+        os.remove(path)
+    score.check("an emptied bucket is noticed", until(lambda: "makes backups again" in events(server), 90), server.tail())
+    score.equal("and filled again", restored_value(place, *given, env=store.env), "4")
+
+
+Score("backup_checks").run([never, losses, read_only, verify, busy, encrypted, rotation, aws_settings],
+                           also={"hanging": hanging, "slow_completion": slow_completion, "real_store": real_store})
