@@ -56,10 +56,17 @@ import Testing
     #expect(listing.query == "continuation-token=t%26&list-type=2&prefix=p%2F")
     try listing.add(Self.page(["p/b"], Self.truncated))
     #expect(listing.query == "marker=p%2Fb&prefix=p%2F")
-    try listing.add(Self.page(["p/c"], "<MaxKeys>1</MaxKeys>"))
-    #expect(listing.query == "marker=p%2Fc&prefix=p%2F")
     try listing.add(Self.page(["p%2Fd+e"], "<EncodingType>url</EncodingType><IsTruncated>false</IsTruncated>"))
-    #expect(listing.query == nil && listing.objects.map(\.path) == ["a", "b", "c", "d e"])
+    #expect(listing.query == nil && listing.objects.map(\.path) == ["a", "b", "d e"])
+  }
+
+  @Test func `a full page without IsTruncated is the last only if the store has marked others`() throws {
+    var listing: S3Listing = S3Listing(root: "", folder: "")
+    try listing.add(Self.page(["a"], "<MaxKeys>1</MaxKeys>"))
+    #expect(listing.query == "marker=a&prefix=")
+    try listing.add(Self.page(["b"], Self.truncated))
+    try listing.add(Self.page(["c"], "<MaxKeys>1</MaxKeys>"))
+    #expect(listing.query == nil)
   }
 
   @Test(arguments: [

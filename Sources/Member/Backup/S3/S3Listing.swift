@@ -11,6 +11,8 @@ struct S3Listing {
   private var keys: Set<Bytes> = []
   private var tokens: Set<String> = []
   private var emptyPages: Int = 0
+  /// An earlier page had `IsTruncated`, so this store says when more follows.
+  private var marksTruncation: Bool = false
   private(set) var objects: [BackupObject] = []
   /// The query of the next request, sorted by name as the signature needs it. Nil once the listing is complete.
   private(set) var query: String?
@@ -67,11 +69,13 @@ struct S3Listing {
     let marker: Bytes? = lastKey ?? page["NextMarker"]?.content
     switch page["IsTruncated"]?.word.lowercased() {
     case "false", "0": return nil
-    case "true", "1": break
+    case "true", "1": marksTruncation = true
     case nil:
-      // Some stores leave it out on the last page. A full page may not be the last.
+      // Some stores leave it out on the last page. Without other evidence, a page that is exactly full may not be the last.
       let full: Int = max(1, page["MaxKeys"].flatMap { Int($0.word) } ?? Limits.Backup.pageObjects)
-      if token.isEmpty, page["NextMarker"]?.content.isEmpty ?? true, count < full { return nil }
+      if token.isEmpty, page["NextMarker"]?.content.isEmpty ?? true, marksTruncation || count != full {
+        return nil
+      }
     case let other?: throw BackupError("the listing has \(goQuoted(other)) for IsTruncated")
     }
     let next: String
