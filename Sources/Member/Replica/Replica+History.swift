@@ -13,7 +13,8 @@ extension Replica {
   private var hasDurableEntries: Bool { node.log.term(at: node.stableIndex) > 1 }
 
   /// Whether the member may publish itself and serve clients.
-  package var isHistorySettled: Bool { !history.isPending && hasDurableEntries }
+  /// Peers take a blank member that has published itself for one that has lost its data.
+  package var isHistorySettled: Bool { !history.isPending && !history.isBlank && hasDurableEntries }
 
   /// Nil while the record is ahead of the log on disk: a start would take that for a log that a restore has replaced.
   package var recordToSave: CopyRecord? { history.isBlank || hasDurableEntries ? history.record : nil }

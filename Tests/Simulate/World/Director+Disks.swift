@@ -22,21 +22,23 @@ extension Director {
       next("a lease is requested")
     case 1:
       guard let first, hasLease(first) else { return }
-      let hanging: [Host] =
-        scene == .allDisksHang
-        ? world.hosts : [world.random.below(2) == 0 ? first : world.pick(world.hosts) ?? first]
-      for host in hanging { host.isDiskHanging = true }
+      let hasSuccessor: Bool = scene != .hangingDiskWithoutSuccessor
+      let hanging: Host = hasSuccessor && world.random.below(2) == 0 ? world.pick(world.hosts) ?? first : first
+      hanging.isDiskHanging = true
+      for host in world.hosts where !hasSuccessor && host !== hanging {
+        host.member?.replica.setSpace(isLow: true, isExhausted: false)
+      }
       (start, span) = (world.truth.index, world.now)
-      next("the disks of \(hanging.map(\.name)) hang")
+      next("the disk of \(hanging.name) hangs")
     case 2:
       writeAndRenew()
       if world.truth.index > start { (start, span) = (world.truth.index, world.now) }
       expect(
-        scene == .allDisksHang || world.now - span <= Self.longestPause,
+        world.now - span <= Self.longestPause,
         "writes pause for too long while a disk hangs:\n\(world.state)")
       guard world.now - since > Self.hangTime else { return }
       for host in world.hosts { host.isDiskHanging = false }
-      next("the disks work again")
+      next("the disk works again")
     case 3:
       writeAndRenew()
       guard world.now - since > 2_000 * Self.millisecond, let leader: Host = world.leader else { return }

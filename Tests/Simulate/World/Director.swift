@@ -40,8 +40,8 @@ enum Scene: String, CaseIterable {
   case lostLog
   /// The disk of one member hangs. Writes must resume soon, and a lease that is renewed must not expire.
   case hangingDisk, hangingDiskBesideWitness
-  /// All disks hang for longer than a lease lives, so no member can take over.
-  case allDisksHang
+  /// The leader's disk hangs for longer than a lease lives. The others are short of space, so they replicate but do not take over.
+  case hangingDiskWithoutSuccessor
 
   /// The scene is the only fault.
   func arrange(_ plan: inout Plan) {
@@ -58,7 +58,7 @@ enum Scene: String, CaseIterable {
     case .lastVoter: (plan.members, plan.clients, plan.pace) = (2, 1, 10_000_000_000)
     case .savedSnapshot: (plan.snapshotCount, plan.segmentBytes, plan.keptFiles) = (20, 4 * 1024, 1)
     case .lostMachine, .returningMember, .staleMember, .slowWitnessDisk: plan.hasWitness = true
-    case .hangingDisk, .hangingDiskBesideWitness, .allDisksHang:
+    case .hangingDisk, .hangingDiskBesideWitness, .hangingDiskWithoutSuccessor:
       (plan.hasWitness, plan.prefersGoMembers) = (self == .hangingDiskBesideWitness, false)
     case .oddMember, .lostLog: (plan.snapshotCount, plan.catchUpEntries) = (600, 100)
     }
@@ -115,7 +115,7 @@ final class Director {
     case .slowWitnessDisk: slowWitnessDisk()
     case .oddMember: oddMember()
     case .lostLog: lostLog()
-    case .hangingDisk, .hangingDiskBesideWitness, .allDisksHang: hangingDisk()
+    case .hangingDisk, .hangingDiskBesideWitness, .hangingDiskWithoutSuccessor: hangingDisk()
     }
   }
 
@@ -405,7 +405,10 @@ final class Director {
     world.say("scene \(scene) is over\(isPlayed ? "" : ", unfinished")")
     if isPlayed { played += 1 }
     world.network.heal()
-    for host in world.hosts { (host.diskSlowness, host.isDiskHanging) = (1, false) }
+    for host in world.hosts {
+      (host.diskSlowness, host.isDiskHanging) = (1, false)
+      host.member?.replica.setSpace(isLow: false, isExhausted: false)
+    }
     act = -1
     since = world.now
   }
