@@ -501,7 +501,7 @@ _files() { print -r -- FILES }
 source <(%s completion zsh)
 """
 SHELL_LINES = [
-    ("etcdctl mem", ["member"]), ("etcdctl member ", ["add", "list", "promote", "remove", "replace", "update"]),
+    ("etcdctl mem", ["member"]), ("etcdctl member ", ["add", "can-stop", "list", "promote", "remove", "replace", "update"]),
     ("etcdctl lease g", ["grant"]), ("etcdctl endpoint status --clu", ["--cluster"]),
     ("etcdctl get --so", ["--sort-by"]), ("etcdctl -w ", ["fields", "json", "protobuf", "simple", "table"]),
     ("etcdctl get --order=D", ["DESCEND"]), ("etcdctl --endpoints 127.0.0.1:1 snapshot s", ["save", "status"]),

@@ -126,9 +126,11 @@ def commands():
         listed = json.loads(ctl(at, "member", "list", "-w", "json", *more)[1])["members"]
         score.equal("member list -w json %s" % more, [member["name"] for member in listed if member.get("isWitness")], ["w"])
 
-    for words in ("endpoint status --cluster", "endpoint health --cluster", "endpoint hashkv --cluster", "defrag --cluster"):
+    for words in ("endpoint status --cluster", "endpoint hashkv --cluster", "defrag --cluster"):
         code, said = ctl(at, *words.split())
         score.check(words + " visits the members with data", code == 0 and len(said.splitlines()) == 2, said)
+    code, said = ctl(at, "endpoint", "health", "--cluster")
+    score.check("endpoint health --cluster reports every voter", code == 0 and len(said.splitlines()) == 3, said)
     for words in ("space", "space recover", "alarm list", "downgrade validate 3.6", "snapshot save " + scratch("snapshot")):
         code, said = ctl(at[:1], *words.split())
         score.check(words, code == 0 and "not started" not in said, said)
