@@ -206,7 +206,7 @@ final class LMDBEnvironment: @unchecked Sendable {
   // MARK: Opening
 
   /// LMDB writes to its table of readers through a map. On a full disk, a page without a block would end the process.
-  /// The first page holds sixty readers.
+  /// The first page holds sixty readers. `clmdb_open` uses this table only if shared memory is not available.
   private static func reserveReaders(_ path: String) throws(BackendError) {
     let table = path + "-lock"
     let descriptor = cshim_open(table, O_RDWR | O_CREAT, 0o600)
@@ -230,7 +230,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       mdb_env_set_maxreaders(handle, Limits.Store.readers)
       mdb_env_set_assert(handle) { _, text in damaged(text.map { String(cString: $0) } ?? "a page is wrong") }
       mdb_env_set_mapsize(handle, mapBytes)
-      let code = mdb_env_open(handle, path, UInt32(MDB_NOSUBDIR | MDB_NOTLS | flags), 0o600)
+      let code = clmdb_open(handle, path, UInt32(MDB_NOSUBDIR | MDB_NOTLS | flags))
       if code == 0 { return handle }
       mdb_env_close(handle)
       guard code == ENOMEM || code == EINVAL, mapBytes / 2 >= Limits.Store.smallestMapBytes else {
