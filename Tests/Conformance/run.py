@@ -58,7 +58,7 @@ MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 g
 # Long, or much the same as others: of `--proof`, side by side. The longest come first.
 LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts lists locks", "packages", "migration"]
 LONG += ["backup_checks real_store", "backup_checks hanging", "backup_checks slow_completion"]
-LONG += ["health_table three", "health_table witness", "health_table single", "hanging_disks single_member full_disk_with_priority"]
+LONG += ["health_table three", "health_table witness", "health_table single", "hanging_disks single_member silent_behind_gateway full_disk_with_priority"]
 LONG += ["backup_histories bucket releases", "proxy_history long"]
 LONG += ["proxy_memory", "kubernetes direct", "kubernetes mirrored"]
 LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",

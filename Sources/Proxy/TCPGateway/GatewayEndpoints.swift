@@ -127,6 +127,10 @@ final class GatewayEndpoints {
     reviewHistory()
     switch finding {
     case .unreachable: choice.missed(name)
+    case .silent:
+      choice.missed(name)
+      // An endpoint that has never answered a probe may just speak another protocol.
+      if identities[name] != nil { review(name, isFit: false) }
     case .role(let role, _, let isFit):
       defer { review(name, isFit: isFit) }
       guard choice.found(role, at: name) else { return }
@@ -138,6 +142,7 @@ final class GatewayEndpoints {
       if case .unknown? = before {
         _ = choice.found(nil, at: name)
         identities[name] = nil
+        review(name, isFit: true)
         reviewHistory()
         return
       }

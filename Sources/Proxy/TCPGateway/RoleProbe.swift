@@ -16,8 +16,10 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   enum Finding: Equatable {
     /// An unfit member has no leader, or reports that it cannot serve.
     case role(EndpointRole, ClusterIdentity, isFit: Bool)
-    /// The endpoint is down or does not answer in time.
+    /// The endpoint is down.
     case unreachable
+    /// It does not answer in time, so its clients' connections may be open and yet get no replies.
+    case silent
     /// It accepts connections, but not the probe: it requires a client certificate, or does not serve gRPC.
     case unknown(reason: String)
   }
@@ -60,7 +62,7 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   private func start() {
     timeout = Timer(dialer.loop, after: Limits.Gateway.roleTimeout) { [unowned self] in
       disconnect()
-      finish(.unreachable, nextAfter: Limits.Gateway.outageCheckInterval)
+      finish(.silent, nextAfter: Limits.Gateway.outageCheckInterval)
     }
     if let connection, connection.isAvailable { return outgoingReady(connection) }
     disconnect()

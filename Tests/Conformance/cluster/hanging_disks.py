@@ -6,6 +6,7 @@ usage: hanging_disks.py [case ...]
 """
 import contextlib
 import os
+import signal
 import threading
 import time
 
@@ -113,16 +114,20 @@ class Renewer(Worker):
         time.sleep(1)
 
 
+def gateway(endpoints):
+    port = free_port()
+    return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints)], port).endpoint
+
+
 def fronts(members):
     """The endpoint of each kind of proxy, by name."""
     endpoints = [member.endpoint for member in members]
-    port = free_port()
     http = Proxy(OURS, "on", [member.peer_url for member in members])
     http.wait_endpoints(len(members))
     return {"gRPC proxy": proxy(OURS, endpoints).endpoint,
             "mirror": proxy(OURS, endpoints, "--mirror", "all", "--data-dir", scratch("mirror")).endpoint,
             "HTTP proxy": http.endpoint,
-            "gateway": FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints)], port).endpoint}
+            "gateway": gateway(endpoints)}
 
 
 def doctor_names(member, asked):
@@ -185,12 +190,32 @@ def single_member(score):
     with contextlib.ExitStack() as stack:
         disk = Disk(member, stack)
         writer, renewer = Writer(member.endpoint), Renewer(member)
+        if os.access("/dev/shm", os.W_OK):
+            with open("/proc/%d/maps" % member.process.pid) as maps:
+                writable = [line for line in maps if member.data in line and line.split()[1] == "rw-s"]
+            score.equal("reads write to no map of the data disk, which would block while it is frozen", writable, [])
         with disk.hanging():
             time.sleep(6)
         count = len(renewer.times)
         score.check("a lease outlives a hang that is longer than its TTL", until(lambda: len(renewer.times) > count + 1), member.tail())
         writer.is_over = renewer.is_over = True
         score.check("and expires when nobody renews it", until(lambda: member.call("KV/Range", key=b"lock").count == 0))
+
+
+def silent_behind_gateway(score):
+    """The member's connections stay open, and nothing arrives on them."""
+    cluster = Cluster([OURS] * 3)
+    healthy, silent, _ = cluster.members
+    cluster.lead(healthy)
+    writer, endpoint = Writer(healthy.endpoint), gateway([member.endpoint for member in cluster.members])
+    watchers = [Watcher(endpoint) for _ in range(6)]
+    silent.process.send_signal(signal.SIGSTOP)
+    later = time.time() + 1
+    score.check("watches through the gateway leave a member that answers nothing",
+                until(lambda: all(watcher.times[-1] > later for watcher in watchers), 15))
+    for worker in (writer, *watchers):
+        worker.is_over = True
+    cluster.kill()
 
 
 def full_disk_with_priority(score):
@@ -215,4 +240,5 @@ def full_disk_with_priority(score):
         cluster.kill()
 
 
-Score("hanging_disks").run([leader, leader_beside_witness, follower_beside_witness, single_member, full_disk_with_priority], also={"minute": minute})
+Score("hanging_disks").run([leader, leader_beside_witness, follower_beside_witness, single_member, silent_behind_gateway, full_disk_with_priority],
+                           also={"minute": minute})
