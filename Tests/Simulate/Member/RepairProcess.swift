@@ -146,7 +146,9 @@ final class RepairProcess {
     case .waiting: return nil
     case .readyToCapture:
       fetch.phase = .waiting
-      source.replica.captureState(for: host.record.id) { fetch.phase = .captured($0) }
+      source.replica.captureState(for: host.record.id) { [own, weak source] in
+        fetch.phase = source?.replica.statement.mayRepair(own) == true ? .captured($0) : .refused
+      }
       source.wake()
       return nil
     case .captured(let captured):

@@ -69,6 +69,10 @@ final class StateSender {
   private func capture(for member: MemberID) {
     network.replica.captureState(for: member) { [weak self] captured in
       guard let self, receiver != nil else { return }
+      // This member may have adopted another history since it admitted the request.
+      guard network.transport.histories.admitsRepair(exchange.headers, of: member) else {
+        return refuse(LinkObstacle.otherHistoryText)
+      }
       network.log(
         .notice,
         "sending the state at index \(captured.snapshot.metadata.index) to member \(member.hex), which repairs itself"
