@@ -41,7 +41,8 @@ final class BackupVerification {
         report("the newest state\(history.isEmpty ? "" : " of " + history) cannot be restored: \(error)")
       }
     }
-    if problems > 0 { throw Failure(.error, "\(problems) problems were found") }
+    guard problems > 0 else { return }
+    throw Failure(.error, problems == 1 ? "1 problem was found" : "\(problems) problems were found")
   }
 
   private func report(_ problem: String) {
