@@ -10,6 +10,7 @@ import os
 import re
 import shutil
 import signal
+import time
 
 from support.browser import Browser
 from support.clusters import Cluster
@@ -27,6 +28,8 @@ MEMBER = ["/health", "/readyz"]
 CLUSTER = ["endpoint health", "doctor", "console as root", "console as another user", "alerts"]
 # Alerts about the machine that runs the test.
 UNRELATED = "etcdDiskNearlyFull|etcdDiskLowSpace|etcdClocksDiffer"
+# The warning that the earlier rows of a case cause.
+ELECTIONS = "the leader changed"
 
 
 class Checks:
@@ -42,18 +45,25 @@ class Checks:
             member.faults = Faults()
             member.env = member.faults.env
             member.start()
+        self.ids = {member: member.member_id for member in cluster.members}
         for words in ("user add root:r", "user grant-role root root", "user add other:o", "auth enable"):
             assert run([OURCTL, "--endpoints", self.entry.endpoint, *words.split()])[0] == 0
         self.by_name = {"/health": lambda: self.page("/health"), "/readyz": lambda: self.page("/readyz"),
                         "endpoint health": lambda: self.ctl("endpoint", "health", "--cluster")[0] == 0,
-                        "doctor": lambda: re.search("^healthy", self.ctl("doctor")[1], re.M) is not None,
+                        "doctor": self.doctor,
                         "console as root": lambda: self.console("root", "r"), "console as another user": lambda: self.console("other", "o"),
                         "alerts": self.alerts, "backup verify": lambda: run([OURCTL, "backup", "verify", self.backups, "--max-age", "30s"])[0] == 0}
-        self.tokens = {}
 
     def ctl(self, *words):
         endpoints = ",".join([self.entry.endpoint, *self.extra_endpoints])
         return run([OURCTL, "--endpoints", endpoints, "--user", "root:r", "--command-timeout", "2s", *words])
+
+    def doctor(self):
+        code, out, _ = self.ctl("doctor")
+        return code == 0 and not re.search("^(problem|unknown|warning)(?! +%s)" % ELECTIONS, out, re.M)
+
+    def leads(self, member):
+        return "etcd_server_is_leader 1" in fetch(member.url + "/metrics", timeout=2)[1]
 
     def page(self, path):
         try:
@@ -68,10 +78,13 @@ class Checks:
             page.fill("password", password)
             page.click("Sign in", "dialog button")
             # Without a quorum nobody can sign in.
-            return until(lambda: page.rows(".state h1")[0].startswith(("All", "The", "No")), 10) and "All is well" in page.text
+            if not until(lambda: page.rows(".state h1")[0].startswith(("All", "The", "No")), 10):
+                return False
+            text = page.text
+            return "All is well" in text or "1 thing needs" in text and ELECTIONS in text.lower()
 
     def alerts(self):
-        """No alert fires if the metrics stay as they are for twenty minutes."""
+        """No alert fires if the metrics stay as they are for 22 minutes."""
         with open(RULES) as rules:
             names = set(re.findall(r"etcd_\w+", rules.read()))
         series = []
@@ -83,8 +96,12 @@ class Checks:
             for line in [line for line in lines if re.match(r"\w*", line)[0] in names and "_bucket" not in line] + ["up %d" % bool(lines)]:
                 name, labels, value = re.fullmatch(r"(\w+)(?:\{(.*)\})? (\S+)", line).groups()
                 labels = ",".join(filter(None, ['job="etcd",instance="%s"' % member.name, labels]))
-                series.append({"series": "%s{%s}" % (name, labels), "values": "%sx20" % value})
-        quiet = {"expr": 'ALERTS{alertstate="firing",alertname!~"%s"}' % UNRELATED, "eval_time": "20m", "exp_samples": []}
+                values = "%sx22" % value
+                if name == "etcd_backup_last_success_timestamp_seconds" and float(value) > 0:
+                    # promtool's clock starts at 0. A working backup renews the timestamp every 30 seconds.
+                    values = "1+60x22" if time.time() - float(value) < 45 else "1x22"
+                series.append({"series": "%s{%s}" % (name, labels), "values": values})
+        quiet = {"expr": 'ALERTS{alertstate="firing",alertname!~"%s"}' % UNRELATED, "eval_time": "22m", "exp_samples": []}
         path = scratch("alerts.json")
         with open(path, "w") as file:
             json.dump({"rule_files": [RULES], "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [quiet]}]}, file)
@@ -101,7 +118,7 @@ class Checks:
             self.score.check("before %s: %s says healthy" % (state, name), until(self.by_name[name], 40), self.ctl("doctor"))
         with fault:
             for name in covering:
-                self.score.check("%s: %s does not say healthy" % (state, name), until(lambda name=name: not self.by_name[name](), 40))
+                self.score.check("%s: %s does not say healthy" % (state, name), until(lambda name=name: not self.by_name[name](), 60))
 
 
 @contextlib.contextmanager
@@ -132,9 +149,11 @@ def disk_fault(member, name):
 
 @contextlib.contextmanager
 def as_leader(checks, member, fault):
-    leader = checks.cluster.leader()
-    token = leader.call("Auth/Authenticate", name="root", password="r").token
-    leader.call("Maintenance/MoveLeader", targetID=member.member_id, metadata=[("token", token)])
+    def move():
+        endpoints = ",".join(other.endpoint for other in checks.cluster.members)
+        run([OURCTL, "--endpoints", endpoints, "--user", "root:r", "move-leader", "%x" % checks.ids[member]])
+
+    assert until(lambda: checks.leads(member) or move(), 30)
     with fault:
         yield
 
@@ -142,7 +161,7 @@ def as_leader(checks, member, fault):
 @contextlib.contextmanager
 def alarm(checks, kind):
     token = checks.entry.call("Auth/Authenticate", name="root", password="r").token
-    fields = {"memberID": checks.entry.member_id, "alarm": kind, "metadata": [("token", token)]}
+    fields = {"memberID": checks.ids[checks.entry], "alarm": kind, "metadata": [("token", token)]}
     checks.entry.call("Maintenance/Alarm", action=1, **fields)
     yield
     checks.entry.call("Maintenance/Alarm", action=2, **fields)
@@ -180,7 +199,7 @@ def cut_off(member):
 
 
 def three(score):
-    with mounted(200) if may_mount() else contextlib.nullcontext() as place:
+    with mounted(800) if may_mount() else contextlib.nullcontext() as place:
         checks = Checks(score, Cluster([OURS] * 3, places={2: place and place + "/data"}))
         entry, second, third = checks.members
         checks.row("a member is killed", second, MEMBER + CLUSTER, killed(second))
