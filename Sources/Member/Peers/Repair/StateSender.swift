@@ -1,4 +1,5 @@
 import Base
+import Diagnosis
 import Event
 import HTTP
 import Interfaces
