@@ -41,11 +41,14 @@ def flip(path, offset, mask=1):
 
 def flip_text(path, text, place=-1, mask=1):
     """Changes one byte of each copy of the text."""
-    with open(path, "r+b") as file, mmap.mmap(file.fileno(), 0) as content:
+    # Not with mmap: before Python 3.11.5 its `find` reads one byte past the end of the mapping, and may crash.
+    with open(path, "r+b") as file:
+        content = file.read()
         found = content.find(text)
         assert found >= 0, "%s lacks %r" % (path, text)
         while found >= 0:
-            content[found + place % len(text)] ^= mask
+            offset = found + place % len(text)
+            os.pwrite(file.fileno(), bytes([content[offset] ^ mask]), offset)
             found = content.find(text, found + 1)
 
 
