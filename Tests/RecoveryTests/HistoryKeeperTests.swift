@@ -133,6 +133,16 @@ import Wire
     #expect(!admits(logTerm: 2) && keeper.mustStop)
   }
 
+  @Test func `a request for a vote waits for the answer of a peer without statements`() {
+    let keeper = Member(1, .bootstrapping).keeper
+    let vote = RaftMessage(type: .vote, to: 1, from: 2, term: 3, logTerm: 2, index: 9)
+    keeper.met(silent: MemberID(2), isNewLink: true)
+    #expect(!keeper.admits(vote, term: 1, lastIndex: 3))
+    keeper.heard(fromSilent: MemberID(2), published: [MemberID(2)])
+    #expect(keeper.takeHeldVote(of: MemberID(2)) == vote && keeper.takeHeldVote(of: MemberID(2)) == nil)
+    #expect(keeper.admits(vote, term: 1, lastIndex: 3))
+  }
+
   @Test func `a restored member ignores a peer without statements that has its data from before the restore`() {
     let branch = Branch(origin: .restored, parent: nil, revision: 5, firstRevision: 5)
     let keeper = Member(1, .branching(branch)).keeper

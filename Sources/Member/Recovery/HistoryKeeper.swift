@@ -39,6 +39,8 @@ package final class HistoryKeeper {
   private var heard: [MemberID: CopyStatement] = [:]
   /// Peers that state nothing: Go etcd and earlier releases.
   private var silentPeers: [MemberID: SilentPeer] = [:]
+  /// The newest request for a vote from each such peer that had to be asked first.
+  private var heldVotes: [MemberID: RaftMessage] = [:]
   private var unconfirmedLeader: MemberID?
   private var snapshotSender: MemberID = .none
   /// The last snapshot that this process has installed.
@@ -275,6 +277,10 @@ package final class HistoryKeeper {
     if isBlank || listsOwn != false { silentPeers[peer] = .checked(published: published ?? []) }
   }
 
+  /// A request for a vote that was refused only because its sender had not answered yet. Pass it to the replica again after the answer:
+  /// Raft does not repeat it, so the election or the leadership transfer would fail.
+  package func takeHeldVote(of peer: MemberID) -> RaftMessage? { heldVotes.removeValue(forKey: peer) }
+
   /// After a restore: nothing shows yet that this peer has served in the new timeline.
   private func isUnproven(_ peer: MemberID) -> Bool {
     guard record.isRestored, record.participants[peer] == nil else { return false }
@@ -346,7 +352,12 @@ package final class HistoryKeeper {
   package func admits(_ message: RaftMessage, term: UInt64, lastIndex: UInt64) -> Bool {
     let sender = MemberID(message.from)
     if expectedBy != nil || !disputes.isEmpty && disputes[sender] != nil { return false }
-    if !silentPeers.isEmpty, !admits(silent: message) { return false }
+    if !silentPeers.isEmpty, !admits(silent: message) {
+      if message.type == .vote || message.type == .preVote, mustAsk(silent: sender) {
+        heldVotes[sender] = message
+      }
+      return false
+    }
     if let leader = forkedLeader, leader.id == sender, leader.term == message.term { return false }
     switch message.type {
     // Raft never elects a member that lacks a committed entry, unless a majority was rolled back.

@@ -131,6 +131,7 @@ package final class HistoryExchange {
       silent[id] = nil
       keeper.heard(
         fromSilent: id, published: members.map { Set($0.filter { !$0.clientURLs.isEmpty }.map(\.id)) })
+      if let vote = keeper.takeHeldVote(of: id) { transport.input.receive(vote, from: id) }
     }
   }
 
