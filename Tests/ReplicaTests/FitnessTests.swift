@@ -35,6 +35,18 @@ import Wire
     #expect(replica.impairment == nil)
   }
 
+  @Test func `a member fails its requests once a leader was elected without its disk`() throws {
+    tick(1...1)
+    lone.write()
+    try beginWrite()
+    let heartbeat = RaftMessage(type: .heartbeat, to: replica.id.rawValue, from: 2, term: replica.node.term + 1)
+    for number in 2...30 {
+      try replica.receive(heartbeat, now: time(number))
+      tick(number...number)
+    }
+    #expect(replica.stall == .diskHangs)
+  }
+
   @Test func `a large write gets more time`() throws {
     for _ in 0..<16 { try beginWrite(bytes: Limits.Fitness.slowBytesPerSecond / 16) }
     tick(1...19)

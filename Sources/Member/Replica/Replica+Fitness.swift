@@ -21,6 +21,8 @@ struct Fitness {
   var walTicks: Int = 0
   /// Further ticks that the write under way gets for its size.
   var walAllowance: Int = 0
+  /// The member's term when the WAL last made progress or had no work.
+  var walTerm: UInt64 = 0
   var storeTicks: Int = 0
   /// Ticks since the disk last completed a write.
   var unprovenTicks: Int = 0
@@ -73,6 +75,7 @@ extension Replica {
     fitness.unprovenTicks += 1
     fitness.storeTicks = backend.isCommitting ? fitness.storeTicks + 1 : 0
     fitness.walTicks = writes.underWay > 0 || fitness.isProbing ? fitness.walTicks + 1 : 0
+    if fitness.walTicks == 0 { fitness.walTerm = node.term }
     // By the second tick, the write under way has all its entries.
     if fitness.walTicks == 2 { fitness.walAllowance = allowanceForUnstableEntries }
     if fitness.walTicks > 1 { noteDelay(options.heartbeatInterval * Int64(fitness.walTicks - 1)) }
@@ -120,10 +123,12 @@ extension Replica {
     let found: Impairment? = findImpairment()
     logChange(from: exchange(&fitness.impairment, with: found), to: found)
     (node.isUnfit, node.campaignsLast) = (found != nil, found != nil && found != .fewPeers)
-    // Failing requests early helps only if another member can serve them. A commit without this disk shows that one can.
+    // Failing requests early helps only if another member can serve them. A commit or an election without this disk shows that one can.
+    // After such an election the member learns of no commit: it cannot answer the leader before the new term is on its disk.
+    let hasNewLeader: Bool = node.term > fitness.walTerm && node.lead != 0 && !isLeader
     let isLeftBehind: Bool =
       found == .walHangs && fitness.walTicks > 2 * hangTicks + fitness.walAllowance
-      && node.log.committed > node.stableIndex
+      && (node.log.committed > node.stableIndex || hasNewLeader)
     let isHanging: Bool = found == .walHangs || found == .storeHangs
     setStall(isLeftBehind || fitness.space.isExhausted ? (isHanging ? .diskHangs : .diskFull) : nil)
   }
