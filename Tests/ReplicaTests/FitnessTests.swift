@@ -36,10 +36,12 @@ import Wire
   }
 
   @Test func `a member fails its requests once a leader was elected without its disk`() throws {
+    _ = try lone.addLearner(2)
+    lone.run()
     tick(1...1)
     lone.write()
     try beginWrite()
-    let heartbeat = RaftMessage(type: .heartbeat, to: replica.id.rawValue, from: 2, term: replica.node.term + 1)
+    let heartbeat = RaftMessage(type: .heartbeat, to: 1, from: 2, term: replica.node.term + 1)
     for number in 2...30 {
       try replica.receive(heartbeat, now: time(number))
       tick(number...number)
