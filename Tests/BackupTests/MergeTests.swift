@@ -145,4 +145,12 @@ private func at(_ seconds: Int64) -> BackupTime { BackupTime(milliseconds: secon
     #expect(plan.witnessed == 170 && plan.isCovered && (offset >= 0 || plan.path != "c/m3/s"))
     #expect(plan.disagreements.isEmpty == (offset == 0))
   }
+
+  @Test func `a member whose first snapshot came late still outvotes a wrong clock`() throws {
+    add(101...240, snapshots: [100], in: "c/m1/s")
+    add(101...240, snapshots: [150], in: "c/m2/s")
+    add(101...240, snapshots: [100], in: "c/m3/s", offset: -1_200)
+    let plan: RestorePlan = try BackupReader(target).plan(.time(at(1_705).nanoseconds), scratch: home.path)
+    #expect(plan.path != "c/m3/s" && plan.isCovered)
+  }
 }

@@ -133,7 +133,9 @@ package final class BackupReader {
       }
     }
     let isMember: Bool = chain.entries.contains { $0.covers(later) }
+    // A member's first snapshot may come well after its first entries.
+    let began: BackupTime = chain.files.map(\.from).min() ?? first
     return Position(
-      path: chain.path, times: first...last, index: index, laterIndex: isMember ? laterIndex : nil)
+      path: chain.path, times: began...last, index: index, laterIndex: isMember ? laterIndex : nil)
   }
 }
