@@ -101,6 +101,21 @@ import Wire
     #expect(joiner.keeper.hear(member(2, "b").statement) == .forked)
   }
 
+  @Test(arguments: [false, true])
+  func `a snapshot supersedes a copy only if its sender knows where that copy's last term began`(knows: Bool) {
+    let source = Member(1, .known(original)).commit(term: 2, "", "a")
+    if knows {
+      source.commit(term: 3, "", "b", "c", "d")
+    } else {
+      source.keeper.installed(SnapshotMetadata(index: 9, term: 3))
+    }
+    let member = Member(2, .known(original)).commit(term: 2, "", "a").commit(term: 3, "", "b")
+    var message = RaftMessage(type: .snap, to: 2, from: 1, term: 3)
+    message.snapshot.metadata = SnapshotMetadata(index: 9, term: 3)
+    #expect(member.keeper.hear(source.statement) == nil && member.keeper.admits(message, term: 3, lastIndex: 7))
+    #expect(member.keeper.isSupersededBySnapshot == knows)
+  }
+
   @Test func `no vote goes to a member that lacks what a peer has committed`() {
     let member = Member(1, .known(original)).commit(term: 2, "")
     member.keeper.hear(Member(3, .known(original)).commit(term: 2, "", "a", "b").statement)

@@ -42,7 +42,8 @@ package final class HistoryKeeper {
   /// The newest request for a vote from each such peer that had to be asked first.
   private var heldVotes: [MemberID: RaftMessage] = [:]
   private var unconfirmedLeader: MemberID?
-  private var snapshotSender: MemberID = .none
+  /// The last snapshot that a leader has offered.
+  private var offer: (place: LogPoint, sender: MemberID) = (LogPoint(index: 0, term: 0), .none)
   /// The last snapshot that this process has installed.
   private var installation: (index: UInt64, sender: MemberID) = (0, .none)
   private let own: MemberID
@@ -179,13 +180,14 @@ package final class HistoryKeeper {
 
   /// Whether the snapshot that is being installed is known to contain all that this copy has.
   package var isSupersededBySnapshot: Bool {
-    guard let source = heard[snapshotSender]?.record else { return isBlank }
-    return isBlank || record.sharesHistory(with: source) && source.lineage.reachesBack(to: record.lineage)
+    guard let source = heard[offer.sender]?.record else { return isBlank }
+    return isBlank
+      || record.sharesHistory(with: source) && source.lineage.contains(record.lineage, upTo: offer.place)
   }
 
   package func installed(_ place: SnapshotMetadata) {
-    let source = heard[snapshotSender]?.record.lineage
-    installation = (place.index, snapshotSender)
+    let source = heard[offer.sender]?.record.lineage
+    installation = (place.index, offer.sender)
     change {
       $0.lineage.move(to: LogPoint(index: place.index, term: place.term), from: source)
       $0.isIndependent = false
@@ -370,11 +372,9 @@ package final class HistoryKeeper {
       return admits(
         leader: message, [previous] + message.entries.map { LogPoint(index: $0.index, term: $0.term) }, term)
     case .snap:
-      let place = message.snapshot.metadata
-      guard admits(leader: message, [LogPoint(index: place.index, term: place.term)], term) else {
-        return false
-      }
-      if message.term >= term { snapshotSender = sender }
+      let place = LogPoint(index: message.snapshot.metadata.index, term: message.snapshot.metadata.term)
+      guard admits(leader: message, [place], term) else { return false }
+      if message.term >= term { offer = (place, sender) }
       return true
     default: return true
     }

@@ -98,9 +98,14 @@ package struct LogLineage: Equatable, Sendable {
       }
   }
 
-  /// Whether these facts go back far enough that a fork from `other` would show.
-  func reachesBack(to other: LogLineage) -> Bool {
-    marks.first.map { $0.previousTerm <= other.end.term } ?? false
+  /// Whether the facts prove that the log up to `point` contains the whole committed log of `other`. Both must know where the last term of
+  /// `other` began, since a fork may use the same term. This one must also know that the term lasted as long here.
+  func contains(_ other: LogLineage, upTo point: LogPoint) -> Bool {
+    let term = other.end.term
+    // The first term holds only the entries that every member writes for itself.
+    if term <= 1 { return true }
+    return !contradicts(other) && [marks, other.marks].allSatisfy { $0.contains { $0.first.term == term } }
+      && (points + [point]).contains { $0.term == term && $0.index >= other.end.index }
   }
 
   private var points: [LogPoint] {
