@@ -19,6 +19,7 @@ final class StateSender {
   /// The snapshot, until the store is measured.
   private var head: Bytes?
   private var isWorking: Bool = false
+  private var awaitsBarrier: Bool = false
   /// Until the reply is complete.
   private var receiver: MemberID?
 
@@ -30,21 +31,33 @@ final class StateSender {
   func begin(_ request: StateRequest) {
     if let reason: String = refusal(of: request) { return refuse(reason) }
     if let earlier: StateSender = network.stateSender, let other: MemberID = earlier.receiver {
-      guard other == request.member else { return refuse(StateRequest.busy) }
+      guard other == request.member else {
+        // `busy` extends the caller's patience. Two members without logs, which leave no quorum, would keep each other waiting forever.
+        return refuse(
+          earlier.awaitsBarrier
+            ? Self.withoutQuorum("member \(other.hex) has lost its log too") : StateRequest.busy)
+      }
       // The member has given that request up.
       earlier.cancel()
       earlier.exchange.reset(.cancel)
     }
     (network.stateSender, receiver) = (self, request.member)
     guard request.needsBarrier else { return capture(for: request.member) }
+    awaitsBarrier = true
     network.member.proposer.proposeOwn(LostLog.barrier) { [weak self] result in
+      self?.awaitsBarrier = false
       if case .failed(let status) = result {
-        self?.refuse("the other members commit nothing: \(status.message)")
+        self?.refuse(Self.withoutQuorum(status.message))
       } else {
         // Later: the replica is in the middle of its entries.
         self?.network.loop.post { self?.capture(for: request.member) }
       }
     }
+  }
+
+  private static func withoutQuorum(_ reason: String) -> String {
+    "the other members commit nothing: \(reason) (if a majority has lost its logs, stop all members, and start the most up-to-date one once "
+      + "with --force-new-cluster)"
   }
 
   private func refusal(of request: StateRequest) -> String? {
