@@ -28,14 +28,16 @@ final class Member {
   let releases: ClusterReleases
   let keeper: HistoryKeeper
 
-  init(_ id: UInt64, _ claim: CopyRecord.Claim, isNew: Bool = true, lastTerm: UInt64 = 1) {
+  init(
+    _ id: UInt64, _ claim: CopyRecord.Claim, isNew: Bool = true, lastTerm: UInt64 = 1, role: MemberRole = .usual
+  ) {
     let (tree, backend) = (V2Store(), MemoryBackend())
     let membership = ClusterMembership(clusterID: ClusterID(7), tree: tree, backend: backend)
     membership.adopt(members, clusterID: ClusterID(7))
     state = StateMachine(
       backend: backend, v2: tree, membership: membership,
       options: .init(quota: Quota(quotaBackendBytes: 0), seed: 1))
-    releases = ClusterReleases(own: MemberID(id), state)
+    releases = ClusterReleases(own: MemberID(id), role: role, state)
     keeper = HistoryKeeper(
       CopyRecord(directory: RandomID(id), isNew: isNew, claim: claim), own: MemberID(id), state, releases,
       start: LogPoint(index: 3, term: 1), lastTerm: lastTerm, edition: 0)

@@ -175,6 +175,20 @@ import Wire
     #expect(admits(2) && !admits(3) && keeper.unrestoredPeers == [MemberID(3)] && !keeper.mustStop)
   }
 
+  @Test func `an empty witness votes only in a new cluster, or for the only member with data`() {
+    let keeper = Member(3, .bootstrapping, role: .witness).keeper
+    func votes(logTerm: UInt64, ownTerm: UInt64) -> Bool {
+      var request = RaftMessage(type: .preVote, to: 3, from: 1, term: 3)
+      request.logTerm = logTerm
+      return keeper.admits(request, term: ownTerm, lastIndex: 3)
+    }
+    #expect(votes(logTerm: 1, ownTerm: 1) && votes(logTerm: 2, ownTerm: 2) && !votes(logTerm: 2, ownTerm: 1))
+    keeper.hear(statement(1) { $0.voters = members.map(\.id) })
+    #expect(!votes(logTerm: 2, ownTerm: 1) && keeper.refusedCandidate == MemberID(1))
+    keeper.hear(statement(1) { $0.voters = [MemberID(1), MemberID(3)] })
+    #expect(votes(logTerm: 2, ownTerm: 1))
+  }
+
   @Test func `a statement survives its text, and garbage is none`() {
     let member = Member(1, .known(original)).commit(term: 2, "", "a")
     member.keeper.hear(statement(2))

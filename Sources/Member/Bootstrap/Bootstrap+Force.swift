@@ -53,7 +53,7 @@ extension Bootstrap {
     entries = forced.entries
     state = forced.state
     copy.force()
-    try historyFile.write(copy.json)
+    try recordFiles.write(copy)
     try repairFiles.write(cluster: nil)
     try repairFiles.write(damage: nil)
     try noteForced()

@@ -11,7 +11,7 @@ import Wire
 // The identity of the data directory, and the checks that keep an empty one from starting a second history.
 
 extension Bootstrap {
-  var historyFile: HistoryFile { HistoryFile(disk, member: directory.member) }
+  var recordFiles: RecordFiles { RecordFiles(disk, directory) }
 
   private static func drawID() -> RandomID { RandomID(UInt64.random(in: 1 ... .max)) }
 
@@ -21,7 +21,8 @@ extension Bootstrap {
     let record = CopyRecord(founderCount: founderCount, unixSeconds: EventLoop().wallSeconds) {
       Self.drawID().rawValue
     }
-    try historyFile.write(record.json)
+    try disk.makeDirectories(directory.wal)
+    try recordFiles.write(record)
     return record
   }
 
@@ -29,15 +30,38 @@ extension Bootstrap {
   func openRecord(lastTerm: UInt64, snapshot: RaftSnapshot?, _ state: StateMachine) throws(DiskError)
     -> CopyRecord
   {
-    let stored = historyFile.read()
-    if stored == nil, try disk.exists(historyFile.path) {
-      log(
-        .warning, "\(historyFile.path) is damaged, so this member's history is unknown until a peer confirms it"
-      )
+    let stored = try recordFiles.read()
+    if recordFiles.original.read() == nil, try disk.exists(recordFiles.original.path) {
+      let effect =
+        stored == nil
+        ? "this member's history is unknown until a peer confirms it" : "its copy beside the WAL is used"
+      log(.warning, "\(recordFiles.original.path) is damaged, so \(effect)")
     }
-    return CopyRecord(
+    var record = CopyRecord(
       stored: stored, hasRun: lastTerm > 1, restoredRevision: snapshot.map { _ in state.store.currentRevision },
       newDirectory: Self.drawID())
+    if lastTerm <= 1, record.branch?.origin == .restored, record.restoredContent == nil {
+      record.restoredContent = state.contentHash()
+    }
+    return record
+  }
+
+  /// Refuses a WAL and a store that come from different data directories, before anything is replayed or repaired.
+  func refuseMismatchedVolumes() throws {
+    func text(_ record: CopyRecord) -> String {
+      "data directory \(record.directory.hex) (history \(record.history?.name ?? "unknown"))"
+    }
+    let problem: String
+    switch try recordFiles.mismatch() {
+    case nil: return
+    case .missingStore(let wal): problem = "\(text(wal)), but \(directory.snap) has no store"
+    case .otherDirectory(let store, let wal):
+      problem = "\(text(wal)), but the store in \(directory.snap) belongs to \(text(store))"
+    }
+    throw BootstrapError.refused(
+      "the WAL in \(directory.wal) belongs to \(problem). Nothing was changed. Check that both volumes are mounted, and that "
+        + "--data-dir and --wal-dir are right. To start with this combination anyway, remove \(recordFiles.copy.path). \(repairAdvice())"
+    )
   }
 
   /// Asks the other members of `--initial-cluster` before a new cluster is bootstrapped. Refuses if this member has taken part before,

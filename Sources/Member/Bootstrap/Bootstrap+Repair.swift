@@ -20,6 +20,7 @@ extension Bootstrap {
   ///
   /// - Parameter found: the damage that ended this process's earlier program. A crash is none: only the verification of the store decides.
   package func openOrRepair(found: String? = nil) throws -> MemberStart {
+    try refuseMismatchedVolumes()
     let damage: Damage
     var isLogUnreadable: Bool = false
     if !isForced, let known: Damage = repairFiles.damage ?? found.map({ Damage($0) }) {
@@ -77,7 +78,7 @@ extension Bootstrap {
   private func repair(_ damage: Damage, _ cluster: RepairFiles.Cluster) throws -> String? {
     let lock: any DiskLock = try directory.lock(disk)
     defer { lock.close() }
-    let record = historyFile.read().flatMap { CopyRecord(json: $0) }
+    let record = try recordFiles.read().flatMap { CopyRecord(json: $0) }
     var own = CopyStatement(
       member: cluster.own, cluster: cluster.id,
       record: record ?? CopyRecord(directory: RandomID(0), isNew: false, claim: .unknown))
@@ -177,7 +178,8 @@ extension Bootstrap {
     _ record: CopyRecord, keepsLog: Bool
   ) throws {
     try repairFiles.write(damage: Damage(damage.reason, isLogLost: !keepsLog, sources: damage.sources))
-    try historyFile.write(record.json)
+    try disk.makeDirectories(directory.wal)
+    try recordFiles.write(record)
     let now = EventLoop().wallNanoseconds
     let stamp = try quarantine.admitStore(
       damage.sources.isEmpty ? .damaged : .intact, reason: damage.reason, history: record.history,
@@ -225,7 +227,7 @@ extension Bootstrap {
   }
 
   /// The other members know the addresses for clients.
-  private func repairAdvice() -> String {
+  func repairAdvice() -> String {
     let cluster = try? InitialCluster(parsing: settings.initialCluster)
     let others = cluster.map(otherURLs) ?? []
     let found = others.isEmpty ? nil : remoteCluster.members(from: others, timeout: settings.peerDialTimeout)

@@ -293,7 +293,7 @@ package struct Bootstrap {
       // The process that knew where the snapshot came from has ended.
       if index > 0, quarantine.hasRoom(for: .unverified) {
         try quarantine.keepUnverifiedStore(
-          history: historyFile.history, unixSeconds: EventLoop().wallSeconds, log: log)
+          history: recordFiles.original.history, unixSeconds: EventLoop().wallSeconds, log: log)
       }
       try imported.install()
       let backend = try imported.open {}

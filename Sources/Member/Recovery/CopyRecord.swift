@@ -25,6 +25,8 @@ package struct CopyRecord: Equatable, Sendable {
   package var hasServed: Bool = false
   /// The state was derived from the log here, or has matched all other copies since it was copied from one. Only such a copy counts in a vote.
   package var isIndependent: Bool
+  /// A hash of the data with which this directory was restored. Snapshots with equal revisions may still differ, for example by a lease.
+  package var restoredContent: UInt64?
 
   package init(directory: RandomID, isNew: Bool, claim: Claim) {
     self.directory = directory
@@ -86,6 +88,7 @@ package struct CopyRecord: Equatable, Sendable {
       claim = .branching(Branch(origin: .forced, parent: history, revision: 0, firstRevision: 0))
     }
     (lineage, participants, hasServed, isIndependent) = (LogLineage(), [:], false, true)
+    restoredContent = nil
   }
 }
 
@@ -105,6 +108,7 @@ extension CopyRecord {
     }
     hasServed = json["hasServed"]?.bool ?? false
     isIndependent = json["isIndependent"]?.bool ?? false
+    restoredContent = json["restoredContent"]?.uint64
   }
 
   package var json: JSONValue {
@@ -116,6 +120,7 @@ extension CopyRecord {
       "isBootstrapping": claim == .bootstrapping ? .bool(true) : nil, "directory": directory.json,
       "isNew": .bool(isNew), "log": lineage.json, "participants": .object(members),
       "hasServed": .bool(hasServed), "isIndependent": .bool(isIndependent),
+      "restoredContent": restoredContent.map { .integer($0) },
     ])
   }
 }

@@ -11,6 +11,8 @@ package struct CopyStatement: Equatable, Sendable {
   package var revision: Int64 = 0
   /// The member's current Raft term.
   package var term: UInt64 = 0
+  /// The voters in the member's current membership.
+  package var voters: [MemberID] = []
   /// Changes whenever the peers should read the statement again.
   package var edition: UInt64 = 0
 
@@ -42,6 +44,9 @@ package struct CopyStatement: Equatable, Sendable {
       return isEmptied ? .missingData(other.member) : .otherHistory
     }
     if let branch = other.record.branch, !admits(branch) { return .otherHistory }
+    if let own = record.restoredContent, let theirs = other.record.restoredContent, own != theirs {
+      return .otherHistory
+    }
     // The other copy has no identity to compare, but it has served in a cluster, and never in this one.
     if record.history != nil, record.hasServed, other.record.claim == .unknown, other.hasTakenPart,
       record.participants[other.member] == nil
@@ -125,13 +130,16 @@ extension CopyStatement {
     revision = json["revision"]?.int64 ?? 0
     term = json["term"]?.uint64 ?? 0
     edition = json["edition"]?.uint64 ?? 0
+    voters = (json["voters"]?.array ?? []).compactMap { UInt64($0.string ?? "", radix: 16) }.map {
+      MemberID($0)
+    }
   }
 
   package var text: String {
     let own = JSONValue([
       "cluster": .string(cluster.hex), "member": .string(member.hex), "isBlank": .bool(isBlank),
       "isWitness": .bool(isWitness), "revision": .integer(revision), "term": .integer(term),
-      "edition": .integer(edition),
+      "edition": .integer(edition), "voters": .array(voters.map { .string($0.hex) }),
     ])
     return String(utf8: JSONValue.object((own.members ?? []) + (record.json.members ?? [])).serialized())
   }

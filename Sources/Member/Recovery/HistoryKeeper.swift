@@ -35,6 +35,10 @@ package final class HistoryKeeper {
   package private(set) var expectedBy: MemberID?
   /// A leader whose log contradicts the committed entries here. This also recognizes leaders that state nothing.
   package private(set) var forkedLeader: (id: MemberID, term: UInt64)?
+  /// The first candidate for which this witness has not voted because its own directory is empty.
+  package private(set) var refusedCandidate: MemberID?
+  /// The voters in the current edition of the statement.
+  private var statedVoters: [MemberID] = []
   /// The peers without a dispute.
   private var heard: [MemberID: CopyStatement] = [:]
   /// Peers that state nothing: Go etcd and earlier releases.
@@ -81,7 +85,7 @@ package final class HistoryKeeper {
     noteParticipants()
     var statement = CopyStatement(member: own, cluster: state.membership.clusterID, record: record)
     (statement.isBlank, statement.isWitness) = (isBlank, isWitness)
-    (statement.term, statement.edition) = (term, edition)
+    (statement.term, statement.edition, statement.voters) = (term, edition, statedVoters)
     statement.revision = isWitness ? 0 : state.store.currentRevision
     return statement
   }
@@ -201,6 +205,8 @@ package final class HistoryKeeper {
 
   /// Notes the members that the membership shows to have taken part, and forgets removed ones. Call it a few times a second.
   package func noteParticipants() {
+    let voters = state.membership.voters.map(\.id)
+    if voters != statedVoters { (statedVoters, edition) = (voters, edition &+ 1) }
     for id in state.membership.ids where record.participants[id] == nil && hasTakenPart(id) {
       change { $0.participants[id] = .some(nil) }
     }
@@ -364,7 +370,9 @@ package final class HistoryKeeper {
     switch message.type {
     // Raft never elects a member that lacks a committed entry, unless a majority was rolled back.
     // If this member has the entry, Raft refuses the vote by itself, and should note that the candidate is alive.
-    case .vote, .preVote: return max(message.index, lastIndex) >= committedElsewhere
+    case .vote, .preVote:
+      if isWitness, term <= 1, message.logTerm > 1, !mayVoteWhileEmpty(for: sender) { return false }
+      return max(message.index, lastIndex) >= committedElsewhere
     case .voteResp, .preVoteResp: return message.reject || lastIndex >= committedElsewhere
     case .app:
       let previous = LogPoint(index: message.index, term: message.logTerm)
@@ -378,6 +386,15 @@ package final class HistoryKeeper {
       return true
     default: return true
     }
+  }
+
+  /// A witness that has seen no election cannot tell its first start from a lost directory. Neither can a candidate that went down before it
+  /// recorded the witness as a participant, and exactly that candidate may lack acknowledged writes. So the members with data must elect a
+  /// leader among themselves, unless the candidate is the only one.
+  private func mayVoteWhileEmpty(for candidate: MemberID) -> Bool {
+    let voters = heard[candidate]?.voters ?? state.membership.voters.map(\.id)
+    if voters.count > 2, refusedCandidate == nil { refusedCandidate = candidate }
+    return Set(voters) == [own, candidate]
   }
 
   /// The log of a current leader contains every committed entry. That of a deposed one need not, and Raft ignores its messages.

@@ -7,7 +7,8 @@
 // Invariants:
 //
 // 1. Two members exchange Raft messages only while nothing shows that their copies belong to different histories (`HistoryKeeper`).
-// 2. A member that has lost a directory with which it took part neither votes nor acknowledges, once any peer has told it so.
+// 2. A member that has lost a directory with which it took part neither votes nor acknowledges, once any peer has told it so. An empty
+//    witness does not choose between members with data even before that.
 // 3. A repair replaces a copy only by one of the same, known history (`RepairMachine`).
 // 4. An intact copy is replaced only if a majority of independently derived copies differs from it (`RepairVerdict`).
 // 5. Whatever is replaced without proof that the new copy contains it goes to the `Quarantine`.

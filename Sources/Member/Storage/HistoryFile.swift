@@ -6,15 +6,20 @@ import Base
 /// an operator moves that.
 package struct HistoryFile {
   private let disk: any Disk
-  private let directory: String
+  package let path: String
+  static let nameInWAL: String = ".history"
 
   /// - Parameter member: the `member` or `witness` folder of a data directory.
   package init(_ disk: any Disk, member: String) {
     self.disk = disk
-    directory = member + "/snap"
+    path = member + "/snap/history"
   }
 
-  package var path: String { directory + "/history" }
+  /// The copy beside the WAL. It is hidden, because scripts expect only segments in that directory.
+  package init(_ disk: any Disk, wal: String) {
+    self.disk = disk
+    path = wal + "/" + Self.nameInWAL
+  }
 
   /// Nil if the file is missing or damaged. The identity is then unknown, which is safe: it never counts as a match.
   package func read() -> JSONValue? {

@@ -39,7 +39,7 @@ package struct NewDataDirectory {
     guard let found = try disk.status(of: directory) else { return true }
     guard found.isDirectory else { return false }
     return try disk.names(in: directory).allSatisfy {
-      ["lost+found", partName, logPartName, scratchName].contains($0)
+      ["lost+found", partName, logPartName, scratchName, HistoryFile.nameInWAL].contains($0)
     }
   }
 

@@ -6,10 +6,12 @@ import re
 import shlex
 import shutil
 import signal
+import urllib.request
+from pathlib import Path
 
 from support.clusters import Cluster, ClusterMember, put_many
 from support.damage import flip_text, store_path
-from support.lib import GO, OURS, OURCTL, OURUTL, Score, Server, need, run, scratch, until
+from support.lib import GO, OURS, OURCTL, OURUTL, Client, Score, Server, need, run, scratch, until
 from support.witnesses import WitnessCluster, facts, log_of
 
 need(OURS, "our etcd")
@@ -141,6 +143,87 @@ def late_objection(score):
         score.check("an empty member stops when it first reaches a peer", "is expected to have data" in said, said)
         score.check("it has not voted", "cast MsgVote" not in log_of(lost)[before:])
         cluster.kill()
+
+
+def witness_unknown_to_candidate(score):
+    """The stale member went down before it learned that the witness had taken part, so it cannot object to the empty one."""
+    cluster = WitnessCluster(flags=["--election-timeout", "3000", "--strict-reconfig-check=false"], witness=False)
+    witness = cluster.add_witness(start=False)
+    current = filled(cluster).leader()
+    stale, = (member for member in cluster.members if member is not current)
+    stale.kill()
+    witness.start()
+    put_many(current, 1, b"new/")
+    current.kill()
+    empty(witness)
+    stale.start(wait=False)
+    until(lambda: log_of(stale).count("this member's data belongs to") == 2)
+    witness.start(wait=False)
+    score.check("the empty witness refuses its vote, and says why", until(lambda: "does not vote for" in log_of(witness)), witness.tail())
+    score.check("the stale member is not elected", not until(lambda: "became leader" in log_of(stale), 1), stale.tail())
+    current.start()
+    score.equal("the acknowledged write survives", count(stale, b"new/"), 1)
+
+
+def separate_volumes(score):
+    wal = scratch("wal")
+    member = Server(OURS, flags=["--wal-dir", wal])
+    Client(member.endpoint).call("KV/Put", key=b"k", value=b"good")
+    member.stop()
+
+    def unmount(path):
+        os.rename(path, path + ".volume")
+
+    def mount(path):
+        shutil.rmtree(path)
+        os.rename(path + ".volume", path)
+    unmount(member.data)
+    score.check("a WAL without its store is refused", "has no store" in last_words(member.start(wait=False)), member.tail())
+    member.kill()
+    unmount(wal)
+    member.start()
+    for _ in range(5):
+        Client(member.endpoint).call("KV/Put", key=b"k", value=b"foreign")
+    member.stop()
+    mount(member.data)
+    score.check("the WAL of another history is refused", "but the store in" in last_words(member.start(wait=False)), member.tail())
+    member.kill()
+    mount(wal)
+    member.start()
+    score.equal("the store is unchanged", Client(member.endpoint).call("KV/Range", key=b"k", wait=True).kvs[0].value, b"good")
+    former = Path(member.data, "member/snap/history").read_text()
+    member.stop()
+    Path(member.data, "member/snap/history").write_text(former.replace("system", "sYstem"))
+    with urllib.request.urlopen(member.start().url + "/history") as reply:
+        score.equal("a damaged record is replaced by its copy", json.load(reply).get("history"), json.loads(former)["record"]["history"])
+
+
+def snapshots_of_one_revision(score):
+    cluster = filled(Cluster([OURS] * 3, FAST))
+    odd, *others = cluster.members
+    earlier = save(odd)
+    odd.call("Lease/LeaseGrant", TTL=1000)
+    later = save(odd)
+    restore(earlier, *others)
+    restore(later, odd)
+    odd.start(wait=False)
+    start(*others)
+    score.check("a member that was restored with one more lease stops", "different snapshots" in last_words(odd), odd.tail())
+    restore(earlier, odd)
+    score.equal("and joins with the right snapshot", count(odd.start(), b"old/"), 50)
+
+
+def majority_without_logs(score):
+    cluster = filled(Cluster([OURS] * 3, FAST))
+    lost = cluster.members[1:]
+    until(lambda: all(os.path.exists(member.data + "/member/peers") for member in lost))
+    stop(*lost)
+    for member in lost:
+        os.truncate(glob.glob(member.data + "/member/wal/*.wal")[0], 1024)
+        member.start(wait=False)
+    until(lambda: not any(member.is_up() for member in lost), 40)
+    for member in lost:
+        score.check("a repair that lacks a quorum ends with advice", "if a majority has lost its logs" in last_words(member), member.tail())
 
 
 def strangers_of_go(score):
@@ -325,4 +408,5 @@ def stranger_as_source(score):
 
 
 Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, unrestored_go_member, forced_minority, rolled_back_majority, restores,
+                        witness_unknown_to_candidate, separate_volumes, snapshots_of_one_revision, majority_without_logs,
                         second_cluster, quarantine, crash, lagging_source, stranger_as_source])

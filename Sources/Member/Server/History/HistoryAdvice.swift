@@ -51,6 +51,15 @@ struct HistoryAdvice {
       + "To keep the data of \(names), \(givingUp(name, replica.statement, others.map(\.value.statement)))"
   }
 
+  /// Why a witness with an empty directory stays out of an election.
+  var refusedVote: String? {
+    keeper.refusedCandidate.map {
+      "this witness does not vote for \(title($0)): \(directory) was empty at startup, so it cannot tell whether that member has all "
+        + "acknowledged writes. It takes part once the members with data have elected a leader. Start all of them, or mount the witness's "
+        + "volume. If the other members are lost for good, stop the witness and start \(title($0)) once with --force-new-cluster"
+    }
+  }
+
   /// The conflicts of a member that goes on.
   var notices: [Notice] {
     disputes.filter { $0.value.conflict != .missingData(replica.id) }.map(notice)
@@ -141,7 +150,7 @@ struct HistoryAdvice {
   private func cause(_ conflicts: [HistoryConflict]) -> String {
     conflicts.allSatisfy { $0 == .forked }
       ? "their committed logs contradict each other, as happens when most volumes of a cluster are rolled back"
-      : "the cluster was bootstrapped again, restored or forced without all of its members"
+      : "the cluster was bootstrapped again, restored or forced without all of its members, or they were restored from different snapshots"
   }
 
   private func keeping(_ member: String, against others: String) -> String {

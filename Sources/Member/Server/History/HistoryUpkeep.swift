@@ -18,12 +18,13 @@ final class HistoryUpkeep {
   private let exchange: HistoryExchange
   private let journal: Journal
   private let advice: HistoryAdvice
-  private let folder: String
+  private let directory: DataDirectory
   private let loop: EventLoop
   private let log: Log
   private let failedSaves: AtomicCount = AtomicCount()
   private var savedEdition: UInt64?
   private var announced: History?
+  private var hasExplainedRefusedVote: Bool = false
   /// Since when the member has had a reason to stop.
   private var doomedSince: Instant?
   private var foreignSince: Instant?
@@ -37,7 +38,7 @@ final class HistoryUpkeep {
     self.exchange = exchange
     self.journal = journal
     advice = HistoryAdvice(replica, member.settings)
-    folder = member.settings.directory.member
+    directory = member.settings.directory
     loop = member.loop
     log = member.log
   }
@@ -65,6 +66,10 @@ final class HistoryUpkeep {
       announced = history
       log(.info, "this member's data belongs to \(HistoryAdvice.text(history))")
     }
+    if !hasExplainedRefusedVote, let reason = advice.refusedVote {
+      hasExplainedRefusedVote = true
+      log(.warning, reason)
+    }
     report(now: now)
   }
 
@@ -85,8 +90,8 @@ final class HistoryUpkeep {
   func save() {
     guard savedEdition != keeper.edition, let record = replica.recordToSave else { return }
     savedEdition = keeper.edition
-    journal.post(failures: failedSaves) { [folder, json = record.json] disk in
-      try HistoryFile(disk, member: folder).write(json)
+    journal.post(failures: failedSaves) { [directory] disk in
+      try RecordFiles(disk, directory).write(record)
     }
   }
 

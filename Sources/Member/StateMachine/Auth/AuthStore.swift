@@ -121,7 +121,7 @@ package final class AuthStore {
   }
 
   /// A hash of users, roles and the state.
-  var digest: UInt64 {
+  package var digest: UInt64 {
     if hashed.generation != generation {
       let sum: UInt64 = (users.values.map(\.record.digest) + roles.values.map(\.digest)).reduce(0, &+)
       hashed = (generation, sum)

@@ -49,7 +49,7 @@ package final class Lessor {
 
   var leases: LeaseTable<Lease> = LeaseTable()
   /// The sum of `digest(of:)` over all leases.
-  private(set) var digest: UInt64 = 0
+  package private(set) var digest: UInt64 = 0
   var promotion: Promotion = Promotion()
   /// Empty unless this lessor is primary.
   var expiries = BinaryHeap<Due>()

@@ -230,7 +230,7 @@ extension WAL {
     for text in try onDisk({ () throws(DiskError) in try disk.names(in: directory) }) {
       if let name = WALName(text) {
         names.append(name)
-      } else if !text.hasSuffix(".tmp"), !text.hasSuffix(".broken") {
+      } else if !text.hasSuffix(".tmp"), !text.hasSuffix(".broken"), !text.hasPrefix(HistoryFile.nameInWAL) {
         log(.warning, "ignored file \(text) in wal")
       }
     }

@@ -67,10 +67,12 @@ struct StoreMigration {
       lowerVersion(log)
       if !isForced { try check(log, at: index) }
       // Go etcd would not update the file, and a forced new cluster would then keep the identity of its parent.
-      let history: String = HistoryFile(SystemDisk(), member: directory.member).path
-      if try SystemDisk().exists(history) {
-        try SystemDisk().remove(history)
-        try SystemDisk().syncDirectory(directory.snap)
+      for file in [
+        HistoryFile(SystemDisk(), wal: directory.wal), HistoryFile(SystemDisk(), member: directory.member),
+      ]
+      where try SystemDisk().exists(file.path) {
+        try SystemDisk().remove(file.path)
+        try SystemDisk().syncDirectory(parentPath(of: file.path))
       }
       try directory.keepingOwner {
         try saveRaftSnapshot(log, at: index)
