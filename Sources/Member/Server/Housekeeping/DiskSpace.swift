@@ -12,6 +12,11 @@ struct DiskSpace {
   private(set) var isShort = false
   private var hasReleasedFile = false
 
+  /// A witness needs no reserve, and its whole disk may be smaller than one. It needs room for another file of its WAL.
+  mutating func measureForWitness(freeBytes: Int64) {
+    isShort = log != .enough || freeBytes < Limits.Witness.segmentBytes * (isShort ? 2 : 1)
+  }
+
   /// Returns true if the log should give up its prepared next file.
   mutating func measure(freeBytes: Int64) -> Bool {
     if log == .enough, !isStoreFull, freeBytes >= Limits.Store.diskReserveBytes {

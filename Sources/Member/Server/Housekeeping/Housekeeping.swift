@@ -134,8 +134,8 @@ final class Housekeeping {
     services.releaseDeferredMessages()
     peers.checkQuorum(now: now)
     checks.step(now: now, isServing: publisher.isPublished)
-    // A witness needs no reserve, and its whole disk may be smaller than one.
-    if !settings.isWitness { space.check(isBusy: driver.replica.isBusy) }
+    space.check(isBusy: driver.replica.isBusy)
+    driver.checkFiles()
     costs.tick(now: now, v2: v2API?.metrics)
     recorder?.tick(now: now, repair: checks.repair.last)
   }

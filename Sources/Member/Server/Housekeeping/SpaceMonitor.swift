@@ -46,6 +46,7 @@ final class SpaceMonitor {
   /// - Parameter isBusy: entries are not applied yet.
   func check(isBusy: Bool) {
     checkDisk()
+    if status.isWitness { return }
     let size = stateMachine.sizeBytes
     let isNearlyFull = stateMachine.quota.isNearlyFull(sizeBytes: size)
     if isNearlyFull, !didWarnOfQuota {
@@ -67,7 +68,11 @@ final class SpaceMonitor {
     guard let free = storage.freeBytes else { return }
     disk.isStoreFull = storage.storeShortage != nil
     let wasShort = disk.isShort
-    if disk.measure(freeBytes: free) { storage.post(.giveUpNextFile) }
+    if status.isWitness {
+      disk.measureForWitness(freeBytes: free)
+    } else if disk.measure(freeBytes: free) {
+      storage.post(.giveUpNextFile)
+    }
     admission.isDiskShort = disk.isShort
     if disk.log == .short { storage.post(.checkSpace) }
     if disk.isShort != wasShort { logChange(freeBytes: free) }

@@ -24,15 +24,24 @@ final class LogThread {
       return !stopFlag.isRaised
     }
     let purges: TransferBox<PurgeThread> = TransferBox(PurgeThread())
+    let files: TransferBox<WALFileCheck> = TransferBox(WALFileCheck(directory: wal.directory))
+    let reportWithFiles: (DiskReport) -> Void = {
+      if case .snapshotSaved(let index, _) = $0 { files.value.snapshotSaved(index: index) }
+      if case .probed(nil) = $0 { report(.probed(failure: files.value.fault)) } else { report($0) }
+    }
     let writer = TransferBox(
       LogWriter(
-        wal: wal, snapshots: snapshots, disk: disk, log: log, waitForSpace: waitForSpace, report: report,
+        wal: wal, snapshots: snapshots, disk: disk, log: log, waitForSpace: waitForSpace,
+        report: reportWithFiles,
         runAside: purges.value.run))
     self.writer = writer
     end = wal.end
     thread = Thread(name: "etcd-disk") { [tasks, unfinished] in
       while let waiting = tasks.waitForAll() {
-        guard writer.value.perform(waiting) else { return purges.value.finish() }
+        let hasChanged: Bool = waiting.contains(where: \.isCheck) && files.value.review()
+        guard writer.value.perform(hasChanged ? waiting + [.probe] : waiting) else {
+          return purges.value.finish()
+        }
         unfinished.add(-waiting.count)
       }
       // Only the log's locks keep a purge from the files that are still needed.
@@ -57,6 +66,15 @@ final class LogThread {
     tasks.close()
     thread?.join()
     thread = nil
+  }
+}
+
+extension DiskTask {
+  fileprivate var isCheck: Bool {
+    switch self {
+    case .probe, .checkSpace: true
+    default: false
+    }
   }
 }
 

@@ -37,6 +37,8 @@ final class ReplicaDriver {
   /// Replaced when a leader's snapshot is installed.
   private(set) var store: any DurableStore
   let files: DataFiles
+  /// What was last seen of the store on disk. A witness has no file.
+  private var storeFile: (inUse: FileInUse?, fault: String?, commits: UInt64)
   private let quarantine: Quarantine
   private let logThread: LogThread
   private let reports: Mailbox<DiskReport>
@@ -51,7 +53,6 @@ final class ReplicaDriver {
   private var spareOutput = ReplicaOutput()
   private var readyReads: [Reads.Waiting] = []
   private var loneWrites = LoneWrites()
-  private var knownCommits: UInt64 = 0
   private var snapshotEncoding = TimeSpan.zero
   private var onDefragmented: ((Result<Void, BackendError>) -> Void)?
   private(set) var isInstallWaiting: Bool = false
@@ -79,6 +80,7 @@ final class ReplicaDriver {
     if start.storeDiffersFromLog { replica.replaceLogOnceApplied() }
     store = start.store
     files = start.files
+    storeFile = (FileInUse(start.files.snapshots.directory + "/db"), nil, 0)
     reports = Mailbox(onFirst: { wake.signal() })
     installs = Mailbox(onFirst: { wake.signal() })
     self.wake = wake
@@ -175,7 +177,10 @@ final class ReplicaDriver {
   func receiveReports(_ handler: Handler) {
     for report in reports.takeAll() { handle(report, handler) }
     if store.isCommitting || onDefragmented != nil { reapCommit() }
-    if onDefragmented != nil, let result = store.takeDefragmentResult() { onDefragmented.take()?(result) }
+    if onDefragmented != nil, let result = store.takeDefragmentResult() {
+      noteNewStoreFile()
+      onDefragmented.take()?(result)
+    }
     receiveInstalls(handler)
   }
 
@@ -216,20 +221,34 @@ final class ReplicaDriver {
       replica.snapshotSaved(index: index, now: loop.now)
     case .snapshotLeftOut(let index, let reason): replica.snapshotLeftOut(index: index, reason: reason)
     case .logSpace(let space): handler(.logSpace(space))
-    case .probed(let failure): replica.probed(failure: failure)
+    case .probed(let failure):
+      reviewStoreFile()
+      replica.probed(failure: failure ?? storeFile.fault)
     case .failed(let reason):
       log(.critical, "the log cannot be written, so nothing more may be acknowledged: \(reason)")
       handler(.diskFailed)
     }
   }
 
+  /// Checks that the WAL and the store are still at their paths. Call once a second: a busy member makes no test writes, and their
+  /// result is how the replica learns of a change.
+  func checkFiles() {
+    let former: String? = storeFile.fault
+    reviewStoreFile()
+    logThread.post(former == storeFile.fault ? .checkSpace : .probe)
+  }
+
+  /// A defragmentation replaces the file before it reports its result.
+  private func reviewStoreFile() { if onDefragmented == nil { storeFile.fault = storeFile.inUse?.fault } }
+  private func noteNewStoreFile() { storeFile.inUse = FileInUse(directory + "/db") ?? storeFile.inUse }
+
   func post(_ task: DiskTask) { logThread.post(task) }
   var logEnd: WALEnd { logThread.end }
 
   private func reapCommit() {
     store.reapCommit()
-    guard store.commits != knownCommits else { return }
-    knownCommits = store.commits
+    guard store.commits != storeFile.commits else { return }
+    storeFile.commits = store.commits
     if let seconds = store.lastCommitSeconds { metrics.backendCommit.observe(seconds) }
     replica.committed()
   }
@@ -313,8 +332,9 @@ final class ReplicaDriver {
       store.close()
       keepStoreIfInDoubt()
       try received.file.install()
+      noteNewStoreFile()
       store = received.backend
-      knownCommits = store.commits
+      storeFile.commits = store.commits
       try replica.install(snapshot, received.state)
       release(replaced, through: index)
     } catch {
