@@ -9,8 +9,10 @@ package final class StatusPages: ExchangeHandler {
   private let health: ((@escaping (Bool) -> Void) -> Void)?
   /// Why the proxy refuses members that answer; nil if it does not.
   private let problem: () -> String?
-  /// How old the mirror's state may be, in seconds; nil without a mirror.
-  private let mirrorAge: (() -> UInt64)?
+  /// How old the mirror's state may be, in seconds; nil without a mirror, or if that is unknown.
+  private let mirrorAge: () -> UInt64?
+  /// Gets the query of a request that `health` has passed. Calls back once, with the reason if a member reports a problem.
+  package var askMember: (_ query: String, @escaping (String?) -> Void) -> Void = { $1(nil) }
   private let profiles: Pages?
   private let next: (any ExchangeHandler)?
   /// Replies to `/metrics`, given the proxy's own page; nil where that page is the whole reply. `/proxy/metrics` is always only that page.
@@ -18,7 +20,8 @@ package final class StatusPages: ExchangeHandler {
 
   package init(
     _ metrics: MetricsPage, health: ((@escaping (Bool) -> Void) -> Void)? = nil,
-    problem: @escaping () -> String? = { nil }, mirrorAge: (() -> UInt64)? = nil, profiles: Pages? = nil,
+    problem: @escaping () -> String? = { nil }, mirrorAge: @escaping () -> UInt64? = { nil },
+    profiles: Pages? = nil,
     next: (any ExchangeHandler)? = nil
   ) {
     self.metrics = metrics
@@ -63,15 +66,19 @@ package final class StatusPages: ExchangeHandler {
     guard exchange.method == .get || exchange.method == .head else {
       return PlainText.methodNotAllowed(exchange, allow: "GET")
     }
-    health { [mirrorAge, problem] isHealthy in
-      let age = mirrorAge.map { ",\"mirror_age_seconds\":\"\($0())\"" } ?? ""
+    let reply: (Bool, String?) -> Void = { [mirrorAge] isHealthy, problem in
+      let age = mirrorAge().map { ",\"mirror_age_seconds\":\"\($0)\"" } ?? ""
       if isHealthy {
         exchange.respond(200, body: "{\"health\":\"true\"\(age)}".bytes)
       } else {
         let reason: String =
-          problem().map { ",\"reason\":" + String(utf8: JSONValue.string($0).serialized()) } ?? ""
+          problem.map { ",\"reason\":" + String(utf8: JSONValue.string($0).serialized()) } ?? ""
         PlainText.reply(exchange, 503, "{\"health\":\"false\"\(reason)\(age)}\n")
       }
+    }
+    let query: String = String(utf8: Bytes(exchange.target.drop { $0 != UInt8(ascii: "?") }))
+    health { [askMember, problem] isHealthy in
+      if isHealthy { askMember(query) { reply($0 == nil, $0) } } else { reply(false, problem()) }
     }
   }
 

@@ -47,6 +47,8 @@ struct EndpointChoice {
   var inactive: [Endpoint] { entries.filter { !$0.isActive }.map(\.endpoint) }
   func contains(_ name: String) -> Bool { index(of: name) != nil }
   var hasActive: Bool { serving.contains { $0.isActive } }
+  /// The endpoints that a connection may try, active or not.
+  var eligible: [Endpoint] { serving.map(\.endpoint) }
   var hasInactive: Bool { entries.contains { !$0.isActive } }
   func isActive(_ name: String) -> Bool { entries.contains { $0.endpoint.name == name && $0.isActive } }
   /// The endpoint is active, and its role does not exclude it.

@@ -20,6 +20,7 @@ final class GatewayEndpoints {
   /// Runs while every endpoint is inactive.
   private var outageTimer: Timer?
   private var probes: [String: Connector] = [:]
+  private var dialCheck: DialCheck?
   /// Nil until `probeRoles`.
   private var roleDialer: RoleProbe.Dialer?
   private var roleProbes: [String: RoleProbe] = [:]
@@ -177,6 +178,23 @@ final class GatewayEndpoints {
   }
 
   // MARK: Health
+
+  /// Calls back with whether a client would be served now. An endpoint stays active until a client fails to reach it, so that alone
+  /// proves nothing.
+  func checkHealth(_ done: @escaping (Bool) -> Void) {
+    guard choice.hasActive else { return done(false) }
+    var unprobed: [Endpoint] = []
+    for endpoint in choice.eligible {
+      switch findings[endpoint.name] {
+      case .role(_, _, isFit: true)?: return done(true)
+      case .role?, .unreachable?: continue
+      case .silent? where identities[endpoint.name] != nil: continue
+      case .silent?, .unknown?, nil: unprobed.append(endpoint)
+      }
+    }
+    if dialCheck == nil || dialCheck?.result != nil { dialCheck = DialCheck(unprobed, of: self, loop) }
+    dialCheck?.wait(done)
+  }
 
   private func review(_ name: String, isFit: Bool) {
     guard choice.found(isFit: isFit, at: name, now: loop.now) else { return }

@@ -89,7 +89,7 @@ private final class GatewayProgram: ProxyProgram {
       throw ProxyFailure("failed to validate metrics address \(goQuoted(address)): it must be host:port")
     }
     let pages = StatusPages(
-      metrics, health: { $0(gateway.endpoints.choice.hasActive) },
+      metrics, health: { gateway.endpoints.checkHealth($0) },
       problem: { gateway.endpoints.history.problem })
     try server.http.listen(url, context: server.makeContext(pages), tls: nil, isReserved: true)
     loop.onTurnEnd = { server.http.flush() }

@@ -1,6 +1,7 @@
 import Base
 import Config
 import Event
+import Glibc
 import HTTP
 import Platform
 import ProxyHistory
@@ -20,6 +21,7 @@ final class MemberListSource {
   private var survey: PeerSurvey?
   /// nil without `--discovery-srv`.
   private var discovery: PeerDiscovery?
+  private var isFailing: Bool = false
 
   init(_ loop: EventLoop, _ settings: Settings, _ resolver: Resolver, _ tls: UpstreamTLS, log: Log) {
     self.loop = loop
@@ -43,6 +45,16 @@ final class MemberListSource {
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: resolver, tls: context, dialTimeout: settings.proxyDialTimeout)
     survey = PeerSurvey(peers, dialer, tls, loop: loop, isUsable: isUsable, done)
+  }
+
+  /// While no saved peer gives a usable list, logs once why a restart with other flags would not help.
+  func noteSurvey(hasFailed: Bool) {
+    let path: String = ClusterFile(dataDirectory: settings.dataDirectory).path
+    guard !exchange(&isFailing, with: hasFailed), hasFailed, access(path, F_OK) == 0 else { return }
+    log(
+      .warning,
+      "proxy: none of the peers saved in \(goQuoted(path)) can be used. That file overrides --initial-cluster and discovery: "
+        + "if the cluster has other members now, remove it and restart the proxy")
   }
 
   /// The members' endpoints, without the proxy's own.

@@ -266,8 +266,11 @@ package final class UpstreamMembers {
         for peer in director.discoveredPeers where !results.contains(where: { $0.peer == peer }) {
           history.choice.report(answers: false, at: peer)
         }
+        source.noteSurvey(hasFailed: false)
         install(list)
-      case .failure(let failure): perform(director.fetchFailed(failure.description, at: now))
+      case .failure(let failure):
+        perform(director.fetchFailed(failure.description, at: now))
+        source.noteSurvey(hasFailed: true)
       }
       onFirstAttempt.take()?()
     }

@@ -71,9 +71,15 @@ final class ProxyEngine: ProxyProgram {
     let mirror = parts.calls?.mirror
     let hasHealthPage = parts.hasHealthPage || mirror != nil
     let health = hasHealthPage ? parts.calls.map { calls in { calls.checkHealth($0) } } : nil
-    let mirrorAge = mirror.map { mirror in { mirror.ageSeconds } }
+    let mirrorAge: () -> UInt64? = { mirror?.knownAgeSeconds }
     let problem: () -> String? = { history.decision.problem }
+    // The HTTP proxy reports a member's health, also with a mirror, unless that is serving through an outage.
+    let askMember: (String, @escaping (String?) -> Void) -> Void = { query, done in
+      if parts.hasHealthPage || mirror?.isServingStale == true { return done(nil) }
+      MemberFetch.health(parts.forwarder.members, query: query, done)
+    }
     statusPages = StatusPages(metrics, health: health, problem: problem, mirrorAge: mirrorAge)
+    statusPages.askMember = askMember
     let mirroredV2 = mirror.flatMap { host in
       // Only with a mirror of all keys: prefixes are those of v3.
       host.mirror.options.coverage.isEverything && parts.forwardsPages
@@ -86,6 +92,7 @@ final class ProxyEngine: ProxyProgram {
       let pages: StatusPages = StatusPages(
         metrics, health: health, problem: problem, mirrorAge: mirrorAge, profiles: parts.profiles,
         next: mirroredV2 ?? lastPart)
+      pages.askMember = askMember
       return GRPCProxyDispatcher(calls, parts, pages)
     }
     let handler: ProxyPart = dispatcher ?? parts.forwarder

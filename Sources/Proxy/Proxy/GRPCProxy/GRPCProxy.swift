@@ -113,7 +113,7 @@ final class GRPCProxy {
   /// A linearizable read. A refusal for lack of rights shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
   /// A proxy that answers from its mirror during an outage stays healthy.
   func checkHealth(_ done: @escaping (Bool) -> Void) {
-    if let mirror, mirror.staleSeconds > 0, mirror.answersDuringOutage { return done(true) }
+    if mirror?.isServingStale == true { return done(true) }
     client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) {
       done($0?.isLackOfRights ?? true)
     }

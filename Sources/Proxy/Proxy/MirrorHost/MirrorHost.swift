@@ -343,6 +343,10 @@ final class MirrorHost {
     return UInt64(max(0, age == .always ? loop.wallNanoseconds : age.nanoseconds)) / 1_000_000_000
   }
 
+  /// Nil if the mirror has never been loaded, or its saved copy has no date.
+  var knownAgeSeconds: UInt64? { mirror.age(now: loop.now) == .always ? nil : ageSeconds }
+  var isServingStale: Bool { staleSeconds > 0 && answersDuringOutage }
+
   var answersDuringOutage: Bool {
     mirror.isReadable && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
   }
