@@ -28,6 +28,12 @@ import Testing
     #expect(cluster.findings().map(\.subject) == [.disk])
   }
 
+  @Test func `a witness without space is a problem`() {
+    var cluster: ClusterFacts = witnessed()
+    cluster.members[2].facts?.disk?.freeBytes = 0
+    #expect(cluster.findings().map(\.severity) == [.problem])
+  }
+
   @Test func `a witness, which knows no alarms, does not hide them`() {
     var cluster: ClusterFacts = witnessed()
     for index in 0..<2 { cluster.members[index].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(1))] }

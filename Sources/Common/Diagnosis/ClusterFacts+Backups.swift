@@ -20,11 +20,8 @@ extension BackupFacts: JSONRecord {
 extension ClusterFacts {
   func backups(of member: Member) -> Finding? {
     guard let facts: MemberFacts = member.facts, let target: String = facts.backupTarget else { return nil }
-    let flags: [String] =
-      (facts.backup?.key == nil ? [] : ["--encryption-key-file"])
-      + (target.hasPrefix("s3://") ? ["the member's S3 settings"] : [])
     let verify: Finding.Step = Self.onMachine(
-      of: member, "test a restore" + (flags.isEmpty ? "" : ", adding " + Self.list(flags)),
+      of: member, "test a restore" + Self.backupAccess(facts),
       run: [etcdctl.program, "backup", "verify", target].map(EtcdctlCall.quoted).joined(separator: " "))
     func finding(_ severity: Finding.Severity, _ text: String, _ advice: String? = nil) -> Finding {
       Finding(severity, .backup, member: member.title, text, remedy: advice.map { Finding.Step($0) }, verify)
@@ -53,6 +50,14 @@ extension ClusterFacts {
       age > Threshold.staleBackup.seconds ? .problem : .warning,
       "has backups in \(target) that lag by \(Int(age / 60)) minutes. \(reach)",
       "check the speed of the target, and the member's log")
+  }
+
+  /// A clause that names what else a command needs to read the member's backups. Empty if it needs nothing.
+  static func backupAccess(_ facts: MemberFacts) -> String {
+    let flags: [String] =
+      (facts.backup?.key == nil ? [] : ["--encryption-key-file"])
+      + (facts.backupTarget?.hasPrefix("s3://") == true ? ["the member's S3 settings"] : [])
+    return flags.isEmpty ? "" : ", adding " + list(flags)
   }
 
   /// For the summary: one member's backups are enough for a restore. Nil if no member reports one.

@@ -40,9 +40,17 @@ extension ClusterFacts {
     return Base.failureTolerance(voters: voters.count, fit: fit.count, fitWithData: fit.count { !$0.isWitness })
   }
 
-  /// Members that reply, but do not do their work. Other findings cover a lack of space, of a leader or of connections.
+  /// Members that reply, but do not do their work. Other findings cover a lack of a leader or of connections.
   func fitness(of member: Member) -> Finding? {
     guard let facts: MemberFacts = member.facts else { return nil }
+    // The finding about free space needs figures that only root gets.
+    if let impairment: Impairment = facts.impairment, facts.lacksSpace,
+      facts.disk.map({ !$0.isFull && impairment == .lowSpace }) ?? true
+    {
+      return Finding(
+        .problem, .disk, member: member.title, "is unfit, because \(impairment.text)",
+        remedy: Self.onMachine(of: member, "see what else takes the disk, and remove it", run: "df -h"))
+    }
     if let impairment: Impairment = facts.impairment, impairment.preventsServing,
       impairment != .diskFull || facts.disk?.isFull != true
     {
@@ -50,7 +58,12 @@ extension ClusterFacts {
         .problem, .disk, member: member.title, "cannot serve, because \(impairment.text)",
         remedy: Self.onMachine(
           of: member, "look for the cause, such as a frozen or detached volume", run: "dmesg --ctime"),
-        Finding.Step("it catches up by itself when the disk works again"))
+        Finding.Step("it catches up by itself when the disk works again"),
+        impairment == .diskFails
+          ? Finding.Step(
+            "if its log says that a file was removed, do not restart it: save a snapshot, then put the file back or replace the member"
+          )
+          : nil)
     }
     if facts.isStoreDamaged, !facts.alarms.contains(where: { $0.member == member.id }) {
       return Finding(
@@ -115,6 +128,10 @@ extension ClusterFacts {
       "\(Self.count(fit.count, "fit voter")) would remain, and the quorum is \(needed). "
         + reasons.joined(separator: "; "))
   }
+}
+
+extension MemberFacts {
+  var lacksSpace: Bool { impairment == .lowSpace || impairment == .diskFull }
 }
 
 extension Impairment: JSONConvertible {}

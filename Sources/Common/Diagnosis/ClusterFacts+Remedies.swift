@@ -13,7 +13,9 @@ extension ClusterFacts {
 
   /// Endpoints that serve, so that a remedy does not wait for one that is down or cut off.
   package var reachable: [String] {
-    let found: [String] = voters.filter { $0.isServing && !$0.isWitness }.flatMap(\.reachableURLs)
+    let found: [String] = voters.filter {
+      $0.isServing && !$0.isWitness && $0.facts?.impairment?.preventsServing != true
+    }.flatMap(\.reachableURLs)
     return found.isEmpty ? etcdctl.endpoints : found
   }
 

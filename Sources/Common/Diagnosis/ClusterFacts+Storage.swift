@@ -123,13 +123,16 @@ extension ClusterFacts {
     // A defragmentation, a received snapshot and a backup each need a copy of the store.
     let copy = member.facts?.store?.inUseBytes ?? 0
     if disk.totalBytes > 0, disk.freeBytes < max(Threshold.freeDisk, copy) {
+      let need: String =
+        copy > Threshold.freeDisk
+        ? "a copy of its store needs \(sizeText(copy))" : "its WAL may need \(sizeText(Threshold.freeDisk))"
       found.append(
         Finding(
           disk.isFull ? .problem : .warning, .disk, member: member.title,
           "\(sizeText(disk.freeBytes)) are free on the disk of \(disk.directory)"
             + (disk.isFull
               ? ". It refuses writes"
-              : ", and a copy of its store needs \(sizeText(max(Threshold.freeDisk, copy)))"),
+              : ", and " + need),
           remedy: Self.clear(disk, of: member)))
     }
     if disk.isSlow {

@@ -73,9 +73,10 @@ extension ClusterFacts {
   func disk(ofWitness member: Member, _ disk: DiskFacts) -> [Finding] {
     var found: [Finding] = []
     if disk.totalBytes > 0, disk.freeBytes < Threshold.freeWitnessDisk {
+      let isFull: Bool = member.facts?.lacksSpace == true || disk.freeBytes < Limits.Witness.segmentBytes
       found.append(
         Finding(
-          .warning, .disk, member: member.title,
+          isFull ? .problem : .warning, .disk, member: member.title,
           "\(sizeText(disk.freeBytes)) are free on the disk of \(disk.directory), and a witness may need "
             + sizeText(Threshold.freeWitnessDisk), remedy: Self.clear(disk, of: member)))
     }

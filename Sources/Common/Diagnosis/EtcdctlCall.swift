@@ -11,6 +11,8 @@ package struct EtcdctlCall: Hashable, Sendable {
   /// The shell sets `ETCDCTL_ENDPOINTS`. `etcdctl` refuses a variable together with its flag, so other endpoints go into the
   /// variable.
   package var hasEndpointsVariable = false
+  /// Assignments that override the shell's other variables, such as `ETCDCTL_USER=root`.
+  package var variables: [String] = []
 
   package init() {}
 
@@ -22,7 +24,8 @@ package struct EtcdctlCall: Hashable, Sendable {
   package func callAsFunction(_ arguments: [String], at endpoints: [String]? = nil) -> String {
     let list = (endpoints ?? self.endpoints).joined(separator: ",")
     let words =
-      [program] + (list.isEmpty || hasEndpointsVariable ? [] : ["--endpoints=" + list]) + flags + arguments
+      variables + [program] + (list.isEmpty || hasEndpointsVariable ? [] : ["--endpoints=" + list]) + flags
+      + arguments
     let command = words.map(Self.quoted).joined(separator: " ")
     return hasEndpointsVariable && !list.isEmpty ? "ETCDCTL_ENDPOINTS=\(Self.quoted(list)) \(command)" : command
   }

@@ -4,7 +4,10 @@ extension Finding {
   /// The `member` of a merged finding is `m1, m2 and m3`. Words that differ are listed in that order: `takes [85, 86, 85] %`.
   package static func merged(_ findings: [Finding]) -> [Finding] {
     var groups: [[Finding]] = []
-    for finding in findings {
+    for var finding in findings {
+      // A text that is also a log line names its member, whose name is shown before it anyway.
+      let subject: String = "member \(finding.member) "
+      if finding.text.hasPrefix(subject) { finding.text.removeFirst(subject.count) }
       if let index: Int = groups.firstIndex(where: { $0.allSatisfy(finding.isLike) }) {
         groups[index].append(finding)
       } else {

@@ -88,6 +88,9 @@ final class ClusterVisit {
     } else {
       try visitMembers(&cluster, records, given)
     }
+    if cluster.members.contains(where: { $0.unchecked.values.contains(RPCStatus.permissionDenied.message) }) {
+      cluster.etcdctl.runAsRoot()
+    }
     let reticent: [ClusterFacts.Member] = cluster.members.filter {
       $0.facts != nil && $0.facts?.clock == nil && $0.unchecked[Self.machine] == nil
     }
@@ -288,17 +291,36 @@ final class ClusterVisit {
         guard facts.id == members[index].id else { continue }
         members[index].facts = facts
         if facts.leader == .none { members[index].unreachable[place] = nil }
+        if facts.impairment?.preventsServing == true { excuseSilence(of: &members[index]) }
         let half = TimeSpan(nanoseconds: (times[place] ?? .zero).nanoseconds / 2)
         members[index].clockOffset = facts.clock.map { $0 - TimeSpan(nanoseconds: wall) - half }
-      case _ where statuses[place]?.reason != nil: continue
-      case .refused(_, let reason), .noAnswer(let reason):
+      case .refused(_, let reason) where statuses[place]?.reason != nil:
+        let facts: MemberFacts = try testedFacts(of: members[index], at: place)
+        guard facts.impairment?.preventsServing == true else { continue }
+        members[index].facts = facts
         members[index].unchecked[Self.machine] = reason
-        // This makes the member test its disk, and needs no user. The metrics then have the result.
-        if case .refused = page.body { _ = try fetch("/health", [place]) }
+        excuseSilence(of: &members[index])
+      case _ where statuses[place]?.reason != nil: continue
+      case .refused(_, let reason):
+        members[index].unchecked[Self.machine] = reason
+        members[index].facts = try testedFacts(of: members[index], at: place)
+      case .noAnswer(let reason):
+        members[index].unchecked[Self.machine] = reason
         members[index].facts = try statusFacts(of: members[index], at: place)
       case .notUnderstood: members[index].facts = try statusFacts(of: members[index], at: place)
       }
     }
+  }
+
+  /// A member that applies no entries cannot verify a new token, so calls time out although its ports work.
+  private func excuseSilence(of member: inout ClusterFacts.Member) {
+    member.unreachable = member.unreachable.filter { passwordField(for: $0.key) == nil }
+  }
+
+  /// `/health` makes the member test its disk, and needs no user. The metrics then have the result.
+  private func testedFacts(of member: ClusterFacts.Member, at place: String) throws(Failure) -> MemberFacts {
+    _ = try fetch("/health", [place])
+    return try statusFacts(of: member, at: place)
   }
 
   /// What status and metrics tell of a member.

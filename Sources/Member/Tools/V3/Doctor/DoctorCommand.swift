@@ -70,4 +70,16 @@ extension EtcdctlCall {
     }
     if isGiven("insecure-skip-tls-verify") { self.flags.append("--insecure-skip-tls-verify") }
   }
+
+  /// Remedies need the root role, so the cluster would refuse them from a user who lacks it.
+  mutating func runAsRoot() {
+    let (user, password): (String, String) = (Environment.variable("user"), Environment.variable("password"))
+    flags.removeAll { $0.hasPrefix("--user=") }
+    if ProcessEnvironment[user]?.isEmpty == false {
+      variables.append(user + "=root")
+    } else {
+      flags.append("--user=root")
+    }
+    if ProcessEnvironment[password]?.isEmpty == false { variables.append(password + "=") }
+  }
 }

@@ -70,7 +70,7 @@ struct DoctorReport {
 
   private var findingLines: [Line] {
     Finding.merged(findings).flatMap { finding -> [Line] in
-      let isMerged: Bool = !findings.contains(finding)
+      let isMerged: Bool = !findings.contains { $0.member == finding.member }
       let member: String = finding.member.isEmpty ? "" : finding.member + (isMerged ? ": " : " ")
       let parts: (text: Part, remedy: Part) = finding.severity == .note ? (.note, .note) : (.finding, .remedy)
       return [(parts.text, Self.padded(finding.severity.rawValue, to: 9) + member + finding.text)]

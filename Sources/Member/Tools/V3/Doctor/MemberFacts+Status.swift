@@ -35,6 +35,7 @@ extension MemberFacts {
     impairment = Impairment.allCases.first {
       lines.contains("etcd_server_impaired{reason=\"\($0.rawValue)\"} 1")
     }
+    isStoreDamaged = lines.contains("etcd_disk_store_damaged 1")
     let voters: [String] = lines.filter { $0.hasPrefix("etcd_server_voter_is_fit{") }
     guard !voters.isEmpty else { return }
     unfitVoters = voters.filter { $0.hasSuffix(" 0") }.compactMap { line in
