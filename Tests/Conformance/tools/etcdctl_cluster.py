@@ -189,6 +189,10 @@ def full(score):
         server.kill()
     for number, (ours, theirs) in enumerate(zip(answers[OURCTL], answers[GOCTL])):
         plain = lambda answer: tuple(re.sub(r"memberID:\d+|\"memberID\":\d+", "ID", str(part)) for part in answer)
+        # `endpoint health` fails on an alarm, as in etcdctl 3.5. That of 3.4 ignores alarms.
+        if number in (4, 5):
+            score.check("full: step %d" % number, ours[0] == 1 and "Active Alarm(s): NOSPACE" in str(ours), ours)
+            continue
         score.equal("full: step %d" % number, plain(ours), plain(theirs))
     for binary in (GO, OURS):
         server = Server(binary, flags=quota)

@@ -14,17 +14,21 @@ struct EndpointHealthCheck {
     let members: [ClusterMember]? = try invocation.clusterMembers()
     let endpoints: [String] =
       if let members { members.flatMap(\.clientURLs) } else { try invocation.endpoints() }
-    var (list, causes): ([EndpointHealth], String) = try read(at: endpoints)
-    try addOwnReports(to: &list)
-    list += try check(votersWithoutURL: members?.filter { $0.clientURLs.isEmpty && !$0.isLearner } ?? [])
+    var clients: [Client] = []
+    for endpoint in endpoints { clients.append(try invocation.client(for: [endpoint])) }
+    var (list, causes): ([EndpointHealth], String) = read(at: endpoints, clients)
+    let unconfirmed: [Int] = try addOwnReports(to: &list)
+    addAlarms(to: &list, at: unconfirmed, Dictionary(zip(endpoints, clients)) { first, _ in first })
+    do throws(Failure) { list += try checkUnlisted(members ?? []) } catch {
+      try printer.health(list)
+      throw Failure(.error, "the health of the members is unknown: \(error.text)\(causes)")
+    }
     try printer.health(list)
     if list.contains(where: { !$0.isHealthy }) { throw Failure(.error, "unhealthy cluster\(causes)") }
   }
 
   /// Calls all endpoints at once. A reply of "permission denied" counts as healthy, because it too needs a quorum.
-  private func read(at endpoints: [String]) throws(Failure) -> ([EndpointHealth], causes: String) {
-    var clients: [Client] = []
-    for endpoint in endpoints { clients.append(try invocation.client(for: [endpoint])) }
+  private func read(at endpoints: [String], _ clients: [Client]) -> ([EndpointHealth], causes: String) {
     let (loop, deadline): (EventLoop, Instant) = (invocation.loop, invocation.deadline)
     var list: [EndpointHealth] = []
     var failures: [(failure: RPCFailure, client: Client)] = []
@@ -44,7 +48,9 @@ struct EndpointHealthCheck {
   }
 
   /// A read succeeds during an alarm, and on an idle member whose disk hangs. `/health` reports both, where the endpoint serves it.
-  private func addOwnReports(to list: inout [EndpointHealth]) throws(Failure) {
+  ///
+  /// Returns the indices of the endpoints that passed the read, but gave no member's report. Only that always has a `reason`.
+  private func addOwnReports(to list: inout [EndpointHealth]) throws(Failure) -> [Int] {
     var targets: [(index: Int, endpoint: String, settings: ClientSettings)] = []
     for (index, item) in list.enumerated() where item.isHealthy {
       targets.append((index, item.endpoint, try invocation.settings(for: [item.endpoint])))
@@ -68,16 +74,46 @@ struct EndpointHealthCheck {
         list[target.index].error = Impairment.allCases.first { $0.healthReason == reason }?.text ?? reason
       }
     }
+    return zip(targets, pages).filter { target, page in
+      guard case .answered(let body) = page else { return list[target.index].isHealthy }
+      return (try? JSONValue(parsing: body))?["reason"] == nil
+    }.map(\.0.index)
   }
 
-  /// A witness, or a member that was added and has not started. Either counts for the quorum, and is listed by its peer URL.
-  private func check(votersWithoutURL voters: [ClusterMember]) throws(Failure) -> [EndpointHealth] {
-    guard !voters.isEmpty else { return [] }
+  /// A proxy may have answered the read from memory. Only a member with a quorum lists the alarms.
+  private func addAlarms(to list: inout [EndpointHealth], at indices: [Int], _ clients: [String: Client]) {
+    let deadline: Instant = invocation.deadline
+    let asked: [Client] = indices.compactMap { clients[list[$0].endpoint] }
+    let replies: [Result<AlarmResponse, RPCFailure>] = invocation.gather(asked) { client, done in
+      client.call(EtcdRPC.alarm, AlarmRequest(), deadline: deadline) { done($0) }
+    }
+    for (index, reply) in zip(indices, replies) {
+      switch reply {
+      case .success(let reply) where !reply.alarms.isEmpty:
+        list[index].error =
+          "Active Alarm(s): " + reply.alarms.map { $0.alarm == .nospace ? "NOSPACE " : "CORRUPT " }.joined()
+      case .failure(let failure) where !failure.means(.permissionDenied):
+        list[index].error = failure.description
+      default: break
+      }
+    }
+  }
+
+  /// The voters for which the member list has no client URL: a witness, a member that has not started, and all behind a gRPC proxy,
+  /// which lists itself instead, without an ID.
+  private func checkUnlisted(_ members: [ClusterMember]) throws(Failure) -> [EndpointHealth] {
+    let isProxy: Bool = members.contains { $0.id == 0 }
+    let voters: [ClusterMember] = members.filter { $0.clientURLs.isEmpty && !$0.isLearner }
+    guard isProxy || !voters.isEmpty else { return [] }
     let start: Instant = invocation.loop.clock
     let cluster: ClusterFacts = try ClusterVisit(invocation, comparesData: false).facts()
-    return cluster.members.filter { member in voters.contains { $0.id == member.id.rawValue } }.map { member in
+    let unlisted: [ClusterFacts.Member] = cluster.members.filter { member in
+      isProxy ? !member.isLearner : voters.contains { $0.id == member.id.rawValue }
+    }
+    return unlisted.map { member in
       var health = EndpointHealth(
-        endpoint: member.peerURLs.first ?? member.title, took: GoDuration.text(invocation.loop.clock - start))
+        endpoint: member.clientURLs.first ?? member.peerURLs.first ?? member.title,
+        took: GoDuration.text(invocation.loop.clock - start))
       let subject: String = "\(member.isWitness ? "the witness" : "member") \(member.title)"
       switch cluster.standing(of: member) {
       case .fit: break
