@@ -21,7 +21,12 @@ private func history(
 
 extension MemoryTarget {
   /// A snapshot at `start`, then one file a second with one revision each. The log index is the revision.
-  fileprivate func add(_ folder: String, _ history: History?, _ revisions: ClosedRange<Int64>, start: Int64)
+  ///
+  /// - Parameter request: the data of the entry at an index.
+  fileprivate func add(
+    _ folder: String, _ history: History?, _ revisions: ClosedRange<Int64>, start: Int64,
+    request: (Int64) -> Bytes = { "entry \($0)".bytes }
+  )
     throws
   {
     if let history { try BackupLabel.write(history, in: folder, of: self, stop: AtomicFlag()) }
@@ -31,7 +36,10 @@ extension MemoryTarget {
       let time: Int64 = start + revision - first
       let file: BackupFile = .entries(
         UInt64(revision)...UInt64(revision), revision: revision, from: at(time - 1), through: at(time))
-      files["\(folder)/\(file.name)"] = [0]
+      var writer: AppliedLogWriter = AppliedLogWriter(metadata: WALMetadata(nodeID: 1, clusterID: 2))
+      writer.add(AppliedMark(wall: at(time).nanoseconds, revision: revision))
+      writer.add(Entry(term: 1, index: UInt64(revision), data: request(revision)))
+      files["\(folder)/\(file.name)"] = Bytes(writer.bytes)
     }
   }
 
@@ -134,10 +142,11 @@ private func refusal(_ body: () throws -> Any?) -> String {
 }
 
 @Suite struct RestorePlannerTests {
+  private let home: TemporaryDirectory = TemporaryDirectory()
   private let target: MemoryTarget = MemoryTarget()
 
   private func planner(_ moment: RestoreMoment) throws -> RestorePlanner {
-    try RestorePlanner(moment, in: target.catalog.timelines[0], BackupReader(target), scratch: "")
+    try RestorePlanner(moment, in: target.catalog.timelines[0], BackupReader(target), scratch: home.path)
   }
 
   @Test func `a lagging member's snapshot is continued with the entries of another`() throws {
@@ -145,7 +154,41 @@ private func refusal(_ body: () throws -> Any?) -> String {
     try target.add("c/m2/s", history(10), 1...6, start: 0)
     var planner: RestorePlanner = try planner(.newest)
     #expect(try planner.avoid(planner.plan.snapshot, in: "c/m1/s", fault: "bad") == nil)
-    #expect(planner.plan.path == "c/m2/s" && planner.plan.borrowed.map(\.file.last) == [6, 7, 8, 9])
+    #expect(planner.plan.path == "c/m2/s" && planner.plan.borrowed.map(\.file.last) == [7, 8, 9])
+  }
+
+  @Test(arguments: [6, 8] as [Int64])
+  func `another fork neither fills a gap nor replaces the wanted one`(end: Int64) throws {
+    try target.add("c/m1/s", history(10), 1...end, start: 0)
+    try target.add("c/m2/s", history(10), 1...9, start: 20) { "\($0 > 3 ? "fork" : "entry") \($0)".bytes }
+    var planner: RestorePlanner = try planner(.revision(8))
+    let lost: BackupFile = planner.plan.entries[4]
+    #expect(refusal { try planner.avoid(lost, in: "c/m2/s", fault: "bad") }.contains("--revision 5"))
+    target.files["c/m2/s/" + lost.name] = nil
+    #expect(refusal { try self.planner(.newest) }.contains("--revision 5"))
+    #expect(refusal { try self.planner(.time(at(28).nanoseconds)) }.contains("--revision 5"))
+    #expect(try self.planner(.revision(3)).rivals(at: 3).isEmpty)
+    #expect(try self.planner(.revision(4)).rivals(at: 4).count == 1)
+  }
+
+  @Test(arguments: [5, 6] as [Int64])
+  func `adjacent indexes and equal empty entries are no proof of one log`(first: Int64) throws {
+    try target.add("c/m1/s", history(10), 1...6, start: 0) { $0 == 6 ? [] : "entry \($0)".bytes }
+    try target.add("c/m2/s", history(10), first...9, start: 20) { $0 == 6 ? [] : "fork \($0)".bytes }
+    var planner: RestorePlanner = try planner(.newest)
+    #expect(
+      refusal { try planner.avoid(planner.plan.snapshot, in: "c/m2/s", fault: "bad") }.contains("--revision 6"))
+  }
+
+  @Test func `a gap between a member's folders is reported unless another member covers it`() throws {
+    func gaps() -> [String] {
+      target.catalog.timelines[0].gaps(LogComparison(target.chains, BackupReader(target), scratch: home.path))
+    }
+    try target.add("c/m1/a", history(10), 1...3, start: 0)
+    try target.add("c/m1/b", history(10), 7...9, start: 6)
+    #expect(gaps().count == 1)
+    try target.add("c/m2/a", history(10), 1...9, start: 0)
+    #expect(gaps().isEmpty)
   }
 
   @Test func `an older snapshot replaces a damaged one`() throws {

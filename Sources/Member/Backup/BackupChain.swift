@@ -31,6 +31,8 @@ package struct BackupChain: Sendable {
   package var isEmpty: Bool { snapshots.isEmpty && entries.isEmpty }
   package var files: [BackupFile] { snapshots + entries + superseded }
   package var through: BackupTime? { files.map(\.through).max() }
+  /// The member had reached this revision, whether or not it can be restored.
+  var highestRevision: Int64 { (files.map(\.revision) + checkpoints.map(\.revision)).max() ?? 0 }
   /// Nil if the history is unknown.
   package var label: BackupLabel? { labels.count == 1 ? labels.first : nil }
   /// The ID of the key that encrypts the files, as the name of the folder gives it.

@@ -37,6 +37,18 @@ package struct BackupLineage: Sendable {
     return lineage
   }
 
+  /// The revision itself, or the branch point if a restore has skipped to or over it. The keys are the same at both.
+  package func skippingBumps(_ revision: Int64) -> Int64 {
+    zip(parts, parts.dropFirst()).reduce(revision) { revision, pair in
+      revision <= pair.0.timeline.history?.firstRevision ?? 0 ? min(revision, pair.1.lastRevision) : revision
+    }
+  }
+
+  /// The revision of the oldest snapshot after a revision. Its history may still have that one.
+  package func snapshotRevision(after revision: Int64) -> Int64? {
+    files.filter { $0.isSnapshot && $0.revision > revision }.map(\.revision).min()
+  }
+
   /// The part that can restore a revision. Nil if there is none.
   package func holder(of revision: Int64) -> Part? {
     parts.first { revision <= $0.lastRevision && $0.has(revision) }
@@ -81,7 +93,8 @@ package struct BackupLineage: Sendable {
 
 extension BackupLineage.Part {
   fileprivate func has(_ revision: Int64) -> Bool {
-    (try? RestorePlanner.plan(revision, in: timeline.chains, isOneLog: timeline.label != nil)) != nil
+    // By the names of the files alone. The restore compares the logs.
+    (try? RestorePlanner.plan(revision, in: timeline.chains, { _, _, _ in timeline.label != nil })) != nil
   }
 
   /// Throws if the revision lies behind the branch point.

@@ -31,7 +31,7 @@ package final class BackupReader {
     return found
   }
 
-  private func copy(
+  func copy(
     _ file: BackupFile, in folder: String, to local: String, _ received: (Int64) throws -> Void = { _ in }
   ) throws -> BackupFile {
     do { try target.copy("\(folder)/\(file.name)", to: local, on: disk, received) } catch {

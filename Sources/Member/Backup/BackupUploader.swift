@@ -177,6 +177,8 @@ package final class BackupUploader {
         .info,
         "the backups of the history \(history?.name ?? BackupTimeline.unknownName) begin in \(found.path)")
     } else if !hasCurrentKey(found) {
+      // Both folders get the last file, which proves to a restore that the new one continues the old one.
+      copiedThrough = max(copiedThrough, 1) - 1
       found = try beginChain(now.name)
       let manner: String = keys.map { "encrypted with the key \(hex($0.current.id))" } ?? "without encryption"
       log(keys == nil ? .warning : .info, "the backups continue \(manner) in \(found.path)")

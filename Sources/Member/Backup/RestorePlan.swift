@@ -26,6 +26,8 @@ package struct RestorePlan: Sendable {
   package internal(set) var witnessed: UInt64 = 0
   /// Other folders whose clock or log index contradicts the choice, in words.
   package internal(set) var disagreements: [String] = []
+  /// Other forks of the timeline that may have been meant instead, in words. Known only after the replay.
+  package var rivals: [String] = []
   /// The first time in the chain.
   private var began: BackupTime
 
@@ -93,17 +95,19 @@ package struct RestorePlan: Sendable {
     return (max(snapshot.revision, last.revision), last.last)
   }
 
-  /// Continues the log as far as the files of any member reach. Where possible, the borrowed files begin with the last entry so far, so
-  /// that the replay can compare the two copies of it.
-  mutating func borrow(from chains: [BackupChain]) {
+  /// The folder whose log the plan ends in.
+  var lastFolder: String { borrowed.last?.folder ?? path }
+
+  /// Whether two folders have the same log up to an entry.
+  typealias Proof = (String, String, UInt64) -> Bool
+
+  /// Continues the log as far as the files of any folder with the same log reach.
+  mutating func borrow(from chains: [BackupChain], if isShared: Proof) {
     while true {
       let index: UInt64 = end.index
-      let offers: [(folder: String, files: [BackupFile])] = chains.map { chain in
-        (chain.path, chain.entries.filter { $0.last == index }.suffix(1) + chain.continuation(of: index))
-      }
-      guard let best = offers.max(by: { $0.files.last?.last ?? 0 < $1.files.last?.last ?? 0 }),
-        best.files.last?.last ?? 0 > index
-      else { return }
+      let offers: [(folder: String, files: [BackupFile])] = chains.map { ($0.path, $0.continuation(of: index)) }
+      let proven = offers.filter { !$0.files.isEmpty && isShared(lastFolder, $0.folder, index) }
+      guard let best = proven.max(by: { $0.files.last?.last ?? 0 < $1.files.last?.last ?? 0 }) else { return }
       borrowed += best.files.map { (best.folder, $0) }
     }
   }

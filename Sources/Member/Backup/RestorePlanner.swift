@@ -4,15 +4,17 @@ import Storage
 /// Plans the restore of one moment within one timeline, and plans again when a file turns out to be unusable.
 ///
 /// A later plan must reach the same revision as the first one. It may start from an older snapshot, use another member's files, or
-/// continue one member's files with those of another: all members of a timeline have the same log.
+/// continue one member's files with those of another if `LogComparison` proves that they are the same log. It never moves to a folder
+/// that is known to be another fork.
 package struct RestorePlanner {
   private let moment: RestoreMoment
   private let reader: BackupReader
   private let scratch: String
-  /// Without the unusable files.
+  /// Without the unusable files, and those of other forks.
   private var chains: [BackupChain]
-  /// Chains without an identity may belong to different histories, so one cannot continue another.
-  private let isOneLog: Bool
+  private let timeline: BackupTimeline
+  private let logs: LogComparison
+  private let isShared: RestorePlan.Proof
   /// The plan as it would be if all files were intact.
   private let wanted: RestorePlan
   private var faults: [String] = []
@@ -23,37 +25,63 @@ package struct RestorePlanner {
     throws
   {
     (self.moment, self.reader, self.scratch) = (moment, reader, scratch)
-    (chains, isOneLog) = (timeline.chains, timeline.label != nil)
-    var first: RestorePlan =
-      if case .revision(let revision) = moment { try Self.plan(revision, in: chains, isOneLog: isOneLog) } else
-      {
-        try reader.plan(moment, in: chains, scratch: scratch)
+    let logs: LogComparison = LogComparison(timeline.chains, reader, scratch: scratch)
+    // Chains without an identity may belong to different histories, so one cannot continue another.
+    let isShared: RestorePlan.Proof = {
+      $0 == $1 || timeline.label != nil && logs.isShared($0, $1, through: $2)
+    }
+    (self.timeline, self.logs, self.isShared) = (timeline, logs, isShared)
+    var first: RestorePlan
+    switch moment {
+    case .revision(let revision): first = try Self.plan(revision, in: timeline.chains, isShared)
+    case .newest:
+      first = try RestorePlan(moment, in: timeline.chains)
+      let related: [BackupChain] = timeline.chains.filter { timeline.label != nil || $0.path == first.path }
+      try Self.complete(&first, related, logs)
+    case .time(let time):
+      first = try reader.plan(moment, in: timeline.chains, scratch: scratch)
+      let related: [BackupChain] = logs.withoutForks(timeline.chains, of: first.path)
+      if first.witnesses.contains(where: { logs.fork(first.path, parentPath(of: $0)) != nil }) {
+        first.witnessed = try reader.plan(moment, in: related, scratch: scratch).witnessed
       }
-    if moment == .newest { try Self.complete(&first, chains, isOneLog: isOneLog) }
-    if case .time(let time) = moment { try Self.bridge(&first, to: time, chains, isOneLog: isOneLog) }
+      try Self.bridge(&first, to: time, related, isShared)
+    }
+    chains = logs.withoutForks(timeline.chains, of: first.lastFolder)
     (wanted, plan) = (first, first)
   }
 
+  /// Describes the folders whose log forks off before the last entry that the replay has applied. Neither revisions nor times show which
+  /// fork the cluster has kept.
+  package func rivals(at index: UInt64) -> [String] {
+    guard timeline.label != nil else { return [] }
+    let folder: String = plan.lastFolder
+    return timeline.chains.filter { logs.fork(folder, $0.path) ?? .max < index }.map { $0.forkText(folder) }
+  }
+
   /// One member's files if they suffice, otherwise those of several.
-  static func plan(_ revision: Int64, in chains: [BackupChain], isOneLog: Bool) throws(BackupError)
+  static func plan(_ revision: Int64, in chains: [BackupChain], _ isShared: RestorePlan.Proof)
+    throws(BackupError)
     -> RestorePlan
   {
     do throws(BackupError) { return try RestorePlan(.revision(revision), in: chains) } catch {
-      guard let plan: RestorePlan = longest(before: .revision(revision), in: chains, isOneLog: isOneLog),
-        plan.end.revision >= revision
-      else { throw error }
-      return plan
+      guard let plan: RestorePlan = longest(before: .revision(revision), in: chains, isShared) else {
+        throw error
+      }
+      if plan.end.revision >= revision { return plan }
+      throw BackupError("\(error). To restore the newest state before it, give --revision \(plan.end.revision)")
     }
   }
 
   /// Leads the plan to the highest revision that any file has, or throws if files are missing on the way.
-  private static func complete(_ plan: inout RestorePlan, _ chains: [BackupChain], isOneLog: Bool)
+  private static func complete(_ plan: inout RestorePlan, _ chains: [BackupChain], _ logs: LogComparison)
     throws(BackupError)
   {
-    let related: [BackupChain] = chains.filter { isOneLog || $0.path == plan.path }
-    let revisions: [Int64] = related.flatMap { $0.files.map(\.revision) + $0.checkpoints.map(\.revision) }
-    let highest: Int64 = revisions.max() ?? 0
-    if plan.end.revision < highest { plan.borrow(from: related) }
+    guard let top: BackupChain = chains.max(by: { $0.highestRevision < $1.highestRevision }),
+      case let highest = top.highestRevision, plan.end.revision < highest
+    else { return }
+    let disagreements: [String] = plan.disagreements
+    plan = longest(before: .newest, in: logs.withoutForks(chains, of: top.path), logs.isShared) ?? plan
+    plan.disagreements = disagreements
     if plan.end.revision >= highest { return }
     throw BackupError(
       "the backups reach revision \(highest), but entries are missing after revision \(plan.end.revision). "
@@ -62,25 +90,28 @@ package struct RestorePlanner {
 
   /// If entries are missing where the plan ends, takes them from other members. Throws if some that were applied before the time remain
   /// missing, and warns if that cannot be told.
-  private static func bridge(_ plan: inout RestorePlan, to time: Int64, _ chains: [BackupChain], isOneLog: Bool)
+  private static func bridge(
+    _ plan: inout RestorePlan, to time: Int64, _ chains: [BackupChain], _ isShared: RestorePlan.Proof
+  )
     throws(BackupError)
   {
     let end: (revision: Int64, index: UInt64) = plan.end
     // After a change of the key, the member's next folder has the entries from before its first snapshot.
-    if !plan.isCovered, isOneLog,
+    if !plan.isCovered,
       let next: BackupChain = chains.first(where: { chain in
         parentPath(of: chain.path) == parentPath(of: plan.path)
           && chain.keyID != BackupKey.id(ofFolder: plan.path)
           && chain.continuation(of: end.index).contains { $0.covers(time) }
+          && isShared(plan.path, chain.path, end.index)
       })
     {
-      plan.borrow(from: [next])
+      plan.borrow(from: [next], if: isShared)
       return plan.isCovered = true
     }
     guard !plan.isCovered, let own: BackupChain = chains.first(where: { $0.path == plan.path }),
       let next: BackupFile = own.entries.first(where: { $0.last > end.index }), next.first - 1 > end.index
     else { return }
-    if isOneLog { plan.borrow(from: chains) }
+    plan.borrow(from: chains, if: isShared)
     if plan.end.index >= next.last { return plan.isCovered = true }
     let gap: String = "entries are missing in \(own.path) after revision \(plan.end.revision)"
     guard next.from.nanoseconds > time else {
@@ -98,6 +129,7 @@ package struct RestorePlanner {
   {
     faults.append(fault)
     chains = chains.map { $0.path == folder ? $0.filter { $0 != file } : $0 }
+    chains = chains.map(withoutUnproven)
     guard faults.count < Limits.Backup.damagedFiles else { throw failure("too many files cannot be used") }
     let (own, spliced): (RestorePlan?, RestorePlan?) = (
       try? reader.plan(moment, in: chains, scratch: scratch), splice()
@@ -121,6 +153,19 @@ package struct RestorePlanner {
       + "Those changed no v3 key, but may have changed leases, users or v2 keys"
   }
 
+  /// A member with two folders for the same entries was rolled back, and the damage may hide that they differ. So of the member's other
+  /// folders, only files that precede the wanted folder or are proven to be its log may stand in.
+  private func withoutUnproven(_ chain: BackupChain) -> BackupChain {
+    guard let own: BackupChain = timeline.chains.first(where: { $0.path == wanted.lastFolder }),
+      chain.member == own.member, let first: UInt64 = own.files.map(\.first).min(),
+      // After a change of the key, the folders follow each other.
+      chain.keyID == own.keyID
+    else { return chain }
+    return chain.filter {
+      $0.last < first || logs.isShared(own.path, chain.path, through: min($0.last, wanted.end.index))
+    }
+  }
+
   private func isWhole(_ other: RestorePlan) -> Bool {
     if case .revision(let revision) = moment { return other.end.revision >= revision }
     if case .time = moment, other.isCovered, other.end.index >= wanted.witnessed { return true }
@@ -128,7 +173,9 @@ package struct RestorePlanner {
   }
 
   /// The longest log that begins with a snapshot before the moment.
-  private static func longest(before moment: RestoreMoment, in chains: [BackupChain], isOneLog: Bool)
+  private static func longest(
+    before moment: RestoreMoment, in chains: [BackupChain], _ isShared: RestorePlan.Proof
+  )
     -> RestorePlan?
   {
     let early: [BackupChain] = chains.map { chain in
@@ -140,14 +187,18 @@ package struct RestorePlanner {
         }
       }
     }
-    guard var plan: RestorePlan = try? RestorePlan(.newest, in: early) else { return nil }
-    if isOneLog { plan.borrow(from: chains) }
-    plan.disagreements = []
-    return plan
+    guard let preferred: RestorePlan = try? RestorePlan(.newest, in: early) else { return nil }
+    // The folder that reaches furthest by itself may be one that no other can continue.
+    var plans: [RestorePlan] = [preferred] + early.compactMap { try? RestorePlan(.newest, in: [$0]) }
+    for place in plans.indices {
+      plans[place].borrow(from: chains, if: isShared)
+      plans[place].disagreements = []
+    }
+    return plans.max { $0.end < $1.end }
   }
 
   private func splice() -> RestorePlan? {
-    guard var plan: RestorePlan = Self.longest(before: moment, in: chains, isOneLog: isOneLog) else {
+    guard var plan: RestorePlan = Self.longest(before: moment, in: chains, isShared) else {
       return nil
     }
     (plan.witnessed, plan.isCovered, plan.known) = (wanted.witnessed, false, wanted.known)

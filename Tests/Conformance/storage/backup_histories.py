@@ -282,6 +282,109 @@ def members(score):
     score.equal("and joins", len({name(history(member)) for member in cluster.members}), 1)
 
 
+def forks(score):
+    """A member's volume is rolled back, so one timeline has two logs with the same indexes, terms and revisions."""
+    place, volume = new_place(), scratch("volume")
+    server = twin(place)
+    shared = put(server, "shared")
+    server.stop()
+    shutil.copytree(server.data, volume)
+    both = put(server.start(), "abandoned")
+    server.stop()
+    server = twin(place, volume)
+    assert until(lambda: len(glob.glob(place + "/*/*/*/*.db")) == 2), server.tail()
+    assert put(server, "kept") == both
+    server.stop()
+    delete_and_compact(server.start(), "a")
+    server.stop()
+    abandoned, kept = sorted(glob.glob(place + "/*/*/*"))
+
+    code, err, _ = restore("--from", place, "--revision", str(both))
+    score.check("a revision of both forks gets a warning", code == 0 and "different logs" in err, err)
+    score.equal("a folder chooses its fork", value_of("--from", abandoned), ["abandoned"])
+    code, out, err = ctl("backup", "verify", place)
+    score.check("verify reports the fork", code == 1 and "different logs" in out, out + err)
+
+    broken = shutil.copytree(place, scratch("damaged"))
+    damage(glob.glob(kept.replace(place, broken) + "/*.db")[0])
+    score.equal("a snapshot from before the fork serves both", value_of("--from", broken, "--revision", str(both)), ["kept"])
+    for harm in (damage, os.remove):
+        broken = shutil.copytree(place, scratch("damaged"))
+        harm(sorted(glob.glob("%s/*.r%d.*.log" % (kept.replace(place, broken), both)))[0])
+        code, err, _ = restore("--from", broken)
+        score.check("the other fork fills no gap", code == 1 and "--revision %d" % shared in err, err)
+
+    code, _, err = undelete(server.start(), "a", "--from", place)
+    score.check("undelete does not guess the fork", code == 1 and "different logs" in err and not get(server), err)
+    code, _, err = undelete(server, "a", "--from", kept)
+    score.equal("and takes the named one " + err, get(server), ["kept"])
+
+
+def folders(score):
+    """What `backup verify` finds between two intact folders."""
+    place, key = new_place(), scratch("key")
+    with open(key, "w") as file:
+        file.write(os.urandom(32).hex())
+    server = twin(place)
+    lost = put(server, "lost")
+    server.stop()
+    put(server.start(), "later")
+    server.stop()
+    server.flags += ["--backup-encryption-key-file", key]
+    server.start()
+    assert until(lambda: len(glob.glob(place + "/*/*/*/*.db")) == 2), server.tail()
+    server.stop()
+
+    def verify(*removed):
+        copy = shutil.copytree(place, scratch("copy"))
+        for pattern in removed:
+            for path in glob.glob(pattern.replace(place, copy)):
+                os.remove(path)
+        code, out, err = ctl("backup", "verify", copy, "--encryption-key-file", key, "--allow-unencrypted")
+        return code, out + err
+    old, new = sorted(glob.glob(place + "/*/*/*"))
+    code, said = verify()
+    score.check("a new key leaves no gap", code == 0, said)
+    code, said = verify(*["%s/*.r%d.*" % (old, revision) for revision in (lost, lost + 1)])
+    score.check("the end of the earlier folder is lost", code == 1 and "moments are missing between revision 1 " in said, said)
+    code, said = verify(new + "/*.history")
+    score.check("a restore would refuse to choose", code == 1 and "--history unknown" in said, said)
+
+
+def deletions(score):
+    """The search for deletions continues through a compaction and a restore."""
+    place = new_place()
+    server = twin(place)
+    keys = ["/e/%d" % number for number in range(5)]
+    before = max(put(server, "v", key) for key in keys)
+    for key in keys:
+        last = Client(server.endpoint).call("KV/DeleteRange", key=key.encode()).header.revision
+    put(server, "again", keys[1])
+    end = put(server, "v", "/e/stays")
+    Client(server.endpoint).call("KV/DeleteRange", key=b"/e/stays")
+    server.stop()
+    server.start()
+
+    def check(situation, *words):
+        code, _, err = undelete(server, "/e/", "--from", place, "--dry-run", *words)
+        score.check(situation + ": the rest of a loop", code == 0 and "Still missing: 3 keys" in err and "--rev=%d " % before in err, err)
+        code, _, err = undelete(server, "/e/", "--from", place, "--deletion", str(end))
+        score.check(situation + ": a revision that deleted nothing", code == 1 and "deleted none" in err, err)
+    Client(server.endpoint).call("KV/Compact", revision=last - 1)
+    code, _, err = undelete(server, "/e/", "--range-end", "/e/9", "--dry-run")
+    score.check("without a backup, the limit of the search is named", code == 0 and "Not checked" in err, err)
+    check("compacted within the loop", "--range-end", "/e/9")
+    Client(server.endpoint).call("KV/Compact", revision=end)
+    check("compacted after it", "--range-end", "/e/9")
+    # The first restore abandons the deletion of /e/stays.
+    for words in (["--revision", str(end)], []):
+        server.stop()
+        server = twin(place, restored("--from", place, *words))
+        check("after a restore")
+    code, _, err = undelete(server, "/e/", "--from", place, "--rev", str(before), "--only-deleted")
+    score.check("the advice restores the loop", all(get(server, key) for key in keys), err)
+
+
 def releases(score):
     """One chain goes through an upgrade and a rollback, and the tools of both releases restore it."""
     if not os.path.exists(EARLIER):
@@ -316,4 +419,4 @@ def releases(score):
         score.equal("its tool restores %s %s" % (source, err), get(twin(data=data, binary=EARLIER)), ["2"])
 
 
-Score("backup_histories").run([snapshots, twins, unknown, timelines, members], also={"bucket": bucket, "releases": releases})
+Score("backup_histories").run([snapshots, twins, unknown, timelines, members, forks, folders, deletions], also={"bucket": bucket, "releases": releases})

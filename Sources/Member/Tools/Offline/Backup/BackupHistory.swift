@@ -125,23 +125,39 @@ package final class BackupHistory {
     return revision
   }
 
-  /// The revision of the newest deletion in a range, searched from `revision` backwards: one snapshot with its entries at a time.
-  package func newestDeletion(in range: KeyRange, through revision: Int64) throws -> Int64? {
+  /// Visits the changes in a range from `revision` backwards, into the ancestor timelines: one snapshot with its entries at a time. Changes
+  /// come in no particular order, and may come twice. A gap in the backups ends the scan, since any change may lie in it.
+  ///
+  /// - Parameter continues: called after each snapshot, with the revision after which all changes have been visited.
+  package func scanChanges(
+    in range: KeyRange, through revision: Int64,
+    visit: @escaping (_ key: Bytes, _ revision: Int64, _ isDeletion: Bool) -> Void,
+    while continues: (Int64) throws -> Bool
+  ) throws {
+    var query: ChangeScan.Query = ChangeScan.Query(range: range, through: revision, visit: visit)
     guard target != nil else {
-      var scan: DeletionScan = try DeletionScan(range, in: snapshotStore())
+      var scan: ChangeScan = try ChangeScan(query, in: snapshotStore())
       try scan.advance(in: snapshotStore())
-      return scan.newestRevision
+      _ = try continues(scan.start)
+      return
     }
-    var (left, bound): (BackupLineage, Int64) = (try lineage { _ in true }, revision)
-    // A gap in the backups ends the search, since a newer deletion may lie in it.
-    while let part: BackupLineage.Part = left.holder(of: bound) {
-      let (replayed, plan): (Store, RestorePlan) = try replay(part, until: .revision(bound), searched: range)
+    var left: BackupLineage = try lineage { _ in true }
+    while query.through > 1 {
+      query.through = left.skippingBumps(query.through)
+      let wanted: Int64? =
+        left.holder(of: query.through) == nil ? left.snapshotRevision(after: query.through) : query.through
+      guard let wanted, let part: BackupLineage.Part = left.holder(of: wanted) else { return }
+      let (replayed, plan): (Store, RestorePlan) = try replay(part, until: .revision(wanted), searched: query)
       replay?.run.search?.advance(in: replayed)
-      if let found: Int64 = replay?.run.search?.newestRevision { return found }
-      bound = plan.snapshot.revision
-      left = left.keepingSnapshots(before: bound)
+      guard let start: Int64 = replay?.run.search?.start, try continues(start) else { return }
+      query.through = start
+      left = left.keepingSnapshots(before: plan.snapshot.revision)
     }
-    return nil
+  }
+
+  /// Whether the backups have every change up to a revision, given that they end at `end`.
+  package func reaches(_ revision: Int64, endingAt end: Int64) -> Bool {
+    listed?.skippingBumps(revision) ?? revision <= end
   }
 
   /// Reads from the open state. Nil if the reply would have more than `byteLimit`.
@@ -245,7 +261,7 @@ package final class BackupHistory {
 
   /// The oldest snapshot also serves for earlier revisions, as far as its history is not compacted.
   private func replay(to revision: Int64, in lineage: BackupLineage) throws -> Store {
-    let later: Int64? = lineage.files.filter { $0.isSnapshot && $0.revision > revision }.map(\.revision).min()
+    let later: Int64? = lineage.snapshotRevision(after: revision)
     let wanted: Int64 = lineage.holder(of: revision) == nil ? later ?? revision : revision
     if let parent: BackupLineage.Part = lineage.parts.dropFirst().first, revision > parent.lastRevision,
       revision < lineage.parts[0].timeline.history?.firstRevision ?? 0
@@ -255,7 +271,9 @@ package final class BackupHistory {
     return try replay(lineage.part(for: .revision(wanted)), until: .revision(wanted)).store
   }
 
-  private func replay(_ part: BackupLineage.Part, until moment: RestoreMoment, searched: KeyRange? = nil) throws
+  private func replay(
+    _ part: BackupLineage.Part, until moment: RestoreMoment, searched: ChangeScan.Query? = nil
+  ) throws
     -> (store: Store, plan: RestorePlan)
   {
     guard let target else { broken("a replay of a snapshot file") }
@@ -264,6 +282,11 @@ package final class BackupHistory {
     let (run, plan): (BackupReplay, RestorePlan) = try BackupReplay.run(
       moment, of: part.timeline, from: target, in: directory.path, searched: searched, report: report)
     replay = (run, directory)
+    // Both forks have the cluster's identity, and keys from before the fork match in both.
+    if let rival: String = plan.rivals.first {
+      throw BackupError(
+        "\(rival). Add the folder of the wanted one to --from; `etcdctl backup list` shows their times")
+    }
     let isIdentified: Bool = cluster?.history != nil && part.timeline.label != nil
     kinship = isIdentified ? .past(through: part.lastRevision) : kinship(of: run.history)
     if case .unknown = kinship, !plan.path.contains(cluster?.id.hex ?? "") { try checkMembers(in: run.store) }

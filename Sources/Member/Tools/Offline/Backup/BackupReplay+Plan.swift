@@ -17,12 +17,12 @@ extension BackupReplay {
   ///
   /// - Parameters:
   ///   - scratch: an empty directory.
-  ///   - searched: the range whose newest deletion `search` finds.
+  ///   - searched: the changes that `search` reports.
   ///   - onState: gets the folder of the snapshot, the last applied entry and the store: at the start, and after each entry.
   ///   - report: gets the progress, and may end the work by throwing.
   static func run(
     _ moment: RestoreMoment, of timeline: BackupTimeline, from target: any BackupTarget, in scratch: String,
-    searched: KeyRange? = nil, onState: ((String, UInt64, Store) -> Void)? = nil,
+    searched: ChangeScan.Query? = nil, onState: ((String, UInt64, Store) -> Void)? = nil,
     report: (String) throws -> Void
   ) throws -> (BackupReplay, RestorePlan) {
     var planner: RestorePlanner = try RestorePlanner(
@@ -36,13 +36,15 @@ extension BackupReplay {
         let reader: BackupReader = BackupReader(target)
         let replay: BackupReplay = try open(
           planner.plan, timeline.label, until: moment, reader, in: directory, report)
-        replay.search = searched.map { DeletionScan($0, in: replay.store) }
+        replay.search = searched.map { ChangeScan($0, in: replay.store) }
         if let onState {
           replay.onEntry = { [folder = planner.plan.path] in onState(folder, $0, $1) }
           onState(planner.plan.path, planner.plan.snapshot.last, replay.store)
         }
         try replay.applyEntries(of: planner.plan, reader, in: directory, report)
-        return (replay, planner.plan)
+        var plan: RestorePlan = planner.plan
+        plan.rivals = planner.rivals(at: replay.last)
+        return (replay, plan)
       } catch let unusable as UnusableFile {
         // An interruption ends a transfer too.
         try report("")

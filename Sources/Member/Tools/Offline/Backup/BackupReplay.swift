@@ -13,9 +13,8 @@ final class BackupReplay {
   private var isPastMoment = false
   private let backend: any DurableStore
   private let state: StateMachine
-  private var last: UInt64
-  /// The last applied entry, to compare with another member's copy of it.
-  private var lastEntry: Entry?
+  /// The index of the last applied entry.
+  private(set) var last: UInt64
   /// That of the snapshot.
   let history: History?
   /// Wall time of the last applied entries; 0 if there are none.
@@ -24,7 +23,7 @@ final class BackupReplay {
   /// The moment is reached.
   private(set) var isFinished = false
   /// Sees the history before each compaction removes it.
-  var search: DeletionScan?
+  var search: ChangeScan?
   /// Gets the index of each applied entry, and the store after it.
   var onEntry: ((UInt64, Store) -> Void)?
   var store: Store { state.store }
@@ -76,11 +75,6 @@ final class BackupReplay {
         state.v2.unixNow = mark.wall
       case .entry(let entry):
         newest = entry.index
-        if entry.index == last, let lastEntry,
-          lastEntry.term != entry.term || lastEntry.data ?? [] != entry.data ?? []
-        {
-          throw BackupError("\(file.name) continues another log: its entry \(last) differs")
-        }
         try apply(entry)
         if isFinished { return }
       }
@@ -99,7 +93,7 @@ final class BackupReplay {
       throw BackupError("entries \(last + 1) to \(entry.index - 1) are missing in the backup")
     }
     _ = state.apply(entry, now: Instant(nanoseconds: 0)) { _ in false }
-    (last, lastEntry) = (entry.index, entry)
+    last = entry.index
     appliedCount += 1
     if store.isCompacting {
       search?.advance(in: store)

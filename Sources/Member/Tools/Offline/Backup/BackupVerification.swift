@@ -36,6 +36,7 @@ final class BackupVerification {
     for chain in chains { readCheckpoint(of: chain) }
     for chain in chains { try readFiles(of: chain) }
     let catalog: BackupCatalog = BackupCatalog(chains, in: target)
+    for timeline in catalog.timelines { try compareLogs(of: timeline, timeline.gaps).forEach(report) }
     for history in histories(in: catalog) {
       do { try restore(catalog.lineage(named: history)) } catch {
         report("the newest state\(history.isEmpty ? "" : " of " + history) cannot be restored: \(error)")
@@ -124,17 +125,35 @@ final class BackupVerification {
         + "but a restore reaches only entry \(end.last)")
   }
 
+  private func compareLogs(of timeline: BackupTimeline, _ find: (LogComparison) -> [String]) throws -> [String]
+  {
+    let directory: ScratchDirectory = try ScratchDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    return find(LogComparison(timeline.chains, BackupReader(target), scratch: directory.path))
+  }
+
   // MARK: Restoring
 
   /// What a restore would choose. If it would refuse because there are several clusters, each of them.
   private func histories(in catalog: BackupCatalog) -> [String] {
     let wanted: String = invocation.flags.text("history")
-    guard wanted.isEmpty, (try? catalog.lineage()) == nil else { return [wanted] }
     let systems: Set<String> = Set(catalog.timelines.map { $0.label?.system.hex ?? BackupTimeline.unknownName })
-    return systems.count > 1 ? systems.sorted() : [wanted]
+    guard wanted.isEmpty, systems.count > 1 else { return [wanted] }
+    do throws(BackupError) { _ = try catalog.lineage() } catch {
+      let text: String = "a restore without --history is refused: \(error)"
+      // Clusters with different IDs may share a location by design: the folder of each one is unambiguous.
+      let isSeparate: Bool = Dictionary(grouping: chains.filter { !$0.isEmpty }, by: \.cluster).values
+        .allSatisfy {
+          (try? BackupCatalog($0, in: target).lineage()) != nil
+        }
+      if isSeparate { Output.errorLine("Warning: \(text)") } else { report(text) }
+      return systems.sorted()
+    }
+    return [wanted]
   }
 
   private func restore(_ lineage: BackupLineage) throws {
+    for text in lineage.warnings { Output.errorLine("Warning: \(text)") }
     let timeline: BackupTimeline = try lineage.part(for: .newest).timeline
     let directory: ScratchDirectory = try ScratchDirectory()
     defer { withExtendedLifetime(directory) {} }
@@ -158,6 +177,9 @@ final class BackupVerification {
         "no hash of the keys is recorded for this state; only the checksums of its files were compared")
     }
     checkAge(time)
+    for text in try compareLogs(of: timeline, { timeline.contradictions(of: plan, $0) }) {
+      report("\(text). Move the folders of the abandoned state out of this location")
+    }
   }
 
   private func compare(_ recorded: BackupCheckpoint.KeysHash, _ found: KVHash?) {

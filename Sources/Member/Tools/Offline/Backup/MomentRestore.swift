@@ -88,6 +88,9 @@ struct MomentRestore {
       moment, of: timeline, from: target, in: scratch
     ) { text in progress.show(at: invocation.loop.clock) { text } }
     progress.clear()
+    for text in plan.rivals {
+      Output.errorLine("Warning: the backups disagree: \(text). To restore the first, add its folder to --from")
+    }
     Restore.log(
       "chose backup",
       [

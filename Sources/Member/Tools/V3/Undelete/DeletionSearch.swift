@@ -71,6 +71,15 @@ final class DeletionSearch {
     }
   }
 
+  /// All changes that the history has after its compaction. Advances `compactedRevision` if another compaction comes between.
+  func changes(through end: Int64) throws -> MissingKeys {
+    var missing: MissingKeys = MissingKeys()
+    while let start: Int64 = compactedRevision, start < end,
+      let compacted: Int64 = try read(after: start, through: end, { missing.note($0, at: $1, isDeletion: $2) })
+    { compactedRevision = compacted }
+    return missing
+  }
+
   /// Reads the events of a window. Returns the revision of a compaction that has removed some of them.
   ///
   /// The window has ended when an event behind it arrives. Otherwise only a report of progress tells, which members of Go etcd before 3.4.25

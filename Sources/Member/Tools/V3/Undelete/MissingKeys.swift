@@ -14,15 +14,17 @@ struct MissingKeys {
   /// Not all keys could be tracked, so the counts are lower bounds.
   private(set) var isPartial: Bool = false
 
-  /// Call it with each event, in order.
+  /// Call it with each event, in any order.
   mutating func note(_ key: Bytes, at revision: Int64, isDeletion: Bool) {
     let hash: Int = key.hashValue
     guard fates.count < Limits.Undelete.trackedKeys || fates[hash] != nil else { return isPartial = true }
+    var fate: Fate = fates[hash] ?? Fate()
     if isDeletion {
-      fates[hash, default: Fate()].deleted = revision
+      fate.deleted = max(fate.deleted ?? 0, revision)
     } else {
-      fates[hash] = Fate(written: revision)
+      fate.written = max(fate.written, revision)
     }
+    fates[hash] = fate
   }
 
   /// The keys that were deleted before `newest`.
@@ -33,11 +35,16 @@ struct MissingKeys {
     /// The keys that were deleted before that series, and the last of those deletions.
     var beforeSeries: Int = 0
     var lastBefore: Int64?
+
+    /// Whether the series may have begun at or before a revision, if only the changes after it are known.
+    func mayReach(_ revision: Int64) -> Bool {
+      revision > 1 && lastBefore == nil && start - revision < Limits.Undelete.seriesGap
+    }
   }
 
   func earlier(than newest: Int64) -> Earlier {
     let deletions: [(deleted: Int64, written: Int64)] = fates.values.compactMap { fate in
-      fate.deleted.flatMap { $0 <= newest ? ($0, fate.written) : nil }
+      fate.deleted.flatMap { fate.written <= $0 && $0 <= newest ? ($0, fate.written) : nil }
     }
     var (found, lastWrite): (Earlier, Int64) = (Earlier(start: newest), 0)
     for (deleted, written) in deletions.sorted(by: >) {

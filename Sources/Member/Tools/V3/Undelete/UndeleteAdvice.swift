@@ -47,6 +47,13 @@ struct UndeleteAdvice {
       )
       lines.append("  " + command(state, "--drop-leases"))
     }
+    if let revision: Int64 = plan.uncheckedRevision {
+      let remedy: String =
+        flags.contains { $0.hasPrefix("--from=") } ? "" : " To check that, add --from with a backup."
+      lines.append(
+        "Not checked: keys that were deleted up to revision \(revision) may still be missing, because the history is compacted.\(remedy)"
+      )
+    }
     guard let (earlier, isPartial) = plan.earlier else { return lines }
     let bound: String = isPartial ? "at least " : ""
     if earlier.inSeries > 0 {

@@ -51,6 +51,8 @@ final class UndeletePlan {
   var isOneDeletion: Bool = false
   /// The keys that earlier deletions have left missing, if the search has seen any.
   var earlier: (keys: MissingKeys.Earlier, isPartial: Bool)?
+  /// The deletion may be the end of a series, but the changes up to this revision could not be read.
+  var uncheckedRevision: Int64?
   /// Keys that the old state does not have. They are only counted.
   var createdCount: Int = 0
   private(set) var counts: [KeyFate: Int] = [:]

@@ -100,7 +100,7 @@ final class UndeletePlanner {
   private func planForNewestDeletion() throws -> UndeletePlan {
     let search: DeletionSearch = DeletionSearch(invocation, options.range) { [unowned self] in try report($0) }
     guard let found: DeletionSearch.Deletion = try search.newest(through: header.revision) else {
-      return try planForCompactedDeletion(search.compactedRevision)
+      return try planForCompactedDeletion(search)
     }
     let plan: UndeletePlan = try plan(at: found.revision - 1, isInBackup: false)
     plan.notes = ["The newest deletion took \(keysText(found.keys)) at revision \(found.revision)."]
@@ -110,30 +110,95 @@ final class UndeletePlanner {
           + "To undo that one, add --deletion \(larger.revision)")
     }
     plan.earlier = try search.missingKeys(before: found.revision, through: header.revision)
+    guard let compacted: Int64 = search.compactedRevision,
+      (plan.earlier?.keys ?? MissingKeys.Earlier(start: found.revision)).mayReach(compacted)
+    else { return plan }
+    plan.uncheckedRevision = compacted
+    guard let backup else { return plan }
+    do {
+      guard try backup.reaches(compacted, endingAt: backup.newestRevision(waitingFor: compacted)) else {
+        return plan
+      }
+      try searchBackup(backup, after: search, newest: found.revision).describe(in: plan)
+    } catch  where !interruption.isRaised { warnOfSearch(error) }
     return plan
   }
 
-  private func planForCompactedDeletion(_ compacted: Int64?) throws -> UndeletePlan {
-    guard let compacted else {
+  private func planForCompactedDeletion(_ search: DeletionSearch) throws -> UndeletePlan {
+    guard let compacted: Int64 = search.compactedRevision else {
       throw Failure(.error, "none of these keys was ever deleted. For overwritten keys, give --at or --rev")
     }
     let none: String =
       "none of these keys was deleted after revision \(compacted), where the history is compacted"
     guard let backup else { throw Failure(.error, "\(none). For an earlier deletion, \(Self.fromAdvice)") }
     let end: Int64 = try backup.newestRevision(waitingFor: compacted)
-    if end < compacted, case let plan:UndeletePlan = try plan(at: end, isInBackup: true), plan.showsDeletion {
+    let isShort: Bool = !backup.reaches(compacted, endingAt: end)
+    if isShort, case let plan:UndeletePlan = try plan(at: end, isInBackup: true), plan.showsDeletion {
       plan.notes = [
         "The backup ends at revision \(end), before the deletion. Changes between the two are not in it."
       ]
+      plan.isOneDeletion = false
       return plan
     }
-    guard let revision: Int64 = try backup.newestDeletion(in: options.range, through: min(end, compacted))
-    else {
-      throw Failure(.error, "\(none), and \(backup.place) shows no deletion of them either")
+    let found: BackupFindings = try searchBackup(backup, after: search, newest: nil)
+    guard let revision: Int64 = found.newest else {
+      let limits: String =
+        (found.start > 1
+          ? ". Changes up to revision \(found.start) could not be searched: for those, give --deletion, --rev or --at"
+          : "")
+        + (isShort ? ". The backup ends at revision \(end)" : "")
+      throw Failure(.error, "\(none), and \(backup.place) shows no deletion of them either\(limits)")
     }
     let plan: UndeletePlan = try plan(at: revision - 1, isInBackup: true)
     plan.notes = ["The newest deletion was at revision \(revision)."]
+    found.describe(in: plan)
     return plan
+  }
+
+  private struct BackupFindings {
+    /// The changes after this revision were searched.
+    var start: Int64
+    /// The revision of the newest deletion.
+    var newest: Int64?
+    var earlier: (keys: MissingKeys.Earlier, isPartial: Bool)?
+
+    func describe(in plan: UndeletePlan) {
+      guard let earlier else { return }
+      plan.earlier = earlier
+      plan.uncheckedRevision = earlier.keys.mayReach(start) ? start : nil
+    }
+  }
+
+  /// Continues a search in the backup, back to the start of the series of deletions that ends at the newest one.
+  ///
+  /// - Parameter known: the newest deletion, if the store's history has it.
+  private func searchBackup(_ backup: BackupHistory, after search: DeletionSearch, newest known: Int64?) throws
+    -> BackupFindings
+  {
+    var (missing, newest): (MissingKeys, Int64?) = (try search.changes(through: header.revision), known)
+    let compacted: Int64 = min(search.compactedRevision ?? 0, header.revision)
+    let end: Int64 = min(compacted, try backup.newestRevision(waitingFor: compacted))
+    var found: BackupFindings = BackupFindings(start: end)
+    do {
+      try backup.scanChanges(in: options.range, through: end) { key, revision, isDeletion in
+        missing.note(key, at: revision, isDeletion: isDeletion)
+        if isDeletion { newest = max(newest ?? 0, revision) }
+      } while: { start in
+        // A plan that is made from the backup verifies it later.
+        if known != nil, found.newest == nil { try verify(backup, at: end) }
+        found = BackupFindings(
+          start: start, newest: newest, earlier: newest.map { (missing.earlier(than: $0), missing.isPartial) })
+        return found.earlier.map { !$0.isPartial && $0.keys.mayReach(start) } ?? true
+      }
+    } catch  where found.newest != nil && !interruption.isRaised { warnOfSearch(error) }
+    return found
+  }
+
+  /// The newest deletion can be undone without the older backups.
+  private func warnOfSearch(_ error: any Error) {
+    progress.clear()
+    Output.errorLine(
+      "Warning: the search for earlier deletions failed: \((error as? Failure)?.text ?? "\(error)")")
   }
 
   // MARK: Comparing
@@ -146,7 +211,7 @@ final class UndeletePlanner {
     var present: PairCursor = PairCursor(options.range, at: header.revision)
     var survivors: PairCursor? = deletion.map { PairCursor(options.range, at: $0) }
     if isInBackup { try openBackup(for: plan, because: .compacted) }
-    var compared: Int = 0
+    var (compared, survived): (Int, Int) = (0, 0)
     while let pair: KeyValue = try first(of: &old, plan) {
       old.removeFirst()
       var match: KeyValue?
@@ -156,11 +221,19 @@ final class UndeletePlanner {
         present.removeFirst()
         if next.key == pair.key { match = next } else { plan.createdCount += 1 }
       }
-      if try !holds(&survivors, pair.key, plan), let step: UndeletePlan.Step = try step(pair, match) {
+      if try holds(&survivors, pair.key, plan) {
+        survived += 1
+      } else if let step: UndeletePlan.Step = try step(pair, match) {
         try plan.add(step)
       }
       compared += 1
       if old.page.isEmpty { try report("\(compared) keys compared") }
+    }
+    if let deletion, survived == compared {
+      throw Failure(
+        .error,
+        "revision \(deletion) deleted none of these keys. Without --deletion, the command finds their newest deletion"
+      )
     }
     while try first(ofPresent: &present) != nil {
       present.removeFirst()
