@@ -60,23 +60,23 @@ def state(score):
     try:
         with Browser(cluster.members[0].url) as page:
             # On a slow disk, something needs attention.
-            score.check("all is well", (page.shows("All is well") or "The cluster works" in page.text) and page.shows("3 of 3 members answer", "m0", "m1", "m2", "leader"), page.text)
+            score.check("all is well", (page.shows("The cluster is healthy") or "The cluster works" in page.text) and page.shows("3 of 3 members reachable", "m0", "m1", "m2", "leader"), page.text)
             score.check("the busiest keys and clients are named", page.shows("/registry/pods/", "127.0.0.1", seconds=40), page.text)
             score.check("what fills the store is named", page.shows("/registry/services/", "Current keys"), page.text)
-            score.check("the median and the slowest sync are named", page.shows("Median sync", "Slowest syncs"), page.text)
-            score.check("the last events are there", page.shows("What happened last"), page.text)
+            score.check("the median and the slowest sync are named", page.shows("Median fsync", "p99 fsync"), page.text)
+            score.check("the last events are there", page.shows("Recent events"), page.text)
             page.keep("well")
             score.equal("the browser has no complaints", page.complaints(), [])
             down = next(member for member in cluster.members[1:] if member is not cluster.leader())
             down.kill()
             page.open("#/")
-            score.check("a missing member is named, with what to do", page.shows("2 of 3 members answer", "Does not answer"), page.text)
+            score.check("a missing member is named, with what to do", page.shows("2 of 3 members reachable", "Unreachable"), page.text)
             page.keep("member-down")
         with Browser(cluster.members[0].url, dark=True) as page:
-            page.shows("2 of 3 members answer", "/registry/pods/")
+            page.shows("2 of 3 members reachable", "/registry/pods/")
             page.keep("dark")
         with Browser(cluster.members[0].url, width=360, height=800) as page:
-            page.shows("2 of 3 members answer", "/registry/pods/")
+            page.shows("2 of 3 members reachable", "/registry/pods/")
             score.check("it fits a phone", page.overflow() <= 0, page.overflow())
             page.keep("phone")
             for place, text in ((address("keys", "/registry/services/default/"), "xxx"), (address("key", "/config/app/1"), "yyy"), ("#/events", "leader"),
@@ -86,13 +86,13 @@ def state(score):
             score.equal("a lease needs no scrolling sideways", page.script(CUT_OFF), [])
             page.keep("phone-leases")
             page.open("#/")
-            page.shows("2 of 3 members answer")
+            page.shows("2 of 3 members reachable")
             load.close()
             cluster.kill()
             page.open("#/")
             score.check("without the member that served it, the page names the last known ones", page.shows("Last known members"), page.text)
             rows = dict(row.split(" ", 1) for row in page.rows(".known tbody tr"))
-            score.check("with their last errors", len(rows) == 3 and "This page came from it" in rows["m0"] and "refused" in rows[down.name], rows)
+            score.check("with their last errors", len(rows) == 3 and "This page was loaded from that server" in rows["m0"] and "refused" in rows[down.name], rows)
     finally:
         load.close()
         cluster.kill()
@@ -108,7 +108,7 @@ def keyboard(score):
     member = Server(OURS)
     Client(member.endpoint).call("KV/Put", key=b"a", value=b"v")
     with Browser(member.url) as page:
-        page.shows("1 of 1 member answers", "Requests per second")
+        page.shows("1 of 1 member reachable", "Requests per second")
         seen = []
         for _ in range(14):
             page.driver.switch_to.active_element.send_keys(Keys.TAB)
@@ -234,7 +234,7 @@ def keys(score):
         page.click("Edit")
         page.fill("value", "mine")
         page.click("Save")
-        score.check("nobody's change is overwritten", page.shows("Somebody else changed this key"), page.text)
+        score.check("nobody's change is overwritten", page.shows("Another client has modified this key"), page.text)
         page.click("Cancel")
         page.shows("by another", "History")
         page.click("Edit")
@@ -286,12 +286,12 @@ def lists(score):
         page.fill("text", "since")
         page.click("Search")
         score.check("a search ends at its limit, and says where", page.shows("100 keys contain", "Stopped after 101 of 8 002 keys", "/hosts/0099/state."), page.text)
-        page.click("Search on")
+        page.click("Continue search")
         score.check("and goes on from there", page.shows("200 keys contain", "/hosts/0199/state."), page.text)
         member.process.send_signal(signal.SIGSTOP)
-        page.click("Search on")
+        page.click("Continue search")
         page.click("Stop")
-        score.check("it can be stopped", page.shows("Stopped after 201 of", "Search on"), page.text)
+        score.check("it can be stopped", page.shows("Stopped after 201 of", "Continue search"), page.text)
         member.process.send_signal(signal.SIGCONT)
         score.equal("the browser has no complaints", page.complaints(), [])
     client.close()
@@ -320,11 +320,11 @@ def deleted(score):
         score.check("a folder", page.shows("153 keys deleted at revision %d" % revision), page.text)
         client.call("KV/Put", key=b"/it's/007", value=b"anew")
         page.click("Restore")
-        score.check("what was not restored is named", page.shows("150 keys are back", "1 key exists again", "1 key had a lease that has ended", "1 key of a lock"), page.text)
+        score.check("what was not restored is named", page.shows("150 keys restored", "1 key was recreated", "1 key had a lease that no longer exists", "1 key of locks"), page.text)
         found = stored()
         score.equal("a new value and a living lease stay", [len(found), found[b"007"], found[b"149"], found[b"lives"]], [151, (b"anew", 0), (b"149", 0), (b"", lives)])
         page.click("Restore without a lease")
-        score.check("a second click drops a lease that has ended", page.shows("151 keys are back") and stored().get(b"ends") == (b"", 0), page.text)
+        score.check("a second click drops a lease that has ended", page.shows("151 keys restored") and stored().get(b"ends") == (b"", 0), page.text)
         revision = client.call("KV/DeleteRange", **folder).header.revision
         page.open("#/events")
         score.check("the events have the deletion", page.shows("152 keys", "--deletion %d" % revision), page.text)
@@ -388,7 +388,7 @@ def locks(score):
                       r"leads 127.0.0.1:\d+ connected to m0 proclaims web-1", r"holds 127.0.0.1:\d+ connected to m0", r"waits, no. 1 127.0.0.1:\d+"]
             rows = page.rows(".queue tbody tr")
             score.check("each with its client, in their order", len(rows) == len(wanted) and all(map(re.match, wanted, rows)), rows)
-            score.check("a stray key that blocks a lock is named", "All wait for an older key below this name: /stuck/stray" in page.text, page.text)
+            score.check("a stray key that blocks a lock is named", "Blocked by an older key under this prefix: /stuck/stray" in page.text, page.text)
             page.keep("locks")
             client.call("Lease/LeaseRevoke", ID=lease)
             page.fill("prefix", "/locks/")
@@ -424,7 +424,7 @@ def hostile(score):
     for key in HOSTILE:
         client.call("KV/Put", key=key, value=b"value of " + key)
     with Browser(member.url) as page:
-        page.shows("Busiest keys", "What fills the store")
+        page.shows("Busiest keys", "Storage usage")
         page.open("#/keys/")
         score.check("all are counted", page.shows("%d keys" % len(HOSTILE)), page.text)
         score.check("as text", page.shows("<script>alert(1)</script>", "<img src=x onerror=alert(1)>", "a\\x00b", "\\xff\\xfe\\x80", "\\u{202e}txt.exe", "back\\\\x00slash", "line\\x0abreak"), page.text)
@@ -473,33 +473,33 @@ def rights(score):
     client.call("KV/Put", key=b"app/lock/%x" % lease, lease=lease, metadata=[("token", token)])
     for name, password in (("reader", "pass"), ("writer", "pass"), ("root", "r00t")):
         with Browser(member.url) as page:
-            score.check("it asks for a name", page.shows("This cluster has users and roles"), page.text)
+            score.check("it asks for a name", page.shows("Your roles determine"), page.text)
             score.check("and tells nothing before", "secret" not in page.text and "app/" not in page.text, page.text)
             if name == "reader":
                 page.keep("sign-in")
             page.fill("user", name)
             page.fill("password", "wrong")
             page.click("Sign in", "dialog button")
-            score.check("a wrong password", page.shows("do not fit together"), page.text)
+            score.check("a wrong password", page.shows("Incorrect user name or password"), page.text)
             page.fill("password", password)
             page.click("Sign in", "dialog button")
-            score.check("%s sees the members" % name, page.shows("1 of 1 member answers" if name == "root" else "1 member, default leads"), page.text)
+            score.check("%s sees the members" % name, page.shows("1 of 1 member reachable" if name == "root" else "1 member, default leads"), page.text)
             is_root = name == "root"
-            score.check("the names of keys are for root", page.shows("secret/" if is_root else "Only users with the role root"), page.text)
+            score.check("the names of keys are for root", page.shows("secret/" if is_root else "Only users with the root role"), page.text)
             score.check("and for nobody else", is_root or "secret" not in page.text and "app/" not in page.text, page.text)
             page.open("#/keys/")
-            score.check("%s: all keys" % name, page.shows("3 keys" if is_root else "You may not read these keys", "app/"), page.text)
+            score.check("%s: all keys" % name, page.shows("3 keys" if is_root else "You do not have permission to read these keys", "app/"), page.text)
             page.open(address("key", "app/a"))
             score.check("%s: an own key" % name, page.shows("Revision", "Created"), page.text)
             score.equal("%s may write" % name, "Edit" in page.text, name != "reader")
             page.open(address("key", "secret/plan"))
-            score.check("%s: another's key" % name, page.shows("Revision" if is_root else "You may not read these keys"), page.text)
+            score.check("%s: another's key" % name, page.shows("Revision" if is_root else "You do not have permission to read these keys"), page.text)
             page.keep("rights-" + name)
             page.open(address("key", "app/gone"))
             score.check("%s: a deleted key" % name, page.shows("Deleted at revision 5"), page.text)
             score.equal("%s may restore" % name, "Restore" in page.text, name != "reader")
             page.open("#/locks")
-            score.check("%s: locks" % name, page.shows("writer at 127.0.0.1:" if is_root else "Only users with the role root"), page.text)
+            score.check("%s: locks" % name, page.shows("writer at 127.0.0.1:" if is_root else "Only users with the root role"), page.text)
             score.equal("the browser has no complaints", page.complaints(), [])
     client.close()
 
@@ -516,7 +516,7 @@ def fronts(score):
         cluster.members[0].call("KV/DeleteRange", key=b"/config/app/2")
         for name, front in (("HTTP proxy", http), ("readonly proxy", readonly), ("gRPC proxy", grpc)):
             with Browser("http://" + front.endpoint) as page:
-                score.check("%s: the members" % name, page.shows("3 of 3 members answer", "m0", "m2"), page.text)
+                score.check("%s: the members" % name, page.shows("3 of 3 members reachable", "m0", "m2"), page.text)
                 score.check("%s: what fills the store" % name, page.shows("/registry/services/"), page.text)
                 page.open(address("key", "/config/app/2"))
                 score.check("%s: a deleted key, with its age" % name, until(lambda: re.search(r"Deleted at revision \d+, (just now|.* ago)", page.text)), page.text)
@@ -567,7 +567,7 @@ def cost(score):
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     with Browser(member.url) as page:
-        page.shows("1 of 1 member answers", "/registry/services/")
+        page.shows("1 of 1 member reachable", "/registry/services/")
         began, before = time.time(), used()
         time.sleep(30)
         part = (used() - before) / (time.time() - began)
@@ -622,7 +622,7 @@ def certificate(score):
     assert until(lambda: fetch(url + "/version")[0] == 200)
     with Browser(url) as page:
         page.open("#/keys/")
-        score.check("it asks for a name", page.shows("This cluster has users and roles"), page.text)
+        score.check("it asks for a name", page.shows("Your roles determine"), page.text)
         score.check("and shows neither keys nor the gateway's error", "secret" not in page.text and "CommonName" not in page.text, page.text)
         page.fill("user", "root")
         page.fill("password", "r00t")

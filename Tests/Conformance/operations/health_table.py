@@ -73,15 +73,15 @@ class Checks:
 
     def console(self, user, password):
         with Browser(self.entry.url) as page:
-            assert page.shows("This cluster has users and roles"), page.text
+            assert page.shows("Your roles determine"), page.text
             page.fill("user", user)
             page.fill("password", password)
             page.click("Sign in", "dialog button")
             # Without a quorum nobody can sign in.
-            if not until(lambda: page.rows(".state h1")[0].startswith(("All", "The", "No")), 10):
+            if not until(lambda: page.rows(".state h1")[0].startswith(("The", "No")), 10):
                 return False
             text = page.text
-            return "All is well" in text or "1 thing needs" in text and ELECTIONS in text.lower()
+            return "The cluster is healthy" in text or "1 thing needs" in text and ELECTIONS in text.lower()
 
     def alerts(self):
         """No alert fires if the metrics stay as they are for 22 minutes."""

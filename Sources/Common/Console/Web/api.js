@@ -48,7 +48,7 @@ async function request(path, options = {}) {
     reply = await fetch(path, { cache: 'no-store', credentials: 'same-origin', ...options, headers })
   } catch (error) {
     if (error.name === 'AbortError') throw error
-    throw new Failure('This server does not answer.', 0)
+    throw new Failure('The server is not responding.', 0)
   }
   clockOffset = Date.parse(reply.headers.get('date')) - Date.now() || clockOffset
   if (reply.ok) return reply
@@ -231,7 +231,7 @@ export async function watch(range, startRevision, signal, changed) {
       const line = JSON.parse(new TextDecoder().decode(rest.subarray(0, end)))
       if (line.error) throw new Failure(line.error.message, line.error.http_code, line.error.grpc_code)
       const result = line.result ?? {}
-      if (result.canceled) throw new Failure(result.cancel_reason || 'The watch was cancelled.', 0)
+      if (result.canceled) throw new Failure(result.cancel_reason || 'The watch was canceled.', 0)
       const events = (result.events ?? []).map(event => ({ isDeletion: event.type === 'DELETE', ...pairOf(event.kv) }))
       if (events.length) changed(events)
     }

@@ -70,7 +70,7 @@ let wasCancelled = false
 session.onNeeded = failure => {
   drawSession(true)
   if (dialog.open || wasCancelled) return
-  dialog.querySelector('.error').textContent = session.token ? 'The session is over.' : ''
+  dialog.querySelector('.error').textContent = session.token ? 'Your session has expired.' : ''
   if (session.token) signOut()
   dialog.showModal()
 }
@@ -86,7 +86,7 @@ form.onsubmit = async event => {
     drawSession(true)
     open()
   } catch (failure) {
-    error.textContent = /authentication failed/.test(failure.message) ? 'This name and password do not fit together.' : failure.message
+    error.textContent = /authentication failed/.test(failure.message) ? 'Incorrect user name or password.' : failure.message
   }
 }
 

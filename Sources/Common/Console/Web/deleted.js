@@ -46,7 +46,7 @@ export class Deletion {
     const isOffered = this.mayWrite && !proxy?.isReadOnly && found.keys <= restoredKeys
     show(this.element, h('p.buttons', null, `${what} ${when}${isOffered ? ':' : '.'}`,
       isOffered && h('button', { type: 'button', onclick: () => this.restore(false) }, 'Restore')),
-      this.mayWrite && !isOffered && [h('p.quiet', null, proxy?.isReadOnly ? 'This proxy is readonly. At a member, this undoes it:' : 'This undoes it:'), command()],
+      this.mayWrite && !isOffered && [h('p.quiet', null, proxy?.isReadOnly ? 'This proxy is readonly. To undo the deletion, run this against a member:' : 'To undo the deletion, run:'), command()],
       found.earlier > 0 && h('p.quiet', null, `${plural(found.earlier, 'more key was', 'more keys were')} deleted earlier: `,
         h('code', null, 'etcdctl undelete'), ' with ', h('code', null, '--at TIME'), ' goes further back.'))
   }
@@ -123,12 +123,12 @@ export class Deletion {
         h('p.buttons', null, h('button.plain', { type: 'button', onclick: () => this.restore(dropsLeases) }, 'Try again')))
     }
     if (!kept && !ended && !locks) return this.done()
-    show(this.element, this.restored > 0 && h('p', null, `${plural(this.restored, 'key is', 'keys are')} back.`),
-      kept > 0 && h('p', null, `${plural(kept, 'key exists', 'keys exist')} again, and stayed as ${kept === 1 ? 'it is' : 'they are'}.`),
-      locks > 0 && h('p', null, `${plural(locks, 'key')} of a lock or an election stayed deleted: it could block everybody after its owner has left.`),
-      ended > 0 && h('p', null, `${plural(ended, 'key')} had a lease that has ended. A key without a lease stays until somebody deletes it.`),
+    show(this.element, this.restored > 0 && h('p', null, `${plural(this.restored, 'key')} restored.`),
+      kept > 0 && h('p', null, `${plural(kept, 'key was', 'keys were')} recreated in the meantime and left unchanged.`),
+      locks > 0 && h('p', null, `${plural(locks, 'key')} of locks or elections skipped: a restored lock could block other clients after its owner has exited.`),
+      ended > 0 && h('p', null, `${plural(ended, 'key')} had a lease that no longer exists. Keys restored without a lease never expire.`),
       h('p.buttons', null, ended > 0 && h('button.danger', { type: 'button', onclick: () => this.restore(true) }, 'Restore without a lease'),
-        this.restored + kept > 0 && h('button.plain', { type: 'button', onclick: this.done }, 'Show what is there')))
+        this.restored + kept > 0 && h('button.plain', { type: 'button', onclick: this.done }, 'Show current keys')))
   }
 }
 

@@ -87,7 +87,7 @@ export class Search {
     const amount = `${count(this.keys)} of ${plural(this.total ?? 0, 'key')} (${size(this.bytes)})`
     show(this.section,
       h('header', null, h('h2', null, `${plural(this.hits.length, 'key contains', 'keys contain')} “`, h('bdi', null, this.text), '”'),
-        !this.isDone && (this.running ? button('Stop', () => this.stop()) : button('Search on', () => this.run()))),
+        !this.isDone && (this.running ? button('Stop', () => this.stop()) : button('Continue search', () => this.run()))),
       h('p.quiet', null, this.isDone ? `Searched all ${plural(this.keys, 'key')} (${size(this.bytes)}).`
         : this.running ? `Searching … ${this.last ? amount : ''}` : this.last ? [`Stopped after ${amount}, at `, keyText(this.last), '.'] : 'Stopped.'),
       entryList(this.hits, this.prefix))

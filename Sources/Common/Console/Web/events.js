@@ -16,7 +16,7 @@ export class Events {
       const [{ events }, proxy] = await Promise.all([page('diagnosis/events'), proxyState()])
       show(this.section, h('h2', null, plural(events.length, 'event')), eventList(events, proxy))
     } catch (error) {
-      show(this.section, h('h2', null, 'Events'), h('p.error', { role: 'alert' }, error.status === 404 ? 'These members keep no events.' : refusal(error)))
+      show(this.section, h('h2', null, 'Events'), h('p.error', { role: 'alert' }, error.status === 404 ? 'These members do not record events.' : refusal(error)))
     }
   }
 }

@@ -37,8 +37,8 @@ export class Keys {
 
   async fail(error) {
     const ranges = error.isForbidden ? await this.rights : null
-    show(this.body, h('p.error', { role: 'alert' }, error.isForbidden ? 'You may not read these keys.' : error.message),
-      ranges?.length > 0 && h('p', null, 'You may read:'),
+    show(this.body, h('p.error', { role: 'alert' }, error.isForbidden ? 'You do not have permission to read these keys.' : error.message),
+      ranges?.length > 0 && h('p', null, 'You have read access to:'),
       ranges && h('ul.entries', null, ranges.filter(({ reads }) => reads).map(({ key, end }) => h('li', null,
         h('a', { href: end.length ? toFolder(key) : toKey(key) }, keyText(key, '(everything)'))))))
   }
@@ -46,7 +46,7 @@ export class Keys {
   // Where we are
 
   drawForm(isKey, text) {
-    const input = h('input.key', { name: 'prefix', value: spell(this.bytes), placeholder: 'All keys', autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', 'aria-label': 'Keys that begin with' })
+    const input = h('input.key', { name: 'prefix', value: spell(this.bytes), placeholder: 'All keys', autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', 'aria-label': 'Key prefix' })
     const wanted = h('input.key', { name: 'text', type: 'search', value: text, placeholder: 'Text in keys or values', required: true, autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', 'aria-label': 'Text to search in these keys and their values' })
     const go = address => location.hash === address ? this.reload() : location.hash = address
     const search = event => {
@@ -146,7 +146,7 @@ export class Keys {
   drawList(entries, next, mayWrite) {
     show(this.body, h('header', null, h('h2', null, plural(this.total ?? 0, 'key')),
       mayWrite && h('button.plain', { type: 'button', onclick: () => this.edit(null) }, 'New key')),
-      entries.length === 0 && h('p.quiet', null, this.bytes.length ? 'No key begins with this.' : 'The store has no keys.'),
+      entries.length === 0 && h('p.quiet', null, this.bytes.length ? 'No keys match this prefix.' : 'The store has no keys.'),
       entries.length > 0 && entryList(entries, this.bytes),
       next && h('p.buttons', null, h('button.plain', { type: 'button', onclick: () => this.list(next, entries).catch(error => this.fail(error)) }, 'Show more')))
   }
@@ -226,13 +226,13 @@ export class Keys {
   }
 
   async save(key, value, modified) {
-    await this.attempt(() => put(key, value, modified), modified ? 'Somebody else changed this key meanwhile. Open it again to see its value.' : 'This key exists already.',
+    await this.attempt(() => put(key, value, modified), modified ? 'Another client has modified this key. Reopen it to see the current value.' : 'This key already exists.',
       () => location.hash === toKey(key) ? this.reload() : location.hash = toKey(key))
   }
 
   confirmRemoval(pair) {
     this.isEditing = true
-    const confirm = h('button.danger', { type: 'button', onclick: () => this.attempt(() => remove(pair.key, pair.modified), 'Somebody else changed this key meanwhile. Open it again to see its value.', () => this.reload()) }, 'Delete it')
+    const confirm = h('button.danger', { type: 'button', onclick: () => this.attempt(() => remove(pair.key, pair.modified), 'Another client has modified this key. Reopen it to see the current value.', () => this.reload()) }, 'Delete it')
     fill(this.body, h('h2', null, 'Delete this key?'), h('p', null, keyText(pair.key)), h('p.error', { role: 'alert' }),
       h('p.buttons', null, confirm, h('button.plain', { type: 'button', onclick: () => this.reload() }, 'Keep it')))
     confirm.focus()
@@ -273,7 +273,7 @@ export class Keys {
       await watch(range, 0, this.following.signal, events => this.showEvents(events))
     } catch (error) {
       if (error.name === 'AbortError') return
-      note.textContent = error.isForbidden ? 'You may not follow these keys.' : error.message
+      note.textContent = error.isForbidden ? 'You do not have permission to follow these keys.' : error.message
       button.setAttribute('aria-pressed', 'false')
     }
   }

@@ -10,7 +10,7 @@ const sortedKeys = 20000
 export class Locks {
   constructor(main, prefix) {
     this.prefix = unspell(prefix)
-    const input = h('input.key', { name: 'prefix', value: prefix, placeholder: 'All locks', autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', 'aria-label': 'Locks that begin with' })
+    const input = h('input.key', { name: 'prefix', value: prefix, placeholder: 'All locks', autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', 'aria-label': 'Lock prefix' })
     const onsubmit = event => {
       event.preventDefault()
       location.hash = `#/locks/${encodeURIComponent(input.value)}`
@@ -28,11 +28,11 @@ export class Locks {
       const entries = locks.flatMap(lock => lock.entries)
       const [clients, ages] = await Promise.all([clientsOf(entries.map(entry => entry.lease)), agesOf(entries.map(entry => entry.created)), ...locks.map(readHolder)])
       show(this.head, h('h2', null, plural(count, 'lock or election', 'locks and elections')), h('p.quiet', null,
-        count === 0 && isComplete && 'Nobody holds a lock or leads an election. ', count > locks.length && `These ${locks.length} have most waiters. `,
-        !isComplete && 'There are too many keys with leases to look at all: some locks and waiters may be missing.'))
+        count === 0 && isComplete && 'There are no active locks or elections. ', count > locks.length && `These ${locks.length} have the most waiters. `,
+        !isComplete && 'There are too many keys with leases to scan: some locks and waiters may be missing.'))
       show(this.list, locks.map(lock => lockView(lock, clients, ages)))
     } catch (error) {
-      show(this.head, h('h2', null, 'Locks and elections'), h('p.error', { role: 'alert' }, error.status === 404 ? 'These members do not tell their locks.' : refusal(error)))
+      show(this.head, h('h2', null, 'Locks and elections'), h('p.error', { role: 'alert' }, error.status === 404 ? 'These members do not report locks.' : refusal(error)))
       show(this.list)
     }
   }
@@ -59,13 +59,13 @@ function lockView({ prefix, count: total, entries, blocker, value, secondsLeft }
     h('td.long', { 'data-label': 'Client' }, clientText(clients.get(lease)), place < holders && value && h('small', null, 'proclaims ', preview(value))),
     h('td.number', { 'data-label': 'Asked' }, ages.get(created) ?? `rev. ${count(created)}`),
     h('td.number', { 'data-label': 'Lease' }, h('a.key', { href: toKey(fromBase64(key)) }, leaseText(lease)),
-      place === 0 && secondsLeft >= 0 && h('small', null, `ends in ${duration(secondsLeft)} unless renewed`)))
+      place === 0 && secondsLeft >= 0 && h('small', null, `expires in ${duration(secondsLeft)} unless renewed`)))
   return h('section', { 'aria-label': spell(name) },
     h('header', null, h('h2', null, h('a', { href: toFolder(name) }, keyText(name.subarray(0, -1), '(no name)'))),
-      h('span.quiet', null, total === holders ? 'nobody waits' : `${count(total - holders)} waiting`)),
-    blocker && h('p.error', null, 'All wait for an older key below this name: ', h('a', { href: toKey(blocker) }, keyText(blocker))),
+      h('span.quiet', null, total === holders ? 'no waiters' : `${count(total - holders)} waiting`)),
+    blocker && h('p.error', null, 'Blocked by an older key under this prefix: ', h('a', { href: toKey(blocker) }, keyText(blocker))),
     h('table.wide.queue', null,
       h('thead', null, h('tr', null, ['State', 'Client', 'Asked', 'Lease'].map((head, place) => h(place < 2 ? 'th' : 'th.number', { scope: 'col' }, head)))),
       h('tbody', null, entries.map(row))),
-    total > entries.length && h('p.quiet', null, `${plural(total - entries.length, 'more waits', 'more wait')}.`))
+    total > entries.length && h('p.quiet', null, `${plural(total - entries.length, 'more waiter')}.`))
 }

@@ -96,23 +96,23 @@ function remember({ members, events = [] }, proxy) {
 export class Overview {
   constructor(main) {
     this.plots = {
-      requests: new Plot('Requests per second', 'Calls of clients that each member received', rate),
-      requestTail: new Plot('Slowest requests', '99 of 100 took no longer, inside the member', span),
-      syncMedian: new Plot('Median sync', 'Half of the writes to the disk took no longer', span),
-      syncTail: new Plot('Slowest syncs', '99 of 100 writes to the disk took no longer', span),
+      requests: new Plot('Requests per second', 'Client requests received by each member', rate),
+      requestTail: new Plot('p99 request latency', '99th percentile, measured inside the member', span),
+      syncMedian: new Plot('Median fsync', 'Median latency of disk writes', span),
+      syncTail: new Plot('p99 fsync', '99th percentile latency of disk writes', span),
     }
     this.state = h('section.state', { 'aria-live': 'polite' })
     this.findings = h('section', { 'aria-label': 'Findings', hidden: true })
     this.members = h('section', { 'aria-label': 'Members' })
     this.events = h('section', { 'aria-label': 'Events' })
-    this.range = h('span.choice', { role: 'group', 'aria-label': 'Length of the plots' })
+    this.range = h('span.choice', { role: 'group', 'aria-label': 'Time range' })
     this.space = h('section', { 'aria-label': 'Store' })
     this.prefixes = h('section', { 'aria-label': 'Busiest keys' })
     this.clients = h('section', { 'aria-label': 'Busiest clients' })
     this.activity = h('section', { 'aria-label': 'Activity', hidden: true }, h('header', null, h('h2', null, 'Activity'), this.range),
       h('div.plots', null, Object.values(this.plots).map(plot => plot.element)))
     main.replaceChildren(this.state, this.findings, this.members, this.events, this.activity, this.space, h('div.pair', null, this.prefixes, this.clients))
-    show(this.state, h('h1', null, 'Asking the members …'))
+    show(this.state, h('h1', null, 'Querying the members …'))
     this.drawRange()
     this.polls = [{ every: secondsOfState, run: () => this.readState() }, { every: secondsOfLoad, run: () => this.readLoad() },
       { every: secondsOfSpace, run: () => this.readSpace() }]
@@ -124,9 +124,9 @@ export class Overview {
     const activity = page(`console/activity?since=${history.since}`).then(reply => history.add(reply), () => {})
     try {
       this.facts = await page('diagnosis/cluster').catch(error => {
-        if (error.isForbidden) return publicFacts('Unknown. Only users with the role root may see its state.')
+        if (error.isForbidden) return publicFacts('Unknown. Only users with the root role can view its state.')
         // Behind this proxy are members of Go etcd.
-        if (error.status === 404) return publicFacts('Its state is not known here.')
+        if (error.status === 404) return publicFacts('The state of this member is unknown.')
         throw error
       })
       await activity
@@ -138,14 +138,14 @@ export class Overview {
       document.title = `${signs.problem} etcd`
       this.findings.hidden = true
       show(this.state, sign('problem'), h('h1', null, error.needsSignIn ? 'Sign in to see the state of this cluster' : 'The state of the cluster cannot be read'),
-        h('p', null, error.needsSignIn ? 'It has users and roles.' : error.message))
+        h('p', null, error.needsSignIn ? 'Authentication is enabled.' : error.message))
       if (!error.needsSignIn) this.drawLastKnown(await proxyState(), error)
     }
   }
 
   /** No member answers this page: the members as it last saw them, and as the proxy knows them. */
   drawLastKnown(proxy, error) {
-    const rows = lastKnown.map(member => ({ ...member, error: member.isServer ? `${error.message} This page came from it.` : member.error }))
+    const rows = lastKnown.map(member => ({ ...member, error: member.isServer ? `${error.message} This page was loaded from that server.` : member.error }))
     for (const { name, url, error } of proxy?.endpoints ?? []) {
       const row = rows.find(row => row.urls.includes(url) || row.name === name)
       if (row) row.error = error || row.error
@@ -159,8 +159,8 @@ export class Overview {
         h('tbody', null, rows.map(row => h('tr', null,
           h('td', null, h('b', null, row.name), ' ', row.isLeader && h('span.badge.plain', null, 'was leader'), row.urls.map(link)),
           h('td', { 'data-label': 'Last seen' }, row.seen ? new Date(row.seen).toLocaleTimeString('en-GB') : '–'),
-          row.error ? h('td.long.problem', { 'data-label': 'Last error' }, row.error) : h('td.long.quiet', { 'data-label': 'Last error' }, 'None is known. It may still run: try its address.'))))),
-      h('p.quiet', null, 'This asks each member itself, and says what to do:', h('code.command', null, `etcdctl --endpoints=${quoted(rows.flatMap(row => row.urls).join(','))} doctor`))])
+          row.error ? h('td.long.problem', { 'data-label': 'Last error' }, row.error) : h('td.long.quiet', { 'data-label': 'Last error' }, 'None recorded. The member may still be running; try its address.'))))),
+      h('p.quiet', null, 'To check each member directly and get recommendations, run:', h('code.command', null, `etcdctl --endpoints=${quoted(rows.flatMap(row => row.urls).join(','))} doctor`))])
   }
 
   draw() {
@@ -181,7 +181,7 @@ export class Overview {
   }
 
   drawEvents() {
-    show(this.events, lastEvents.length > 0 && [h('header', null, h('h2', null, 'What happened last'), h('a', { href: '#/events' }, 'All events')),
+    show(this.events, lastEvents.length > 0 && [h('header', null, h('h2', null, 'Recent events'), h('a', { href: '#/events' }, 'All events')),
       eventList(lastEvents, this.proxy)])
   }
 
@@ -198,12 +198,12 @@ export class Overview {
       : refusesWrites ? 'The cluster refuses writes'
       : worst === 'problem' ? `The cluster works, but has ${plural(number, 'problem')}`
       : worst === 'warning' ? `The cluster works; ${plural(number, 'thing needs', 'things need')} your attention`
-      : isUnknown ? 'The health of the cluster is unknown' : 'All is well'
+      : isUnknown ? 'The health of the cluster is unknown' : 'The cluster is healthy'
     this.state.className = `state ${leader ? worst : 'problem'}`
     document.title = `${leader ? signs[worst] : signs.problem} etcd`
     show(this.state, sign(leader ? worst : 'problem'), h('h1', null, title),
       h('p.quiet', null, isPublic ? plural(members.length, 'member')
-        : `${answering.length} of ${plural(members.length, 'member')} ${members.length === 1 ? 'answers' : 'answer'}`,
+        : `${answering.length} of ${plural(members.length, 'member')} reachable`,
         leader && `, ${leader.name || leader.id} leads`,
         answering.length > 0 && `. Revision ${count(Math.max(...answering.map(({ facts }) => facts.revision)))}.`,
         ` Failure tolerance: ${failureTolerance ?? 'unknown'}.`))
@@ -211,7 +211,7 @@ export class Overview {
 
   drawMembers(members) {
     const newest = Math.max(0, ...members.map(({ facts }) => Number(facts?.committedIndex ?? 0)))
-    const heads = ['Member', 'Behind', 'Requests', 'Median sync', 'Slowest syncs', 'Store', 'Disk', 'Memory', 'Version', 'Running']
+    const heads = ['Member', 'Behind', 'Requests', 'Median fsync', 'p99 fsync', 'Store', 'Disk', 'Memory', 'Version', 'Running']
     show(this.members, h('header', null, h('h2', null, 'Members')), h('div.scroll', null, h('table.wide', null,
       h('thead', null, h('tr', null, heads.map((head, place) => h(place ? 'th.number' : 'th', { scope: 'col' }, head)))),
       h('tbody', null, members.map(member => this.memberRow(member, newest))))))
@@ -222,12 +222,12 @@ export class Overview {
     const priority = Number(facts?.leaderPriority ?? 1)
     const name = h('td', null, h(`i.swatch.${this.colors.get(member.id)}`), h('b', null, member.name || 'not started yet'), ' ',
       facts?.leader === member.id && h('span.badge', null, 'leader'), member.isLearner && h('span.badge', null, 'learner'),
-      member.isWitness && h('span.badge', { title: 'It votes, stores no keys and never leads' }, 'witness'),
-      facts?.impairment && [' ', h('span.badge.plain', { title: 'It is not fit to lead' }, facts.impairment.replace('_', ' '))],
-      priority !== 1 && [' ', h('span.badge.plain', { title: 'A leader hands over to a member with a higher --leader-priority' }, `priority ${priority}`)],
+      member.isWitness && h('span.badge', { title: 'A witness votes, but stores no keys and never becomes leader' }, 'witness'),
+      facts?.impairment && [' ', h('span.badge.plain', { title: 'This member is unfit to lead' }, facts.impairment.replace('_', ' '))],
+      priority !== 1 && [' ', h('span.badge.plain', { title: 'Leadership is transferred to a member with a higher --leader-priority' }, `priority ${priority}`)],
       h('small', null, member.clientURLs?.join(', ') || member.id), facts?.backupTarget && h('small', null, backupText(facts.backup)))
     if (member.hidden) return h('tr', null, name, h('td.quiet', { colspan: 9 }, member.hidden))
-    if (!facts) return h('tr', null, name, h('td.problem', { colspan: 9 }, `Does not answer: ${member.error || 'the reason is unknown'}`))
+    if (!facts) return h('tr', null, name, h('td.problem', { colspan: 9 }, `Unreachable: ${member.error || 'the reason is unknown'}`))
     const behind = newest - Number(facts.appliedIndex)
     const now = history.latestOf(member.id)
     const { store, disk } = facts
@@ -235,8 +235,8 @@ export class Overview {
       // A witness gets its entries a heartbeat late, on purpose.
       member.isWitness ? figure('Behind', null, '–') : figure('Behind', behind > 5000 && 'warning', behind < 10 ? 'level' : `${count(behind)} entries`),
       figure('Requests', null, typeof now?.requests === 'number' ? `${rate(now.requests)}/s` : '–'),
-      figure('Median sync', null, disk?.syncMedianSeconds ? span(disk.syncMedianSeconds * 1e6) : '–'),
-      figure('Slowest syncs', null, disk?.sync99thPercentileSeconds ? [span(disk.sync99thPercentileSeconds * 1e6), h('small', null, '1 in 100')] : '–'),
+      figure('Median fsync', null, disk?.syncMedianSeconds ? span(disk.syncMedianSeconds * 1e6) : '–'),
+      figure('p99 fsync', null, disk?.sync99thPercentileSeconds ? span(disk.sync99thPercentileSeconds * 1e6) : '–'),
       figure('Store', null, store ? size(store.inUseBytes || store.sizeBytes) : member.isWitness ? 'no keys' : '–',
         store?.quotaBytes > 0 && bar(store.inUseBytes / store.quotaBytes, `${percent(store.inUseBytes / store.quotaBytes)} of its quota of ${size(store.quotaBytes)}`)),
       figure('Disk', null, disk?.totalBytes ? `${size(disk.freeBytes)} free` : '–',
@@ -284,7 +284,7 @@ export class Overview {
   drawSpace() {
     const space = this.spaceReply
     if (!space) return
-    if (space instanceof Error) return show(this.space, isTold(space) && [h('h2', null, 'What fills the store'), h('p.quiet', null, refusal(space))])
+    if (space instanceof Error) return show(this.space, isTold(space) && [h('h2', null, 'Storage usage'), h('p.quiet', null, refusal(space))])
     // The fullest member raises the alarm for all.
     const used = store => store.inUseBytes / (store.quotaBytes || Infinity)
     const [store = { sizeBytes: 0, inUseBytes: 0 }] = (this.facts?.members ?? []).flatMap(({ facts }) => facts?.store ?? []).sort((a, b) => used(b) - used(a))
@@ -294,15 +294,15 @@ export class Overview {
     const part = bytes + oldBytes > 0 ? bytes / (bytes + oldBytes) : 1
     const quota = store.quotaBytes ?? 0
     const parts = [['current', 'Current keys', inUse * part], ['old', 'Old revisions', inUse * (1 - part)],
-      ['left', 'Left until the quota', quota - inUse]].filter(([, , bytes]) => bytes > 0)
-    show(this.space, h('header', null, h('h2', null, 'What fills the store'), h('span.quiet.small', null, `${plural(space.keys, 'key')}, estimated from a sample`)),
+      ['left', 'Remaining quota', quota - inUse]].filter(([, , bytes]) => bytes > 0)
+    show(this.space, h('header', null, h('h2', null, 'Storage usage'), h('span.quiet.small', null, `${plural(space.keys, 'key')}, estimated from a sample`)),
       h('p', null, h('b', null, size(inUse)), quota ? ` of the quota of ${size(quota)}: ${percent(inUse / quota)}.` : ' in use.',
         // Only bytes in use count against the quota.
-        store.sizeBytes > inUse * 1.1 && h('span.quiet', null, ` The file has ${size(store.sizeBytes)}; its free pages do not count.`)),
+        store.sizeBytes > inUse * 1.1 && h('span.quiet', null, ` The file size is ${size(store.sizeBytes)}; free pages do not count toward the quota.`)),
       quota > 0 && h('div.fill', { 'aria-hidden': 'true' }, parts.map(([kind, , bytes]) => h(`i.${kind}`, { '--part': bytes / Math.max(quota, inUse) }))),
       h('ul.legend', null, parts.map(([kind, name, bytes]) => h('li', null, quota > 0 && h(`i.swatch.${kind}`), `${name} `, h('b', null, size(bytes))))),
       space.rows.length > 0 && h('div.scroll', null, h('table.named', null,
-        h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Keys that begin with'), ['Keys', 'Now', 'Old revisions'].map(head => h('th.number', { scope: 'col' }, head)))),
+        h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Key prefix'), ['Keys', 'Now', 'Old revisions'].map(head => h('th.number', { scope: 'col' }, head)))),
         h('tbody', null, withRest(space.rows.slice(0, 10), space.total).map(row => {
           const name = fromBase64(row.name)
           return h('tr', null, h('td', null, row.isRest ? 'All others' : h('a', { href: toFolder(name) }, keyText(name, '(no slash)'))),
@@ -380,11 +380,11 @@ function busiest(title, pages, field, nameOf, hasTime) {
     return { name, now, before, cost: Math.max(cost(now), cost(before)) }
   }).sort((a, b) => b.cost - a.cost).slice(0, 8)
   const cell = ({ now, before }, format) => h('td.number', null, format(now), h('small', null, format(before)))
-  return [h('header', null, h('h2', null, title), rows.length > 0 && h('span.quiet.small', null, 'now, and below that over the last minutes')),
-    rows.length === 0 ? h('p.quiet', null, 'No requests in the last minutes.') : h('div.scroll', null, h('table.named', null,
-      h('thead', null, h('tr', null, h('th', { scope: 'col' }, hasTime ? 'Keys that begin with' : 'Client'),
+  return [h('header', null, h('h2', null, title), rows.length > 0 && h('span.quiet.small', null, 'current rate, with the recent average below')),
+    rows.length === 0 ? h('p.quiet', null, 'No recent requests.') : h('div.scroll', null, h('table.named', null,
+      h('thead', null, h('tr', null, h('th', { scope: 'col' }, hasTime ? 'Key prefix' : 'Client'),
         h('th.number', { scope: 'col' }, 'Requests'), h('th.number', { scope: 'col' }, 'Bytes'),
-        hasTime && h('th.number', { scope: 'col', title: 'Of one core of all members' }, 'Processor'))),
+        hasTime && h('th.number', { scope: 'col', title: 'Percentage of one core, summed over all members' }, 'CPU'))),
       h('tbody', null, rows.map(row => h('tr', null, h('td', null, nameOf(fromBase64(row.name))),
         cell(row, sum => `${rate(sum.requests)}/s`), cell(row, sum => `${size(sum.bytes)}/s`),
         hasTime && cell(row, sum => `${(sum.time * 100).toFixed(1)} %`))))))]
