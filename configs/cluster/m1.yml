@@ -1,4 +1,4 @@
-# Member m1 of three on one machine, for trying out. The three files differ in name, directory and ports.
+# Member m1 of a local three-member test cluster. The three files differ in name, directory and ports.
 name: m1
 data-dir: m1.etcd
 listen-peer-urls: http://127.0.0.1:12380

@@ -1,4 +1,4 @@
-# Member m2 of three on one machine, for trying out. The three files differ in name, directory and ports.
+# Member m2 of a local three-member test cluster. The three files differ in name, directory and ports.
 name: m2
 data-dir: m2.etcd
 listen-peer-urls: http://127.0.0.1:22380

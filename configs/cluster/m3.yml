@@ -1,4 +1,4 @@
-# Member m3 of three on one machine, for trying out. The three files differ in name, directory and ports.
+# Member m3 of a local three-member test cluster. The three files differ in name, directory and ports.
 name: m3
 data-dir: m3.etcd
 listen-peer-urls: http://127.0.0.1:32380

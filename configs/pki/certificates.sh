@@ -29,5 +29,5 @@ sign() {
 sign ca server server -hostname="$hosts,127.0.0.1,localhost"
 sign "$peer_ca" peer peer -hostname="$hosts"
 sign ca client client
-# A proxy is a server and a client. It has no common name, which members would take for the user of all its clients.
+# A proxy is a server and a client. It has no common name, because members would authenticate all of its clients as that user.
 sign ca proxy peer -hostname="$hosts,127.0.0.1,localhost"

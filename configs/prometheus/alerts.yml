@@ -1,14 +1,14 @@
-# Alerts for etcd, for Prometheus: `rule_files: [alerts.yml]`. Every metric named here is on /metrics of a member.
+# Prometheus alerting rules for etcd members. Load them with `rule_files: [alerts.yml]`.
 #
-# The job that scrapes the members must have `etcd` in its name. The first thirteen bear the names that runbooks know; what
-# follows them asks for metrics that only this etcd has. etcdGRPCRequestsSlow needs members started with --metrics=extensive.
+# The name of the scrape job must contain `etcd`. Alerts that also exist for Go etcd keep their usual names; most others
+# use metrics that only etcd-swift exports. etcdGRPCRequestsSlow requires --metrics=extensive.
 #
-# runbook_url is a page of this project, which the package puts into /usr/share/doc/etcd-swift. If you publish the pages, write their address before it.
+# runbook_url is relative to /usr/share/doc/etcd-swift. If you publish the manual, prefix it with your base URL.
 groups:
   - name: etcd
     rules:
       # The second half finds the instance by the ID that peers fail to send to. One that Prometheus has never seen keeps that ID as `To`.
-      # A member without a leader is cut off itself, and its failures blame nobody.
+      # A member without a leader may itself be partitioned, so its send failures are ignored.
       - alert: etcdMembersDown
         expr: |
           max by (job, instance) (up{job=~".*etcd.*"} == bool 0) > 0
@@ -25,7 +25,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdmembersdown
           summary: "Member {{ or $labels.instance $labels.To }} of {{ $labels.job }} is down, or others cannot reach it."
-          description: It does not answer Prometheus, or its peers fail to send to it, for ten minutes.
+          description: The member has been unreachable from Prometheus or from its peers for 10 minutes.
 
       - alert: etcdInsufficientMembers
         expr: |
@@ -36,7 +36,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdinsufficientmembers
           summary: "{{ $labels.job }} has lost its quorum: {{ $value }} members are up."
-          description: Without a majority nothing can be written. Bring members back, or restore from a snapshot.
+          description: The cluster cannot accept writes without a quorum. Restart the failed members, or restore from a snapshot.
 
       - alert: etcdNoLeader
         expr: etcd_server_has_leader{job=~".*etcd.*"} == 0
@@ -45,7 +45,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdnoleader
           summary: "{{ $labels.instance }} has no leader."
-          description: For a minute it can neither write nor read linearizably.
+          description: The member has been unable to serve writes or linearizable reads for one minute.
 
       - alert: etcdHighNumberOfLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*etcd.*"}[15m]) >= 4
@@ -53,8 +53,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdhighnumberofleaderchanges
-          summary: "{{ $labels.instance }} saw {{ $value | humanize }} leaders come in a quarter of an hour."
-          description: Look at the disks' sync times, at the network between the members, and at --heartbeat-interval.
+          summary: "{{ $labels.instance }} saw {{ $value | humanize }} leader changes in 15 minutes."
+          description: Check fsync latency, the network between the members, and --heartbeat-interval.
 
       - alert: etcdHighNumberOfFailedGRPCRequests
         expr: |
@@ -68,7 +68,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdhighnumberoffailedgrpcrequests
           summary: "{{ $value | humanize }} % of {{ $labels.grpc_service }}/{{ $labels.grpc_method }} fail on {{ $labels.instance }}."
-          description: More than one call in twenty, for five minutes.
+          description: More than 5% of these requests have been failing for 5 minutes.
 
       - alert: etcdGRPCRequestsSlow
         expr: |
@@ -80,7 +80,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdgrpcrequestsslow
           summary: "{{ $labels.grpc_method }} takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
-          description: The slowest hundredth of its calls is above 150 ms for ten minutes.
+          description: The 99th percentile latency has exceeded 150 ms for 10 minutes.
 
       - alert: etcdMemberCommunicationSlow
         expr: |
@@ -91,8 +91,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdmembercommunicationslow
-          summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to member {{ $labels.To }} and back."
-          description: Elections follow when this comes near the heartbeat's interval.
+          summary: "{{ $labels.instance }} has a round-trip time of {{ $value | humanizeDuration }} to member {{ $labels.To }}."
+          description: High peer latency delays heartbeats and can trigger leader elections.
 
       - alert: etcdHighNumberOfFailedProposals
         expr: increase(etcd_server_proposals_failed_total{job=~".*etcd.*"}[15m]) > 5
@@ -100,8 +100,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdhighnumberoffailedproposals
-          summary: "{{ $value | humanize }} proposals failed on {{ $labels.instance }} in a quarter of an hour."
-          description: Requests were not agreed upon in time, for want of a leader or of a quorum.
+          summary: "{{ $value | humanize }} proposals failed on {{ $labels.instance }} in 15 minutes."
+          description: Proposals were not committed in time, usually because there was no leader or no quorum.
 
       - alert: etcdHighFsyncDurations
         expr: |
@@ -112,8 +112,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdhighfsyncdurations
-          summary: "A sync of the log takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
-          description: Every write waits for it. Give the log a disk of its own, or a faster one.
+          summary: "WAL fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
+          description: Every write waits for fsync. Move the WAL to a dedicated or faster disk.
 
       - alert: etcdHighCommitDurations
         expr: |
@@ -124,8 +124,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdhighcommitdurations
-          summary: "A commit of the store takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
-          description: Requests do not wait for it, but memory holds what is not committed.
+          summary: "A backend commit takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
+          description: Requests do not wait for backend commits, but uncommitted changes accumulate in memory.
 
       - alert: etcdDiskLowSpace
         expr: |
@@ -137,9 +137,9 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcddisklowspace
           summary: "{{ $labels.instance }} has {{ $value | humanize }}B of free disk space."
-          description: On a full disk the member stops taking writes. Free some space; no restart is needed.
+          description: The member rejects writes when its disk is full. Free some space; no restart is needed.
 
-      # Go's etcd counts the whole file against the quota. This one counts what is in use.
+      # Go etcd counts the whole file against the quota; etcd-swift counts only the space in use.
       - alert: etcdDatabaseQuotaLowSpace
         expr: |
           100 * (
@@ -152,7 +152,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcddatabasequotalowspace
           summary: "{{ $labels.instance }} uses {{ $value | humanize }} % of its quota."
-          description: At the quota writing stops. Compact, delete, or raise --quota-backend-bytes.
+          description: Writes are rejected once the quota is reached. Compact the history, delete keys, or raise --quota-backend-bytes.
 
       - alert: etcdExcessiveDatabaseGrowth
         expr: |
@@ -163,7 +163,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdexcessivedatabasegrowth
           summary: "{{ $labels.instance }} will reach its quota within four hours."
-          description: At the rate of the last four hours. /debug/top names the keys that are written most.
+          description: The forecast is based on the last four hours. /debug/top lists the most frequently written keys.
 
       - alert: etcdDatabaseHighFragmentationRatio
         expr: |
@@ -174,8 +174,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcddatabasehighfragmentationratio
-          summary: "Half of the store's file is empty on {{ $labels.instance }}."
-          description: "`etcdctl defrag` gives the space back; writes go on meanwhile."
+          summary: "More than half of the database file is unused on {{ $labels.instance }}."
+          description: "`etcdctl defrag` reclaims the space without blocking writes."
 
       - alert: etcdAlarmRaised
         expr: etcd_debugging_server_alarms{job=~".*etcd.*"} > 0
@@ -183,7 +183,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdalarmraised
           summary: "Alarm {{ $labels.alarm_type }} on {{ $labels.instance }}."
-          description: NOSPACE stops writing, CORRUPT stops everything, until `etcdctl alarm disarm`.
+          description: NOSPACE blocks writes, and CORRUPT blocks reads and writes. Fix the cause, then run `etcdctl alarm disarm`.
 
       - alert: etcdDiskNearlyFull
         expr: 100 * etcd_disk_free_bytes{job=~".*etcd.*"} / etcd_disk_size_bytes{job=~".*etcd.*"} < 10
@@ -191,10 +191,10 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcddisknearlyfull
-          summary: "Only {{ $value | humanize }} % of the disk of {{ $labels.instance }} are free."
-          description: On a full disk the member stops taking writes. `etcdctl doctor -w json` names the directory.
+          summary: "Only {{ $value | humanize }} % of the disk of {{ $labels.instance }} is free."
+          description: The member rejects writes when its disk is full. `etcdctl doctor -w json` reports the directory.
 
-      # Each clock is compared with the middle one, so that the clock of Prometheus does not count.
+      # Each clock is compared with the median, so that the Prometheus server's clock does not matter.
       - alert: etcdClocksDiffer
         expr: |
           abs(
@@ -207,8 +207,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdclocksdiffer
-          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off those of the other members."
-          description: Certificates, tokens and the times of backups and events go by it. Run `timedatectl set-ntp true` there.
+          summary: "The clock of {{ $labels.instance }} differs from the other members by {{ $value | humanizeDuration }}."
+          description: Clock skew affects certificates, tokens, and backup and event timestamps. Run `timedatectl set-ntp true` on that host.
 
       - alert: etcdLeaderReliesOnWitness
         expr: etcd_server_relies_on_witness{job=~".*etcd.*"} == 1
@@ -216,16 +216,16 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/alerts.md#etcdleaderreliesonwitness
-          summary: "The leader of {{ $labels.job }} commits with the witness in place of a member with data."
-          description: New writes have fewer copies; with two members, only the leader has them. `etcdctl doctor` names the missing member.
+          summary: "The leader of {{ $labels.job }} commits with the witness in place of a data member."
+          description: New writes have fewer copies; with two members, only the leader has them. `etcdctl doctor` reports the missing member.
 
       - alert: etcdMemberRepairedItself
         expr: increase(etcd_server_repairs_total{job=~".*etcd.*"}[1d]) > 0
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdmemberrepaireditself
-          summary: "{{ $labels.instance }} found its data damaged and repaired it within the last day."
-          description: It serves again, but its disk may be failing. `etcdctl doctor` names the cause and the directory.
+          summary: "{{ $labels.instance }} detected and repaired data corruption within the last day."
+          description: The member is serving again, but its disk may be failing. `etcdctl doctor` reports the cause and the directory.
 
       - alert: etcdMemberUnfit
         expr: etcd_server_impaired{job=~".*etcd.*"} == 1
@@ -234,17 +234,17 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdmemberunfit
           summary: "{{ $labels.instance }} is not fit to lead: {{ $labels.reason }}."
-          description: Its disk hangs, fails or is full, or it is not connected to a quorum. The cluster cannot count on it.
+          description: The member's disk is stalled, failing or full, or the member is not connected to a quorum.
 
-      # Only the leader has these metrics. It also sees a witness that nobody scrapes.
+      # Only the leader has these metrics. They also cover a witness that is not scraped.
       - alert: etcdVoterNotKeepingUp
         expr: max by (job, member_id) (etcd_server_voter_is_fit{job=~".*etcd.*"}) == 0
         for: 5m
         labels: {severity: critical}
         annotations:
           runbook_url: docs/alerts.md#etcdvoternotkeepingup
-          summary: "The leader of {{ $labels.job }} cannot count on member {{ $labels.member_id }}."
-          description: The member is down, unfit or behind, so the cluster tolerates one failure less.
+          summary: "The leader of {{ $labels.job }} reports member {{ $labels.member_id }} as unhealthy."
+          description: The member is down, impaired or lagging, so the cluster tolerates one fewer failure.
 
       - alert: etcdHistoryConflict
         expr: etcd_server_history_conflicts{job=~".*etcd.*"} > 0
@@ -262,7 +262,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdslowapplies
           summary: "{{ $value | humanize }} requests were slow to apply on {{ $labels.instance }} in ten minutes."
-          description: The log names them ("took too long"); the bound is --experimental-warning-apply-duration.
+          description: Search the log for "took too long". The threshold is --experimental-warning-apply-duration.
 
       - alert: etcdWatchersFarBehind
         expr: etcd_mvcc_watch_lag_revisions{job=~".*etcd.*"} > 100000
@@ -271,7 +271,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdwatchersfarbehind
           summary: "A watcher of {{ $labels.instance }} is {{ $value | humanize }} revisions behind."
-          description: Its client reads too slowly; a compaction that overtakes it cancels the watch.
+          description: The client is reading too slowly. The watch is canceled if its pending revisions are compacted.
 
       - alert: etcdBackupsBehind
         expr: |
@@ -280,8 +280,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/alerts.md#etcdbackupsbehind
-          summary: "The backups of {{ $labels.instance }} end {{ $value | humanizeDuration }} ago."
-          description: Its log says why. Until the target of --backup-dir is back, changes wait in the data directory.
+          summary: "The latest backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old."
+          description: Check the member's log. Changes are queued in the data directory until the --backup-dir target is available.
 
       - alert: etcdBackupsMissing
         expr: |
@@ -291,7 +291,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdbackupsmissing
           summary: "No backup of {{ $labels.instance }} is known to be restorable."
-          description: The target of --backup-dir has no snapshot of this member, or cannot be reached. `etcdctl doctor` says why.
+          description: The target of --backup-dir has no snapshot of this member, or cannot be reached. `etcdctl doctor` reports the cause.
 
       - alert: etcdCertificateEndsSoon
         expr: etcd_server_certificate_expiry_timestamp_seconds{job=~".*etcd.*"} - time() < 7 * 24 * 60 * 60
@@ -299,16 +299,16 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/alerts.md#etcdcertificateendssoon
-          summary: "A certificate that {{ $labels.instance }} depends on ends in {{ $value | humanizeDuration }}."
+          summary: "A certificate that {{ $labels.instance }} depends on expires in {{ $value | humanizeDuration }}."
           description: >-
-            Port {{ $labels.port }}, certificate "{{ $labels.certificate }}" {{ $labels.To }}: its own, the authority's, or another member's. A new pair of files is
-            taken up without a restart; an authority's file is read at the next start.
+            Port {{ $labels.port }}, certificate "{{ $labels.certificate }}" {{ $labels.To }}. Renew the member, CA or peer certificate.
+            Certificate, key and CA files are reloaded without a restart.
 
       - alert: etcdCertificateEndsNow
         expr: etcd_server_certificate_expiry_timestamp_seconds{job=~".*etcd.*"} - time() < 24 * 60 * 60
         labels: {severity: critical}
         annotations:
           runbook_url: docs/alerts.md#etcdcertificateendsnow
-          summary: "A certificate that {{ $labels.instance }} depends on ends within a day, or has ended."
+          summary: "A certificate that {{ $labels.instance }} depends on expires within a day or has expired."
           description: >-
-            Port {{ $labels.port }}, certificate "{{ $labels.certificate }}" {{ $labels.To }}. Then connections are refused, between members too.
+            Port {{ $labels.port }}, certificate "{{ $labels.certificate }}" {{ $labels.To }}. After it expires, new connections fail, including those between members.

@@ -17,7 +17,7 @@ tests:
             exp_annotations:
               runbook_url: docs/alerts.md#etcdmembersdown
               summary: Member m3 of etcd is down, or others cannot reach it.
-              description: It does not answer Prometheus, or its peers fail to send to it, for ten minutes.
+              description: The member has been unreachable from Prometheus or from its peers for 10 minutes.
 
   - name: a member that is cut off is named, and not those that it cannot reach; one that is not scraped has only its ID
     interval: 1m
