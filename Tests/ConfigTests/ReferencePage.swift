@@ -6,10 +6,14 @@ enum ReferencePage {
     var out = """
       # Flags
 
-      Made from the table in `Sources/Common/Config`; a test keeps this page equal to it. Each flag has a
-      variable, and most have a key in the file that `--config-file` names. What is given twice, as flag and
-      as variable, is refused. With a file, flags and variables are ignored, and each is named in a warning.
-      `--check-config` shows what everything comes to and where it came from.
+      This page lists the flags of `etcd`, `etcd gateway` and `etcd grpc-proxy`. It is generated from the flag tables
+      in `Sources/Common/Config`; run `ETCD_REWRITE_GOLDENS=1 make unit ONLY=ShippedFile` to update it.
+
+      Each member flag has an environment variable, and most have a key in the configuration file. Setting both a
+      flag and its variable is an error. With `--config-file`, other flags and variables are ignored, and a warning
+      is logged for each. `--check-config` prints the effective settings and their sources.
+
+      "Since" gives the Go etcd release that introduced a flag.
 
       """
     for group in MemberFlag.Group.allCases {
@@ -19,7 +23,8 @@ enum ReferencePage {
         out += flags.map { "`--\($0.name)`" }.joined(separator: ", ") + "\n"
         continue
       }
-      out += "| Flag | Variable | Key in the file | Default | |\n|---|---|---|---|---|\n"
+      out +=
+        "| Flag | Environment variable | Configuration key | Default | Description |\n|---|---|---|---|---|\n"
       out += flags.map(row).joined()
     }
     return out + GatewaySettings.command.page + GRPCProxySettings.command.page
@@ -43,8 +48,9 @@ enum ReferencePage {
 extension ProxyCommand {
   /// The command's section of `docs/flags.md`.
   var page: String {
-    var out = "\n## `etcd \(name) start`\n\n\(purpose) Reads no variables and no file.\n\n"
-    out += "| Flag | Default | |\n|---|---|---|\n"
+    var out =
+      "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables or a configuration file.\n\n"
+    out += "| Flag | Default | Description |\n|---|---|---|\n"
     for flag in flags {
       out +=
         "| `--\(flag.name)` | \(flag.defaultText.isEmpty ? "" : "`\(flag.defaultText)`") | \(flag.help) |\n"

@@ -7,15 +7,15 @@ enum SampleFile {
   /// Every key with its help text and its default. Old names are commented out.
   static let text: String = {
     var out = """
-      # All settings of a member, each at its default.
+      # Sample configuration file that lists every member setting with its default value.
       #
-      #   etcd --config-file etcd.conf.yml                  starts with them
-      #   etcd --config-file etcd.conf.yml --check-config   shows what they come to
+      #   etcd --config-file etcd.conf.yml                  start a member
+      #   etcd --config-file etcd.conf.yml --check-config   print the effective settings
       #
-      # With a file, flags and ETCD_ variables are ignored. Leave out what you do not need.
+      # With a configuration file, flags and ETCD_ variables are ignored. All keys are optional.
       #
-      # Every time may have a unit: 500ms, 10s, 168h. Go etcd accepts only plain numbers, which are
-      # nanoseconds unless the description names milliseconds or seconds.
+      # Durations accept a unit: 500ms, 10s, 168h. Go etcd accepts only plain numbers, which are
+      # nanoseconds unless the description specifies milliseconds or seconds.
 
       """
     for group in MemberFlag.Group.allCases where group != .ignored && group != .startup && group != .security {
@@ -36,7 +36,7 @@ enum SampleFile {
 
   private static func transport(_ side: String, _ belongs: (MemberFlag.FileKey) -> Bool) -> String {
     let flags = MemberFlag.all.filter { belongs($0.file) }
-    let head = side == "client" ? "TLS toward clients." : "TLS between members."
+    let head = side == "client" ? "TLS for client connections." : "TLS for peer connections."
     return "\n# \(head)\n\(side)-transport-security:\n" + flags.map { entry($0, indent: "  ") }.joined()
   }
 

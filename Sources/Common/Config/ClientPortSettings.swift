@@ -38,32 +38,32 @@ extension ClientPortOwner {
     [
       Flag(
         "access-log", .text(\.clientPorts.accessLog), "",
-        "File that gets a line for each request, or 'stdout' or 'stderr'; opened again after SIGHUP. Empty writes none. Not in 3.4."
+        "Destination of the access log, which has one line per request: a file path, 'stdout' or 'stderr'. The file is reopened on SIGHUP. Disabled if empty. Not in Go etcd."
       ),
       Flag(
         "access-log-format", .choice(\.clientPorts.accessLogFormat, ["text", "json"]), "text",
-        "Form of these lines: 'text' for the Common Log Format with further fields, 'json' for one object a line. Not in 3.4."
+        "Access log format: 'text' (Common Log Format with additional fields) or 'json' (one object per line). Not in Go etcd."
       ),
       Flag(
         "proxy-protocol", .choice(\.clientPorts.proxyProtocol, ProxyProtocolUse.allCases.map(\.rawValue)),
         "off",
-        "Learn the clients' addresses from a load balancer by the PROXY protocol: 'on' requires its header, 'optional' accepts it. Not in 3.4."
+        "Read client addresses from a load balancer's PROXY protocol header: 'on' requires the header, 'optional' accepts it. Not in Go etcd."
       ),
       Flag(
         "trusted-proxies", .list(\.clientPorts.trustedProxies), "",
-        "Addresses or networks (10.0.0.0/8) of proxies whose X-Forwarded-For names the client, for the access log and limits per client. Not in 3.4."
+        "Addresses or networks (10.0.0.0/8) of proxies whose X-Forwarded-For header is trusted for the access log and per-client limits. Not in Go etcd."
       ),
       Flag(
         "max-open-requests-per-client", .uint(\.clientPorts.maxOpenRequestsPerClient), "0",
-        "Requests, watches included, that one user of a certificate or one address may have open; 0 sets no limit. Not in 3.4."
+        "Maximum number of concurrent requests, including watches, per client. Clients are identified by certificate or address. 0 means no limit. Not in Go etcd."
       ),
       Flag(
         "max-requests-per-second-per-client", .uint(\.clientPorts.maxRequestsPerSecondPerClient), "0",
-        "Requests that the same client may begin in a second; 0 sets no limit. Not in 3.4."),
-      Flag("threads", .uint(\.clientPorts.threads.wanted), "0", ThreadSettings.help + " Not in 3.4."),
+        "Maximum number of requests per second per client. 0 means no limit. Not in Go etcd."),
+      Flag("threads", .uint(\.clientPorts.threads.wanted), "0", ThreadSettings.help + " Not in Go etcd."),
       Flag(
         "enable-console", .bool(\.clientPorts.enableConsole), "true",
-        "Serve a page for browsers at /, with the state of the cluster and its keys. Not in 3.4."),
+        "Serve the web console at /. Not in Go etcd."),
     ]
   }
 }

@@ -8,15 +8,17 @@ package struct DiscoveryTokenSettings: Hashable, Sendable {
   package private(set) var endpoints: [String] = []
 
   private static let flags: [Flag<DiscoveryTokenSettings>] = [
-    Flag("size", .int(\.size), "3", "Members of the new cluster."),
-    Flag("endpoints", .list(\.endpoints), "http://127.0.0.1:2379", "Client URLs that may keep the token."),
+    Flag("size", .int(\.size), "3", "Number of members in the new cluster."),
+    Flag(
+      "endpoints", .list(\.endpoints), "http://127.0.0.1:2379",
+      "Client URLs of the cluster that stores the token."),
   ]
 
   static let usage = """
     Usage:
 
       etcd discovery-token [--size 3] [--endpoints http://127.0.0.1:2379,...]
-        Make a token for a new cluster of that many members at an etcd that serves the v2 API, and print its URL. Start each
+        Create a discovery token for a new cluster on an etcd server that serves the v2 API, and print its URL. Start each
         member with that URL as --discovery.
 
     """

@@ -10,7 +10,7 @@ enum Help {
         Start a member.
 
       etcd discovery-token [--size 3] [--endpoints http://127.0.0.1:2379]
-        Make a token by which the members of a new cluster find each other, and print its URL.
+        Create a discovery token for a new cluster and print its URL.
 
       etcd --version
         Print the version.
@@ -19,13 +19,13 @@ enum Help {
         Print this help.
 
       etcd --config-file
-        Path of a file with all settings. Other flags and variables are then ignored.
+        Read settings from a file. Other flags and environment variables are then ignored.
 
       etcd --check-config
-        Print every setting and where it came from, and what a start would be refused for.
+        Print each setting and its source, and report problems that would prevent startup.
 
       etcd gateway start | etcd grpc-proxy start
-        Forward clients to a cluster, by TCP or by gRPC; flags of their own, see --help behind them.
+        Start a TCP gateway or a gRPC proxy. Add --help to list the flags of either command.
 
     """
 

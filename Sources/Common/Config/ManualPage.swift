@@ -25,11 +25,11 @@ enum ManualPage {
     GatewaySettings.command.describe(in: &page)
     GRPCProxySettings.command.describe(in: &page)
     page.section("SIGNALS")
-    page.entry("SIGTERM, SIGINT", "", "Hand over the leadership, answer open requests, and end.")
-    page.entry("SIGHUP", "", "Open the log files again.")
+    page.entry("SIGTERM, SIGINT", "", "Transfer leadership, finish in-flight requests, and exit.")
+    page.entry("SIGHUP", "", "Reopen the log files.")
     page.entry(
       "SIGUSR2", "",
-      "Start the present program file with the same arguments. No connection is refused meanwhile.")
+      "Re-execute the installed binary with the same arguments, without refusing connections.")
     page.section("SEE ALSO")
     page.paragraph("etcdctl(1), etcdutl(1)")
     return page.text
@@ -40,7 +40,7 @@ extension ProxyCommand {
   /// Adds the command with its flags.
   func describe(in page: inout Roff) {
     page.section("etcd \(name) start".uppercased())
-    page.paragraph(purpose + " Reads no variables and no file.")
+    page.paragraph(purpose + " This command does not read environment variables or a configuration file.")
     for flag in flags { page.entry("--\(flag.name)", flag.defaultText, flag.help) }
   }
 }

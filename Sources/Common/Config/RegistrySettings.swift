@@ -49,44 +49,44 @@ extension MemberFlag {
   static let registryFlags: [MemberFlag] = [
     MemberFlag(
       "discovery-token", .text(\.registry.token), "", .clustering,
-      "Token in another cluster by which the first members find each other; needs --discovery-endpoints. Since 3.6."
+      "Token for v3 discovery, which bootstraps the cluster through another etcd cluster. Requires --discovery-endpoints. Since 3.6."
     ),
     MemberFlag(
       "discovery-endpoints", .list(\.registry.endpoints), "", .clustering,
-      "Client URLs of that cluster, separated by commas. Since 3.6."),
+      "Comma-separated client URLs of the discovery cluster. Since 3.6."),
     MemberFlag(
       "discovery-dial-timeout", .duration(\.registry.dialTimeout), "2s", .clustering,
-      "Time to connect there, before the request is repeated; 0 waits for --discovery-request-timeout. Since 3.6."
+      "Timeout for each attempt to connect to the discovery cluster. With 0, only --discovery-request-timeout applies. Since 3.6."
     ),
     MemberFlag(
       "discovery-request-timeout", .duration(\.registry.requestTimeout), "5s", .clustering,
-      "Time for a request there, before it is repeated. Since 3.6."),
+      "Timeout after which a request to the discovery cluster is retried. Since 3.6."),
     MemberFlag(
       "discovery-keepalive-time", .duration(\.registry.keepAliveTime), "2s", .clustering,
-      "Silence after which a connection there is pinged. Since 3.6."),
+      "Idle time after which the discovery cluster is sent a keepalive ping. Since 3.6."),
     MemberFlag(
       "discovery-keepalive-timeout", .duration(\.registry.keepAliveTimeout), "6s", .clustering,
-      "Time for the reply to such a ping. Since 3.6."),
+      "Time to wait for the discovery cluster to acknowledge a keepalive ping. Since 3.6."),
     MemberFlag(
       "discovery-insecure-transport", .bool(\.registry.isInsecure), "true", .clustering,
-      "Without certificate files, call that cluster in clear text. Since 3.6."),
+      "Connect to the discovery cluster without TLS unless certificate files are set. Since 3.6."),
     MemberFlag(
       "discovery-insecure-skip-tls-verify", .bool(\.registry.skipsVerification), "false", .clustering,
-      "Do not check that cluster's certificates. For tests only. Since 3.6."),
+      "Skip verification of the discovery cluster's certificates. For testing only. Since 3.6."),
     MemberFlag(
       "discovery-cert", .text(\.registry.certificateFile), "", .clustering,
-      "Certificate (PEM) shown to that cluster. Since 3.6."),
+      "Client certificate (PEM) for the discovery cluster. Since 3.6."),
     MemberFlag(
       "discovery-key", .text(\.registry.keyFile), "", .clustering,
       "Private key (PEM) of --discovery-cert. Since 3.6."),
     MemberFlag(
       "discovery-cacert", .text(\.registry.trustedCAFile), "", .clustering,
-      "CA certificates (PEM) that vouch for that cluster. Since 3.6."),
+      "CA certificates (PEM) used to verify the discovery cluster. Since 3.6."),
     MemberFlag(
       "discovery-user", .text(\.registry.user), "", .clustering,
-      "User of that cluster, as NAME or NAME:PASSWORD. Since 3.6."),
+      "User for the discovery cluster, as NAME or NAME:PASSWORD. Since 3.6."),
     MemberFlag(
       "discovery-password", .text(\.registry.password), "", .clustering,
-      "Password of --discovery-user, if that holds none. Since 3.6."),
+      "Password for --discovery-user, if that flag does not include one. Since 3.6."),
   ]
 }

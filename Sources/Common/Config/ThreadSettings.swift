@@ -7,7 +7,7 @@ package struct ThreadSettings: Sendable {
   package var wanted = 0
 
   static let help =
-    "Threads for the connections of clients: 1 leaves them to the main thread, 0 chooses by the number of processors."
+    "Number of threads for client connections. 1 uses only the main thread; 0 selects a number based on the CPU count."
 
   /// One processor is left to the member's own thread.
   package var forMember: Int { wanted > 0 ? wanted : processorCount - 1 }

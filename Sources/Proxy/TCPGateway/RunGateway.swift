@@ -153,18 +153,20 @@ struct GatewayPlan {
 
 extension TCPGateway {
   func appendMetrics(to text: inout MetricsText) {
-    text.gauge("etcd_gateway_connections", "Connections that are open now.", connectionCount)
+    text.gauge("etcd_gateway_connections", "Number of open client connections.", connectionCount)
     text.counter(
-      "etcd_gateway_accepted_connections_total", "Connections accepted from clients.", counts.accepted)
+      "etcd_gateway_accepted_connections_total", "Total number of client connections accepted.", counts.accepted
+    )
     text.counter(
-      "etcd_gateway_refused_connections_total", "Connections closed because no endpoint was active.",
+      "etcd_gateway_refused_connections_total",
+      "Total number of connections closed because no endpoint was active.",
       counts.refused)
-    text.begin("etcd_gateway_bytes_total", .counter, "Bytes copied, by direction.")
+    text.begin("etcd_gateway_bytes_total", .counter, "Total number of bytes forwarded, by direction.")
     text.sample("direction=\"to_member\"", UInt64(bytesUpstream))
     text.sample("direction=\"to_client\"", UInt64(bytesDownstream))
     let names: [String] = endpoints.choice.endpoints.map(\.name)
     text.begin(
-      "etcd_gateway_endpoint_active", .gauge, "Whether an endpoint gets connections. 1 is yes, 0 is no.")
+      "etcd_gateway_endpoint_active", .gauge, "1 if the endpoint is eligible for new connections, 0 otherwise.")
     for name in names {
       text.sample(
         "endpoint=\(MetricsText.quoted(name))", endpoints.choice.getsConnections(name) ? 1 : UInt64(0))

@@ -49,7 +49,7 @@ def part_defaults():
         section = f.read().split("## Defaults of flags")[1].split("\nWhat these flags do differs")[0]
     listed = set(re.findall(r"`--([a-z0-9-]+)`", "\n".join(line.split("|")[1] for line in section.splitlines() if line.startswith("|"))))
     # A flag with two names stands once in our help.
-    names = dict(re.findall(r"^  --([a-z0-9-]+) .*\n(?:    .*\n)*?    Also --([a-z0-9-]+)\.", run([OURS, "--help"])[1], re.M))
+    names = dict(re.findall(r"^  --([a-z0-9-]+) .*\n(?:    .*\n)*?    Alias: --([a-z0-9-]+)\.", run([OURS, "--help"])[1], re.M))
     for old, new in names.items():
         ours.setdefault(new, ours.get(old))
     score.check("the help of 3.5 was read", len(theirs) > 100, str(len(theirs)))

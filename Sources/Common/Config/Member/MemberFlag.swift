@@ -71,10 +71,10 @@ package struct MemberFlag: Sendable {
     case proxy = "v2 Proxy (deprecated)"
     case experimental = "Experimental feature"
     case unsafe = "Unsafe feature"
-    case unbuilt = "Of etcd 3.5 and 3.6, not built"
+    case unbuilt = "Unsupported (etcd 3.5 and 3.6)"
     case startup = "Start"
     case deprecated = "TO BE DEPRECATED"
-    case ignored = "Accepted and ignored (of no use since v2.3)"
+    case ignored = "Accepted and ignored (obsolete since v2.3)"
   }
 }
 
@@ -93,10 +93,10 @@ extension MemberFlag {
       switch support {
       case .full, .removed: nil
       case .alias(let meaning): "Deprecated; use \(meaning)."
-      case .noEffect(let reason): "Without effect: \(reason)."
-      case .unsupported(let reason): "Refused for now: \(reason)."
+      case .noEffect(let reason): "Has no effect: \(reason)."
+      case .unsupported(let reason): "Not supported: \(reason)."
       }
-    let notes = [nameSince36.map { "Also --\($0)." }, limits].compactMap { $0 }
+    let notes = [nameSince36.map { "Alias: --\($0)." }, limits].compactMap { $0 }
     return notes.isEmpty ? nil : notes.joined(separator: " ")
   }
 

@@ -4,7 +4,7 @@ extension MemberFlag {
   static let unbuiltFlags: [MemberFlag] = [
     MemberFlag(
       "experimental-txn-mode-write-with-shared-buffer", .bool(\.unbuilt["shared-buffer", or: false]), "true",
-      .unbuilt, support: .unsupported("the store has no such buffer; leave the flag out"), ""),
+      .unbuilt, support: .unsupported("the store has no such buffer; remove the flag"), ""),
     MemberFlag(
       "experimental-enable-distributed-tracing", .bool(\.unbuilt["tracing", or: false]), "false", .unbuilt,
       support: .unsupported(noTraces), nameSince36: "enable-distributed-tracing", ""),
@@ -15,7 +15,7 @@ extension MemberFlag {
   ]
 
   private static let noTraces =
-    "the member sends no traces; --access-log and --warning-unary-request-duration tell how long calls take"
+    "the member sends no traces; use --access-log or --warning-unary-request-duration to log request durations"
 
   /// - Parameter name: as in etcd 3.6. In 3.5 it begins with `experimental-`.
   private static func tracing(_ name: String, _ kind: Flag<Settings>.Kind, _ standard: String) -> MemberFlag {

@@ -44,9 +44,9 @@ package struct EndpointSettings: Sendable, Equatable {
   private var quoted: String { goQuoted(weightTexts.joined(separator: ",")) }
 
   static let helpOfWeights =
-    "Shares of connections or calls for the endpoints, in their order, from 1 to 65535: 5,1,1. Empty: they take turns."
+    "Load-balancing weights from 1 to 65535, in the order of --endpoints, such as 5,1,1. If empty, endpoints are used round-robin."
   static let helpOfNamedWeights =
-    "Shares of requests by a member's client address: 10.0.0.1:2379=5. Members that are not named have 1. Empty: all are equal."
+    "Load-balancing weights by member client address, such as 10.0.0.1:2379=5. Members that are not listed have weight 1."
   static let helpOfNearest =
-    "Use the members with the shortest round trip, and others only when those cannot be reached."
+    "Prefer the members with the lowest round-trip time, and fail over to others only if those are unreachable."
 }

@@ -28,24 +28,24 @@ extension GatewaySettings {
     flags: addressFlags + [
       Flag(
         "trusted-ca-file", .text(\.trustedCAFile), "",
-        "CA bundle against which discovered members are checked, unless --insecure-discovery is given."),
+        "CA bundle used to verify discovered members, unless --insecure-discovery is set."),
       Flag(
         "cert", .text(\.certificateFile), "",
-        "Client certificate with which the gateway asks members whether they are learners or witnesses. "
-          + "Needed only if they require client certificates."),
-      Flag("key", .text(\.keyFile), "", "Private key of that certificate."),
+        "Client certificate used to check whether members are learners or witnesses. Needed only if members require client certificates."
+      ),
+      Flag("key", .text(\.keyFile), "", "Private key for --cert."),
       Flag(
         "retry-delay", .duration(\.retryDelay), "1m0s",
-        "Time after which a failed endpoint is tried again; 0 means 5m."),
+        "Delay before a failed endpoint is retried. 0 means 5m."),
       Flag("endpoint-weights", .list(\.preference.weightTexts), "", EndpointSettings.helpOfWeights),
       Flag("nearest-first", .bool(\.preference.prefersNearest), "false", EndpointSettings.helpOfNearest),
       Flag(
         "send-proxy-protocol", .bool(\.sendsProxyProtocol), "false",
-        "Tell members the clients' addresses by the PROXY protocol; their --proxy-protocol must be 'on' or 'optional'."
+        "Send client addresses to members using the PROXY protocol. The members' --proxy-protocol must be 'on' or 'optional'."
       ),
       Flag(
         "metrics-addr", .text(\.metricsAddress), "",
-        "Address of a page /metrics (and /health) of the gateway's own; without it there is none."),
+        "Address on which to serve the gateway's /metrics and /health endpoints. Disabled if empty."),
       Flag("threads", .uint(\.threads.wanted), "0", ThreadSettings.help),
     ],
     verify: conflict)

@@ -40,12 +40,11 @@ package struct MirrorSettings: Sendable, Equatable {
   }
 
   package static let helpOfPrefixes =
-    "Answer reads and watches of keys with these prefixes, separated by commas, from a copy that the proxy keeps. "
-    + "'all' means every key."
-  package static let helpOfMaxBytes = "Disk space for the copy and five minutes of history."
+    "Comma-separated key prefixes to mirror, or 'all'. The proxy serves reads and watches of these keys from its local copy."
+  package static let helpOfMaxBytes = "Maximum disk space for the mirror, including five minutes of history."
   package static let helpOfStale =
-    "How old a reply may be while the cluster cannot be reached: 'never', 'always' or a time such as '10m'."
-  package static let helpOfMaxStaleness = "How old a reply to a serializable read may be."
+    "Maximum age of the data that the mirror serves while the cluster is unreachable: 'never' (serve none), 'always' (no limit) or a duration such as '10m'."
+  package static let helpOfMaxStaleness = "Maximum staleness of a serializable read from the mirror."
   package static let helpOfUser =
-    "NAME:PASSWORD of a user who may read the copied keys, if the cluster has authentication enabled."
+    "NAME:PASSWORD of a user with read permission for the mirrored keys, if authentication is enabled."
 }

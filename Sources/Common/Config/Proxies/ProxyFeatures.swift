@@ -30,13 +30,11 @@ package struct ProxyFeatures: Sendable, Equatable {
     return mirror.fault(flagPrefix: flagPrefix)
   }
 
-  static let helpOfNamespace = "Put in front of every key of every request."
+  static let helpOfNamespace = "Prefix added to all keys in all requests."
   static let helpOfIsolation: String =
-    "Hide the leases of other namespaces, and refuse what concerns the whole cluster: compaction, snapshots, maintenance, "
-    + "changes of members and users, and the v2 API."
+    "Hide the leases of other namespaces, and reject cluster-wide operations: compaction, snapshots, maintenance, membership and user changes, and the v2 API."
   static let helpOfOrdering =
-    "Never answer a serializable read with an older revision than was answered before."
+    "Ensure that the revisions returned by serializable reads never decrease."
   static let helpOfLeasing =
-    "Key prefix under which proxies own keys, to answer linearizable reads of them alone. "
-    + "The proxy itself writes keys under this prefix and holds a lease, even if it is readonly."
+    "Key prefix for ownership records, which let a proxy serve linearizable reads of the keys it owns without contacting a member. The proxy writes under this prefix and holds a lease, even if it is readonly."
 }

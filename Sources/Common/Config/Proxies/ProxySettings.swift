@@ -13,19 +13,21 @@ package protocol ProxySettings: Sendable {
 extension ProxySettings {
   static var addressFlags: [Flag<Self>] {
     [
-      Flag("listen-addr", .text(\.listenAddress), "127.0.0.1:23790", "Address to accept clients on."),
+      Flag(
+        "listen-addr", .text(\.listenAddress), "127.0.0.1:23790", "Address to listen on for client connections."
+      ),
       Flag(
         "endpoints", .list(\.endpoints), "127.0.0.1:2379",
-        "Client addresses of the members, with commas between. Not used with --discovery-srv."),
+        "Comma-separated client addresses of the members. Ignored with --discovery-srv."),
       Flag(
         "discovery-srv", .text(\.discoveryDomain), "",
-        "DNS domain whose SRV records name the members. They are looked up again when they run out."),
+        "DNS domain whose SRV records list the members. Records are refreshed when their TTL expires."),
       Flag(
         "discovery-srv-name", .text(\.discoveryServiceName), "",
-        "Suffix of the service's name in these records."),
+        "Suffix of the SRV service name, to distinguish clusters in the same domain."),
       Flag(
         "insecure-discovery", .bool(\.insecureDiscovery), "false",
-        "Take records of members without TLS too, and check none of them."),
+        "Accept SRV records of members without TLS, and skip verification of discovered members."),
     ]
   }
 }

@@ -30,7 +30,7 @@ extension MetricFamily {
     .gauge(
       "etcd_disk_free_bytes", "Free space on the disk of the store or of the WAL, whichever has less.",
       \.diskFreeBytes),
-    .gauge("etcd_disk_size_bytes", "Size of the disk that etcd_disk_free_bytes is about.", \.diskBytes),
+    .gauge("etcd_disk_size_bytes", "Total size of the disk reported by etcd_disk_free_bytes.", \.diskBytes),
     // A commit of our store writes and syncs; it neither rebalances nor spills, so those two stay empty.
     .histogram(
       "etcd_debugging_disk_backend_commit_write_duration_seconds",
@@ -63,7 +63,7 @@ extension MetricFamily {
       "Unix time of the newest state that can be restored from the backups of this member, as checked against the target; 0 if there is none.",
       \.lastGoodBackup),
     .gauge(
-      "etcd_backup_enabled", "Whether this member has --backup-dir. 1 if it has, 0 otherwise.", \.makesBackups),
+      "etcd_backup_enabled", "1 if --backup-dir is set on this member, 0 otherwise.", \.makesBackups),
     .counter(
       "etcd_backup_failures_total", "The total number of backup files that could not be written or checked.",
       \.backupFailures),

@@ -25,7 +25,8 @@ extension MetricFamily {
       "1 if this member has a leader and its disk completes writes, 0 otherwise.",
       \.fitness.isFitToServe),
     .vector(
-      .gauge, "etcd_server_impaired", "1 for the reason why this member is not fit to lead, 0 for all others."
+      .gauge, "etcd_server_impaired",
+      "1 for the reason that makes this member unfit to lead, 0 for all other reasons."
     ) {
       snapshot, page in
       for impairment in Impairment.allCases {
@@ -35,7 +36,7 @@ extension MetricFamily {
     },
     .vector(
       .gauge, "etcd_server_voter_is_fit",
-      "On the leader: 1 for each voter that is fit and keeps up, 0 otherwise."
+      "1 for each voting member that is healthy and caught up, 0 otherwise. Exported only by the leader."
     ) {
       snapshot, page in
       for voter in snapshot.fitness.voters {
@@ -44,7 +45,7 @@ extension MetricFamily {
     },
     .vector(
       .gauge, "etcd_server_failure_tolerance",
-      "On the leader: how many more voters may fail before writes stop."
+      "Number of additional voting members that can fail without a loss of quorum. Exported only by the leader."
     ) {
       snapshot, page in
       if let tolerance: Int = snapshot.fitness.failureTolerance { page.sample(UInt64(tolerance)) }

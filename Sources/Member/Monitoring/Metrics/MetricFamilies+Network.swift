@@ -17,7 +17,8 @@ extension MetricFamily {
       "etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients.",
       \.counters.calls.sentBytes),
     .gauge(
-      "etcd_network_client_held_bytes", "Bytes of replies and requests that client connections hold.",
+      "etcd_network_client_held_bytes",
+      "Memory held by requests and responses on client connections, in bytes.",
       \.clientPort.heldBytes),
     .counter(
       "etcd_network_client_dropped_connections_total",
@@ -25,7 +26,7 @@ extension MetricFamily {
       \.clientPort.droppedConnections),
     .counter(
       "etcd_network_client_ended_calls_total",
-      "The total number of calls ended because they held too much memory.", \.clientPort.endedCalls),
+      "The total number of requests aborted because they held too much memory.", \.clientPort.endedCalls),
     .vector(
       .counter, "etcd_server_client_requests_total", "The total number of client requests per client version."
     ) { snapshot, page in
@@ -45,13 +46,14 @@ extension MetricFamily {
         page.sample("API=\"\(api)\",Type=\"receive\"", count)
       }
     },
-    .gauge("etcd_network_client_connections", "Connections that clients hold open.", \.clientPort.connections),
+    .gauge("etcd_network_client_connections", "Number of open client connections.", \.clientPort.connections),
     .gauge(
-      "etcd_network_client_buffered_bytes", "Bytes of replies that wait to be sent.", \.clientPort.bufferedBytes
+      "etcd_network_client_buffered_bytes", "Bytes of responses waiting to be sent to clients.",
+      \.clientPort.bufferedBytes
     ),
     .vector(
       .gauge, "etcd_server_certificate_expiry_timestamp_seconds",
-      "Unix time at which a certificate ends that this member depends on: its own, an authority's, another member's."
+      "Expiry time, as Unix time, of this member's certificates, its CA certificates and its peers' certificates."
     ) { snapshot, page in
       // There may be two for a use, such as one for outgoing connections. The one that ends first counts.
       let ends = Dictionary(snapshot.certificates.map { ($0.use, $0.end) }) { min($0, $1) }

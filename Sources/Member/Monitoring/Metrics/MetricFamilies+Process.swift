@@ -25,7 +25,7 @@ extension MetricFamily {
     .gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.") {
       Double($0.startedWall / 10_000_000) / 100
     },
-    .gauge("etcd_server_clock_seconds", "Unix time by the clock of this member.") {
+    .gauge("etcd_server_clock_seconds", "Current Unix time according to this member's clock.") {
       Double($0.wall / 1_000_000) / 1_000
     },
     .gauge("os_fd_used", "The number of used file descriptors.", \.openDescriptors),
@@ -39,8 +39,13 @@ extension MetricFamily {
       page.sample("code=\"500\"", 0 as UInt64)
       page.sample("code=\"503\"", 0 as UInt64)
     },
-    .label("go_info", "What stands in for Go here.") { _ in "version=\"swift\"" },
-    .gauge("go_goroutines", "Requests and streams that are open.") {
+    .label("go_info", "Exported for compatibility with Go etcd. The version label is always 'swift'.") { _ in
+      "version=\"swift\""
+    },
+    .gauge(
+      "go_goroutines",
+      "Number of pending proposals and open watch streams, as an approximation of Go's goroutine count."
+    ) {
       Double($0.pendingProposals + $0.watches.streams)
     },
     .procGauge("go_threads", "Number of OS threads created.", \.memory.threads),

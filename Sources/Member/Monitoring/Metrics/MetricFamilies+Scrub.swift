@@ -25,7 +25,7 @@ extension MetricFamily {
     .counter(
       "etcd_disk_scrub_bytes_total", "The total number of bytes that scrubs have read.", \.counters.scrub.bytes),
     .gauge(
-      "etcd_disk_scrub_inflight", "Whether a scrub is running. 1 is running, 0 is not.",
+      "etcd_disk_scrub_inflight", "1 if a scrub is running, 0 otherwise.",
       \.counters.scrub.isRunning),
     .gauge(
       "etcd_disk_scrub_last_timestamp_seconds", "The Unix time at which the last scrub was completed.",
@@ -43,7 +43,7 @@ extension MetricFamily {
     },
     .gauge(
       "etcd_disk_store_damaged",
-      "Whether the store is damaged and no other member can repair it. 1 is damaged, 0 is not.",
+      "1 if the store is damaged and no other member can repair it, 0 otherwise.",
       \.counters.scrub.isStoreDamaged),
   ]
 }

@@ -26,7 +26,7 @@ extension MetricFamily {
       ) { _ in "server_version=\"\(etcdVersion)\"" },
       .label(
         "etcd_server_go_version",
-        "What the server is written in, in the label that etcd has for its Go version."
+        "Exported for compatibility with Go etcd. The server_go_version label is always 'swift'."
       ) { _ in "server_go_version=\"swift\"" },
       .label(
         "etcd_cluster_version",
@@ -63,7 +63,7 @@ extension MetricFamily {
       .gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", \.quotaBytes),
       .gauge(
         "etcd_server_quota_nearly_used",
-        "1 if more of the storage quota is in use than a warning asks for. 0 if not.", \.isQuotaNearlyUsed),
+        "1 if storage quota usage exceeds the warning threshold, 0 otherwise.", \.isQuotaNearlyUsed),
       .gauge(
         "etcd_server_snapshot_apply_in_progress_total",
         "1 if the server is applying the incoming snapshot. 0 if none.", \.counters.isApplyingSnapshot),
@@ -93,10 +93,10 @@ extension MetricFamily {
   /// Etcd has none of these.
   private static let faultFamilies: [MetricFamily] = [
     .gauge(
-      "etcd_server_is_witness", "Whether or not this member is a witness. 1 if is, 0 otherwise.", \.isWitness),
+      "etcd_server_is_witness", "1 if this member is a witness, 0 otherwise.", \.isWitness),
     .gauge(
       "etcd_server_relies_on_witness",
-      "1 on a leader that commits with the witness in place of a member with data, or on the witness if that leader runs Go etcd.",
+      "1 if the leader needs the witness in place of a data member to commit writes. Reported by the leader, or by the witness if the leader runs Go etcd.",
       \.reliesOnWitness),
     .counter(
       "etcd_server_repairs_total",

@@ -18,7 +18,7 @@ extension MetricFamily {
       \.watches.pendingEvents),
     .gauge(
       "etcd_mvcc_watch_lag_revisions",
-      "Revisions that the slowest watcher has not received yet; 0 if none is behind.", \.watchLag),
+      "Number of revisions by which the slowest watcher is lagging.", \.watchLag),
     .histogram(
       "etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds",
       "The total duration in seconds of running through the send loop watch stream response all events.",

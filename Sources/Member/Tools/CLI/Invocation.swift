@@ -71,7 +71,7 @@ package final class Invocation {
 
   /// The flag of commands that ask a person before they change keys.
   package static let yesFlag: CommandFlag = .bool(
-    "yes", "do not ask at a shell prompt; ETCDCTL_YES=true does the same", shorthand: "y")
+    "yes", "skip the confirmation prompt; equivalent to ETCDCTL_YES=true", shorthand: "y")
 
   /// True if the command should ask. The variable is for programs that type commands into an interactive shell.
   package var needsConfirmation: Bool {

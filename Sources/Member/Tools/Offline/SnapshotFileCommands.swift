@@ -32,20 +32,22 @@ extension Command {
         "salvage",
         "The file is a member's store, possibly damaged: restore what passes its checksums, and list what was dropped"
       ),
-      .integer("bump-revision", "How much to add to the newest revision, so that none is given out again"),
+      .integer("bump-revision", "Amount to add to the latest revision, so that no revision is reused"),
       .bool(
         "mark-compacted",
-        "Mark everything up to the bumped revision as compacted (goes with --bump-revision)"),
+        "Mark everything up to the bumped revision as compacted (use with --bump-revision)"),
       .integer("initial-memory-map-size", "Has no effect: the store is not bbolt"),
       .text(
         "from",
-        "Restore from what members wrote to --backup-dir, instead of a file: a directory or s3://BUCKET/PREFIX"),
+        "Restore from a continuous backup (--backup-dir) instead of a snapshot file: a directory or s3://BUCKET/PREFIX"
+      ),
       .text(
-        "at", "With --from: the moment to restore, such as 2026-12-01T03:00:00Z; without it the newest state"),
-      .integer("revision", "With --from: the revision to restore, instead of a moment"),
+        "at",
+        "With --from: the point in time to restore, such as 2026-12-01T03:00:00Z (default: the latest state)"),
+      .integer("revision", "With --from: the revision to restore, instead of a point in time"),
       .text(
         "history",
-        "With --from: the system or timeline to restore, as `backup list` shows it; without it the timeline that ran last"
+        "With --from: the system or timeline to restore, as `backup list` shows it (default: the most recently active timeline)"
       ),
     ] + Command.backupFlags, run: restore)
 

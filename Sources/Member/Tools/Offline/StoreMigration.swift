@@ -12,12 +12,12 @@ extension Command {
     use: "migrate",
     short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",
     long:
-      "Stop the member first. Afterwards, etcd of the target version starts from the directory, and so does this one.",
+      "Stop the member first. Afterward, both Go etcd of the target version and etcd-swift can use the directory.",
     flags: [
       .text("data-dir", "Path to the etcd data dir"),
       .text("wal-dir", "Path to the WAL directory (use --data-dir if none given)"),
       .text("target-version", "Target etcd version to migrate contents of data dir: 3.4, 3.5, 3.6 or 3.7"),
-      .bool("force", "Migrate although etcd of that version may refuse the log. Not recommended."),
+      .bool("force", "Migrate even if the target version may reject the WAL. Not recommended."),
     ], requiredFlags: ["data-dir", "target-version"]
   ) { invocation throws(Failure) in
     let flags = invocation.flags

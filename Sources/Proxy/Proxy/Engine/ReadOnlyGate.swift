@@ -35,7 +35,8 @@ final class ReadOnlyGate: ProxyPart {
     next = guarded
     parts.forwarder.metricsPage.add { [unowned self] text in
       text.counter(
-        "etcd_proxy_readonly_refused_total", "Requests that a readonly proxy did not let through.", refusedCount
+        "etcd_proxy_readonly_refused_total", "Total number of requests rejected because the proxy is readonly.",
+        refusedCount
       )
     }
   }

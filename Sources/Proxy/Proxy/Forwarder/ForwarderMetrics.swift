@@ -64,13 +64,14 @@ struct ForwarderMetrics {
       "Bucketed histogram of handling time of successful events (non-watches), by method (GET/PUT etc.).")
     for (label, of) in labeled where of.durations.count > 0 { page.samples(of.durations, labels: label) }
 
-    page.begin("etcd_proxy_endpoints", .gauge, "Endpoints of the cluster, by what they can be used for.")
+    page.begin("etcd_proxy_endpoints", .gauge, "Number of upstream endpoints, by state.")
     page.sample("state=\"known\"", UInt64(members.pools.count))
     page.sample("state=\"available\"", UInt64(members.available.count))
     page.sample("state=\"healthy\"", UInt64(members.healthyCount))
-    page.gauge("etcd_proxy_client_connections", "Connections of clients.", clientCount)
+    page.gauge("etcd_proxy_client_connections", "Number of open client connections.", clientCount)
     page.gauge(
-      "etcd_proxy_endpoint_connections", "Connections to endpoints of the cluster.", members.connectionCount)
-    page.gauge("etcd_proxy_requests_under_way", "Requests and streams that are open.", members.openRequests)
+      "etcd_proxy_endpoint_connections", "Number of open upstream connections.", members.connectionCount)
+    page.gauge(
+      "etcd_proxy_requests_under_way", "Number of requests and streams in flight.", members.openRequests)
   }
 }

@@ -7,21 +7,23 @@ extension GRPCProxy {
   func appendMetrics(to text: inout MetricsText, calls: [(method: Wire.Method, count: UInt64)]) {
     appendOriginal(to: &text)
     text.gauge(
-      "etcd_grpc_proxy_watchers", "Watches of clients, and of ranges whose replies are kept.",
+      "etcd_grpc_proxy_watchers", "Number of client watches, plus internal watches on cached ranges.",
       watches.table.watcherCount)
     text.gauge(
-      "etcd_grpc_proxy_member_watches", "Watches at members that they share.", watches.table.groupCount)
+      "etcd_grpc_proxy_member_watches", "Number of upstream watches after coalescing.", watches.table.groupCount
+    )
     text.counter(
-      "etcd_grpc_proxy_keepalives_coalescing_total", "Lease renewals that the proxy answered without a member.",
+      "etcd_grpc_proxy_keepalives_coalescing_total",
+      "Total number of lease renewals answered without contacting a member.",
       sharedKeepAlives)
     if let leasing = leasing?.table { append(leasing, to: &text) }
     mirror?.appendMetrics(to: &text)
     text.begin(
-      "etcd_grpc_proxy_member_connected", .gauge, "Whether an endpoint is connected. 1 is yes, 0 is no.")
+      "etcd_grpc_proxy_member_connected", .gauge, "1 if the proxy is connected to the endpoint, 0 otherwise.")
     for pool in members.pools {
       text.sample("endpoint=\(MetricsText.quoted(pool.label))", members.isConnected(pool.id) ? 1 : UInt64(0))
     }
-    text.begin("etcd_grpc_proxy_calls_total", .counter, "Calls received, by service and method.")
+    text.begin("etcd_grpc_proxy_calls_total", .counter, "Total number of RPCs received, by service and method.")
     for (method, count) in calls {
       text.sample("grpc_service=\"\(method.service)\",grpc_method=\"\(method.name)\"", count)
     }
@@ -41,14 +43,17 @@ extension GRPCProxy {
 
   private func append(_ leasing: LeasingTable, to text: inout MetricsText) {
     text.gauge(
-      "etcd_grpc_proxy_leasing_session", "Whether keys may be owned. 1 is yes, 0 is no.",
+      "etcd_grpc_proxy_leasing_session", "1 if the proxy has a leasing session and can own keys, 0 otherwise.",
       leasing.session != 0 ? 1 : 0)
-    text.gauge("etcd_grpc_proxy_leasing_keys", "Keys that this proxy owns.", leasing.count)
+    text.gauge(
+      "etcd_grpc_proxy_leasing_keys", "Number of keys that this proxy owns through leasing.", leasing.count)
     text.counter(
-      "etcd_grpc_proxy_leasing_hits_total", "Reads answered without a member, from what is owned.", leasing.hits
+      "etcd_grpc_proxy_leasing_hits_total",
+      "Total number of reads of owned keys served without contacting a member.", leasing.hits
     )
     text.counter(
-      "etcd_grpc_proxy_leasing_revoked_total", "Keys that others asked this proxy to give back.",
+      "etcd_grpc_proxy_leasing_revoked_total",
+      "Total number of keys whose ownership this proxy was asked to release.",
       leasing.revoked)
   }
 }

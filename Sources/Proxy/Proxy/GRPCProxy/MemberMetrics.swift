@@ -76,7 +76,7 @@ final class MemberMetrics {
     var text: MetricsText = MetricsText(capacity: 256)
     text.gauge(
       "etcd_grpc_proxy_member_scrape_success",
-      "Whether this page includes a member's metrics. 1 is yes, 0 is no.",
+      "1 if this scrape includes a member's metrics, 0 otherwise.",
       isIncluded ? 1 : 0)
     return text.bytes
   }

@@ -13,15 +13,15 @@ extension HistoryChoice {
     }
     text.begin(
       "etcd_proxy_history_refused_endpoints", .gauge,
-      "Endpoints that answer, but belong to another cluster or history.")
+      "Number of reachable endpoints that belong to another cluster or history.")
     text.sample(UInt64(refusedCount))
     text.begin(
       "etcd_proxy_history_undecided", .gauge,
-      "Whether requests are refused because only members of other histories answer. 1 is yes, 0 is no.")
+      "1 if requests are rejected because only members of other histories are reachable, 0 otherwise.")
     text.sample(UInt64(problem == nil ? 0 : 1))
     text.begin(
       "etcd_proxy_history_provisional", .gauge,
-      "Whether only a minority of the endpoints has reported the history that the proxy serves. 1 is yes, 0 is no."
+      "1 if only a minority of the endpoints has reported the history that the proxy serves, 0 otherwise."
     )
     text.sample(UInt64(isProvisional ? 1 : 0))
   }

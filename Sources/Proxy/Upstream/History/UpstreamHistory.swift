@@ -53,7 +53,7 @@ package final class UpstreamHistory {
     choice.appendMetrics(to: &text)
     text.begin(
       "etcd_proxy_history_changes_total", .counter,
-      "Times that the proxy dropped its state because the cluster's history had changed.")
+      "Total number of times that the proxy discarded its state because the cluster's history changed.")
     text.sample(changeCount)
   }
 

@@ -10,8 +10,9 @@ extension Command {
       commands: Completion.Shell.allCases.map { shell in
         Command(
           use: shell.rawValue, short: "Generate the autocompletion script for \(shell.rawValue)",
-          long: "Prints a script for \(shell.rawValue). To have it in this shell: \(shell.loading(program))",
-          flags: shell == .bash ? [] : [.bool("no-descriptions", "complete without telling what things are")]
+          long:
+            "Prints a script for \(shell.rawValue). To load it in the current shell: \(shell.loading(program))",
+          flags: shell == .bash ? [] : [.bool("no-descriptions", "disable completion descriptions")]
         ) { invocation throws(Failure) in
           let isTold = shell != .bash && !invocation.flags.bool("no-descriptions")
           Output.write(shell.script(program, isTold ? shell.rawValue : "bash"))

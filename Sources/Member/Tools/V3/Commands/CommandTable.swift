@@ -27,8 +27,8 @@ package enum CommandTable {
     .duration("keepalive-time", "keepalive time for client connections", default: "2s"),
     .duration("keepalive-timeout", "keepalive timeout for client connections", default: "6s"),
     // Since 3.6.
-    .integer("max-request-bytes", "longest request that is sent, in bytes; 0 means 2 MiB"),
-    .integer("max-recv-bytes", "longest reply that is accepted, in bytes; 0 means 2 GiB"),
+    .integer("max-request-bytes", "maximum request size, in bytes; 0 means 2 MiB"),
+    .integer("max-recv-bytes", "maximum response size, in bytes; 0 means 2 GiB"),
     .bool("insecure-transport", "disable transport security for client connections", default: true),
     .bool("insecure-discovery", "accept insecure SRV records describing cluster endpoints", default: true),
     .bool(

@@ -22,11 +22,13 @@ extension Command {
       .bool("keys-only", "Get only the keys"),
       .bool("count-only", "Get only the count"),
       .bool("print-value-only", "Only write values when using the \"simple\" output format"),
-      .integer("min-create-rev", "Get only keys made at this revision or later"),
-      .integer("max-create-rev", "Get only keys made at this revision or earlier"),
-      .integer("min-mod-rev", "Get only keys changed at this revision or later"),
-      .integer("max-mod-rev", "Get only keys changed at this revision or earlier"),
-      .bool("stream", "Use only the RangeStream RPC; without it, large ranges use it where the member has it"),
+      .integer("min-create-rev", "Get only keys created at this revision or later"),
+      .integer("max-create-rev", "Get only keys created at this revision or earlier"),
+      .integer("min-mod-rev", "Get only keys last modified at this revision or later"),
+      .integer("max-mod-rev", "Get only keys last modified at this revision or earlier"),
+      .bool(
+        "stream",
+        "Require the RangeStream RPC; by default, it is used for large ranges if the member supports it"),
     ], run: runGet)
 }
 

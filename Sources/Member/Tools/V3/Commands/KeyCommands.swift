@@ -49,7 +49,7 @@ extension Command {
       .bool("prev-kv", "return deleted key-value pairs"),
       .bool(
         "from-key", "delete keys that are greater than or equal to the given key using byte compare"),
-      .bool("range", "delete [key, range_end); etcdctl of 3.6 wants this flag, here it may be left out"),
+      .bool("range", "delete [key, range_end); optional, accepted for compatibility with etcdctl 3.6"),
       Invocation.yesFlag,
     ]
   ) { invocation throws(Failure) in

@@ -15,7 +15,7 @@ extension Command {
         flags: [
           .text("peer-urls", "comma separated peer URLs for the new member."),
           .bool("learner", "indicates if the new member is raft learner"),
-          .bool("witness", "the new member votes, but stores no keys and never leads"),
+          .bool("witness", "add a witness, which votes but stores no keys and never becomes leader"),
         ], run: add),
       Command(use: "remove <memberID>", short: "Removes a member from the cluster", run: remove),
       Command(

@@ -17,7 +17,7 @@ extension Command {
       .bool("prefix", "Watch on a prefix if prefix is set"),
       .integer("rev", "Revision to start watching"),
       .bool("prev-kv", "get the previous key-value pair before the event happens"),
-      .bool("progress-notify", "get told now and then how far the watch is, also without events"),
+      .bool("progress-notify", "request periodic progress notifications while there are no events"),
     ]
   ) { invocation throws(Failure) in
     let key = ProcessEnvironment["ETCDCTL_WATCH_KEY"].map { Argument($0) }

@@ -8,16 +8,16 @@ import Event
 
 extension Command {
   static let events: Command = Command(
-    use: "events", short: "Lists what has happened to the cluster",
+    use: "events", short: "Lists recent cluster events",
     long: """
-      Lists the last thousand events, the newest last: changes of the leader, of members, alarms and users, a store near its quota,
+      Lists the last 1,000 events, oldest first: leader, membership, alarm and user changes, quota warnings,
       requests that deleted more than 100 keys, restores, upgrades, starts and repairs. Times are in UTC.
 
-      Members of Go etcd keep no events. While authentication is on, it needs the password or a token of root.
+      Go etcd members do not record events. If authentication is enabled, root's password or token is required.
       """,
     flags: [
-      .list("kind", "Only events of these kinds: " + kinds.joined(separator: ", ")),
-      .duration("since", "Only events of this last time, such as 2h", default: "0s"),
+      .list("kind", "Show only events of these kinds: " + kinds.joined(separator: ", ")),
+      .duration("since", "Show only events newer than this duration, such as 2h", default: "0s"),
     ],
     isOurs: true, run: list)
 }

@@ -13,11 +13,11 @@ extension Command {
     long:
       "Removes the member, adds it again as a learner, prints the command that starts it, waits until it has caught up, and "
       + "promotes it. A witness is added again as a witness, and only has to start.\n"
-      + "It may be interrupted: the same command goes on where it was. Flags behind -- go into the printed command.",
+      + "If interrupted, run the same command again to resume. Flags after -- are added to the printed command.",
     flags: [
       .text("peer-urls", "comma separated peer URLs for the new member (default: those of the old one)"),
-      .bool("force", "replace the member although it is healthy"),
-      .bool("witness", "the member is a witness (needed only if no member can tell that)"),
+      .bool("force", "replace the member even if it is healthy"),
+      .bool("witness", "the member is a witness (needed only if no member reports its role)"),
       .bool("wait", "wait for the new member and promote it", default: true),
     ], isOurs: true, run: { invocation throws(Failure) in try MemberReplacement(invocation).run() })
 }

@@ -10,30 +10,30 @@ import Wire
 
 extension Command {
   static let space: Command = Command(
-    use: "space", short: "Shows what fills the store",
+    use: "space", short: "Shows storage usage by member and key prefix",
     long: """
-      Shows for each member its file, what of it is in use, its quota and alarms; and for the keys of the store what they
-      take, by what they begin with, and about how much history a compaction would free.
+      Shows each member's database size, space in use, quota and alarms. Also shows the space used by each
+      key prefix, and estimates how much space a compaction would free.
 
-      Keys are read in pages at one revision. Of a large store all keys are read but only a part of the values; the
+      Keys are read in pages at one revision. In a large store, all keys are read but values are sampled; the
       output says so.
       """,
     flags: [
-      .integer("depth", "Parts of a key, between slashes, that make its prefix", default: 2),
+      .integer("depth", "Number of slash-separated key segments to group by", default: 2),
       .integer("top", "Prefixes to show", default: 10),
-      .bool("no-keys", "Show the members only"),
+      .bool("no-keys", "Show only per-member usage"),
     ],
     commands: [recover], isOurs: true, run: show)
 
   private static let recover = Command(
-    use: "recover", short: "Makes room: compacts, defragments each member in turn, disarms NOSPACE alarms",
+    use: "recover", short: "Reclaims space: compacts, defragments each member in turn, disarms NOSPACE alarms",
     long: """
-      Compacts the history up to the revision of now, defragments every member, one after another and the leader last,
+      Compacts the history up to the current revision, defragments the members one at a time (the leader last),
       and then disarms the NOSPACE alarms of the members that are below their quota again.
 
-      Whoever watches or reads at an older revision is told that it has been compacted.
+      Watches and reads at older revisions then fail with a compaction error.
       """,
-    flags: [.bool("dry-run", "Only say what would be done")],
+    flags: [.bool("dry-run", "Print the planned steps without running them")],
     run: { invocation throws(Failure) in try SpaceRecovery(invocation).run() })
 }
 
