@@ -42,7 +42,7 @@ WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-p
          "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
          "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate", "extreme_inputs", "client_ports", "start_forms", "flags",
          "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates", "deployments", "watch_history", "formats_of_38",
-         "false_alarms", "repair_restarts", "stop_checks", "hidden_faults"]
+         "false_alarms", "repair_restarts", "stop_checks", "hidden_faults", "reference_pages"]
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
 MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway", "readonly-proxy",
