@@ -37,7 +37,7 @@ case("KV-07 sorted by each target", SORTED,
      get("s", "t", sort_target=2, sort_order=2, revision=rev(4)), get("s1", sort_target=4, sort_order=2), get("s", "t", sort_order=2, count_only=True))
 case("KV-07 an order without a name is none", SORTED, get("s", "t", sort_order=9), get("s", "t", sort_order=9, sort_target=4), get("s", "t", sort_order=-1))
 case("KV-08 a target without a name", put("s2"), put("s1"), unasked(get("s", "t", sort_target=9)), get("s1", keys_only=True),
-     differs="a range sorted by an unknown target", ours={2: ("error", 3, "etcdserver: invalid sort option")})
+     differs="A range with an unknown sort target", ours={2: ("error", 3, "etcdserver: invalid sort option")})
 case("KV-09 serializable reads", ABC, [get("a", "z", serializable=True, limit=n) for n in (0, 2)], get("", serializable=True), get("zz", serializable=True))
 case("KV-10, 11 keys only, count only", ABC, get("a", keys_only=True), get("a", "z", keys_only=True, count_only=True), get("a", "z", count_only=True),
      get("zz", count_only=True), get("a", "z", keys_only=True, sort_target=4, sort_order=2))

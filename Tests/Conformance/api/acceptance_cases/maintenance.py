@@ -33,7 +33,7 @@ case("MAINT-01 the header of a reply about alarms", alarm(), lambda side: side.l
 case("MAINT-01, 02 raising and lowering", alarm(RAISE, NOSPACE), alarm(), alarm(0, NOSPACE), alarm(0, CORRUPT), call("Maintenance/Alarm", alarm=NOSPACE), alarm(RAISE, NOSPACE), alarm(LOWER, NOSPACE), alarm(LOWER, NOSPACE), alarm(), CLEAR)
 case("MAINT-02 alarms of others, both kinds, none", alarm(RAISE, NOSPACE, 5), alarm(RAISE, CORRUPT, 5), alarm(RAISE, NOSPACE), lambda side: sorted(str(alarm()(side)["alarms"])), alarm(0, NOSPACE, 5), alarm(LOWER, NOSPACE, 5), alarm(LOWER, CORRUPT, 6), CLEAR, alarm())
 case("MAINT-02 alarms without a kind, kinds without a name, actions without a name", alarm(RAISE, 0), alarm(), alarm(LOWER, 0), alarm(), alarm(LOWER, 9), alarm(), CLEAR)
-case("MAINT-02 actions without a name", unasked(alarm(7, NOSPACE)), alarm(), differs="an alarm request with an unknown action", ours={0: {}})
+case("MAINT-02 actions without a name", unasked(alarm(7, NOSPACE)), alarm(), differs="An alarm request with an unknown action", ours={0: {}})
 case("MAINT-03, ERR-09 without space", put("k", "1"), grant(5), put("l", "1", lease=5), alarm(RAISE, NOSPACE), put("k", "2"), put("k", "2", lease=404), put(""), txn(then=[op.put("k", "2")]), txn(then=[op.get("k")]), txn(then=[op.delete("k9")]), txn([compare("k", VERSION, EQUAL, 9)], [op.put("k", "2")], [op.get("k")]),
      txn(then=[op.txn(then=[op.get("k")])]), txn(), grant(6), grant(5), call("Lease/LeaseRevoke", ID=404), call("Lease/LeaseRevoke", ID=5), get("k", "m"), delete("l"), delete("k"), compact(rev(1)), status, lambda side: list(map(clean_line, side.last.errors)) == [],
      CLEAR, put("k", "3"), status)
@@ -41,7 +41,7 @@ case("MAINT-03 without space: what put and lease refuse first", alarm(RAISE, NOS
 case("MAINT-04, ERR-52 corrupt", put("k", "1"), grant(5), alarm(RAISE, CORRUPT), put("k", "2"), delete("k"), delete("nothing"), txn(then=[op.put("k", "2")]), txn(then=[op.delete("k")]), txn(then=[op.get("k")]), txn([compare("k", VERSION, EQUAL, 9)], [op.put("k")], [op.get("k")]), txn(),
      get("k"), get("k", serializable=True), compact(rev(1)), grant(6), call("Lease/LeaseRevoke", ID=5), call("Lease/LeaseRevoke", ID=404), call("Lease/LeaseTimeToLive", ID=5), keep_alive(5), create("k"), call("Auth/UserList"), call("Maintenance/HashKV"), status, alarm(), CLEAR, put("k", "2"))
 both = Lane("both alarms")
-both.case("MAINT-02, 04 both alarms at once", alarm(RAISE, CORRUPT), alarm(RAISE, NOSPACE), put("k"), grant(8), alarm(LOWER, CORRUPT), put("k"), grant(8), CLEAR, differs="both alarms at once",
+both.case("MAINT-02, 04 both alarms at once", alarm(RAISE, CORRUPT), alarm(RAISE, NOSPACE), put("k"), grant(8), alarm(LOWER, CORRUPT), put("k"), grant(8), CLEAR, differs="NOSPACE and CORRUPT raised together",
           ours={2: ("error", 15, "etcdserver: corrupt cluster"), 3: ("error", 15, "etcdserver: corrupt cluster"), 5: ("error", 8, "etcdserver: mvcc: database space exceeded"), 6: ("error", 8, "etcdserver: mvcc: database space exceeded")})
 case("MAINT-06 status", status, lambda side: (side.last.leader == side.member, side.last.header.member_id == side.member, side.last.raftIndex >= side.last.raftAppliedIndex > 0, side.last.dbSize >= side.last.dbSizeInUse > 0, side.last.raftTerm == side.last.header.raft_term, side.last.version[:2]),
      put("a"), status, lambda side: side.last.raftIndex == side.last.raftAppliedIndex, call("Maintenance/Status", timeout=0.5))

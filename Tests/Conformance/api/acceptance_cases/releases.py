@@ -4,23 +4,23 @@ For each difference its row in docs/differences.md, then the cases and the numbe
 all releases. What differs from all stands in the case itself, as `ours`.
 """
 HASHES = "HashKV at the revision of a compaction"
-CUT_SHORT = "code and text for a gRPC request that is cut short or has no valid path"
+CUT_SHORT = "Error for a gRPC request with an invalid path or a truncated message"
 
 LIKE_35 = {
-    "an `https` URL in `--listen-metrics-urls` without a certificate": {"VAL-27 https without a pair": {1}},
-    "replies to alarm requests": {"MAINT-01 the header of a reply about alarms": {1}},
-    "a second new member before the first one has started": {"CLUS-11 a second voter before the first one has started": {1, 2, 3}},
-    "an alarm without a type": {"MAINT-02 alarms without a kind, kinds without a name, actions without a name": {0, 1, 2}},
-    "a request for progress on a stream without watchers": {"WATCH-08, FIX-10 progress on request, in its place among the events": {1, 17}},
-    "watch from a negative revision": {"WATCH-03 negative revisions": {1, 2}},
-    "watch from the revision of a compaction, where a key was deleted": {
+    "An `https` URL in `--listen-metrics-urls` without a certificate": {"VAL-27 https without a pair": {1}},
+    "Header of an alarm response": {"MAINT-01 the header of a reply about alarms": {1}},
+    "Adding a second member before the first has started": {"CLUS-11 a second voter before the first one has started": {1, 2, 3}},
+    "An alarm without a type": {"MAINT-02 alarms without a kind, kinds without a name, actions without a name": {0, 1, 2}},
+    "A progress request on a stream without watchers": {"WATCH-08, FIX-10 progress on request, in its place among the events": {1, 17}},
+    "Watch from a negative revision": {"WATCH-03 negative revisions": {1, 2}},
+    "Watch from a compaction revision that deleted a key": {
         "WATCH-10, FIX-16, FIX-17 the deletion at the revision of a compaction": {5}},
     "Maintenance Downgrade with target 3.4, `etcdctl downgrade enable 3.4`": {"ERR-65 methods and services that are not there": {10}},
     CUT_SHORT: {"ERR-65 methods and services that are not there": {4, 5}, "GRPC-03 one message, none, half, two": {2}},
-    "a token while authentication is off": {"GRPC-12, WATCH-15 a token while it is off": {0, 1, 2}},
-    "Compact, LeaseGrant, MemberList while authentication is on": {"ERR-27, FIX-20 calls that only later versions keep from nobody": {0, 1, 2}},
+    "A token while authentication is disabled": {"GRPC-12, WATCH-15 a token while it is off": {0, 1, 2}},
+    "Compact, LeaseGrant and MemberList without credentials": {"ERR-27, FIX-20 calls that only later versions keep from nobody": {0, 1, 2}},
     "Status": {"MAINT-14 nobody's Status": {0}},
-    "a client whose connection is ended (`too_many_pings`)": {"GRPC-08 pings too close": {0}},
+    "Open calls on a connection that is closed with `too_many_pings`": {"GRPC-08 pings too close": {0}},
 }
 LIKE_34 = {
     HASHES: {"KV-22 physical compaction": {6}, "KV-23 a compaction keeps the newest below it": {4}, "MAINT-10 hashes at revisions": {13}},
@@ -28,7 +28,7 @@ LIKE_34 = {
 }
 # What later releases answer differently.
 BEFORE_36 = {
-    "a range sorted in an unknown order": {"KV-07 an order without a name is none": {1, 2, 3}},
+    "A range with an unknown sort order": {"KV-07 an order without a name is none": {1, 2, 3}},
 }
 # Their lines are compared in the form that 3.4 has by default, and that 3.5 lacks.
 ONLY_WITH_34 = {"flags", "process", "checked"}

@@ -26,13 +26,13 @@ case("GRPC-03 one message, none, half, two", raw(RANGE, frame(KEY)), raw(RANGE),
 WELL = {"curl": 0, "status": "200", "content-type": "application/grpc", "grpc-message": ""}
 case("GRPC-21 compression that is not spoken", raw(RANGE, frame(KEY, 1)), raw(RANGE, frame(KEY, 2)), raw(RANGE, frame(KEY, 1), headers=GRPC + (("grpc-encoding", "gzip"),)), raw(RANGE, frame(KEY), headers=GRPC + (("grpc-encoding", "gzip"),)),
      raw(RANGE, frame(KEY), headers=GRPC + (("grpc-encoding", "identity"),)), raw(RANGE, frame(KEY, 1), headers=GRPC + (("grpc-encoding", "identity"),)), raw(RANGE, frame(KEY), headers=GRPC + (("grpc-accept-encoding", "gzip,identity"),)),
-     differs="compressed gRPC requests", ours={2: dict(WELL, **{"grpc-status": "13", "grpc-message": "grpc: failed to decompress the message"}), 3: WELL})
-case("GRPC-03 kinds of content", [raw(RANGE, frame(KEY), headers=(("content-type", t), ("te", "trailers"))) for t in ("application/grpc+proto", "application/grpc;x=y", "application/grpc+json")], differs="`content-type` of a reply to `application/grpc+x`", ours={0: WELL, 1: WELL, 2: WELL})
+     differs="Compressed gRPC requests", ours={2: dict(WELL, **{"grpc-status": "13", "grpc-message": "grpc: failed to decompress the message"}), 3: WELL})
+case("GRPC-03 kinds of content", [raw(RANGE, frame(KEY), headers=(("content-type", t), ("te", "trailers"))) for t in ("application/grpc+proto", "application/grpc;x=y", "application/grpc+json")], differs="`content-type` of a response to `application/grpc+x`", ours={0: WELL, 1: WELL, 2: WELL})
 case("GRPC-03 what is no gRPC on an HTTP/2 connection", raw("/nothing", method="GET", headers=(), only=("x",)), differs="HTTP/2 without TLS and without gRPC's content type", ours={0: {"curl": 0, "status": "404"}})
 case("GRPC-03 calls without the header te", raw(RANGE, frame(KEY), headers=(("content-type", "application/grpc"),)))
 case("ERR-31 time-outs of the client", [raw(RANGE, frame(KEY), headers=GRPC + (("grpc-timeout", t),)) for t in ("5S", "1H", "1000m", "99999999u", "99999999n", "10M", "99999999H")])
 NONE = ("5", "S", "5x", "-5S", "999999999S", "1.5S", "5 S")
-case("ERR-31 time-outs that are none", [raw(RANGE, frame(KEY), headers=GRPC + (("grpc-timeout", t),)) for t in NONE + ("",)], differs="an invalid `grpc-timeout`",
+case("ERR-31 time-outs that are none", [raw(RANGE, frame(KEY), headers=GRPC + (("grpc-timeout", t),)) for t in NONE + ("",)], differs="An invalid `grpc-timeout`",
      ours={n: {"curl": 0, "status": "200", "content-type": "application/grpc", "grpc-status": "13", "grpc-message": "malformed time-out: " + t} for n, t in enumerate(NONE)})
 case("ERR-31 a time that is over at once", [lambda side, t=t: raw(RANGE, frame(KEY), headers=GRPC + (("grpc-timeout", t),))(side).get("grpc-status") != "0" for t in ("0n", "0S", "1n")])
 case("ERR-31 a stream's time-out", lambda side: [side.stream("t").side and None, timed_watch(side)])
@@ -70,13 +70,13 @@ def broken(*parts, **more):
     return run_broken
 
 
-case("GRPC-03 frames that end an idle connection here", broken(h2(DATA, END, 1, b"x")), broken(h2(GOAWAY, 0, 0, b"\0" * 8)), differs="data on an HTTP/2 stream that never began; a client's GOAWAY on an idle connection", ours={0: (True, []), 1: (True, [])})
+case("GRPC-03 frames that end an idle connection here", broken(h2(DATA, END, 1, b"x")), broken(h2(GOAWAY, 0, 0, b"\0" * 8)), differs="DATA on an unopened HTTP/2 stream, or a client's GOAWAY on an idle connection", ours={0: (True, []), 1: (True, [])})
 case("GRPC-03 frames that are none", broken(h2(SETTINGS, 0, 1)), broken(h2(SETTINGS, 0, 0, b"12345")), broken(h2(PING, 0, 0, b"123")), broken(h2(PING, 0, 1, b"12345678")), broken(h2(WINDOW, 0, 0, b"\0\0\0\0")), broken(h2(CONTINUATION, ENDED_HEAD, 1, head())),
      broken(h2(HEADERS, ENDED_HEAD, 2, head())), broken(h2(HEADERS, ENDED_HEAD, 0, head())), broken(h2(HEADERS, 0, 1, head()) + h2(PING, 0, 0, b"12345678")), broken(h2(HEADERS, ENDED_HEAD, 1, b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff")), broken(h2(DATA, 0, 0, b"x")), broken(b"\xff\xff\xff\0\0\0\0\0\0" + b"x" * 100),
      broken(h2(99, 0, 0, b"unknown") + CALL + h2(DATA, END, 1, frame(KEY))))
 case("GRPC-03 beginnings that are none", broken(b"PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n" + h2(SETTINGS), preface=False), broken(PREFACE + h2(PING, 0, 0, b"12345678"), preface=False))
 case("GRPC-08 pings too close", conversation(*[part for _ in range(6) for part in (h2(PING, 0, 0, b"12345678"), 0.05)]), conversation(h2(PING, 0, 0, b"12345678"), 0.05, h2(PING, 0, 0, b"12345678")), conversation(*[CALL] + [part for _ in range(6) for part in (h2(PING, 0, 0, b"12345678"), 0.05)]),
-     differs="a client whose connection is ended (`too_many_pings`)", ours={0: ([("goodbye", 11, "too_many_pings")], True), 2: ([("goodbye", 11, "too_many_pings")], False)})
+     differs="Open calls on a connection that is closed with `too_many_pings`", ours={0: ([("goodbye", 11, "too_many_pings")], True), 2: ([("goodbye", 11, "too_many_pings")], False)})
 
 
 def settings(side):

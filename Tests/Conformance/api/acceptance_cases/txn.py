@@ -90,7 +90,7 @@ def raft_indexes(*steps):
 case("TXN-10 a transaction that only reads is not logged", put("a"), raft_indexes(txn(then=[op.get("a")])), raft_indexes(txn([compare("a", VERSION, EQUAL, 1)], [op.get("a")], [op.get("b")])), raft_indexes(txn()),
      raft_indexes(txn(then=[op.get("a", serializable=True)])), raft_indexes(txn(then=[op.get("a")], otherwise=[op.put("b")])), raft_indexes(txn(then=[op.delete("nothing")])), raft_indexes(get("a")), raft_indexes(get("a", serializable=True)),
      raft_indexes(put("a", "1")), raft_indexes(delete("nothing")))
-case("TXN-10 reads nested in a transaction", put("a"), raft_indexes(txn(then=[op.txn(then=[op.get("a")])])), differs="a txn whose nested txns only read", ours={1: 0})
+case("TXN-10 reads nested in a transaction", put("a"), raft_indexes(txn(then=[op.txn(then=[op.get("a")])])), differs="A read-only transaction with nested transactions", ours={1: 0})
 case("TXN-11 headers inside carry the revision only", lambda side: [str(txn(then=[op.put("h", "1"), op.get("h"), op.delete("h0"), op.txn(then=[op.get("h")])])(side)),
      [[(f.name) for f, _ in getattr(r, r.WhichOneof("response")).header.ListFields()] for r in side.last.responses]])
 case("TXN-05 results of reads inside", fill("n", 5), txn(then=[op.get("n", "o", limit=2), op.get("n", "o", sort_target=2, sort_order=2), op.get("n", "o", keys_only=True), op.get("n", "o", count_only=True), op.get("n", "o", min_mod_revision=rev(3)), op.get("n1", revision=rev(1))]))

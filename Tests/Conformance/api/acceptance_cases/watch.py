@@ -20,12 +20,12 @@ case("WATCH-03 filters and previous pairs in history", silently(put("h1", "1"), 
 case("WATCH-03 a revision that is to come", put("f", "0"), create("f", start_revision=rev(2)), put("f", "1"), take(), create("g", start_revision=rev(2)), quiet())
 case("WATCH-03, FIX-18 a revision far ahead", create("f", start_revision=rev(3)), put("f", "1"), put("f", "2"), put("f", "3"), take(), quiet())
 REFUSED = dict(created=True, canceled=True, watch_id=-1, cancel_reason="etcdserver: mvcc: required revision has been compacted")
-case("WATCH-03 negative revisions", put("f", "0"), create("f", start_revision=-1), create("f", start_revision=-HUGE), put("f", "1"), differs="watch from a negative revision", ours={1: header(1, **REFUSED), 2: header(1, **REFUSED)})
-case("WATCH-10, FIX-16, FIX-17 the deletion at the revision of a compaction", put("t", "1"), delete("t"), put("u"), compact(rev(2), physical=True), create("t", start_revision=rev(2)), take(1, seconds=1), differs="watch from the revision of a compaction, where a key was deleted",
+case("WATCH-03 negative revisions", put("f", "0"), create("f", start_revision=-1), create("f", start_revision=-HUGE), put("f", "1"), differs="Watch from a negative revision", ours={1: header(1, **REFUSED), 2: header(1, **REFUSED)})
+case("WATCH-10, FIX-16, FIX-17 the deletion at the revision of a compaction", put("t", "1"), delete("t"), put("u"), compact(rev(2), physical=True), create("t", start_revision=rev(2)), take(1, seconds=1), differs="Watch from a compaction revision that deleted a key",
      ours={5: header(3, events=[{"type": 1, "kv": {"key": "t", "mod_revision": "r+2"}}])})
 case("WATCH-04 compacted starts", silently(put("c", "1"), put("c", "2"), put("c", "3"), put("c", "4")), compact(rev(3)), create("c", start_revision=rev(1)), take(), create("c", start_revision=rev(2)), take(), create("c", start_revision=rev(3)), take(),
      create("c", start_revision=rev(4)), take(), create("c", start_revision=1, watch_id=77), take(), create("none", start_revision=rev(1)), take(), create("none", start_revision=rev(3)), quiet(), put("c", "5"), take_sorted(3), quiet())
-case("WATCH-04 the id of a watcher that a compaction ended", put("c", "1"), put("c", "2"), compact(rev(2)), create("c", start_revision=rev(1), watch_id=77), take(), create("c", watch_id=77), differs="id of a watcher that a compaction ended", ours={5: header(2, watch_id=77, created=True)})
+case("WATCH-04 the id of a watcher that a compaction ended", put("c", "1"), put("c", "2"), compact(rev(2)), create("c", start_revision=rev(1), watch_id=77), take(), create("c", watch_id=77), differs="ID of a watcher that was canceled by compaction", ours={5: header(2, watch_id=77, created=True)})
 case("WATCH-04 a compaction does not touch who is up to date", create("c"), silently(put("c", "1"), put("c", "2")), take(2), compact(rev(2)), quiet(), put("c", "3"), take())
 case("WATCH-05 ids of one's own", create("a", watch_id=7), create("a", watch_id=7), create("a"), create("a", watch_id=1), create("a"), create("a"), create("a", watch_id=-1), create("a", watch_id=-1), create("a", watch_id=-9), create("a", watch_id=HUGE), create("a", watch_id=HUGE),
      put("a", "1"), take_sorted(8))
@@ -37,7 +37,7 @@ case("WATCH-08, FIX-10 progress on request, in its place among the events", prog
 case("WATCH-09 filters", create("g", filters=[0]), create("g", filters=[1]), create("g", filters=[0, 1]), create("g", filters=[0, 0]), create("g", filters=[7]), put("g", "1"), take_sorted(2), quiet(), delete("g"), take_sorted(3), quiet())
 case("WATCH-10 previous pairs", create("g", "h", prev_kv=True), put("g1", "1"), take(), put("g1", "2"), take(), delete("g1"), take(), put("g1", "3"), take(), txn(then=[op.put("g1", "4"), op.put("g2", "5"), op.delete("g0")]), take(), delete("g", "h"), take())
 case("WATCH-10 previous pairs that a compaction took", silently(put("g", "1"), put("g", "2"), put("g", "3"), put("g", "4")), compact(rev(3), physical=True), create("g", start_revision=rev(3), prev_kv=True), take(), create("g", start_revision=rev(4), prev_kv=True), take(),
-     differs="watch with previous pairs, where one is compacted away",
+     differs="Watch with `prev_kv` when the previous value is compacted",
      ours={3: {"canceled": True, "compact_revision": "r+4", "header": {"cluster_id": "this cluster", "member_id": "this member", "raft_term": "some"}}})
 case("WATCH-13 all of a transaction at once, in its order", create("w", "x"), txn(then=[op.put("w3", "1"), op.put("w1", "2"), op.put("w2", "3"), op.put("zz")]), take(), txn(then=[op.delete("w1"), op.put("w9", "1"), op.delete("w2")]), take(), delete("w", "x"), take(), quiet())
 case("WATCH-13 a transaction that deletes what another puts", put("w1"), create("w", "x"), txn(then=[op.delete("w1"), op.txn(then=[op.put("w2", "n")])]), take(), txn(then=[op.delete("w2"), op.delete("w", "x")]), take(), quiet())
@@ -72,10 +72,10 @@ def pieces(*expected):
 
 case("WATCH-11 fragments of an event too many", create("b", "c", fragment=True), txn(then=big("b", 2, 700000)), pieces(2),
      *[step for i in range(6) for step in (silently([put("b%d" % i, "x" * 700000)]), pieces(1))], quiet())
-case("WATCH-11 fragments of history", silently([put("b%d" % i, "x" * 700000) for i in range(7)]), create("b", "c", fragment=True, start_revision=rev(1)), pieces(7), quiet(), differs="history for a watcher that is behind", ours={2: ([b"b%d" % i for i in range(7)], [False] * 4, True)})
+case("WATCH-11 fragments of history", silently([put("b%d" % i, "x" * 700000) for i in range(7)]), create("b", "c", fragment=True, start_revision=rev(1)), pieces(7), quiet(), differs="Response size for a lagging watcher", ours={2: ([b"b%d" % i for i in range(7)], [False] * 4, True)})
 case("WATCH-11 fragments count what the pair before adds", silently([put("b%d" % i, "x" * 700000) for i in range(2)]), create("b", "c", fragment=True, prev_kv=True), txn(then=big("b", 2, 700000)), pieces(2), quiet())
 case("WATCH-12 whole without fragments", silently([put("b%d" % i, "x" * 700000) for i in range(2)]), create("b", "c", prev_kv=True), txn(then=big("b", 2, 700000)), pieces(2), quiet())
-case("WATCH-12 history whole without fragments", silently([put("b%d" % i, "x" * 700000) for i in range(7)]), create("b", "c", start_revision=rev(1)), pieces(7), quiet(), differs="history for a watcher that is behind", ours={2: ([b"b%d" % i for i in range(7)], [False] * 4, True)})
+case("WATCH-12 history whole without fragments", silently([put("b%d" % i, "x" * 700000) for i in range(7)]), create("b", "c", start_revision=rev(1)), pieces(7), quiet(), differs="Response size for a lagging watcher", ours={2: ([b"b%d" % i for i in range(7)], [False] * 4, True)})
 case("WATCH-11 nothing to split", create("s", fragment=True), put("s", "1"), take(), quiet(), delete("\0", "\0"))
 
 # Progress by itself: at the shortest interval of etcd 3.4.11.
