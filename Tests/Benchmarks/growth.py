@@ -1,4 +1,4 @@
-"""Time and memory of one member at a tenth of the largest size and at the largest, beside the formulas of docs/operations.md.
+"""Time and memory of one member at a tenth of the largest size and at the largest, beside the formulas of docs/sizing.md.
 
 usage: growth.py [keys|leases|watchers|large_values ...]    needs 10 GB of disk
 """

@@ -1,4 +1,4 @@
-"""A member needs no more memory than docs/operations.md says. `Tests/Benchmarks/growth.py` tries larger sizes."""
+"""A member needs no more memory than docs/sizing.md says. `Tests/Benchmarks/growth.py` tries larger sizes."""
 from support import sizes
 from support.lib import Score
 

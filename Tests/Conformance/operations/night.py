@@ -79,7 +79,7 @@ class Network(Relay):
 
 
 class Machine(Server):
-    """A member that is set up as docs/operations.md says."""
+    """A member that is set up as docs/deploy-cluster.md says."""
 
     def __init__(self, night, name):
         self.night, self.name, self.binary, self.process = night, name, OURS, None
@@ -265,7 +265,7 @@ class Night:
         """Empty if the cluster is healthy. `allowed` matches the warnings that are meant to stay."""
         code, out, err = self.ctl("doctor")
         # A busy machine makes any sync slow.
-        found = [line for line in out.splitlines() if re.match("problem|warning", line) and not re.search(allowed + "|slowest syncs", line)]
+        found = [line for line in out.splitlines() if re.match("problem|warning", line) and not re.search(allowed + "|slowest fsyncs", line)]
         if code or found or ": 3 members, leader m" not in out:
             return out + err
         value = str(time.time())
@@ -334,7 +334,7 @@ def expired_and_restarted():
         machine.renew(machine.file(use + ".pem"), begins=-300, ends=-1)
     machine.start()
     night.begin()
-    night.tells("its log", machine.said, "the peer certificate CN=m3 ended on .*write the renewed certificate to " + machine.file("peer.pem"))
+    night.tells("its log", machine.said, "the peer certificate CN=m3 expired on .*write the renewed certificate to " + machine.file("peer.pem"))
     night.renew(night.finding("m3 runs, but .*certificate has expired")[0])
     night.begin()
     night.renew(night.finding("m3 its client URL .*certificate has expired")[0])
@@ -427,7 +427,7 @@ def slow_disk():
                 client.attempt("KV/Put", key=b"a", value=b"b")
         threading.Thread(target=keep_writing, daemon=True).start()
         try:
-            steps = night.finding(leader.name + " its slowest syncs take")
+            steps = night.finding(leader.name + " its slowest fsyncs take")
         finally:
             done.set()
         score.check("the leader moves before the disk is changed", " move-leader " in steps[0] and "--wal-dir" in steps[1], steps)

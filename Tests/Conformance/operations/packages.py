@@ -1,4 +1,4 @@
-"""What `make package` and `make install` give, installed on machines with a bare Debian 12; and the guide for operators, followed on three of them.
+"""What `make package` and `make install` give, installed on machines with a bare Debian 12; and the operations guides, followed on three of them.
 
 usage: packages.py [--prepare | case ...]
 
@@ -10,7 +10,11 @@ from support.lib import _running
 
 score = Score("packages")
 DIST = os.path.join(originals.FOLDER, "dist")
-GUIDE = os.path.join(ROOT, "docs", "operations.md")
+# In the order of docs/operations.md. Each guide continues with the cluster that the previous one leaves.
+GUIDES = ["install.md", "deploy-cluster.md", "users.md", "deploy-proxies.md", "rotate-ca.md", "monitoring.md", "snapshots.md", "replace-member.md",
+          "witness.md", "lost-quorum.md", "upgrade.md", "go-etcd.md"]
+# These sections do not use the package. guides.py covers them in its cases `replace` and `moving`.
+SKIPPED_SECTIONS = {"Practice on one machine", "Convert a data directory manually"}
 
 
 def prepare():
@@ -190,9 +194,7 @@ def part_guide():
     network()
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         machines = list(pool.map(Machine, (1, 2, 3)))
-    with open(GUIDE) as f:
-        page = f.read()
-    Workstation(score, machines).follow(page, set(re.findall(r"^## (.*)$", page, re.M)) - {"Containers"})
+    Workstation(score, machines).follow(GUIDES, SKIPPED_SECTIONS)
 
 
 def part_containers():
@@ -204,8 +206,7 @@ def part_containers():
                  "printf '[containers]\\ncgroups=\"disabled\"\\n' > /etc/containers/containers.conf")
     shutil.copytree(made("*-image"), os.path.join(machine.home, os.path.basename(made("*-image"))))
     workstation = Workstation(score, [machine])
-    with open(GUIDE) as f:
-        workstation.follow(f.read(), {"Containers"})
+    workstation.follow(["containers.md"])
     workstation.expect("OK")
     score.check("the member is reached from elsewhere", run([OURCTL, "--endpoints", machine.address + ":2379", "get", "greeting"])[1] == "greeting\nhello\n")
 

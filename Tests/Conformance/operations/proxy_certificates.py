@@ -40,7 +40,7 @@ def ctl(port: int, *words: str) -> tuple[int, str, str]:
 
 
 class Member(Server):
-    """As in docs/operations.md."""
+    """As in docs/deploy-cluster.md."""
 
     def __init__(self, binary: str) -> None:
         super().__init__(binary, flags=files("server") + files("peer", "--peer-") + ["--client-cert-auth", "--peer-client-cert-auth"], wait=False)

@@ -1,4 +1,4 @@
-"""What many keys, leases, watchers or large values cost one member, and the formulas of docs/operations.md for that."""
+"""What many keys, leases, watchers or large values cost one member, and the formulas of docs/sizing.md for that."""
 import concurrent.futures
 import shutil
 import time

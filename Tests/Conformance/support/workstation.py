@@ -1,15 +1,16 @@
-"""Follows the guide for operators, on machines and at the operator's own computer.
+"""Follows the operations guides, on machines and at the operator's own computer.
 
 `<!-- run: WHERE -->` before a block of the page says where it runs: `here`, on `each` machine at once, on `each in turn`, or on one by its name. `<!-- test:`
 holds what happens to the machines meanwhile: each line is a method of `Workstation` with its arguments.
 """
 import concurrent.futures
+import pathlib
 from support.machines import *
 
 
 class Workstation:
     """Where the operator sits. Folders and exported variables stay from block to block."""
-    STEP = re.compile(r"^(?:<!-- run: (?P<where>[^>]+) -->\n)?```sh\n(?P<block>.*?)^```|^<!-- test:\n(?P<order>.*?)^-->|^## (?P<title>.*?)$", re.S | re.M)
+    STEP = re.compile(r"^(?:<!-- run: (?P<where>[^>]+) -->\n)?```sh\n(?P<block>.*?)^```|^<!-- test:\n(?P<order>.*?)^-->|^##? (?P<title>.*?)$", re.S | re.M)
 
     def __init__(self, score, machines):
         self.score = score
@@ -57,12 +58,13 @@ class Workstation:
             return self.in_turn(names, block)
         return self.everywhere(names if where == "each" else [where], block)
 
-    def follow(self, page, titles):
-        """Runs these sections. Stops at the first block that fails: later ones need what it does."""
+    def follow(self, pages, skipped=()):
+        """Runs these pages of docs/ in order, except for the sections in `skipped`. Stops at the first block that fails: later ones depend on it."""
+        text = "".join(pathlib.Path(ROOT, "docs", page).read_text() for page in pages)
         title = ""
-        for found in self.STEP.finditer(page):
+        for found in self.STEP.finditer(text):
             title = found["title"] or title
-            if title not in titles:
+            if title in skipped:
                 continue
             for order in (found["order"] or "").splitlines():
                 getattr(self, order.split()[0])(*order.split()[1:])
