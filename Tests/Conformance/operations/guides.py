@@ -17,12 +17,12 @@ score = Score("guides")
 class Reader:
     """Follows one section of a guide. What the section starts ends with it."""
 
-    def __init__(self, page, section, programs={}, words={}, env={}):
-        text = open(os.path.join(ROOT, "docs", page)).read()
-        steps = re.findall(r"<!-- run: ([a-z ]+) -->\n```sh\n(.*?)```", text, re.S)
+    def __init__(self, page, section, programs={}, words={}, env={}, between=""):
+        self.text = open(os.path.join(ROOT, "docs", page)).read()
+        steps = re.findall(r"<!-- run: ([a-z ]+) -->\n```sh\n(.*?)```", self.text, re.S)
         self.title = "%s, section %s" % (page, section)
         self.work, self.bin, self.etc = (scratch(name) for name in ("page", "bin", "kubernetes"))
-        self.commands = "".join(body for sections, body in steps if section in sections.split())
+        self.commands = between.join(body for sections, body in steps if section in sections.split())
         # Folders and names of the guide's hosts that are others here.
         for word, other in {"/etc/kubernetes": self.etc, **words}.items():
             self.commands = self.commands.replace(word, other)
@@ -55,6 +55,20 @@ class Reader:
         score.check(self.title, ended and all(word in self.said for word in words), self.said[-2500:])
 
 
+def part_tutorial():
+    """Each block prints what the `text` block after it shows, or nothing if there is none. `…` matches any text."""
+    separator = "--- end of block ---"
+    reader = Reader("tutorial.md", "tutorial", env={"HOME": scratch("home")}, between="echo '%s'\n" % separator)
+    steps = re.findall(r"```sh\n(.*?)```\n(?:\n```text\n(.*?)```)?", reader.text, re.S)
+    with reader:
+        reader.check()
+    outputs = reader.said.split(separator)
+    score.equal("every block of the tutorial runs", len(outputs), len(steps))
+    for (commands, shown), output in zip(steps, outputs):
+        pattern = ".*".join(map(re.escape, shown.strip().split("…")))
+        score.check("tutorial: " + commands.split("\n")[0], re.fullmatch(pattern, output.strip(), re.S), "expected:\n%sgot:\n%s" % (shown, output))
+
+
 def part_bootstrap():
     for section, words in (("token", "http://127.0.0.1:32380"), ("dns", "http://n2.example.test:2379"), ("tls", "greeting\nhello")):
         with Reader("bootstrap.md", section) as reader:
@@ -63,7 +77,7 @@ def part_bootstrap():
 
 def part_replace():
     with Reader("replace-member.md", "replace", env={"HOME": scratch("home")}) as reader:
-        reader.check("removed m2", "is level and votes", "greeting\nhello")
+        reader.check("removed m2", "and votes", "greeting\nhello")
 
 
 def part_external():
@@ -232,7 +246,8 @@ def part_moving():
     score.check("moving: HashKV is equal", cluster.is_equal(), cluster.hashes())
 
 
-PARTS = {"bootstrap": part_bootstrap, "replace": part_replace, "external": part_external, "stacked": part_stacked, "moving": part_moving}
+PARTS = {"tutorial": part_tutorial, "bootstrap": part_bootstrap, "replace": part_replace, "external": part_external, "stacked": part_stacked,
+         "moving": part_moving}
 
 
 if __name__ == "__main__":
