@@ -30,20 +30,20 @@ import Testing
     var certificate = CertificateFacts(.server, subject: "CN=m1", end: now + 12 * day, file: "/pki/m1.crt")
     #expect(
       certificate.finding(member: "m1", at: now)?.line
-        == "the server certificate CN=m1 ends in 12 days, on 2027-01-27: write the renewed certificate to /pki/m1.crt, "
-        + "and its key to the key's file; no restart is needed")
+        == "the server certificate CN=m1 expires in 12 days, on 2027-01-27: write the renewed certificate to /pki/m1.crt, "
+        + "and its key to the key file; no restart is needed")
     certificate.use = .peerCA
     certificate.end = now - 1
     let finding = certificate.finding(member: "m1", at: now)
     #expect(finding?.severity == .problem)
-    #expect(finding?.text == "the peer CA certificate CN=m1 ended on 2027-01-15")
+    #expect(finding?.text == "the peer CA certificate CN=m1 expired on 2027-01-15")
   }
 
   @Test func `a cluster's findings use each member's own clock`() {
     var cluster = healthyCluster()
     let end = 1_800_000_000 + 3 * day
     cluster.members[1].facts?.certificates = [CertificateFacts(.peer, subject: "CN=m2", end: end)]
-    #expect(cluster.lines == ["warning m2: the peer certificate CN=m2 ends in 3 days, on 2027-01-18"])
+    #expect(cluster.lines == ["warning m2: the peer certificate CN=m2 expires in 3 days, on 2027-01-18"])
     cluster.members[1].facts?.clock = .seconds(end + 1)
     #expect(cluster.findings()[0].severity == .problem)
   }

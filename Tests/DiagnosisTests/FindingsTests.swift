@@ -66,7 +66,7 @@ import Testing
     #expect(cluster.findings()[0].remedy[0].text.contains("network"))
     cluster.members[2].facts?.disk?.sync99thPercentile = .milliseconds(700)
     #expect(cluster.findings()[0].remedy[0].text.contains("give m3 a faster disk"))
-    #expect(cluster.lines[1].contains("its slowest syncs take 700 ms, and usually 1.0 ms"))
+    #expect(cluster.lines[1].contains("its slowest fsyncs take 700 ms, with a median of 1.0 ms"))
   }
 
   @Test func `an alarm is reported once, not once for every member that knows it`() {
@@ -101,7 +101,7 @@ import Testing
   @Test func `a store near its quota, and one that is mostly empty, each get the command that helps`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.store?.sizeBytes = 1_700_000_000
-    #expect(cluster.lines[0].hasPrefix("warning m1: its store takes 85 % of the quota of 2.0 GB"))
+    #expect(cluster.lines[0].hasPrefix("warning m1: its store uses 85 % of the quota of 2.0 GB"))
     cluster.members[0].facts?.store?.sizeBytes = 500_000_000
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 defrag"])
   }
@@ -122,7 +122,7 @@ import Testing
     cluster.members[2].clockOffset = .seconds(40)
     #expect(cluster.lines[0].hasPrefix("warning m3: its clock is 60 s behind the others'"))
     cluster.members.remove(at: 1)
-    #expect(cluster.lines == ["warning : the clock of m1 is 60 s ahead of that of m3"])
+    #expect(cluster.lines == ["warning : the clock of m1 is 60 s ahead of the clock of m3"])
     // A slow reply says little about the clock.
     cluster.members[1].roundTrip = .seconds(60)
     #expect(cluster.lines == [])

@@ -11,7 +11,10 @@ import Testing
     cluster.members[0].facts?.disk?.newestSyncMedian = .milliseconds(300)
     cluster.members[1].facts?.disk?.sync99thPercentile = .milliseconds(300)
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 move-leader 3"])
-    #expect(cluster.findings()[0].remedy.map { $0.text.prefix(13) } == ["let m3 lead", "put --wal-dir"])
+    #expect(
+      cluster.findings()[0].remedy.map { $0.text.prefix(25) } == [
+        "transfer leadership to m3", "put --wal-dir on a faster",
+      ])
     cluster.members[2].isWitness = true
     #expect(!cluster.commands.contains { $0.contains("move-leader") })
   }

@@ -51,7 +51,8 @@ package struct CertificateFacts: Hashable, Sendable {
     guard let urgency = urgency(at: now) else { return nil }
     let name = "the \(use.rawValue) certificate" + (subject.isEmpty ? "" : " \(subject)")
     let state =
-      urgency == .ended ? "ended on \(Self.date(end))" : "ends in \(timeLeft(at: now)), on \(Self.date(end))"
+      urgency == .ended
+      ? "expired on \(Self.date(end))" : "expires in \(timeLeft(at: now)), on \(Self.date(end))"
     return Finding(
       urgency >= .day ? .problem : .warning, .certificate, member: member, "\(name) \(state)",
       remedy: Finding.Step(remedy))
@@ -68,9 +69,9 @@ package struct CertificateFacts: Hashable, Sendable {
     return switch use {
     // `TLSContext` reads a changed pair at the next handshake, but authorities only at the start.
     case .server, .peer:
-      "write the renewed certificate to \(place), and its key to the key's file; no restart is needed"
+      "write the renewed certificate to \(place), and its key to the key file; no restart is needed"
     case .clientCA, .peerCA:
-      "append the new authority's certificate to \(place) on every member, restart them one by one, then renew the certificates"
+      "append the new CA certificate to \(place) on every member, restart them one by one, then renew the certificates"
     }
   }
 

@@ -26,7 +26,7 @@ extension ClusterFacts {
       return [
         Finding(
           .warning, .clock,
-          "the clock of \(last.member.title) is \(Self.text(last.offset - first.offset)) ahead of that of \(first.member.title)",
+          "the clock of \(last.member.title) is \(Self.text(last.offset - first.offset)) ahead of the clock of \(first.member.title)",
           remedy: Self.synchronize(first.member), Self.synchronize(last.member))
       ]
     }
@@ -34,7 +34,7 @@ extension ClusterFacts {
       let (distance, side) = offset > middle ? (offset - middle, "ahead of") : (middle - offset, "behind")
       return Finding(
         .warning, .clock, member: member.title,
-        "its clock is \(Self.text(distance)) \(side) the others'. Certificates and tokens are judged by it",
+        "its clock is \(Self.text(distance)) \(side) the others'. This affects when certificates and tokens expire",
         remedy: Self.synchronize(member))
     }
   }
@@ -55,8 +55,8 @@ extension ClusterFacts {
         isMinor ? .warning : .note, .version, "the members have different versions: \(Self.text(groups))",
         remedy: Finding.Step(
           isMinor
-            ? "finish the upgrade: the cluster keeps to the features of the oldest"
-            : "upgrade the older ones at the next occasion"))
+            ? "finish the upgrade: the cluster is limited to the features of the oldest version"
+            : "upgrade the older members when convenient"))
     ]
   }
 

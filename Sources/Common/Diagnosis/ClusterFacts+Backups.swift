@@ -30,12 +30,12 @@ extension ClusterFacts {
       return finding(.warning, "does not report whether its backups in \(target) can be restored")
     }
     let reach: String =
-      backup.restorable.map { "The newest state known to be restorable is that of \(Self.text(of: $0))" }
+      backup.restorable.map { "The newest state known to be restorable is from \(Self.text(of: $0))" }
       ?? "No backup is known to be restorable"
     if let failure: String = backup.failure {
       return finding(
         .problem, "has failing backups: \(failure). \(reach)",
-        "correct the cause; the member retries by itself")
+        "fix the cause; the member retries automatically")
     }
     guard let restorable: TimeSpan = backup.restorable else {
       return finding(

@@ -33,7 +33,8 @@ extension ClusterFacts {
         "the history is compacted. If that was a mistake, give `etcdctl \(arguments)` a backup with --from")
     }
     return withQuorum(
-      "if that was a mistake, where the backups of \(member.title) can be read" + Self.backupAccess(facts),
+      "if that was a mistake, run this where the backups of \(member.title) can be read"
+        + Self.backupAccess(facts),
       run: etcdctl("undelete", "--from=" + target) + arguments.drop { $0 != " " })
   }
 }

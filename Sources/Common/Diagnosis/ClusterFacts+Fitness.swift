@@ -49,7 +49,7 @@ extension ClusterFacts {
     {
       return Finding(
         .problem, .disk, member: member.title, "is unfit, because \(impairment.text)",
-        remedy: Self.onMachine(of: member, "see what else takes the disk, and remove it", run: "df -h"))
+        remedy: Self.onMachine(of: member, "free up disk space", run: "df -h"))
     }
     if let impairment: Impairment = facts.impairment, impairment.preventsServing,
       impairment != .diskFull || facts.disk?.isFull != true
@@ -58,7 +58,7 @@ extension ClusterFacts {
         .problem, .disk, member: member.title, "cannot serve, because \(impairment.text)",
         remedy: Self.onMachine(
           of: member, "look for the cause, such as a frozen or detached volume", run: "dmesg --ctime"),
-        Finding.Step("it catches up by itself when the disk works again"),
+        Finding.Step("it catches up automatically when the disk works again"),
         impairment == .diskFails
           ? Finding.Step(
             "if its log says that a file was removed, do not restart it: save a snapshot, then put the file back or replace the member"

@@ -22,7 +22,7 @@ extension ClusterFacts {
       Finding(
         .problem, .history, "the members hold different histories: \(sides)",
         remedy: Finding.Step(
-          "decide which data is right, and delete no directory before that. Then stop and replace the other members"
+          "decide which data is right, and do not delete any data directory before you have decided. Then stop and replace the other members"
         ))
     ]
   }

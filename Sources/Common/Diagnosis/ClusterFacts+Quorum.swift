@@ -32,7 +32,7 @@ extension ClusterFacts {
   private func quorumRemedy(_ missing: [Member]) -> [Finding.Step] {
     let running: [String] = missing.filter { LinkObstacle(reason: $0.error) != nil }.map(\.title)
     guard running.isEmpty else {
-      return [Finding.Step("mend the connections to \(Self.list(running)), as said below")]
+      return [Finding.Step("fix the connections to \(Self.list(running)), as described below")]
     }
     let start: Finding.Step = Finding.Step("start \(Self.list(missing.map(\.title)))")
     let left: [Member] = voters.filter { $0.facts != nil && !$0.isWitness }
@@ -42,9 +42,9 @@ extension ClusterFacts {
     }
     let others: [String] = replies.filter { $0.member.id != best.id }.map(\.member.title)
     let force: Finding.Step = Finding.Step(
-      "only if the data of too many members is lost for ever, "
+      "only if the data of too many members is permanently lost, "
         + (others.isEmpty ? "" : "stop \(Self.list(others)), ")
-        + "restart \(best.title) with --force-new-cluster, and add the others anew. On the machine of \(best.title)",
+        + "restart \(best.title) with --force-new-cluster, and add the other members again. On the machine of \(best.title)",
       // Go's etcd would force a new cluster at every start while the setting stays.
       run:
         "echo ETCD_FORCE_NEW_CLUSTER=true >> /etc/default/etcd && systemctl restart etcd; sed -i /FORCE_NEW_CLUSTER/d /etc/default/etcd"
@@ -74,7 +74,7 @@ extension ClusterFacts {
     guard member.isServing, !member.error.isEmpty else { return nil }
     guard LinkObstacle(reason: member.error) == .certificate else {
       return Finding(
-        .warning, .reachability, member: member.title, "is not reached by all its peers: \(member.error)",
+        .warning, .reachability, member: member.title, "is unreachable from some of its peers: \(member.error)",
         remedy: Finding.Step("check that the others reach \(Self.list(member.peerURLs))"))
     }
     return Finding(
@@ -86,8 +86,9 @@ extension ClusterFacts {
   func unknownEndpoints() -> [Finding] {
     strangers.sorted { $0.key < $1.key }.map { endpoint, reason in
       Finding(
-        .warning, .reachability, "the endpoint \(endpoint) does not reply, and no member has it: \(reason)",
-        remedy: Finding.Step("take it out of --endpoints, here and in the clients' settings"))
+        .warning, .reachability,
+        "the endpoint \(endpoint) does not reply, and no member advertises it: \(reason)",
+        remedy: Finding.Step("remove it from --endpoints, here and in the clients' settings"))
     }
   }
 
@@ -113,15 +114,15 @@ extension ClusterFacts {
             + "move its data directory away, and restart it. Otherwise stop these members, and add them to the cluster of "
             + "\(member.title) with `etcdctl member add`")
       case .otherHistory:
-        Finding.Step("the log of \(member.title) says what each side has, and how to keep either")
+        Finding.Step("the log of \(member.title) describes both histories, and how to keep either one")
       // It has taken part before, so the cluster would refuse it with an empty directory.
       case .otherCluster:
         Finding.Step("stop it, and start it with the data directory that it had in this cluster")
       }
     let isKnown: Bool = obstacle == .otherCluster && (!member.clientURLs.isEmpty || member.isWitness)
     return Finding(
-      .problem, .reachability, member: member.title, "runs, but cannot be talked to: \(member.error)",
-      remedy: step, isKnown ? replacement(of: member, "only if that is lost") : nil)
+      .problem, .reachability, member: member.title, "is running, but connections to it fail: \(member.error)",
+      remedy: step, isKnown ? replacement(of: member, "only if that directory is lost") : nil)
   }
 
   private static func certificateRemedy(_ member: Member, _ reason: String) -> String {
@@ -129,7 +130,7 @@ extension ClusterFacts {
     if LinkObstacle.blamesCaller(reason) {
       return url != nil
         ? "give etcdctl a certificate that \(member.title) accepts, with --cert and --key"
-        : "replace the peer certificate that \(member.title) refuses: its log says whose and why. No restart is needed"
+        : "replace the peer certificate that \(member.title) refuses: its log names the peer and the reason. No restart is needed"
     }
     let (use, flag): (CertificateFacts.Use, String) =
       url == nil ? (.peer, "--peer-cert-file") : (.server, "--cert-file")
@@ -137,7 +138,7 @@ extension ClusterFacts {
       member.facts?.certificates.first { $0.use == use && !$0.file.isEmpty }?.file ?? "the file of \(flag)"
     return
       "on the machine of \(member.title), write a valid certificate for \(url ?? list(member.peerURLs)) to \(file), "
-      + "and its key to the key's file. No restart is needed"
+      + "and its key to the key file. No restart is needed"
   }
 
   private func down(_ member: Member) -> Finding {
@@ -157,7 +158,7 @@ extension ClusterFacts {
     return Finding(
       member.isLearner ? .warning : .problem, .reachability, member: member.title,
       "was added with \(Self.list(member.peerURLs)) but has never started"
-        + (member.isLearner ? "" : ". It counts for the quorum"),
+        + (member.isLearner ? "" : ". It counts toward the quorum"),
       remedy: withQuorum(start + ", or remove it", run: removal) ?? Finding.Step(start))
   }
 
@@ -170,8 +171,8 @@ extension ClusterFacts {
     let missing = without.map { member, _ in
       Finding(
         .problem, .leader, member: member.title,
-        "has no leader: it can neither write nor read the newest data"
-          + (member.error.isEmpty ? "" : ". The others say: \(member.error)"),
+        "has no leader: it cannot serve writes or linearizable reads"
+          + (member.error.isEmpty ? "" : ". Its peers report: \(member.error)"),
         remedy: Finding.Step(
           (LinkObstacle(reason: member.error) == .certificate
             ? Self.certificateRemedy(member, member.error) + ". Then " : "")
@@ -188,8 +189,8 @@ extension ClusterFacts {
     let slow: [Member] = members.filter { !$0.isWitness && $0.facts?.disk?.isSlow == true }
     let step =
       slow.isEmpty
-      ? "look at the network between the members. If it is slow, raise --heartbeat-interval and --election-timeout on all"
-      : "give \(Self.list(slow.map(\.title))) a faster disk: leaders that wait for it lose their followers"
+      ? "look at the network between the members. If it is slow, raise --heartbeat-interval and --election-timeout on all members"
+      : "give \(Self.list(slow.map(\.title))) a faster disk: a slow disk on the leader causes elections"
     return [
       Finding(
         .warning, .leader,
@@ -210,19 +211,19 @@ extension ClusterFacts {
     guard isLate, facts.appliedIndex > 0 else { return nil }
     return Finding(
       .warning, .lag, member: member.title,
-      "is \(missing) entries behind: it answers serializable reads with old data",
+      "is \(missing) entries behind: it answers serializable reads with stale data",
       remedy: Finding.Step(
-        "it catches up by itself if its disk, processor and network can. Run this again in a minute"))
+        "it catches up automatically if its disk, CPU and network are fast enough. Run this again in a minute"))
   }
 
   private func learner(_ member: Member, missing: UInt64) -> Finding {
     if missing > 0 {
       return Finding(
         .warning, .learner, member: member.title, "is a learner and \(missing) entries behind",
-        remedy: Finding.Step("wait until it is level, then promote it"))
+        remedy: Finding.Step("wait until it has caught up, then promote it"))
     }
     return Finding(
-      .note, .learner, member: member.title, "is a learner and level: it does not vote yet",
+      .note, .learner, member: member.title, "is a learner and has caught up: it does not vote yet",
       remedy: withQuorum(run: etcdctl("member", "promote", member.id.hex)))
   }
 }

@@ -34,7 +34,7 @@ extension ClusterFacts {
     let lead: String = occasion.isEmpty ? "" : occasion + ", "
     if member.isLearner {
       return withQuorum(
-        lead + "remove it and add it anew", run: etcdctl("member", "remove", member.id.hex, at: reachable))
+        lead + "remove it and add it again", run: etcdctl("member", "remove", member.id.hex, at: reachable))
     }
     let others: [Member] = voters.filter { $0.id != member.id }
     if others.allSatisfy(\.isWitness) {
@@ -74,7 +74,7 @@ extension ClusterFacts {
     }
     let returns: Bool = member.facts?.leaderPriority ?? 1 > best.facts.leaderPriority ?? 1
     return withQuorum(
-      "let \(best.member.title) lead"
+      "transfer leadership to \(best.member.title)"
         + (returns ? " (for a minute, unless you lower --leader-priority of \(member.title))" : ""),
       run: etcdctl("move-leader", best.member.id.hex, at: [url]))
   }

@@ -9,7 +9,7 @@ extension ClusterFacts {
     else { return nil }
     let time: String = CivilTime(unixSeconds: Int(repair.time.seconds)).text(decimals: 0)
     let source: String = repair.source.isEmpty ? "" : " with the state of \(repair.source)"
-    let earlier: String = repair.count > 1 ? ". That was its repair number \(repair.count)" : ""
+    let earlier: String = repair.count > 1 ? ". It has repaired itself \(repair.count) times" : ""
     let text: String = "repaired itself at \(time)\(source): \(repair.reason)\(earlier)"
     if repair.directory.isEmpty {
       return Finding(
@@ -20,7 +20,7 @@ extension ClusterFacts {
     return Finding(
       .warning, .repair, member: member.title, text,
       remedy: Self.onMachine(
-        of: member, "distrust the disk of \(repair.directory), and look for its errors",
+        of: member, "check the disk of \(repair.directory) for errors",
         run: "journalctl -k -p warning"),
       replacement(of: member, "to move it to another disk or machine"))
   }
@@ -31,7 +31,7 @@ extension ClusterFacts {
       Finding(
         .warning, .hash, text,
         remedy: Finding.Step(
-          "compare with a backup which member is right, and replace the others. The next compaction compares them again"
+          "use a backup to determine which member is correct, and replace the others. The next compaction compares them again"
         ))
     }
   }

@@ -17,14 +17,15 @@ extension ClusterFacts {
     var step: Finding.Step? = recovery()
     // A defragmentation is refused on a full disk.
     if let disk: DiskFacts = member?.facts?.disk, disk.isFull {
-      step = Finding.Step("make room on the disk of \(disk.directory). The alarm then ends by itself")
+      step = Finding.Step("make room on the disk of \(disk.directory). The alarm then clears automatically")
     }
     return Finding(
       .problem, .alarm, member: name, "NOSPACE: writes are refused in the whole cluster", remedy: step)
   }
 
   private func recovery(_ text: String = "") -> Finding.Step? {
-    let caution: String = "undelete first what was deleted by mistake (see below), then remove old revisions"
+    let caution: String =
+      "first undelete any keys that were deleted by mistake (see below), then remove old revisions"
     return withQuorum(deletions().isEmpty ? text : caution, run: etcdctl("space", "recover"))
   }
 
@@ -42,7 +43,7 @@ extension ClusterFacts {
     let first: Finding.Step? =
       name.isEmpty
       ? Finding.Step(
-        "replace the member whose data differs. If none is named here, compare",
+        "replace the member whose data differs. If none is named here, compare the hashes",
         run: etcdctl("endpoint", "hashkv", "--cluster"))
       : member.flatMap { replacement(of: $0) }
     return Finding(
@@ -68,13 +69,13 @@ extension ClusterFacts {
           Finding(
             .problem, .hash,
             "the members hold different data at revision \(first.hash.revision): \(texts.joined(separator: ", "))",
-            remedy: Finding.Step("compare with a backup which member is right, and replace the others"))
+            remedy: Finding.Step("use a backup to determine which member is correct, and replace the others"))
         ]
       }
       return odd.map { member, hash in
         Finding(
           .problem, .hash, member: member.title,
-          "holds other data than the rest of the cluster at revision \(hash.revision)",
+          "holds data that differs from the rest of the cluster at revision \(hash.revision)",
           remedy: replacement(of: member))
       }
     }
@@ -108,7 +109,7 @@ extension ClusterFacts {
     let percent: Int64 = Int64(min(Double(bytes) / Double(quota) * 100, Double(Int32.max)))
     return Finding(
       .warning, .quota, member: member.title,
-      "its store takes \(percent) % of the quota of \(sizeText(quota)). At 100 % writes are refused",
+      "its store uses \(percent) % of the quota of \(sizeText(quota)). At 100 % writes are refused",
       remedy: recovery("remove old revisions"),
       withQuorum("see which keys fill it", run: etcdctl("space")),
       Finding.Step("or raise --quota-backend-bytes on all members"))
@@ -136,11 +137,11 @@ extension ClusterFacts {
           remedy: Self.clear(disk, of: member)))
     }
     if disk.isSlow {
-      let usual = disk.syncMedian.map { ", and usually \(Self.text($0))" } ?? ""
+      let usual = disk.syncMedian.map { ", with a median of \(Self.text($0))" } ?? ""
       found.append(
         Finding(
           .warning, .disk, member: member.title,
-          "its slowest syncs take \(Self.text(disk.slowestSyncs))\(usual). Its clients wait for them, and all do while it leads",
+          "its slowest fsyncs take \(Self.text(disk.slowestSyncs))\(usual). This delays its own clients, and all clients while it is the leader",
           remedy: handover(from: member),
           Finding.Step("put --wal-dir on a faster disk, or on one that nothing else writes to")))
     }
@@ -149,7 +150,7 @@ extension ClusterFacts {
 
   static func clear(_ disk: DiskFacts, of member: Member) -> Finding.Step {
     onMachine(
-      of: member, "see what else takes the disk, and remove it",
+      of: member, "free up disk space",
       run: "df -h \(EtcdctlCall.quoted(disk.directory))")
   }
 

@@ -14,8 +14,8 @@ extension ClusterFacts {
     let removal: String = etcdctl("member", "remove", witness.id.hex, at: reachable)
     return Finding(
       .warning, .witness,
-      "one member with data and a witness survive no failure: writes stop if \(dataVoters[0].title) or \(witness.title) fails",
-      remedy: Finding.Step("add a second member with data, as a learner, and promote it"),
+      "one data member and a witness cannot tolerate a failure: writes stop if \(dataVoters[0].title) or \(witness.title) fails",
+      remedy: Finding.Step("add a second data member as a learner, and promote it"),
       withQuorum("or remove the witness", run: removal))
   }
 
@@ -63,9 +63,9 @@ extension ClusterFacts {
       .problem, .witness,
       "no leader: the newest writes are only on \(names), so the witness \(witness.title) does not vote for "
         + "\(Self.list(present.map(\.title))). Nothing can be written",
-      remedy: Finding.Step("to lose nothing, bring back \(names)", run: "systemctl start etcd"),
+      remedy: Finding.Step("to avoid data loss, bring back \(names)", run: "systemctl start etcd"),
       Finding.Step(
-        "only if that data is lost for ever, stop \(others), restart \(best.title) with --force-new-cluster, and add the others anew. "
+        "only if that data is permanently lost, stop \(others), restart \(best.title) with --force-new-cluster, and add the other members again. "
           + "That loses up to \(Self.count(Int(clamping: lost), "acknowledged write"))"))
   }
 
@@ -84,7 +84,7 @@ extension ClusterFacts {
       found.append(
         Finding(
           .note, .disk, member: member.title,
-          "its slowest syncs take \(Self.text(disk.slowestSyncs)). Writes wait for them while the leader relies on this witness",
+          "its slowest fsyncs take \(Self.text(disk.slowestSyncs)). Writes wait for them while the leader relies on this witness",
           remedy: Finding.Step("put its --data-dir on a faster disk")))
     }
     return found

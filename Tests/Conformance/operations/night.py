@@ -335,7 +335,7 @@ def expired_and_restarted():
     machine.start()
     night.begin()
     night.tells("its log", machine.said, "the peer certificate CN=m3 expired on .*write the renewed certificate to " + machine.file("peer.pem"))
-    night.renew(night.finding("m3 runs, but .*certificate has expired")[0])
+    night.renew(night.finding("m3 is running, but .*certificate has expired")[0])
     night.begin()
     night.renew(night.finding("m3 its client URL .*certificate has expired")[0])
     night.is_mended()
@@ -363,7 +363,7 @@ def another_token():
     """First of a member that has never taken part, then of one that has."""
     night = Night(lambda m: m.set(initial_cluster_token="another" if m.name == "m3" else "ours"), is_whole=False)
     machine = night.machines[2]
-    steps = night.finding("m3 runs, but .*another --initial-cluster-token")
+    steps = night.finding("m3 is running, but .*another --initial-cluster-token")
     wanted = "first check which .* has your data.* give m3 the --initial-cluster-token .* of the others, move its data directory away, and restart it.*"
     score.check("the remedy", re.fullmatch(wanted, steps[0]), steps)
     machine.wipe()
@@ -375,7 +375,7 @@ def another_token():
     machine.set(initial_cluster_token="another")
     machine.start()
     night.begin()
-    night.replace(night.finding("m3 runs, but .*another --initial-cluster-token")[-1], machine)
+    night.replace(night.finding("m3 is running, but .*another --initial-cluster-token")[-1], machine)
     night.is_mended()
 
 

@@ -232,9 +232,9 @@ def expiring():
 
     def warned(member, words, seconds=5):
         return until(lambda: re.search(words, open(member.log).read()), seconds)
-    score.check("its own certificate", warned(second, r"the peer certificate O=member ends in [45] days, .*%s/short\.crt" % place), second.tail(40))
-    score.check("the authority's", warned(first, r"the peer CA certificate CN=authority ends in (19|20) days, .*%s/ca\.crt" % place), first.tail(40))
-    score.check("the other member's, by name", warned(first, r"member m1: the peer certificate O=member ends in [45] days", 30), first.tail(40))
+    score.check("its own certificate", warned(second, r"the peer certificate O=member expires in [45] days, .*%s/short\.crt" % place), second.tail(40))
+    score.check("the authority's", warned(first, r"the peer CA certificate CN=authority expires in (19|20) days, .*%s/ca\.crt" % place), first.tail(40))
+    score.check("the other member's, by name", warned(first, r"member m1: the peer certificate O=member expires in [45] days", 30), first.tail(40))
     score.check("a certificate with time left is not mentioned", not warned(first, r"long\.crt, and", 0), first.tail(40))
     page = first.get("/metrics")
     ends = {labels: float(end) - time.time() for labels, end in re.findall(r"^etcd_server_certificate_expiry_timestamp_seconds\{(.*)\} (\S+)$", page, re.M)}

@@ -202,7 +202,7 @@ def alone():
     score.check("the log names the witness", re.search(r"added member \w+ \[%s\] to cluster \w+ as a witness" % witness.peer_url, log_of(at[0])), at[0].tail())
     code, said = ctl(at, "member", "replace", "m0", "--force")
     score.check("the only member with data is not replaced", code != 0 and "only voting member beside the witness" in said, said)
-    command = found([witness], "one member with data and a witness survive no failure")["remedy"][1]["command"]
+    command = found([witness], "one data member and a witness cannot tolerate a failure")["remedy"][1]["command"]
     score.check("the remedy runs, although the doctor has asked the witness", until(lambda: run(["sh", "-c", command])[0] == 0), command)
     check_healthy("without the witness", at)
     score.check("without the witness: the list has no further column", "WITNESS" not in ctl(at, "member", "list", "-w", "table")[1])
@@ -279,7 +279,7 @@ def repaired():
     other.start()
     finding = found(cluster.members, "repaired itself at")
     score.check("a repair: who, and from whom", finding["member"] == other.name and "with the state of %s: " % leader.name in finding["text"], finding)
-    score.check("a repair: the disk", "distrust the disk of " + wal in finding["remedy"][0]["text"], finding)
+    score.check("a repair: the disk", "check the disk of " + wal in finding["remedy"][0]["text"], finding)
     score.equal("a repair: the metric", [member.metric("etcd_server_repairs_total") for member in (leader, other)], [0, 1])
 
 

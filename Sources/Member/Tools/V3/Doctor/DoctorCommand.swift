@@ -9,23 +9,23 @@ import Platform
 
 extension Command {
   static let doctor: Command = Command(
-    use: "doctor", short: "Says what is wrong with the cluster, and what to do",
+    use: "doctor", short: "Diagnoses cluster problems and suggests remedies",
     long: """
-      Asks every member, over each URL that it advertises, and says what is wrong: members and URLs that do not reply, a lost
-      quorum, alarms, data, clocks, versions and settings that differ, certificates that end soon, disks that are slow, full or
-      hanging, members that make no progress, stores near their quota. The last line says how many more voters may fail.
+      Checks every member at each URL that it advertises. Reports unreachable members and URLs, a lost quorum, alarms,
+      mismatched data, clocks, versions and settings, expiring certificates, slow, full or stalled disks, members that make
+      no progress, and stores near their quota. The last line shows how many more voters can fail.
 
-      Below each line is what to do. Commands run as they are printed. The newest events of the last hour follow.
+      Each finding is followed by remedies, whose commands you can run as printed. Recent events follow the findings.
 
-      With --watch it goes on until Ctrl-C, and does not compare the members' data. A terminal shows one screen that is kept up
-      to date. Into a pipe, or with -w json, it prints a report whenever more than a figure has changed.
+      With --watch, the command runs until Ctrl-C and does not compare the members' data. On a terminal, it updates one
+      screen. With a pipe or -w json, it prints a new report whenever something other than a number has changed.
 
-      The exit code is 1 if there is a problem, and 0 if there are only warnings and notes. Members of Go etcd say less about
-      themselves, so less is checked. While authentication is on, only root sees everything.
+      The exit code is 1 if there is a problem, and 0 if there are only warnings and notes. Go etcd members report fewer
+      details, so some checks are skipped. If authentication is enabled, a full diagnosis requires the root role.
       """,
     flags: [
-      .bool("no-hash", "Do not compare the members' data, which reads the whole store of each"),
-      .bool("watch", "Keep looking, about once a second"),
+      .bool("no-hash", "Skip the hash comparison, which reads each member's entire store"),
+      .bool("watch", "Refresh the report about once per second"),
     ],
     isOurs: true, run: examine)
 }
