@@ -10,7 +10,7 @@ from support.clusters import Cluster, Load
 from support.damage import store_path
 from support.faults import Faults
 from support.fronts import FrontProcess, fetch, proxy
-from support.lib import OURCTL, OURS, Score, free_port, need, run, scratch, until
+from support.lib import GO, OURCTL, OURS, Score, free_port, need, run, scratch, until
 from support.mounts import may_mount, mounted
 from support.witnesses import WitnessCluster
 
@@ -49,6 +49,13 @@ def files(score):
     load.ending.set()
     shutil.rmtree(member.data)
     expect(score, "the directory of an idle member is removed", member, "DISK FAILS")
+
+
+def unreported_members(score):
+    port = free_port()
+    front = proxy(OURS, [Cluster([GO]).members[0].endpoint], "--advertise-client-url", "127.0.0.1:%d" % port, port=port)
+    code, said = ctl(front, "endpoint health --cluster")
+    score.check("a proxy in front of Go etcd passes, with a warning", code == 0 and "only the proxy was checked" in said, said)
 
 
 def proxies(score):
@@ -127,4 +134,4 @@ def users(score):
         score.check("remedies run as root", "--user=root member replace" in text, text)
 
 
-Score("hidden_faults").run([files, proxies, http_mirror, full_witness, users])
+Score("hidden_faults").run([files, unreported_members, proxies, http_mirror, full_witness, users])

@@ -63,3 +63,8 @@ package struct ProtocolLevel: Hashable, Comparable, Sendable {
 
   package static func < (a: ProtocolLevel, b: ProtocolLevel) -> Bool { a.number < b.number }
 }
+
+/// Why a cluster whose witness has this name takes no other.
+package func secondWitnessRefusal(beside name: String) -> String {
+  "\(name) is the witness of this cluster, and a cluster has only one"
+}

@@ -9,10 +9,10 @@ import Storage
 
 extension Command {
   package static let backup: Command = Command(
-    use: "backup <subcommand>", short: "Shows and checks the backups that members make by themselves",
+    use: "backup <subcommand>", short: "Lists and verifies continuous backups",
     commands: [
       Command(
-        use: "list <directory or s3://bucket/prefix>", short: "Shows which moments can be restored",
+        use: "list <directory or s3://bucket/prefix>", short: "Lists the points in time that can be restored",
         long: """
           Shows the backups of each member: from when to when every moment can be restored, and what is missing between.
 
@@ -30,7 +30,7 @@ extension Command {
         flags: [
           .duration(
             "max-age", "Fail if the newest restorable state is older than this, such as 15m", default: "0s"),
-          .text("history", "Restore this system or timeline; without it, the newest timeline of each cluster"),
+          .text("history", "Restore this system or timeline; defaults to the newest timeline of each cluster"),
         ] + backupFlags, run: verify),
     ], isOurs: true)
 
@@ -40,15 +40,15 @@ extension Command {
     .bool(
       "allow-unencrypted",
       "With --encryption-key-file, also read files that are not encrypted, and so not authenticated"),
-    .text("s3-endpoint", "URL of an S3-compatible store; without it $AWS_ENDPOINT_URL, or Amazon's"),
-    .text("s3-region", "Region of the bucket; without it $AWS_REGION, that of ~/.aws/config, or us-east-1"),
+    .text("s3-endpoint", "URL of an S3-compatible store; defaults to $AWS_ENDPOINT_URL, or Amazon's"),
+    .text("s3-region", "Region of the bucket; defaults to $AWS_REGION, that of ~/.aws/config, or us-east-1"),
     .text(
       "s3-credentials-file",
-      "File with the keys or a credential_process; without it $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, "
+      "File with the keys or a credential_process; defaults to $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY, "
         + "or ~/.aws/credentials and ~/.aws/config"),
     .text(
       "s3-addressing",
-      "Where requests name the bucket: path or virtual (in the host name); without it path unless the store refuses it"
+      "Where requests name the bucket: path or virtual (in the host name); defaults to path unless the store refuses it"
     ),
   ]
 }

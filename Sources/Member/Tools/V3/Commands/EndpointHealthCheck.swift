@@ -51,20 +51,10 @@ struct EndpointHealthCheck {
   ///
   /// Returns the indices of the endpoints that passed the read, but gave no member's report. Only that always has a `reason`.
   private func addOwnReports(to list: inout [EndpointHealth]) throws(Failure) -> [Int] {
-    var targets: [(index: Int, endpoint: String, settings: ClientSettings)] = []
-    for (index, item) in list.enumerated() where item.isHealthy {
-      targets.append((index, item.endpoint, try invocation.settings(for: [item.endpoint])))
-    }
-    var fetches: [PageFetch] = []
-    let pages: [CallOutcome<Bytes>] = invocation.gather(targets) { [loop = invocation.loop] target, done in
-      do throws(ClientError) {
-        fetches.append(
-          try PageFetch(
-            loop, target.settings, target.endpoint, "/health", token: "", timeout: Limits.Etcdctl.doctorTime,
-            done))
-      } catch { done(.noAnswer(error.description)) }
-    }
-    withExtendedLifetime(fetches) {}
+    let targets = list.enumerated().filter(\.element.isHealthy).map { (index: $0, endpoint: $1.endpoint) }
+    let pages = try invocation.fetch(
+      "/health", from: targets.map(\.endpoint), timeout: Limits.Etcdctl.doctorTime
+    ).map(\.body)
     for case (let target, .noAnswer(let body)) in zip(targets, pages) {
       // The body of a reply with status 503.
       guard let reason: String = (try? JSONValue(parsing: body.bytes))?["reason"]?.string else { continue }
@@ -106,7 +96,14 @@ struct EndpointHealthCheck {
     let voters: [ClusterMember] = members.filter { $0.clientURLs.isEmpty && !$0.isLearner }
     guard isProxy || !voters.isEmpty else { return [] }
     let start: Instant = invocation.loop.clock
-    let cluster: ClusterFacts = try ClusterVisit(invocation, comparesData: false).facts()
+    let cluster: ClusterFacts
+    do throws(Failure) { cluster = try ClusterVisit(invocation, comparesData: false).facts() } catch {
+      guard isProxy else { throw error }
+      // A proxy in front of Go members can never report them, and scripts rely on this command passing there.
+      Output.errorLine(
+        "Warning: only the proxy was checked, and the health of the members is unknown: \(error.text)")
+      return []
+    }
     let unlisted: [ClusterFacts.Member] = cluster.members.filter { member in
       isProxy ? !member.isLearner : voters.contains { $0.id == member.id.rawValue }
     }

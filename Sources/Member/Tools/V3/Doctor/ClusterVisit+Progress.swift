@@ -96,7 +96,7 @@ extension ClusterVisit {
     guard answering.count > 1, cluster.members.allSatisfy({ $0.facts?.conflicts.isEmpty != false }) else {
       return [:]
     }
-    let pages: [String: Page] = try fetch(History.path, answering)
+    let pages: [String: FetchedPage] = try fetch(History.path, answering)
     let found: [(endpoint: String, name: String)] = answering.compactMap { endpoint in
       guard case .answered(let json) = pages[endpoint]?.json,
         let history = json["history"].flatMap({ History(json: $0) })

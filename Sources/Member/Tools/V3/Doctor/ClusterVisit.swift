@@ -60,9 +60,9 @@ final class ClusterVisit {
 
   /// Why the members say less than they could.
   var notices: [String] {
-    (signInFailure.map { ["cannot sign in, so the members say little about themselves: \($0)"] } ?? [])
+    (signInFailure.map { ["member details, because authentication failed: \($0)"] } ?? [])
       + (statuses.values.contains(where: \.isRefusal)
-        ? ["authentication is on: with --user root the members say more about themselves"] : [])
+        ? ["member details, because authentication is on: use --user root"] : [])
   }
 
   /// One more visit. It keeps the token while that is accepted, because a sign-in is a write and hashes the password.
@@ -96,13 +96,13 @@ final class ClusterVisit {
     }
     for member in reticent where member.clientURLs.isEmpty && member.facts?.version == "" {
       cluster.omissions.append(
-        "the state of \(member.title): it runs, but tells it only to peers. Add its --listen-client-urls to --endpoints"
+        "the state of \(member.title): it is running, but reports its state only to peers. Add its --listen-client-urls to --endpoints"
       )
     }
     let originals: [String] = reticent.filter { !$0.clientURLs.isEmpty || $0.facts?.version != "" }.map(\.title)
     if !originals.isEmpty {
       cluster.omissions.append(
-        "\(Self.machine) of \(ClusterFacts.list(originals)): Go's etcd does not tell them")
+        "\(Self.machine) of \(ClusterFacts.list(originals)): Go etcd does not report them")
     }
     if cluster.leader != nil, cluster.members.contains(where: { $0.facts == nil }) {
       cluster.hasProvenQuorum = try readsLinearizably(given.filter { statuses[$0]?.reason == nil })
@@ -194,7 +194,7 @@ final class ClusterVisit {
       return survey.members.map(ClusterMember.init)
     }
     let reasons = zip(endpoints, replies).map { endpoint, reply in "\n  \(endpoint): \(reply.reason ?? "")" }
-    throw Failure(.error, "no endpoint replies, so nothing can be said about the cluster" + reasons.joined())
+    throw Failure(.error, "no endpoint replies, so the cluster cannot be checked" + reasons.joined())
   }
 
   private func askStatus(_ endpoints: [String]) throws(Failure) {
@@ -325,7 +325,7 @@ final class ClusterVisit {
 
   /// What status and metrics tell of a member.
   private func statusFacts(of member: ClusterFacts.Member, at place: String) throws(Failure) -> MemberFacts {
-    let page: Page? = try fetch("/metrics", [place])[place]
+    let page: FetchedPage? = try fetch("/metrics", [place])[place]
     let metrics: Bytes? = if case .answered(let body) = page?.body { body } else { nil }
     var facts: MemberFacts = MemberFacts(
       (try? statuses[place]?.get()) ?? StatusResponse(), member, metrics: metrics)
@@ -382,7 +382,7 @@ final class ClusterVisit {
 
   /// The members and events as each endpoint sees them, and why the last one without an answer gave none.
   private func survey(at endpoints: [String]) throws(Failure) -> (answers: [ClusterFacts], failure: String) {
-    let pages: [String: Page] = try fetch("/diagnosis/cluster", endpoints)
+    let pages: [String: FetchedPage] = try fetch("/diagnosis/cluster", endpoints)
     var (answers, failure): ([ClusterFacts], String) = ([], "no endpoint replies")
     for page in endpoints.compactMap({ pages[$0] }) {
       switch page.json.read(ClusterFacts.init(survey:)) {
@@ -436,37 +436,15 @@ final class ClusterVisit {
     if usable != given { cluster.etcdctl.endpoints = usable.isEmpty ? cluster.reachable : usable }
   }
 
-  struct Page {
-    var body: CallOutcome<Bytes>
-    /// What the server has shown.
-    var certificate: CertificateValidity?
-
-    var json: CallOutcome<JSONValue> { body.read { try? JSONValue(parsing: $0) } }
-  }
-
   /// The pages by endpoint.
   func fetch(
     _ path: String, _ endpoints: [String], received: @escaping (String) -> Void = { _ in }
-  ) throws(Failure) -> [String: Page] {
-    var targets: [(endpoint: String, settings: ClientSettings)] = []
-    for endpoint in endpoints { targets.append((endpoint, try invocation.settings(for: [endpoint]))) }
-    var fetches: [String: PageFetch] = [:]
-    let pages: [CallOutcome<Bytes>] = invocation.gather(targets) {
-      [token, loop = invocation.loop] target, done in
-      do throws(ClientError) {
-        fetches[target.endpoint] = try PageFetch(
-          loop, target.settings, target.endpoint, path, token: passwordField(for: target.endpoint) ?? token,
-          timeout: Limits.Etcdctl.doctorTime
-        ) { page in
-          if case .refused(401, _) = page { self.needsToken = true }
-          received(target.endpoint)
-          done(page)
-        }
-      } catch { done(.noAnswer(error.description)) }
-    }
-    return Dictionary(
-      zip(endpoints, pages).map { ($0, Page(body: $1, certificate: fetches[$0]?.certificate)) },
-      uniquingKeysWith: { first, _ in first })
+  ) throws(Failure) -> [String: FetchedPage] {
+    let pages = try invocation.fetch(
+      path, from: endpoints, timeout: Limits.Etcdctl.doctorTime, token: { passwordField(for: $0) ?? token },
+      received: received)
+    for case .refused(401, _) in pages.map(\.body) { needsToken = true }
+    return Dictionary(zip(endpoints, pages)) { first, _ in first }
   }
 
   // MARK: Calls
@@ -545,7 +523,7 @@ extension Result where Failure == RPCFailure {
   fileprivate var reason: String? {
     guard case .failure(let failure) = self, !isRefusal else { return nil }
     if failure.unusable.first?.cause == .silent {
-      return "the port is open and nobody speaks: it hangs, or has had no leader since its start"
+      return "the port is open but unresponsive: the member hangs, or has had no leader since it started"
     }
     return failure.unusable.first?.explanation ?? failure.description
   }

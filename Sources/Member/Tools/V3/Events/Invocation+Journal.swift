@@ -68,16 +68,7 @@ extension Invocation {
     var refusal: CallOutcome<JSONValue>?
     var silent: [String] = []
     for endpoint in try endpoints() {
-      let settings: ClientSettings = try settings(for: [endpoint])
-      var fetch: PageFetch?
-      let page: CallOutcome<Bytes> = loop.wait { done in
-        do throws(ClientError) {
-          fetch = try PageFetch(
-            loop, settings, endpoint, path, token: token, timeout: deadline - loop.clock, done)
-        } catch { done(.noAnswer(error.description)) }
-      }
-      withExtendedLifetime(fetch) {}
-      switch page.read({ try? JSONValue(parsing: $0) }) {
+      switch try fetch(path, from: [endpoint], timeout: deadline - loop.clock, token: { _ in token })[0].json {
       case .answered(let json): return .answered(json)
       case .refused(let status, let reason): refusal = .refused(status: status, reason)
       case .noAnswer(let reason): silent.append("\(endpoint): \(reason)")

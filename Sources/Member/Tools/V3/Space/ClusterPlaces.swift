@@ -3,6 +3,7 @@ import CLI
 import Client
 import Config
 import Diagnosis
+import StateMachine
 import Wire
 
 /// Finds an endpoint for each member of the cluster: one of `--endpoints`, or one that the member advertises.
@@ -50,7 +51,7 @@ enum ClusterPlaces {
   /// Members of Go etcd and of earlier releases do not know the rule, and would add it.
   static func refuseSecondWitness(among places: [Place]) throws(Failure) {
     guard let other: ClusterMember = places.first(where: \.member.isWitness)?.member else { return }
-    throw Failure(.error, "\(other.title) is the witness of this cluster, and a cluster has only one")
+    throw Failure(.error, secondWitnessRefusal(beside: other.title))
   }
 
   private static func findEndpoint(for place: inout Place, _ invocation: Invocation) throws(Failure) {

@@ -10,7 +10,7 @@ import OfflineCommands
 
 extension Command {
   static let undelete: Command = Command(
-    use: "undelete [options] <prefix>", short: "Writes deleted or overwritten keys back",
+    use: "undelete [options] <prefix>", short: "Restores deleted or overwritten keys",
     long: """
       Shows the keys with this prefix that are gone or were overwritten since --at or --rev, and writes their old values back.
       --deletion undoes one deletion. Without these flags it undoes the newest one below the prefix.
@@ -31,11 +31,12 @@ extension Command {
       .integer("deletion", "Write only the keys that were deleted at this revision"),
       .text(
         "from",
-        "Backups for what is compacted: a directory of --backup-dir, s3://BUCKET/PREFIX or a snapshot file"),
+        "Backups to read compacted revisions from: a --backup-dir directory, s3://BUCKET/PREFIX or a snapshot file"
+      ),
       .bool("only-deleted", "Leave overwritten keys as they are"),
       .bool("overwrite", "Also replace the values of keys that were created again"),
       .bool("dry-run", "List every key of the plan, and write nothing"),
-      .text("range-end", "The keys from <prefix> up to this one, which is left out; '' means no end"),
+      .text("range-end", "Restore the range from <prefix> up to, but not including, this key; '' means no end"),
       .bool("single-key", "Only the key <prefix> itself"),
       .bool("drop-leases", "Write keys whose lease has ended too, without a lease"),
       .bool(

@@ -1,0 +1,42 @@
+import Base
+import CLI
+import Client
+import Event
+import TLS
+
+/// The response of one HTTP endpoint.
+struct FetchedPage {
+  var body: CallOutcome<Bytes>
+  /// The server's certificate; nil without TLS.
+  var certificate: CertificateValidity?
+
+  var json: CallOutcome<JSONValue> { body.read { try? JSONValue(parsing: $0) } }
+}
+
+extension Invocation {
+  /// Gets one path from all endpoints at once. The results are in the order of the endpoints.
+  ///
+  /// - Parameters:
+  ///   - token: the `Authorization` header for an endpoint; empty for none.
+  ///   - received: called with an endpoint as soon as its request has ended.
+  func fetch(
+    _ path: String, from endpoints: [String], timeout: TimeSpan, token: (String) -> String = { _ in "" },
+    received: @escaping (String) -> Void = { _ in }
+  ) throws(Failure) -> [FetchedPage] {
+    var targets: [ClientSettings] = []
+    for endpoint in endpoints { targets.append(try settings(for: [endpoint])) }
+    var fetches: [Int: PageFetch] = [:]
+    let bodies: [CallOutcome<Bytes>] = gather(Array(endpoints.indices)) { index, done in
+      let endpoint = endpoints[index]
+      do throws(ClientError) {
+        fetches[index] = try PageFetch(
+          loop, targets[index], endpoint, path, token: token(endpoint), timeout: timeout
+        ) { body in
+          received(endpoint)
+          done(body)
+        }
+      } catch { done(.noAnswer(error.description)) }
+    }
+    return bodies.enumerated().map { FetchedPage(body: $1, certificate: fetches[$0]?.certificate) }
+  }
+}
