@@ -5,7 +5,7 @@ package enum Impairment: String, CaseIterable, Sendable {
   case walHangs = "wal_hangs"
   /// A commit of the store takes far longer than its size explains.
   case storeHangs = "store_hangs"
-  /// A test write was refused, as after a remount as read-only.
+  /// A test write was refused, as after a remount as read-only, or the store or the WAL is no longer at its path.
   case diskFails = "disk_fails"
   /// The disk takes no further entries.
   case diskFull = "disk_full"
@@ -22,7 +22,7 @@ package enum Impairment: String, CaseIterable, Sendable {
     switch self {
     case .walHangs: "its disk does not complete writes to the WAL"
     case .storeHangs: "its disk does not complete writes to the store"
-    case .diskFails: "its disk refuses writes"
+    case .diskFails: "its disk refuses writes, or its files have disappeared"
     case .diskFull: "its disk is full"
     case .lowSpace: "its disk is almost full"
     case .fewPeers: "it is not connected to a quorum"

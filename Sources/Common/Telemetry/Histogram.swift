@@ -6,6 +6,9 @@ package final class Buckets: Sendable {
   /// The bounds as the end of a sample's labels: `le="0.001"} `. The last one is infinity.
   package let labels: [Bytes]
 
+  /// From 1 ms to 8 s, as etcd uses for fsyncs and requests.
+  package static let latency: Buckets = Buckets(start: 0.001, factor: 2, count: 14)
+
   package init(_ bounds: [Double]) {
     self.bounds = bounds
     labels = (bounds.map(GoNumber.text) + ["+Inf"]).map { "le=\"\($0)\"} ".bytes }

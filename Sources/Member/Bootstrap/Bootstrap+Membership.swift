@@ -126,7 +126,7 @@ extension Bootstrap {
       )
     }
     if let other: MemberRecord = members.first(where: { $0.isWitness && $0.id != own.id }) {
-      throw .refused("\(other.shownName) is the witness of this cluster, and a cluster has only one")
+      throw .refused(secondWitnessRefusal(beside: other.shownName))
     }
   }
 

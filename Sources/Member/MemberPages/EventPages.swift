@@ -55,7 +55,7 @@ final class EventPages {
 
   func installForPeers(in table: inout PageTable) {
     table["/members/events"] = .get { [self] request in
-      guard request.exchange.headers["x-etcd-cluster-id"] == member.status.clusterID.hex else {
+      guard transport.identity.isOfCluster(request.exchange.headers) else {
         return PlainText.reply(request.exchange, 412, "cluster ID mismatch\n")
       }
       let cursor: String = request.query["after"] ?? ""
@@ -72,18 +72,15 @@ final class EventPages {
     _ path: (MemberID) -> String, each: @escaping (MemberID, JSONValue) -> Void, done: @escaping () -> Void
   ) {
     let releases: ClusterReleases = member.proposer.releases
-    let peers: [MemberID] = releases.members.map(\.id).filter { $0 != member.status.id && releases.repairs($0) }
-    var pending: Int = peers.count
-    if pending == 0 { done() }
-    for peer in peers {
-      let page: PeerPage = PeerPage(
-        path(peer), headers: ["x-etcd-cluster-id": member.status.clusterID.hex],
+    let peers = releases.members.filter { $0.id != member.status.id && releases.repairs($0.id) }
+    transport.fetch(from: peers) {
+      PeerPage(
+        path($0), headers: ["x-etcd-cluster-id": member.status.clusterID.hex],
         timeout: Limits.Diagnosis.replyTimeout, limit: Limits.Events.pageBytes)
-      transport.fetch(page, from: peer) { reply in
-        if case .answered(let json) = reply.outcome.read({ try? JSONValue(parsing: $0) }) { each(peer, json) }
-        pending -= 1
-        if pending == 0 { done() }
-      }
+    } each: { peer, reply in
+      if case .answered(let json) = reply.outcome.read({ try? JSONValue(parsing: $0) }) { each(peer.id, json) }
+    } done: {
+      done()
     }
   }
 

@@ -131,7 +131,7 @@ package final class PeerInput {
       membership[other]?.isWitness == true || other < replica.id
     else { return }
     let name: String = membership[other]?.shownName ?? other.hex
-    log(.critical, "\(name) is the witness of this cluster, and a cluster has only one: remove this member")
+    log(.critical, secondWitnessRefusal(beside: name) + ": remove this member")
     verdict = .secondWitness
   }
 

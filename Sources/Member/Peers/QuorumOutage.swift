@@ -83,6 +83,9 @@ struct QuorumOutage {
       case .lost(let time): "\(voter.name) (since \(timeText(time)))"
       }
     }
+    if voters.isEmpty {
+      return "this member has not heard from a leader yet, and waits for one to send it the cluster's state"
+    }
     if connected >= needed {
       return
         "no leader for \(lasted.nanoseconds / 1_000_000_000) seconds, although \(connected) of \(voters.count) "

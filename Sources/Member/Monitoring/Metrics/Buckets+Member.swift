@@ -4,7 +4,6 @@ import Telemetry
 
 extension Buckets {
   // As etcd 3.4: the metrics.go files of wal, mvcc, mvcc/backend, snap, lease and rafthttp.
-  static let sync = Buckets(start: 0.001, factor: 2, count: 14)
   static let snapshot = Buckets(start: 0.01, factor: 2, count: 17)
   static let defragmentation = Buckets(start: 0.1, factor: 2, count: 13)
   static let snapshotFile = Buckets(start: 0.1, factor: 2, count: 10)

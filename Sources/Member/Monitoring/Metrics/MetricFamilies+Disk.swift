@@ -38,11 +38,11 @@ extension MetricFamily {
     .histogram(
       "etcd_debugging_disk_backend_commit_rebalance_duration_seconds",
       "The latency distributions of commit.rebalance called by bboltdb backend."
-    ) { _ in Histogram(.sync) },
+    ) { _ in Histogram(.latency) },
     .histogram(
       "etcd_debugging_disk_backend_commit_spill_duration_seconds",
       "The latency distributions of commit.spill called by bboltdb backend."
-    ) { _ in Histogram(.sync) },
+    ) { _ in Histogram(.latency) },
     .histogram(
       "etcd_snap_fsync_duration_seconds", "The latency distributions of fsync called by snap.",
       \.counters.snapWrite),

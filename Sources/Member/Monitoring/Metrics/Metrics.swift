@@ -26,21 +26,21 @@ package final class Metrics {
   /// Requests for the metrics page.
   package var scrapes: UInt64 = 0
   // Disk.
-  package var walSync = Histogram(.sync)
+  package var walSync = Histogram(.latency)
   /// The same times, in finer steps.
   package var syncTimes = TimeCounts()
-  package var walWrite = Histogram(.sync)
+  package var walWrite = Histogram(.latency)
   package var walBytes: UInt64 = 0
-  package var backendCommit = Histogram(.sync)
+  package var backendCommit = Histogram(.latency)
   package var backendSnapshot = Histogram(.snapshot)
   package var backendDefragment = Histogram(.defragmentation)
   package var defragmentsUnderWay = 0
   /// A raft snapshot: its encoding on the loop, its file on the disk's thread, and both.
-  package var snapMarshalling = Histogram(.sync)
-  package var snapWrite = Histogram(.sync)
-  package var snapSave = Histogram(.sync)
+  package var snapMarshalling = Histogram(.latency)
+  package var snapWrite = Histogram(.latency)
+  package var snapSave = Histogram(.latency)
   /// A whole store received from a leader.
-  package var snapStoreSync = Histogram(.sync)
+  package var snapStoreSync = Histogram(.latency)
   package var snapStoreSave = Histogram(.snapshotFile)
   package var scrub: ScrubFigures = ScrubFigures()
   // Key space.

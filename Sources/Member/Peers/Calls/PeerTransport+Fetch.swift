@@ -50,10 +50,18 @@ extension PeerTransport {
     _ page: PeerPage, each: @escaping (MemberRecord, Reply) -> Void, done: @escaping () -> Void
   ) {
     let others: [MemberRecord] = input.replica.stateMachine.membership.members.filter { $0.id != identity.id }
+    fetch(from: others, { _ in page }, each: each, done: done)
+  }
+
+  /// The same for chosen members, each with a request of its own.
+  package func fetch(
+    from others: [MemberRecord], _ page: (MemberID) -> PeerPage, each: @escaping (MemberRecord, Reply) -> Void,
+    done: @escaping () -> Void
+  ) {
     var pending: Int = others.count
     if pending == 0 { done() }
     for other in others {
-      fetch(page, from: other.id) { reply in
+      fetch(page(other.id), from: other.id) { reply in
         each(other, reply)
         pending -= 1
         if pending == 0 { done() }

@@ -54,7 +54,7 @@ package struct PeerIdentity {
 
   /// Whether a request or reply names this cluster, as all those of members do. A 403 or 410 without the name may come from a
   /// proxy or another program, and does not count.
-  func isOfCluster(_ headers: HeaderList) -> Bool { headers["x-etcd-cluster-id"] == clusterID.hex }
+  package func isOfCluster(_ headers: HeaderList) -> Bool { headers["x-etcd-cluster-id"] == clusterID.hex }
 
   /// Whether a member of this version offers the streams, as all do since 2.1.
   static func supportsStreams(_ version: String?) -> Bool {

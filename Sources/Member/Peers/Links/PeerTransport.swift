@@ -8,7 +8,7 @@ import Wire
 
 /// All links to other members. As etcd 3.4: etcdserver/api/rafthttp/transport.go.
 package final class PeerTransport {
-  let identity: PeerIdentity
+  package let identity: PeerIdentity
   package let dialer: PeerCall.Dialer
   /// A stream without input for this long is dropped.
   let readTimeout: TimeSpan

@@ -46,7 +46,7 @@ final class Reconfiguration: ClusterChanges {
   private func reasonAgainst(witness: MemberRecord) -> String? {
     if witness.isLearner { return "a witness votes, so it cannot be a learner" }
     return replica.releases.members.first(where: \.isWitness).map {
-      "\($0.shownName) is the witness of this cluster, and a cluster has only one"
+      secondWitnessRefusal(beside: $0.shownName)
     }
   }
 

@@ -16,8 +16,8 @@ package final class CallMetrics {
   }
 
   package struct Durations {
-    package private(set) var succeeded: Histogram = Histogram(.request)
-    package private(set) var failed: Histogram = Histogram(.request)
+    package private(set) var succeeded: Histogram = Histogram(.latency)
+    package private(set) var failed: Histogram = Histogram(.latency)
 
     mutating func observe(_ span: TimeSpan, isSuccess: Bool) {
       if isSuccess { succeeded.observe(span) } else { failed.observe(span) }
@@ -72,6 +72,4 @@ package final class CallMetrics {
 extension Buckets {
   /// As Prometheus: DefBuckets, which grpc_prometheus uses.
   static let standard = Buckets([0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10])
-  /// As etcd 3.7: etcdserver/metrics.go and api/v3rpc/metrics.go.
-  static let request: Buckets = Buckets(start: 0.001, factor: 2, count: 14)
 }

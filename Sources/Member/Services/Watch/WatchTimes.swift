@@ -4,13 +4,13 @@ import Telemetry
 /// How long it takes to encode the responses of watches. As etcd 3.7: api/v3rpc/metrics.go.
 package struct WatchTimes {
   /// Of each response with events.
-  package private(set) var responses: Histogram = Histogram(.request)
+  package private(set) var responses: Histogram = Histogram(.latency)
   /// The same, divided by its events.
-  package private(set) var events: Histogram = Histogram(.request)
+  package private(set) var events: Histogram = Histogram(.latency)
   /// Of each response without events.
-  package private(set) var progress: Histogram = Histogram(.request)
+  package private(set) var progress: Histogram = Histogram(.latency)
   /// Of each response to a request for a new watcher.
-  package internal(set) var creations: Histogram = Histogram(.request)
+  package internal(set) var creations: Histogram = Histogram(.latency)
 
   package init() {}
 
