@@ -143,8 +143,7 @@ struct ConfigReader {
     try flag.flag.set(text, on: &settings)
     settings.origins[flag.name] = .environment(variable)
     if let warning = flag.warning(text) { notes.append(warning) }
-    // The mirror's user comes with a password.
-    let shown: String = flag.name == "proxy-mirror-user" ? text.prefix { $0 != ":" } + ":***" : text
+    let shown = SecretFlags.redacted(text, of: flag.name)
     note(.info, "pkg/flags", "recognized and used environment variable \(variable)=\(shown)")
   }
 

@@ -21,7 +21,7 @@ struct DebugPages {
   func variables(_ request: PageRequest) {
     var json = JSONWriter(escapesHTML: false)
     json.raw("{\n\"cmdline\": ")
-    json.value(JSONValue(strings: ProcessArguments.texts))
+    json.value(JSONValue(strings: SecretFlags.redacted(ProcessArguments.texts)))
     json.raw(",\n\"file_descriptor_limit\": \(ProcessFacts.descriptorLimit)")
     json.raw(",\n\"memstats\": ")
     json.value(Self.memory)

@@ -9,7 +9,7 @@ import subprocess
 
 from support.pki import make, root
 from support.clusters import Cluster
-from support.fronts import FrontProcess, proxy
+from support.fronts import FrontProcess, fetch, proxy
 from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, run, scratch
 
 
@@ -77,4 +77,13 @@ def units(score):
     score.equal("data in both places", chosen(), [unit["ETCD_DATA_DIR"]])
 
 
-Score("flag_values").run([ipv6, words, common_name, units])
+def passwords(score):
+    member = Server(OURS, flags=["--enable-pprof", "--discovery-user=alice:sesame", "--proxy-mirror-user", "bob:sesame"])
+    for path in ("/debug/vars", "/debug/pprof/cmdline"):
+        shown = fetch(member.url + path)[1]
+        score.check(path + " redacts passwords", "alice:***" in shown and "bob:***" in shown and "sesame" not in shown, shown)
+    log = Server(OURS, env=dict(os.environ, ETCD_DISCOVERY_PASSWORD="sesame")).tail(200)
+    score.check("so does the log", "ETCD_DISCOVERY_PASSWORD=***" in log and "sesame" not in log, log)
+
+
+Score("flag_values").run([passwords, ipv6, words, common_name, units])

@@ -18,7 +18,7 @@ package final class ProfilePages {
   package func install(in table: inout PageTable) {
     table["/debug/pprof/"] = .any { [self] in index($0) }
     table["/debug/pprof/cmdline"] = .any {
-      PlainText.reply($0.exchange, 200, ProcessArguments.texts.joined(separator: "\0"))
+      PlainText.reply($0.exchange, 200, SecretFlags.redacted(ProcessArguments.texts).joined(separator: "\0"))
     }
     table["/debug/pprof/profile"] = .any { [self] in processor($0) }
     table["/debug/pprof/heap"] = .any { [self] in heap($0) }
