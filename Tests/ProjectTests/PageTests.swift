@@ -55,7 +55,7 @@ import Testing
     let places = [
       ("CHANGELOG.md", "# Changelog\n\n## \(try version("projectVersion"))"),
       ("docs/kubernetes.md", "imageTag: \(try version("etcdVersion"))\n"),
-      ("docs/operations.md", " etcd:\(try version("etcdVersion")) "),
+      ("docs/containers.md", " etcd:\(try version("etcdVersion")) "),
     ]
     for (path, text) in places {
       let page = try #require(Project.files.first { $0.path == path })
