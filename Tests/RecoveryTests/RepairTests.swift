@@ -30,6 +30,22 @@ import Wire
     #expect(step == .giveUp([MemberID(2): .unknownHistory, MemberID(3): .conflict(.otherHistory)]))
   }
 
+  @Test func `a repaired copy can tell a fork by an entry that was committed after the survey`() {
+    let source = Member(2, .known(original)).commit(term: 2, "")
+    var machine = RepairMachine(Damage("x", isLogLost: true), own: statement(1), log: nil, now: start)
+    _ = machine.surveyed(members, replies(source.statement), now: start)
+    source.commit(term: 2, "barrier")
+    let step = machine.fetched(
+      .complete(SnapshotMetadata(index: 5, term: 2), statement: source.statement), now: start)
+    guard case .adopt(_, _, let record) = step else {
+      Issue.record("the state was not adopted")
+      return
+    }
+    #expect(
+      record.lineage.contradicts(Member(3, .known(original)).commit(term: 2, "", "other").keeper.record.lineage)
+    )
+  }
+
   @Test func `a source may lag as far as the member's log reaches`() {
     var machine = machine()
     let demand = StateDemand(leastIndex: 10, needsBarrier: false)

@@ -107,7 +107,9 @@ extension Bootstrap {
         switch try fetch(StateRequest(of: cluster.own, demand), for: machine.own, from: member(source)) {
         case .success(let snapshot):
           download = snapshot
-          step = machine.fetched(.complete(snapshot.metadata), now: clock)
+          let reply = remoteCluster.statement(of: member(source), timeout: settings.peerDialTimeout)
+          let statement: CopyStatement? = if case .answered(let told) = reply { told } else { nil }
+          step = machine.fetched(.complete(snapshot.metadata, statement: statement), now: clock)
         case .failure(let obstacle): step = machine.fetched(.failed(obstacle), now: clock)
         }
       case .adopt(let source, let keepsLog, let record):

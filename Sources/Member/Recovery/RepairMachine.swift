@@ -35,7 +35,8 @@ package struct RepairMachine {
 
   /// The result of a `fetch`.
   package enum Download {
-    case complete(SnapshotMetadata)
+    /// `statement`: what the source states after the download; nil if it no longer answers.
+    case complete(SnapshotMetadata, statement: CopyStatement? = nil)
     case failed(RepairObstacle)
   }
 
@@ -113,7 +114,11 @@ package struct RepairMachine {
     case .failed(let obstacle):
       obstacles[source] = obstacle
       if obstacle == .busy { deadline = now + Limits.Repair.patience }
-    case .complete(let place):
+    case .complete(let place, let statement):
+      // The survey came before the barrier, which may be the entry that tells its term from that of a fork.
+      if let statement, statement.mayRepair(own), statements[source]?.conflict(with: statement) == nil {
+        statements[source] = statement
+      }
       guard let obstacle = obstacle(to: place) else { return adopt(place, from: source) }
       obstacles[source] = obstacle
     }

@@ -153,7 +153,7 @@ final class RepairProcess {
       return nil
     case .captured(let captured):
       download = captured
-      return .complete(captured.snapshot.metadata)
+      return .complete(captured.snapshot.metadata, statement: source.replica.statement)
     case .refused: return .failed(.failed("refused"))
     }
   }
