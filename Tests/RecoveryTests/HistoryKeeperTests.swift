@@ -189,6 +189,18 @@ import Wire
     #expect(votes(logTerm: 2, ownTerm: 1))
   }
 
+  @Test(arguments: ["same", "fork"])
+  func `a new leader is refused if its term differs from the same term among the uncommitted entries`(
+    text: String
+  ) {
+    let keeper = Member(1, .known(original)).commit(term: 2, "").keeper
+    #expect(keeper.hear(Member(2, .known(original)).commit(term: 2, "", "same").statement) == nil)
+    let heartbeat = RaftMessage(type: .heartbeat, to: 1, from: 2, term: 3)
+    #expect(
+      keeper.admits(newLeader: heartbeat, tail: [Entry(term: 2, index: 5, data: text.bytes)])
+        == (text == "same"))
+  }
+
   @Test func `a statement survives its text, and garbage is none`() {
     let member = Member(1, .known(original)).commit(term: 2, "", "a")
     member.keeper.hear(statement(2))

@@ -388,6 +388,21 @@ package final class HistoryKeeper {
     }
   }
 
+  /// Whether this member may start to follow the sender. Raft takes two entries with the same index and term for the same entry. After a
+  /// rollback they may be from different forks, and the leader would continue this member's entries with its own.
+  ///
+  /// - Parameter tail: the entries after the end of the lineage, which no statement covers.
+  package func admits(newLeader message: RaftMessage, tail: [Entry]) -> Bool {
+    let leader = MemberID(message.from)
+    guard let theirs = heard[leader]?.record, record.sharesHistory(with: theirs) else { return true }
+    var whole = record.lineage
+    for entry in tail { whole.note(entry, isComplete: !isWitness) }
+    guard whole.reusesTerm(of: theirs.lineage) else { return true }
+    forkedLeader = (leader, message.term)
+    edition &+= 1
+    return false
+  }
+
   /// A witness that has seen no election cannot tell its first start from a lost directory. Neither can a candidate that went down before it
   /// recorded the witness as a participant, and exactly that candidate may lack acknowledged writes. So the members with data must elect a
   /// leader among themselves, unless the candidate is the only one.

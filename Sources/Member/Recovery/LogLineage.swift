@@ -92,10 +92,17 @@ package struct LogLineage: Equatable, Sendable {
   package func contradicts(_ point: LogPoint) -> Bool { points.contains { $0.contradicts(point) } }
 
   package func contradicts(_ other: LogLineage) -> Bool {
-    other.points.contains(where: contradicts)
-      || marks.contains { own in
-        other.marks.contains { $0.first.term == own.first.term && Self.differ($0.fingerprint, own.fingerprint) }
+    other.points.contains(where: contradicts) || reusesTerm(of: other)
+  }
+
+  /// Whether a term began differently in the two logs. A term has one leader, so this proves a fork even among uncommitted entries.
+  func reusesTerm(of other: LogLineage) -> Bool {
+    marks.contains { own in
+      other.marks.contains {
+        $0.first.term == own.first.term
+          && ($0.first != own.first || Self.differ($0.fingerprint, own.fingerprint))
       }
+    }
   }
 
   /// Whether the facts prove that the log up to `point` contains the whole committed log of `other`. Both must know where the last term of

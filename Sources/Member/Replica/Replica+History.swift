@@ -21,11 +21,18 @@ extension Replica {
 
   /// Peers may connect before the log is replayed, and the statement must already cover everything that is committed.
   func noteCommittedEntries() {
+    for entry in entries(through: node.log.committed) { history.committed(entry) }
+  }
+
+  /// The entries that the lineage does not cover yet.
+  func entries(through last: UInt64) -> [Entry] {
     let first = history.record.lineage.end.index + 1
-    guard first <= node.log.committed else { return }
-    for entry in node.log.entries(first..<node.log.committed + 1, maxBytes: .max) ?? [] {
-      history.committed(entry)
-    }
+    return first <= last ? Array(node.log.entries(first..<last + 1, maxBytes: .max) ?? []) : []
+  }
+
+  @inline(__always) func isFromNewLeader(_ message: RaftMessage) -> Bool {
+    (message.type == .app || message.type == .heartbeat || message.type == .snap)
+      && (message.term > node.term || message.term == node.term && message.from != node.lead)
   }
 
   /// Proposes an identity for a cluster that has none, if that is this member's task. Call it regularly while `history.current` is nil.

@@ -111,6 +111,10 @@ package final class Replica {
   /// Handles a message of another member. Throws if Raft refuses it. A proposal that needs a leader is kept.
   package func receive(_ message: RaftMessage, now: Instant) throws(RaftError) {
     guard history.admits(message, term: node.term, lastIndex: node.log.lastIndex) else { return }
+    if isFromNewLeader(message), !history.admits(newLeader: message, tail: entries(through: node.log.lastIndex))
+    {
+      return
+    }
     // Entries would only fill the memory. The leader sends them again.
     if isStalled, message.type == .app { return }
     if message.type == .prop, mustWait(message, now: now) { return }
