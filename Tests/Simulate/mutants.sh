@@ -61,7 +61,7 @@ for name in "${names[@]}"; do
   how=play
   [[ $name = mirror-* ]] && how=play_proxies
   [[ $name = accident-* ]] && how=play_accidents
-  if MUTANT=$name $how "$scratch/$name.log"; then
+  if MUTANT=$name $how "$scratch/$name.log" || ! grep -q '^FINDING' "$scratch/$name.log"; then
     echo "MISSED  $name"; missed=$((missed + 1))
   else
     how=$(sed -n 's/^FINDING: seed \([0-9]*\);.*--scenes.*/scene of seed \1/p; s/^FINDING: seed \([0-9]*\);.*/seed \1/p' "$scratch/$name.log" | head -1)

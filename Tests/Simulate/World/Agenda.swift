@@ -14,6 +14,8 @@ struct Agenda {
   var next: Int64? { heap.first?.at }
 
   mutating func add(_ event: Event, at: Int64) {
+    // An exchange that never ends multiplies on a network that duplicates messages, and would use up the memory.
+    if heap.count > 500_000 { finding("events multiply without end") }
     order += 1
     heap.append(Item(at: at, order: order, event: event))
     var place = heap.count - 1
