@@ -120,6 +120,7 @@ def records_damaged(score):
             snap = os.path.join(copy, "member", "snap")
             for entry in os.listdir(snap):  # the log alone decides, for both
                 os.remove(os.path.join(snap, entry))
+            os.remove(os.path.join(copy, "member", "wal", ".history"))
             damage(newest(copy))
             ok, text, revision = starts(binary, copy)
             who = "ours" if binary == OURS else "Go"

@@ -298,7 +298,7 @@ def console():
             text = "return document.body.innerText"
             score.check("the console shows " + pattern, until(lambda: re.search(pattern, browser.execute_script(text))), browser.execute_script(text))
         browser.get(cluster.members[0].url + "/")
-        for pattern in (r"3 of 3 members answer", r"m0 (leader )?priority 2\n", r"m1 ?(leader)?\n", r"w witness\n", r"no keys"):
+        for pattern in (r"3 of 3 members reachable", r"m0 (leader )?priority 2\n", r"m1 ?(leader)?\n", r"w witness\n", r"no keys"):
             shows(pattern)
         cluster.members[1].kill()
         until(lambda: facts(cluster.members[0])["reliesOnWitness"])
