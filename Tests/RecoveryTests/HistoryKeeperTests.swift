@@ -201,6 +201,14 @@ import Wire
         == (text == "same"))
   }
 
+  @Test func `a new leader is refused if its own uncommitted entries are from a fork`() throws {
+    let keeper = Member(1, .known(original)).commit(term: 2, "", "own").keeper
+    let leader = Member(2, .known(original)).commit(term: 2, "")
+    leader.keeper.started(withTail: [Entry(term: 2, index: 5, data: "fork".bytes)])
+    #expect(keeper.hear(try #require(CopyStatement(text: leader.statement.text))) == nil)
+    #expect(!keeper.admits(newLeader: RaftMessage(type: .heartbeat, to: 1, from: 2, term: 3), tail: []))
+  }
+
   @Test func `a statement survives its text, and garbage is none`() {
     let member = Member(1, .known(original)).commit(term: 2, "", "a")
     member.keeper.hear(statement(2))

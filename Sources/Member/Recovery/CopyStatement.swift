@@ -11,6 +11,8 @@ package struct CopyStatement: Equatable, Sendable {
   package var revision: Int64 = 0
   /// The member's current Raft term.
   package var term: UInt64 = 0
+  /// The terms in the part of the member's log that it found at its start, and does not know to be committed.
+  var uncommitted: LogLineage = LogLineage()
   /// The voters in the member's current membership.
   package var voters: [MemberID] = []
   /// Changes whenever the peers should read the statement again.
@@ -130,6 +132,7 @@ extension CopyStatement {
     revision = json["revision"]?.int64 ?? 0
     term = json["term"]?.uint64 ?? 0
     edition = json["edition"]?.uint64 ?? 0
+    uncommitted = LogLineage(json: json["uncommitted"])
     voters = (json["voters"]?.array ?? []).compactMap { UInt64($0.string ?? "", radix: 16) }.map {
       MemberID($0)
     }
@@ -139,7 +142,8 @@ extension CopyStatement {
     let own = JSONValue([
       "cluster": .string(cluster.hex), "member": .string(member.hex), "isBlank": .bool(isBlank),
       "isWitness": .bool(isWitness), "revision": .integer(revision), "term": .integer(term),
-      "edition": .integer(edition), "voters": .array(voters.map { .string($0.hex) }),
+      "edition": .integer(edition), "uncommitted": uncommitted.json,
+      "voters": .array(voters.map { .string($0.hex) }),
     ])
     return String(utf8: JSONValue.object((own.members ?? []) + (record.json.members ?? [])).serialized())
   }

@@ -39,6 +39,8 @@ package final class HistoryKeeper {
   package private(set) var refusedCandidate: MemberID?
   /// The voters in the current edition of the statement.
   private var statedVoters: [MemberID] = []
+  /// Of the whole log as this process found it. The commit index on disk may be far behind.
+  private var lineageAtStart: LogLineage = LogLineage()
   /// The peers without a dispute.
   private var heard: [MemberID: CopyStatement] = [:]
   /// Peers that state nothing: Go etcd and earlier releases.
@@ -86,6 +88,7 @@ package final class HistoryKeeper {
     var statement = CopyStatement(member: own, cluster: state.membership.clusterID, record: record)
     (statement.isBlank, statement.isWitness) = (isBlank, isWitness)
     (statement.term, statement.edition, statement.voters) = (term, edition, statedVoters)
+    statement.uncommitted = lineageAtStart.terms(openAt: record.lineage.end.index)
     statement.revision = isWitness ? 0 : state.store.currentRevision
     return statement
   }
@@ -106,6 +109,13 @@ package final class HistoryKeeper {
     guard entry.index > record.lineage.end.index else { return }
     if record.lineage.isNews(entry) || HistoryEntry.mayBe(entry) { return examine(entry) }
     record.lineage.advance(to: entry)
+  }
+
+  /// Notes the entries that follow the committed ones when the member starts.
+  package func started(withTail tail: [Entry]) { lineageAtStart = lineage(with: tail) }
+
+  private func lineage(with tail: [Entry]) -> LogLineage {
+    tail.reduce(into: record.lineage) { $0.note($1, isComplete: !isWitness) }
   }
 
   @inline(never) private func examine(_ entry: Entry) {
@@ -391,13 +401,12 @@ package final class HistoryKeeper {
   /// Whether this member may start to follow the sender. Raft takes two entries with the same index and term for the same entry. After a
   /// rollback they may be from different forks, and the leader would continue this member's entries with its own.
   ///
-  /// - Parameter tail: the entries after the end of the lineage, which no statement covers.
+  /// - Parameter tail: the entries after the end of the lineage.
   package func admits(newLeader message: RaftMessage, tail: [Entry]) -> Bool {
     let leader = MemberID(message.from)
-    guard let theirs = heard[leader]?.record, record.sharesHistory(with: theirs) else { return true }
-    var whole = record.lineage
-    for entry in tail { whole.note(entry, isComplete: !isWitness) }
-    guard whole.reusesTerm(of: theirs.lineage) else { return true }
+    guard let theirs = heard[leader], record.sharesHistory(with: theirs.record),
+      [theirs.record.lineage, theirs.uncommitted].contains(where: lineage(with: tail).reusesTerm)
+    else { return true }
     forkedLeader = (leader, message.term)
     edition &+= 1
     return false

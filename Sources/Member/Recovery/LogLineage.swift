@@ -105,6 +105,13 @@ package struct LogLineage: Equatable, Sendable {
     }
   }
 
+  /// Only the terms whose second entry comes after this index.
+  func terms(openAt index: UInt64) -> LogLineage {
+    var part = LogLineage()
+    part.marks = marks.filter { $0.first.index >= index }
+    return part
+  }
+
   /// Whether the facts prove that the log up to `point` contains the whole committed log of `other`. Both must know where the last term of
   /// `other` began, since a fork may use the same term. This one must also know that the term lasted as long here.
   func contains(_ other: LogLineage, upTo point: LogPoint) -> Bool {

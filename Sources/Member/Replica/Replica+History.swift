@@ -22,6 +22,7 @@ extension Replica {
   /// Peers may connect before the log is replayed, and the statement must already cover everything that is committed.
   func noteCommittedEntries() {
     for entry in entries(through: node.log.committed) { history.committed(entry) }
+    history.started(withTail: entries(through: node.log.lastIndex))
   }
 
   /// The entries that the lineage does not cover yet.
