@@ -183,7 +183,7 @@ groups:
         annotations:
           runbook_url: docs/alerts.md#etcdalarmraised
           summary: "Alarm {{ $labels.alarm_type }} on {{ $labels.instance }}."
-          description: NOSPACE blocks writes, and CORRUPT blocks reads and writes. Fix the cause, then run `etcdctl alarm disarm`.
+          description: The alarm blocks writes. Fix the cause, then run `etcdctl alarm disarm` if it has not cleared automatically.
 
       - alert: etcdDiskNearlyFull
         expr: 100 * etcd_disk_free_bytes{job=~".*etcd.*"} / etcd_disk_size_bytes{job=~".*etcd.*"} < 10

@@ -67,11 +67,10 @@ package struct CertificateFacts: Hashable, Sendable {
   private var remedy: String {
     let place = file.isEmpty ? "its file" : file
     return switch use {
-    // `TLSContext` reads a changed pair at the next handshake, but authorities only at the start.
     case .server, .peer:
       "write the renewed certificate to \(place), and its key to the key file; no restart is needed"
     case .clientCA, .peerCA:
-      "append the new CA certificate to \(place) on every member, restart them one by one, then renew the certificates"
+      "append the new CA certificate to \(place) on every member, then renew the certificates; only Go etcd and releases before 0.3.0 need a restart in between"
     }
   }
 

@@ -114,7 +114,7 @@ struct ChainVerifier {
         + "\(isLate ? "after" : "before") \(bound)",
       cause: .expired,
       explanation: isLate
-        ? "the certificate \(certificate.title) ended then and must be renewed"
+        ? "the certificate \(certificate.title) expired at that time and must be renewed"
         : "the certificate \(certificate.title) begins then; look at the clocks of both sides")
   }
 

@@ -211,7 +211,7 @@ export class Overview {
 
   drawMembers(members) {
     const newest = Math.max(0, ...members.map(({ facts }) => Number(facts?.committedIndex ?? 0)))
-    const heads = ['Member', 'Behind', 'Requests', 'Median fsync', 'p99 fsync', 'Store', 'Disk', 'Memory', 'Version', 'Running']
+    const heads = ['Member', 'Lag', 'Requests', 'Median fsync', 'p99 fsync', 'Store', 'Disk', 'Memory', 'Version', 'Uptime']
     show(this.members, h('header', null, h('h2', null, 'Members')), h('div.scroll', null, h('table.wide', null,
       h('thead', null, h('tr', null, heads.map((head, place) => h(place ? 'th.number' : 'th', { scope: 'col' }, head)))),
       h('tbody', null, members.map(member => this.memberRow(member, newest))))))
@@ -233,7 +233,7 @@ export class Overview {
     const { store, disk } = facts
     return h('tr', null, name,
       // A witness gets its entries a heartbeat late, on purpose.
-      member.isWitness ? figure('Behind', null, '–') : figure('Behind', behind > 5000 && 'warning', behind < 10 ? 'level' : `${count(behind)} entries`),
+      member.isWitness ? figure('Lag', null, '–') : figure('Lag', behind > 5000 && 'warning', behind < 10 ? 'caught up' : `${count(behind)} entries`),
       figure('Requests', null, typeof now?.requests === 'number' ? `${rate(now.requests)}/s` : '–'),
       figure('Median fsync', null, disk?.syncMedianSeconds ? span(disk.syncMedianSeconds * 1e6) : '–'),
       figure('p99 fsync', null, disk?.sync99thPercentileSeconds ? span(disk.sync99thPercentileSeconds * 1e6) : '–'),
@@ -243,7 +243,7 @@ export class Overview {
         disk?.totalBytes > 0 && bar(1 - disk.freeBytes / disk.totalBytes, `${percent(1 - disk.freeBytes / disk.totalBytes)} of ${size(disk.totalBytes)} are used`)),
       figure('Memory', null, facts.residentBytes ? size(facts.residentBytes) : '–'),
       figure('Version', null, facts.version || '–'),
-      figure('Running', null, facts.uptimeSeconds ? duration(facts.uptimeSeconds) : '–'))
+      figure('Uptime', null, facts.uptimeSeconds ? duration(facts.uptimeSeconds) : '–'))
   }
 
   drawRange() {

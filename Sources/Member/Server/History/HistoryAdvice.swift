@@ -95,7 +95,7 @@ struct HistoryAdvice {
       .problem, .history, member: other,
       "member \(other) holds another history, so it is refused: \(cause([dispute.conflict])). "
         + "\(other) has \(Self.text(dispute.statement)); \(name) has \(Self.text(replica.statement))",
-      remedy: Finding.Step("decide which data is right, and delete no directory before that"),
+      remedy: Finding.Step("decide which data is right before you delete any directory"),
       Finding.Step(Self.remount),
       dispute.statement.isWitness
         ? nil : Finding.Step("to keep the data of \(other), \(keeping(other, against: "the other members"))"),

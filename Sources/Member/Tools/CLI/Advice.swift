@@ -51,7 +51,7 @@ extension EndpointFailure.Cause {
     case .wantsTLS: "the server wants TLS there: write https:// in front, and name its CA with --cacert"
     case .notGRPC: "no member of etcd answers there: name a URL of --listen-client-urls"
     case .silent:
-      "the port is open and nobody speaks: a member does once it knows a leader, so start the others too"
+      "the port is open, but nothing responds: a member serves only once it has a leader, so start the others too"
     case .hungUp: "the server hung up at once: it may be stopping, or a proxy that reaches no member"
     case .noLeader: "it knows no leader: start more of the members, or check how they reach each other"
     case .noPassword: "no password was given for this user, so nobody is signed in: add --password"

@@ -62,7 +62,7 @@ struct StoreMigration {
       if index < log.snapshot.index {
         throw Failure(
           .error,
-          "the store ends before the log begins: start this etcd once from the directory, which mends that")
+          "the store ends before the log begins: start this etcd once from the directory, which repairs that")
       }
       lowerVersion(log)
       if !isForced { try check(log, at: index) }
