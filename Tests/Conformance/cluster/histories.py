@@ -165,6 +165,14 @@ def witness_unknown_to_candidate(score):
     score.equal("the acknowledged write survives", count(stale, b"new/"), 1)
 
 
+def witness_of_a_single_member(score):
+    cluster = WitnessCluster([OURS], FAST, witness=False)
+    member, witness = cluster.members[0], cluster.add_witness(start=False)
+    assert until(lambda: member.status().leader == 0)
+    witness.start()
+    score.check("a new witness elects the only member with data", cluster.leader() is member)
+
+
 def separate_volumes(score):
     wal = scratch("wal")
     member = Server(OURS, flags=["--wal-dir", wal])
@@ -409,4 +417,4 @@ def stranger_as_source(score):
 
 Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, unrestored_go_member, forced_minority, rolled_back_majority, restores,
                         witness_unknown_to_candidate, separate_volumes, snapshots_of_one_revision, majority_without_logs,
-                        second_cluster, quarantine, crash, lagging_source, stranger_as_source])
+                        witness_of_a_single_member, second_cluster, quarantine, crash, lagging_source, stranger_as_source])

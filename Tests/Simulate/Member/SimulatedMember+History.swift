@@ -42,7 +42,9 @@ extension SimulatedMember {
   /// Reads a peer's statement if either side has news. Returns false if the two have no link.
   @discardableResult
   private func greet(_ peer: SimulatedMember) -> Bool {
-    guard stateMachine.membership[peer.id] != nil, peer.stateMachine.membership[id] != nil,
+    // A real member that joins has fetched the list of members before it starts.
+    let knowsPeer = stateMachine.membership[peer.id] != nil || stateMachine.membership.count == 0
+    guard knowsPeer, peer.stateMachine.membership[id] != nil,
       peer.host.clusterID == host.clusterID
     else { return false }
     let greeting = HistoryState.Greeting(
