@@ -83,7 +83,8 @@ def main():
         if os.path.exists(GO) and (kill % 10 == 0 or kill == KILLS):
             ours = client.call("Maintenance/HashKV", revision=0)
             copy = scratch("replay")
-            shutil.copytree(server.data, copy)
+            # The member is running, and may rename a small file into place meanwhile.
+            shutil.copytree(server.data, copy, ignore=shutil.ignore_patterns("*.part"))
             snap = os.path.join(copy, "member", "snap")
             for name in os.listdir(snap):
                 os.remove(os.path.join(snap, name))
