@@ -16,7 +16,7 @@ import Wire
         problem  m2 NOSPACE: writes are refused in the whole cluster
                    etcdctl space recover
         note     the members have different versions: 3.4.45 (m1), 3.4.46 (m2)
-                   upgrade the older ones at the next occasion
+                   upgrade the older members when convenient
         1 problem, 1 note: 2 members, leader m1, revision 9, failure tolerance 0
 
         """)
