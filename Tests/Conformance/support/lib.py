@@ -20,6 +20,9 @@ with open(os.path.join(ROOT, "Sources", "Common", "Base", "Base.swift")) as _sou
 # Go etcd 3.5. Call `need_newer` before the first use.
 NEWER, NEWERCTL, NEWERUTL = originals.ETCD, originals.ETCDCTL, originals.ETCDUTL
 
+# Set by `run.py --budgets`, which runs one case at a time.
+IS_BENCHMARK = bool(os.environ.get("ETCD_BUDGETS"))
+
 _scratch = tempfile.mkdtemp(prefix="etcd-conformance-")
 _running = []
 # Every process with a log, in the order of their starts: a failure shows the ends of the logs that grew last.
@@ -460,6 +463,11 @@ class Score:
             logs = ends_of_logs(self._sizes) if self.failed <= 3 else ""
             print("FAILED %s: %s %s%s" % (self.title, name, detail, logs and "\n" + logs), flush=True)
         return holds
+
+    def budget(self, name, holds, detail=""):
+        """A bound on time or speed. Only `make bench` enforces it, because its result depends on what else the machine is doing."""
+        if IS_BENCHMARK:
+            self.check(name, holds, detail)
 
     def equal(self, name, ours, theirs):
         return self.check(name, ours == theirs, "\n   ours:   %r\n   theirs: %r" % (ours, theirs))
