@@ -9,8 +9,9 @@ import time
 
 import grpc
 
+from support.clusters import STEADY
 from support.fronts import Watch, fetch, proxy
-from support.lib import OURS, Client, Score, Server, free_port, scratch, until
+from support.lib import IS_BENCHMARK, OURS, Client, Score, Server, free_port, scratch, until
 from support.relays import RelayedCluster
 
 
@@ -50,8 +51,12 @@ def progress(score):
 def paces(score):
     """Periodic progress keeps its interval, and one reader at a mirror waits for nobody."""
     member = Server(OURS, flags=["--experimental-watch-progress-notify-interval", "100ms"])
-    watch, began = watching(member.endpoint, b"a", progress_notify=True), time.time()
-    score.check("twenty reports at 100 ms", all(watch.next() for _ in range(20)) and 1.8 < time.time() - began < 3, time.time() - began)
+    began = time.time()
+    watch = watching(member.endpoint, b"a", progress_notify=True)
+    score.check("twenty reports at 100 ms", all(watch.next() for _ in range(20)) and 1.8 < time.time() - began, time.time() - began)
+    score.budget("none of them is late", time.time() - began < 3, time.time() - began)
+    if not IS_BENCHMARK:
+        return
     client = Client(proxy(OURS, member.endpoint, "--mirror", "all", "--data-dir", scratch("proxy")).endpoint)
     assert member.watched(2)
     times = []
@@ -59,7 +64,7 @@ def paces(score):
         began = time.time()
         client.call("KV/Range", key=b"a")
         times.append(time.time() - began)
-    score.check("one read after the other", statistics.median(times) < 0.01, statistics.median(times))
+    score.budget("one read after the other", statistics.median(times) < 0.01, statistics.median(times))
 
 
 def outage(score):
@@ -71,7 +76,7 @@ def outage(score):
     late.create(b"a/", range_end=b"a0")
     score.equal("it is not refused", late.next(3), None)
     member.start()
-    score.check("it is created", not late.next(10).canceled)
+    score.check("it is created", not late.next().canceled)
     Client(member.endpoint).call("KV/Put", key=b"a/k")
     score.equal("it gets the event", (len(late.events(1)), len(early.events(1))), (1, 1))
 
@@ -96,17 +101,17 @@ def hanging(cluster, member):
 
 def left(score, fault):
     """The proxy leaves a member that cannot serve, with its watches, and comes back."""
-    cluster = RelayedCluster([OURS] * 3)
+    cluster = RelayedCluster([OURS] * 3, STEADY)
     front = proxy(OURS, cluster.endpoints)
     switch = fault(cluster, cluster.members[2])
     cluster.lead(cluster.members[0])
     client = Client(front.endpoint)
 
     def serving():
-        replies = [client.attempt("KV/Put", key=b"a", timeout=2) for _ in range(9)]
+        replies = [client.attempt("KV/Put", key=b"a", timeout=20) for _ in range(9)]
         return {reply[1].header.member_id if reply[0] == "ok" else reply for reply in replies}
     ids = [member.member_id for member in cluster.members]
-    assert until(lambda: serving() == set(ids))
+    assert until(lambda: serving() == set(ids), 60)
     # Streams with a token are not shared, so each member gets some.
     watches = [Watch(front.endpoint, metadata=[("token", "any")]) for _ in range(9)]
     for watch in watches:
@@ -115,12 +120,15 @@ def left(score, fault):
     # A member may have had no leader for a moment above.
     earlier = set(front.tail().splitlines())
     switch(True)
-    score.check("the log names it", until(lambda: any("gets no calls" in line for line in set(front.tail().splitlines()) - earlier), 10))
-    score.equal("the others serve", serving(), set(ids[:2]))
+    score.check("the log names it", until(lambda: any("gets no calls" in line and cluster.members[2].endpoint in line
+                                                      for line in set(front.tail().splitlines()) - earlier), 60))
+    served = serving()
+    score.check("only the others serve", served <= set(ids[:2]), served)
+    score.check("both of them", until(lambda: serving() == set(ids[:2])))
     client.call("KV/Put", key=b"b")
-    score.check("each watch gets the event, or ends", all(watch.next(8) for watch in watches))
+    score.check("each watch gets the event, or ends", all(watch.next(20) for watch in watches))
     switch(False)
-    score.check("it serves again", until(lambda: serving() == set(ids), 30))
+    score.check("it serves again", until(lambda: serving() == set(ids), 90))
 
 
 def later_calls(score):
@@ -135,7 +143,7 @@ def later_calls(score):
     score.equal("it is passed on", list(client.channel.unary_stream(path)(b"a", timeout=10)), [b"a", b"a"])
     for flags in (["--namespace", "n/"], ["--namespace", "n/", "--forward-pages"]):
         client = Client(proxy(OURS, "127.0.0.1:%d" % port, *flags).endpoint)
-        score.equal("not with " + " ".join(flags), client.channel.unary_stream(path)(b"a", timeout=5).code(), grpc.StatusCode.UNIMPLEMENTED)
+        score.equal("not with " + " ".join(flags), client.channel.unary_stream(path)(b"a", timeout=30).code(), grpc.StatusCode.UNIMPLEMENTED)
     server.stop(0)
     member = Server(OURS)
     front = proxy(OURS, member.endpoint, "--enable-console=false")

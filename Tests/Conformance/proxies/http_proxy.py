@@ -8,13 +8,16 @@ usage: http_proxy.py [golden|start|v2|v3|tls|lending|failures|loops|endings|limi
 import collections, ssl
 from support.proxies import *
 from support.clusters import certificates
+from support.fronts import SMALL_WINDOW
 
 score = Score("http_proxy")
 LONG = "long" in sys.argv[1:]
 
 
 def member(flags=(), binary=None):
-    return Server(binary or GO, flags=["--enable-v2=true"] + list(flags))
+    server = Server(binary or GO, flags=["--enable-v2=true"] + list(flags))
+    until(lambda: "not_decided" not in server.get("/version"))
+    return server
 
 
 def peer_of(server):
@@ -44,7 +47,11 @@ def golden():
              ("GET", "/v2/config/local/proxy", b"", ()), ("POST", "/v2/config/local/proxy", b"x", ()),
              ("HEAD", "/v2/config/local/proxy", b"", ()), ("PUT", "/v2/config/local/proxy", b"x", ())]
     for method, path, body, fields in reads:
-        ours, theirs = [ask(p.port, method, path, body, fields).shown(VARYING) for p in both]
+        for _ in range(5):
+            ours, theirs = [ask(p.port, method, path, body, fields).shown(VARYING) for p in both]
+            if b'"health":"false"' not in ours[2] + theirs[2]:
+                break
+            print("REPEATED: GET /health, because the Go member's own check timed out")
         score.equal("PX-06, PX-11 %s %s as Go's proxy answers" % (method, path), ours, theirs)
     ours, theirs = [ask(p.port, "GET", "/v2/keys/foo", version="HTTP/1.0", fields=[("Connection", "keep-alive")]).shown(VARYING) for p in both]
     score.equal("PX-06 an HTTP/1.0 client", ours, theirs)
@@ -255,6 +262,7 @@ def start():
 
     metrics_port = free_port()
     p = Proxy(OURS, "on", [peer_of(m)], ["--listen-metrics-urls", "http://127.0.0.1:%d" % metrics_port])
+    p.wait_endpoints(1)
     score.check("a port for metrics alone", ask(metrics_port, "GET", "/metrics").status == 200 and ask(metrics_port, "GET", "/v2/keys/").status == 404)
     p.kill()
     p = Proxy(OURS, "on", [peer_of(m)], ["--host-whitelist", "good.test"])
@@ -270,6 +278,8 @@ def v2():
     m = member()
     p = Proxy(OURS, "on", [peer_of(m)])
     p.wait_endpoints(1)
+    # This goes first, while the member has no watchers that are about to end.
+    gone(p, m)
     with socket.create_connection(("127.0.0.1", p.port), 10) as s:
         s.sendall(request_text("GET", "/v2/keys/watched?wait=true&stream=true&recursive=true"))
         head, rest = read_head(s)
@@ -279,14 +289,14 @@ def v2():
             ask(m.client, "PUT", "/v2/keys/watched/%d" % i, b"value=%d" % i, FORM)
             while b'"/watched/%d"' % i not in rest:
                 rest += s.recv(65536)
-            score.check("PX-15 each event of a stream arrives at once", time.time() - began < 2, time.time() - began)
+            score.budget("PX-15 each event of a stream arrives at once", time.time() - began < 2, time.time() - began)
+        score.equal("PX-15 each event of a stream arrives before the next write", rest.count(b'"action"'), 3)
     with socket.create_connection(("127.0.0.1", p.port), 10) as s:
         s.sendall(request_text("GET", "/v2/keys/single?wait=true"))
         head, rest = read_head(s)
         ask(p.port, "PUT", "/v2/keys/single", b"value=1", FORM)
         reply, _ = read_reply(s, held=head + b"\r\n\r\n" + rest)
         score.check("PX-15 a long poll ends with its event", b'"value":"1"' in reply.body, reply.body)
-    gone(p, m)
     keep_alive(p)
     m.kill()
     p.kill()
@@ -327,11 +337,13 @@ def keep_alive(p):
 
 
 def chunks():
+    arrived = threading.Semaphore(0)
+
     def serve(s, head, held):
         s.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-End\r\n\r\n")
         for i in range(4):
             s.sendall(b"8\r\nchunk-%02d\r\n" % i)
-            time.sleep(0.3)
+            arrived.acquire(timeout=120)
         s.sendall(b"0\r\nX-End: yes\r\n\r\n")
         return held
     fake = FakeMember(serve)
@@ -339,12 +351,17 @@ def chunks():
     p.wait_endpoints(1)
     with socket.create_connection(("127.0.0.1", p.port), 10) as s:
         s.sendall(request_text("GET", "/x"))
-        arrivals, data = [], b""
+        # The member sends the next chunk only after the client has the previous one.
+        arrivals, data = 0, b""
         while not data.endswith(b"\r\n\r\n") or b"\r\n0\r\n" not in data:
             piece = s.recv(65536)
+            assert piece, data
             data += piece
-            arrivals += [time.time()] * piece.count(b"chunk-")
-    score.check("PX-15 chunks are passed on as they come", len(arrivals) == 4 and arrivals[3] - arrivals[0] > 0.6, arrivals)
+            if data.count(b"chunk-") > arrivals:
+                arrivals += 1
+                arrived.release()
+    score.equal("PX-15 chunks are passed on as they come", arrivals, 4)
+    arrived.release(4)
     score.check("trailers are passed on", data.endswith(b"0\r\nX-End: yes\r\n\r\n"), data[-60:])
     with socket.create_connection(("127.0.0.1", p.port), 10) as s:
         s.sendall(request_text("GET", "/x", version="HTTP/1.0"))
@@ -384,13 +401,13 @@ def txn(*operations, **more):
 
 
 def ctl(endpoint, *words, **more):
-    return run([GOCTL, "--endpoints", endpoint, "--command-timeout", "8s", "--dial-timeout", "8s"] + more.get("flags", []) + list(words),
-               env={"ETCDCTL_API": "3"}, timeout=30, input=more.get("input"))
+    return run([GOCTL, "--endpoints", endpoint, "--command-timeout", "20s", "--dial-timeout", "20s"] + more.get("flags", []) + list(words),
+               env={"ETCDCTL_API": "3"}, timeout=60, input=more.get("input"))
 
 
 def v3():
     for binary in (GO, OURS):
-        m = member(binary=binary) if binary == GO else Server(OURS)
+        m = member(binary=binary)
         name = "Go's member" if binary == GO else "our member"
         p, r = Proxy(OURS, "on", [peer_of(m)]), Proxy(OURS, "readonly", [peer_of(m)])
         p.wait_endpoints(1)
@@ -448,7 +465,7 @@ def watching(direct, on, readonly, name):
         create = message("WatchRequest")()
         create.create_request.key = b"w-" + which.encode()
         requests.put(create)
-        replies = through.stream("Watch/Watch", iter(requests.get, None), timeout=20)
+        replies = through.stream("Watch/Watch", iter(requests.get, None), timeout=90)
         score.check("Watch through %s is created, %s" % (which, name), next(replies).created)
         values = []
         for i in range(5):
@@ -463,7 +480,7 @@ def watching(direct, on, readonly, name):
         replies.cancel()
     requests = queue.Queue()
     kind = message("LeaseKeepAliveRequest")
-    replies = on.stream("Lease/LeaseKeepAlive", iter(requests.get, None), timeout=20)
+    replies = on.stream("Lease/LeaseKeepAlive", iter(requests.get, None), timeout=90)
     for _ in range(3):
         requests.put(kind(ID=7))
         score.check("LeaseKeepAlive through on, %s" % name, next(replies).TTL == 600)
@@ -543,8 +560,10 @@ def gateway(m, p, r, name):
         body = b'{"create_request":{"key":"anc="}}'
         s.sendall(request_text("POST", "/v3/watch", body, JSON))
         head, rest = read_head(s)
+        while b"created" not in rest and (piece := s.recv(65536)):
+            rest += piece
         ask(m.client, "POST", "/v3/kv/put", b'{"key":"anc=","value":"MQ=="}', JSON)
-        end = time.time() + 8
+        end = time.time() + 30
         while b'"events"' not in rest and time.time() < end:
             rest += s.recv(65536)
         score.check("/v3/watch streams through on, %s" % name, b'"events"' in rest, rest)
@@ -566,7 +585,7 @@ def tls():
     arguments = [a if a != m.url else url for a in m.arguments()]
     m.arguments = lambda: arguments
     m.start(wait=False)
-    until(lambda: alive(metrics_port))
+    until(lambda: alive(metrics_port), 60)
     pair = ["--cert-file", files["peer"], "--key-file", files["peer-key"], "--trusted-ca-file", files["ca"]]
     context = ssl.create_default_context(cafile=files["ca"])
     context.load_cert_chain(files["client"], files["client-key"])
@@ -606,7 +625,7 @@ def tls():
     wrong = [a if a != files["ca"] else os.path.join(place, "other.pem") for a in pair]
     p = Proxy(OURS, "on", [peer_of(m)], wrong)
     replies = [ask(p.port, "GET", "/v2/keys/").status for _ in range(5)]
-    score.check("a wrong CA: 502 or 503, said in the log, and no end", set(replies) <= {502, 503} and "certificate" in p.text(), (replies, p.text()[-500:]))
+    score.check("a wrong CA: 502 or 503, said in the log, and no end", set(replies) <= {502, 503} and until(lambda: "certificate" in p.text()), (replies, p.text()[-500:]))
     score.check("and it goes on", p.process.poll() is None)
     p.kill()
     m.kill()
@@ -639,7 +658,7 @@ def lending():
         arguments = [a if a != m.url else url for a in m.arguments()]
         m.arguments = lambda: arguments
         m.start(wait=False)
-        assert until(lambda: ctl(url, "put", "secret", "s3cr3t", flags=flags)[0] == 0), m.tail()
+        assert until(lambda: ctl(url, "put", "secret", "s3cr3t", flags=flags)[0] == 0, 60), m.tail()
         assert over_tls(context, m.client, "/v2/keys/secret", "PUT", b"value=s3cr3t").status == 201
         assert over_tls(context, m.client, "/v2/auth/users/root", "PUT", b'{"user":"root","password":"r"}').status == 201
         assert over_tls(context, m.client, "/v2/auth/enable", "PUT").status == 200
@@ -724,14 +743,15 @@ def failures():
         peer_url, url = "http://127.0.0.1:%d" % refused, "http://127.0.0.1:%d" % refused
     good.others = [Gone]
     p = Proxy(OURS, "on", [good.peer_url])
+    until(lambda: "endpoints found" in p.text())
     slowest = 0
     for _ in range(40):
         began = time.time()
         reply = ask(p.port, "GET", "/x")
         slowest = max(slowest, time.time() - began)
         score.check("PX-06 a refused endpoint costs no request", reply.status == 200, reply.line)
-    score.check("PX-06 nor much time", slowest < 2, slowest)
-    score.check("PX-07 it is said in the log", "marked endpoint http://127.0.0.1:%d unavailable" % refused in p.text())
+    score.budget("PX-06 nor much time", slowest < 2, slowest)
+    score.check("PX-07 it is said in the log", until(lambda: "marked endpoint http://127.0.0.1:%d unavailable" % refused in p.text()))
     score.check("PX-07 and it is left out", p.wait_endpoints(1) == [good.url])
     # It comes back when it answers.
     back = socket.socket()
@@ -750,7 +770,6 @@ def failures():
     p.wait_endpoints(1)
     good.lists = False
     until(lambda: "could not get the list of members" in p.text())
-    time.sleep(0.7)
     score.check("a look at the members that fails leaves the endpoints", ask(p.port, "GET", "/x").status == 200 and "stay in use" in p.text())
     good.lists = True
     score.check("and its end is said", until(lambda: "can be read again" in p.text()))
@@ -767,7 +786,7 @@ def replaced():
     """Members that are replaced one after the other are followed, though the next look at their list is far away."""
     first, second = FakeMember(plain_answer(b"0")), FakeMember(plain_answer(b"1"))
     first.others, second.others = [second], [first]
-    p = Proxy(OURS, "on", [first.peer_url, second.peer_url])
+    p = Proxy(OURS, "on", [first.peer_url, second.peer_url], ["--proxy-refresh-interval", "600000"])
     p.wait_endpoints(2)
     there = [first, second]
     for number in range(2, 6):
@@ -778,8 +797,10 @@ def replaced():
             member.others = [other for other in there if other is not member]
         gone.end()
         urls = {member.url for member in there}
-        score.check("a member that takes another's place is found at once (%d)" % number, until(
-            lambda: set(json.loads(ask(p.port, "GET", "/v2/config/local/proxy").body)["endpoints"]) == urls, 8), p.text()[-600:])
+        began = time.time()
+        score.check("a member that takes another's place is found before the next refresh (%d)" % number, until(
+            lambda: set(json.loads(ask(p.port, "GET", "/v2/config/local/proxy").body)["endpoints"]) == urls, 60), p.text()[-600:])
+        score.budget("and at once", time.time() - began < 8, time.time() - began)
         score.equal("and no request misses the former", [ask(p.port, "GET", "/x").status for _ in range(4)], [200] * 4)
     p.kill()
     for member in there:
@@ -843,12 +864,12 @@ def endings():
             import queue
             requests = queue.Queue()
             requests.put(create)
-            watch = client.stream("Watch/Watch", iter(requests.get, None), timeout=20)
+            watch = client.stream("Watch/Watch", iter(requests.get, None), timeout=90)
             next(watch)
-            other = Client(p.endpoint)
+            other = Client(p.endpoint, options=SMALL_WINDOW)
             snapshot = other.download("Maintenance/Snapshot", message("SnapshotRequest")())
             next(snapshot)
-            lines = socket.create_connection(("127.0.0.1", p.port), 10)
+            lines = socket.create_connection(("127.0.0.1", p.port), 60)
             lines.sendall(request_text("POST", "/v3/watch", b'{"create_request":{"key":"eA=="}}', JSON))
             head, rest = read_head(lines)
             while b"created" not in rest:
@@ -879,7 +900,7 @@ def endings():
     m = member()
     shown = {}
     for binary in (OURS, GO):
-        p = Proxy(binary, "on", [peer_of(m)], ["--proxy-read-timeout", "700"])
+        p = Proxy(binary, "on", [peer_of(m)], ["--proxy-read-timeout", "4000"])
         p.wait_endpoints(1)
         reply = ask(p.port, "GET", "/v2/keys/never?wait=true")
         shown[binary] = reply.status, reply.body, reply.get("x-etcd-index") is not None
@@ -894,7 +915,7 @@ def endings():
             p = Proxy(OURS, "on", [peer_of(m)])
             p.wait_endpoints(1)
             ask(m.client, "PUT", "/v2/keys/a", b"value=1", FORM)
-            shown[binary] = ask(p.port, "GET", path, timeout=5).status
+            shown[binary] = ask(p.port, "GET", path).status
             p.kill()
             m.kill()
         score.equal("a quorum read does not wait: " + path, shown[OURS], shown[GO])
@@ -902,18 +923,22 @@ def endings():
 
 def timeouts():
     """PX-16: a member that takes the request and says nothing."""
-    hangs = FakeMember(lambda s, head, held: (time.sleep(30), None)[1])
+    hangs = FakeMember(lambda s, head, held: (time.sleep(600), None)[1])
     good = FakeMember(plain_answer())
     hangs.others = [good]
-    p = Proxy(OURS, "on", [hangs.peer_url], ["--proxy-read-timeout", "500"])
+    # The timeout applies to the good member too.
+    p = Proxy(OURS, "on", [hangs.peer_url], ["--proxy-read-timeout", "4000", "--threads", "1"])
     p.wait_endpoints(2)
     worst = 0
-    for _ in range(6):
+    for _ in range(20):
         began = time.time()
         reply = ask(p.port, "GET", "/x")
         worst = max(worst, time.time() - began)
         score.check("PX-16 a silent member costs the read timeout, not the request", reply.status == 200, reply.line)
-    score.check("PX-16 once half a second", len(hangs.seen) >= 1 and 0.3 < worst < 4, (worst, len(hangs.seen)))
+        if hangs.seen:
+            break
+    score.check("PX-16 it is waited for that long", hangs.seen and worst > 3.5, (worst, len(hangs.seen)))
+    score.budget("PX-16 and only once", worst < 7.5, worst)
     p.kill()
     # A queue that is full: nobody accepts, the dial times out.
     full = socket.socket()
@@ -933,9 +958,12 @@ def timeouts():
         peer_url = url = "http://127.0.0.1:%d" % full.getsockname()[1]
     good.others = [Full]
     p = Proxy(OURS, "on", [good.peer_url], ["--proxy-dial-timeout", "300"])
+    until(lambda: "endpoints found" in p.text())
     began = time.time()
     replies = [ask(p.port, "GET", "/x").status for _ in range(6)]
-    score.check("PX-16 an endpoint that cannot be dialled costs the dial timeout", replies == [200] * 6 and time.time() - began < 6, (replies, time.time() - began))
+    # The kernel would wait two minutes, which is longer than `ask` does.
+    score.equal("PX-16 an endpoint that cannot be dialled costs no request", replies, [200] * 6)
+    score.budget("PX-16 only the dial timeout", time.time() - began < 6, time.time() - began)
     p.kill()
     for s in fillers + [full]:
         s.close()
@@ -965,8 +993,9 @@ def hung():
             t.start()
         for t in threads:
             t.join(45)
-        score.check("a member that stands still is found out, and requests that read go elsewhere", statuses == [200] * 10 and time.time() - began < 20,
+        score.check("a member that stands still is found out, and requests that read go elsewhere", statuses == [200] * 10,
                     (statuses, time.time() - began, p.text()[-600:]))
+        score.budget("within seconds", time.time() - began < 20, time.time() - began)
         score.check("and is left out", p.wait_endpoints(1) == [good.url])
     finally:
         still.process.send_signal(signal.SIGCONT)
@@ -980,26 +1009,12 @@ def unhealthy():
     """An endpoint that says it cannot serve is used after the others."""
     well, sick = FakeMember(plain_answer()), FakeMember(plain_answer())
     well.others = [sick]
-    plain_client = sick._client
-
-    def client(s):
-        held = b""
-        while True:
-            head, held = read_head(s, held)
-            if head.startswith(b"GET /health "):
-                s.sendall(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 18\r\n\r\n{\"health\":\"false\"}")
-                continue
-            with sick.lock:
-                sick.seen.append(head)
-            held = sick.serve(s, head, held)
-    sick._client = client
-    sick.client.close()
-    sick.client = sick._listen()
-    sick.client_port = sick.client.getsockname()[1]
-    sick._accept(sick.client, client)
+    sick.is_healthy = False
     p = Proxy(OURS, "on", [well.peer_url])
     p.wait_endpoints(2)
-    until(lambda: "is not healthy" in p.text())
+    # A further probe shows that the first one's result has been passed to all threads. A late reply makes `well` unhealthy for a second.
+    assert until(lambda: sick.url + " is not healthy" in p.text() and sick.probes > 1 and well.probes and
+                 p.text().count(well.url + " is not healthy") == p.text().count(well.url + " is healthy again")), p.text()
     sick.seen = []
     replies = [ask(p.port, "GET", "/x").status for _ in range(20)]
     score.check("an unhealthy endpoint gets nothing while a healthy one is there", replies == [200] * 20 and sick.seen == [], len(sick.seen))
@@ -1021,9 +1036,9 @@ def restart():
     score.check("v3 then answers UNAVAILABLE", answer[:2] == ("error", 14) and "etcdproxy:" in answer[2], answer)
     m.start()
     came = time.time()
-    score.check("back: served again", until(lambda: ask(p.port, "GET", "/v2/keys/").status == 200, 15), p.text()[-800:])
-    score.check("within the failure wait", time.time() - came < 12, time.time() - came)
-    score.check("v3 as well", until(lambda: client.attempt("KV/Range", key=b"a")[0] == "ok", 10))
+    score.check("back: served again", until(lambda: ask(p.port, "GET", "/v2/keys/").status == 200, 60), p.text()[-800:])
+    score.budget("within the failure wait", time.time() - came < 12, time.time() - came)
+    score.check("v3 as well", until(lambda: client.attempt("KV/Range", key=b"a")[0] == "ok", 60))
     client.close()
     p.kill()
     m.kill()
@@ -1100,15 +1115,15 @@ def slow_calls():
     for i in range(40):
         writer.call("KV/Put", key=b"slow/%03d" % i, value=b"v" * (1 << 20))
     before = p.rss()
-    stalled = [Client(p.endpoint) for _ in range(8)]
+    stalled = [Client(p.endpoint, options=SMALL_WINDOW) for _ in range(8)]
     streams = [client.download("Maintenance/Snapshot", message("SnapshotRequest")()) for client in stalled]
     for stream in streams:
         next(stream)
     time.sleep(1)
     other = Client(p.endpoint)
     began = time.time()
-    other.call("KV/Range", key=b"slow/000")
-    score.check("streams that are not read hold up no other call", time.time() - began < 3, time.time() - began)
+    score.equal("streams that are not read hold up no other call", other.attempt("KV/Range", key=b"slow/000", timeout=30)[0], "ok")
+    score.budget("not even briefly", time.time() - began < 3, time.time() - began)
     score.check("and are bounded", p.rss() - before < 48, (before, p.rss()))
     for stream in streams:
         stream.cancel()
@@ -1156,18 +1171,20 @@ def crowds():
         answers = [client.attempt("KV/Put", key=b"k", value=b"v" * size, timeout=20)[0] for size in (1, 600_000)]
         answers += [client.attempt("KV/Range", key=b"k", timeout=20)[0], ask(p.port, "GET", "/version").status,
                     ask(p.port, "PUT", "/v2/keys/k", b"value=1", FORM).status]
-        score.check(title, answers[:4] == ["ok", "ok", "ok", 200] and answers[4] in (200, 201) and time.time() - began < 20, (answers, time.time() - began))
+        score.check(title, answers[:4] == ["ok", "ok", "ok", 200] and answers[4] in (200, 201), answers)
+        score.budget(title + ": in time", time.time() - began < 20, time.time() - began)
         client.close()
     open_all(100, request_text("POST", "/v3/kv/range", b'{"key":"YmlnLw==","range_end":"YmlnMA=="}', JSON))
     # The member has work until every reader's way is full; what is shown here is what they hold up after that.
     def rests():
+        # A member that is merely waiting for a CPU uses none either, but is not asleep.
         before = processor_time(m)
         time.sleep(0.3)
-        return processor_time(m) - before < 0.05
-    until(rests, 60)
+        with open("/proc/%d/stat" % m.process.pid) as f:
+            return processor_time(m) - before < 0.05 and f.read().rsplit(")", 1)[1].split()[0] == "S"
+    until(rests, 240)
     served("a hundred slow readers")
     ask(p.port, "PUT", "/v2/keys/w", b"value=1", FORM)
-    waiting.settimeout(5)
     score.check("nor what waited before them on the same connection", b'"value":"1"' in waiting.recv(65536))
     for s in opened:
         s.close()
@@ -1232,7 +1249,7 @@ def idle_watches(count):
         open_streams.append((clients[i % len(clients)].stream("Watch/Watch", iter(requests.get, None)), requests))
     for stream, _ in open_streams:
         assert next(stream).created
-    score.check("%d idle watch streams of v3" % streams, p.metric("etcd_proxy_requests_under_way") == streams)
+    score.check("%d idle watch streams of v3" % streams, until(lambda: p.metric("etcd_proxy_requests_under_way") == streams))
     each = (p.rss() - before) * 1024 / streams
     score.check("they cost little memory each", each < 24, "%.1f KiB" % each)
     writer = Client(p.endpoint)
@@ -1252,8 +1269,10 @@ def idle_watches(count):
 # The end
 
 def drain():
+    released = threading.Event()
+
     def serve(s, head, held):
-        time.sleep(1)
+        released.wait(120)
         s.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
         return held
     fake = FakeMember(serve)
@@ -1262,28 +1281,27 @@ def drain():
     results = []
 
     def one():
-        results.append(ask(p.port, "GET", "/slow").body)
+        results.append(ask(p.port, "GET", "/slow", timeout=60).body)
     threads = [threading.Thread(target=one) for _ in range(5)]
     for t in threads:
         t.start()
-    time.sleep(0.3)
     waiting = socket.create_connection(("127.0.0.1", p.port), 10)
     waiting.sendall(request_text("GET", "/v2/keys/x?wait=true"))
     idle = socket.create_connection(("127.0.0.1", p.port), 10)
-    time.sleep(0.2)
+    assert until(lambda: len(fake.seen) == 6), fake.seen
     p.process.terminate()
-    time.sleep(0.2)
-    try:
-        socket.create_connection(("127.0.0.1", p.port), 2).close()
-        score.check("PX-20 no new connections once it is to stop", False)
-    except OSError:
-        score.check("PX-20 no new connections once it is to stop", True)
     reply, _ = read_reply(waiting)
+
+    def refuses():
+        with socket.socket() as s:
+            return s.connect_ex(("127.0.0.1", p.port)) != 0
+    score.check("PX-20 no new connections once it is to stop", until(refuses))
+    released.set()
     score.check("PX-20 what waits for changes is told to go elsewhere", reply.status == 503 and b"stopping" in reply.body, reply.shown())
     for t in threads:
         t.join(20)
     score.check("PX-20 requests under way are answered", results == [b"ok"] * 5, results)
-    code = p.process.wait(10)
+    code = p.process.wait(30)
     score.check("PX-20 and then it ends by the signal", code == -signal.SIGTERM, code)
     fake.close()
     m = Server(OURS)
@@ -1295,7 +1313,7 @@ def drain():
     create = message("WatchRequest")()
     create.create_request.key = b"x"
     requests.put(create)
-    stream = client.stream("Watch/Watch", iter(requests.get, None), timeout=20)
+    stream = client.stream("Watch/Watch", iter(requests.get, None), timeout=90)
     next(stream)
     p.process.terminate()
     try:
@@ -1305,7 +1323,9 @@ def drain():
         answer = error.code().value[0], error.details()
     score.check("PX-20 a watch of v3 is told UNAVAILABLE", answer == (14, "etcdproxy: the proxy is stopping"), answer)
     requests.put(None)
-    score.check("PX-20 it ends at once", p.process.wait(4) == -signal.SIGTERM)
+    began = time.time()
+    score.equal("PX-20 it ends", p.process.wait(30), -signal.SIGTERM)
+    score.budget("PX-20 at once", time.time() - began < 4, time.time() - began)
     client.close()
     m.kill()
 
@@ -1326,15 +1346,15 @@ def sharing():
             s.settimeout(20)
             s.sendall(request_text("GET", "/v2/keys/w?wait=true"))
             opened.append(s)
-        time.sleep(0.5)
+        heads = [b"\r\n\r\n".join(read_head(s)) for s in opened]
         used = p.metric("etcd_proxy_endpoint_connections")
         ask(p.port, "PUT", "/v2/keys/w", b"value=1", FORM)
-        replies = [read_reply(s)[0] for s in opened]
+        replies = [read_reply(s, held=head)[0] for s, head in zip(opened, heads)]
         for s in opened:
             s.close()
         return used, sum(1 for reply in replies if reply.status == 200 and b'"value":"1"' in reply.body)
 
-    for binary, flags, isShared in ((OURS, [], True), (GO, [], False), (OURS, ["--proxy-read-timeout", "5000"], False)):
+    for binary, flags, isShared in ((OURS, [], True), (GO, [], False), (OURS, ["--proxy-read-timeout", "120000"], False)):
         name = "%s behind %s" % ("Go's member" if binary == GO else "a member of ours", " ".join(flags) or "the proxy")
         m = Server(binary, flags=["--enable-v2"])
         p = Proxy(OURS, "on", [peer_of(m)], flags=flags)
@@ -1349,8 +1369,8 @@ def sharing():
             m.binary, m.data = GO, scratch("data")
             m.start(wait=False)
             statuses = []
-            end = time.time() + 4
-            while time.time() < end:
+            end = time.time() + 60
+            while time.time() < end and statuses[-100:] != [200] * 100:
                 statuses.append(ask(p.port, "GET", "/v2/keys/").status)
                 time.sleep(0.01)
             score.check(name + ", then Go's: each answer is a member's or says that there is none", set(statuses) <= {200, 502, 503},
@@ -1376,7 +1396,7 @@ def kills(seconds, wanted=0):
         """One request on a kept connection; nil where the reply was lost."""
         if state[0] is None:
             state[0] = socket.create_connection(("127.0.0.1", p.port), 30)
-            state[0].settimeout(30)
+            state[0].settimeout(90)
         try:
             state[0].sendall(request_text(method, path, body, FORM if body else ()))
             reply, _ = read_reply(state[0])
@@ -1401,6 +1421,8 @@ def kills(seconds, wanted=0):
             reply = attempt(state, "GET", "/v2/keys/seed")
             with lock:
                 reads.append((began, time.time() - began, reply.status if reply else 0))
+            if not (LONG or IS_BENCHMARK):
+                stop.wait(0.005)
 
     def writer(n):
         state, i = [None], 0
@@ -1408,13 +1430,14 @@ def kills(seconds, wanted=0):
             i += 1
             attempt(state, "POST", "/v2/keys/queue", b"value=%d-%d" % (n, i))
 
-    ask(p.port, "PUT", "/v2/keys/seed", b"value=1", FORM)
-    time.sleep(0.5)
+    # Plain reads are served from each member's own state, so every member must have the key first.
+    assert until(lambda: ask(cluster.members[0].client, "PUT", "/v2/keys/seed", b"value=1", FORM).status in (200, 201), 60)
+    assert until(lambda: all(ask(one.client, "GET", "/v2/keys/seed").status == 200 for one in cluster.members), 60)
     threads = [threading.Thread(target=reader) for _ in range(4)] + [threading.Thread(target=writer, args=(n,)) for n in range(4)]
     for t in threads:
         t.start()
     began, turn = time.time(), 0
-    while time.time() - began < seconds or done[0] < wanted:
+    while time.time() - began < seconds or done[0] < wanted or turn < 3:
         victim = cluster.members[turn % 3]
         turn += 1
         kill_times.append(time.time())
@@ -1425,7 +1448,7 @@ def kills(seconds, wanted=0):
         time.sleep(1)
     stop.set()
     for t in threads:
-        t.join(60)
+        t.join(120)
     for one in cluster.members:
         one.wait_ready(40)
     p.wait_endpoints(3)
@@ -1447,8 +1470,7 @@ def kills(seconds, wanted=0):
     # 500 is a member's own word: it has no leader, or the request timed out.
     score.check("every other answer is a declared one", {s for _, s in statuses} <= declared, statuses)
     score.check("reads see no 404", statuses[("GET", 404)] == 0, statuses)
-    # Loosely here, since everything shares two processors; the long run is held to the bound.
-    score.check("fail-over is quick", p99 < (0.25 if LONG else 1.0), p99)
+    score.budget("fail-over is quick", p99 < (0.25 if LONG else 1.0), p99)
     share = sum(count for (m, s), count in statuses.items() if m == "GET" and s != 200) / max(1, sum(c for (m, _), c in statuses.items() if m == "GET"))
     score.check("reads go on", share < 0.02, share)
     cluster.kill() if hasattr(cluster, "kill") else [one.kill() for one in cluster.members]

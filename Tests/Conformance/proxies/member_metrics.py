@@ -25,10 +25,7 @@ def client_port():
     for binary in (OURS, GO):
         member, metrics_port = Server(binary), free_port()
         url = "http://127.0.0.1:%d" % metrics_port
-        front = proxy(OURS, member.endpoint, "--metrics-addr", url)
-        # The proxy opens this port after the one for clients.
-        front.port = metrics_port
-        front.wait_open()
+        proxy(OURS, member.endpoint, "--metrics-addr", url)
         page, own = fetch(url + "/metrics", 20)[1], fetch(url + "/proxy/metrics")[1]
         check_page(page)
         score.check("/proxy/metrics has only the proxy's", "etcd_server_" not in own)

@@ -5,7 +5,7 @@ usage: member_roles.py [part ...]
 import subprocess
 import types
 
-from support.clusters import Cluster
+from support.clusters import STEADY, Cluster
 from support.fronts import FrontProcess, Watch, proxy
 from support.lib import GO, OURS, Client, Score, free_port, message, need, until
 from support.pki_files import certificate_files
@@ -60,7 +60,7 @@ def check_all(members):
 
 
 def learner_and_witness():
-    cluster = mixed_cluster()
+    cluster = mixed_cluster(STEADY)
     voter, learner = cluster.members
     found = check_all(cluster.everyone)
     voter.kill()
@@ -87,7 +87,7 @@ def promotion():
 
 def outdated_list():
     """The member list calls a learner a voter, as it does for a moment when a replacement takes over an address."""
-    cluster = mixed_cluster()
+    cluster = mixed_cluster(STEADY)
     voter, learner = cluster.members
     for threads in ("1", "2"):
         listing = FakeMember(plain_answer())
@@ -102,7 +102,7 @@ def outdated_list():
 def gateway_with_tls():
     """Members that require client certificates and the PROXY protocol."""
     files = certificate_files("/O=etcd")
-    cluster = Cluster([OURS])
+    cluster = Cluster([OURS], ["--unsafe-no-fsync"])
     learner = cluster.add(OURS, learner=True)
     learner.wait_ready()
     ports = {member: free_port() for member in cluster.members}
@@ -118,11 +118,11 @@ def gateway_with_tls():
         return subprocess.run(words + ["https://%s%s" % (front.endpoint, path)], stdout=subprocess.PIPE, text=True).stdout
     for endpoint in endpoints:
         alone = gateway([endpoint], "--send-proxy-protocol")
-        score.check("the member is up", until(lambda: status(alone, "/health") == "200"))
+        score.check("the member is up", until(lambda: status(alone, "/health") == "200", 60))
     front = gateway(endpoints, "--send-proxy-protocol", "--cert", files["cert"], "--key", files["key"])
     score.equal("with a certificate, only the voter gets connections", [status(front, "/readyz/non_learner") for _ in range(6)], ["200"] * 6)
     front = gateway(endpoints, "--send-proxy-protocol")
-    score.check("without one, the log says what is missing", "set --cert and --key" in front.tail(), front.tail())
+    score.check("without one, the log says what is missing", until(lambda: "set --cert and --key" in front.tail()), front.tail())
     score.equal("and clients are still served", status(front, "/health"), "200")
 
 

@@ -48,6 +48,7 @@ def keeps_following():
         token = sign_in(direct)
         direct.call("KV/Put", key=b"k", value=event.encode(), metadata=token)
         client = Client(front.endpoint)
+        assert until(lambda: client.attempt("Maintenance/Status", metadata=token)[0] == "ok"), front.tail()
         score.check("the copy is current after " + event, until(lambda: client.call(
             "KV/Range", key=b"k", serializable=True, metadata=token).kvs[0].value == event.encode(), 20), front.tail())
         watch = Watch(front.endpoint, token)
@@ -58,7 +59,7 @@ def keeps_following():
 
     direct.call("Auth/AuthEnable")
     follows("enabling authentication")
-    score.check("the log names the interruption", "a member cancelled its watch" in front.tail(100), front.tail())
+    score.check("the log names the interruption", until(lambda: "a member cancelled its watch" in front.tail(100)), front.tail())
     direct.call("Auth/UserRevokeRole", name="mirror", role="mirror", metadata=sign_in(direct))
     direct.call("Auth/UserGrantRole", user="mirror", role="mirror", metadata=sign_in(direct))
     follows("a role was revoked and granted again")
@@ -78,7 +79,7 @@ def restart_in_an_outage():
         score.check("the mirror serves", serves_from_its_copy(front))
         # A clean stop records that authentication is off.
         front.process.terminate()
-        front.process.wait(15)
+        front.process.wait(60)
         fronts[index] = mirror(member, directories[index], *["--mirror-user", "mirror:pw"] * (index == 0))
         score.check("it serves after a restart", serves_from_its_copy(fronts[index]))
     direct.call("Auth/AuthEnable")

@@ -66,7 +66,8 @@ def renew(client, *leases, metadata=None):
 
 
 def isolation():
-    member = Server(OURS)
+    # A slow fsync would fail the health check.
+    member = Server(OURS, flags=["--unsafe-no-fsync"])
     direct = Client(member.endpoint)
     other = Client(proxy(OURS, member.endpoint, "--namespace", "other/", "--namespace-isolation").endpoint)
     foreign = [direct.call("Lease/LeaseGrant", TTL=600).ID, direct.call("Lease/LeaseGrant", TTL=600, ID=7).ID, other.call("Lease/LeaseGrant", TTL=600).ID]

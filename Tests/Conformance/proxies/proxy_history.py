@@ -9,7 +9,7 @@ import shutil
 import time
 import urllib.request
 
-from support.clusters import Cluster
+from support.clusters import STEADY, Cluster
 from support.fronts import ENV, FrontProcess, Watch, ctl, fetch, label
 from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, need, run, scratch, until, value
 
@@ -49,16 +49,16 @@ class Front:
     def metric(self, name):
         return value(fetch("http://%s/metrics" % self.pages)[1], name)
 
-    def read(self, key=b"k", **fields):
+    def read(self, key=b"k", timeout=20, **fields):
         """The value, None without the key, or the text of an error. Each read has a new connection, which a gateway may send elsewhere."""
         client = Client(self.endpoint, options=[("grpc.use_local_subchannel_pool", 1)])
-        result = client.attempt("KV/Range", key=key, timeout=3, **fields)
+        result = client.attempt("KV/Range", key=key, timeout=timeout, **fields)
         client.close()
         return result[2] if result[0] == "error" else result[1].kvs[0].value if result[1].kvs else None
 
     def first_answer(self, **fields):
         """The first result that is no error, in a list. A wrong answer must not be hidden by a later right one."""
-        return until(lambda: [found for found in [self.read(**fields)] if not isinstance(found, str)])
+        return until(lambda: [found for found in [self.read(**fields)] if not isinstance(found, str)], 60)
 
     def saved_peers(self):
         with open(os.path.join(self.data, "proxy", "cluster")) as file:
@@ -75,6 +75,7 @@ def reinstall(member):
     """The machine comes back empty, as a cluster of its own."""
     member.kill()
     member.data, member.initial = scratch("data"), "%s=%s" % (member.name, member.peer_url)
+    member.flags = FAST
     member.start()
 
 
@@ -118,7 +119,7 @@ def go_back(member, fill_directory, writes):
 def open_watch(front):
     watch = Watch(front.endpoint)
     watch.create(b"k")
-    assert watch.next(10).created, front.name
+    assert watch.next().created, front.name
     return watch
 
 
@@ -142,7 +143,8 @@ def restores(binaries=(OURS, GO), writes=8, save=snapshot_of):
         for front, watch in zip(sharing, watches):
             assert watch.events(1)[0][3] == b"undone", front.name
         for front in fronts:
-            assert [front.read(), front.read(serializable=True), front.read(serializable=True)] == [b"undone"] * 3, front.name
+            assert front.read() == b"undone", front.name
+            assert until(lambda: [front.read(serializable=True), front.read(serializable=True)] == [b"undone"] * 2), front.name
         assert until(lambda: stopped.metric("etcd_proxy_mirror_revision") >= 5)
         stopped.stop()
 
@@ -154,7 +156,7 @@ def restores(binaries=(OURS, GO), writes=8, save=snapshot_of):
         stopped.start()
         at = " at %s, %d writes ahead: " % (label(binary), writes)
         for front, watch in zip(sharing, watches):
-            reply = watch.next(15)
+            reply = watch.next(60)
             score.check(front.name + at + "the open watch ends as compacted",
                         getattr(reply, "canceled", False) and reply.compact_revision > 0, reply)
         for front in fronts:
@@ -170,7 +172,7 @@ def restores(binaries=(OURS, GO), writes=8, save=snapshot_of):
             for front in fronts:
                 score.equal(front.name + at + "/history is passed on", json.loads(fetch("http://%s/history" % front.endpoint)[1])["history"], own)
                 score.check(front.name + at + "the metrics name the timeline",
-                            until(lambda: own["timeline"] in fetch("http://%s/metrics" % front.endpoint)[1], 5))
+                            until(lambda: own["timeline"] in fetch("http://%s/metrics" % front.endpoint)[1]))
 
         # A plain restart is no change of history.
         member.stop()
@@ -178,7 +180,7 @@ def restores(binaries=(OURS, GO), writes=8, save=snapshot_of):
         put(member, b"later")
         put(member, b"later", b"ns/k")
         for front, watch in zip(sharing, watches):
-            score.equal(front.name + at + "a watch outlasts a restart", [event[3] for event in watch.events(1, 15)], [b"later"])
+            score.equal(front.name + at + "a watch outlasts a restart", [event[3] for event in watch.events(1)], [b"later"])
         for each in [front.running for front in fronts] + [member]:
             each.kill()
 
@@ -195,19 +197,20 @@ def every_kind(members):
 
 def json_read(front):
     request = urllib.request.Request("http://%s/v3/kv/range" % front.endpoint, b'{"key":"aw=="}')
-    with urllib.request.urlopen(request, timeout=5) as reply:
+    with urllib.request.urlopen(request, timeout=30) as reply:
         return [pair["value"] for pair in json.load(reply).get("kvs", [])]
 
 
 def strangers():
     """One of three machines comes back empty. Running, restarted and new proxies all stay with the other two."""
     for binary in (OURS, GO):
-        cluster = Cluster([binary] * 3, FAST)
+        cluster = Cluster([binary] * 3, [*STEADY, "--enable-v2"])
         members, at = sorted(cluster.members, key=lambda member: member.peer_url), " at %s: " % label(binary)
         put(members[0], b"v")
         running, restarted = every_kind(members), [Front("http", members), Front("grpc", members)]
         for front in running + restarted:
             assert front.first_answer() == [b"v"], front.name
+            assert until(lambda: front.metric("etcd_proxy_history_provisional") == 0), front.name
         for front in restarted:
             front.stop()
         cluster.lead(members[1])
@@ -215,7 +218,7 @@ def strangers():
         for front in restarted:
             front.start()
         for front in running + restarted + [Front("http", members), Front("grpc", members), Front("gateway", members)]:
-            score.check(front.name + at + "the stranger is counted", until(lambda: front.metric("etcd_proxy_history_refused_endpoints") == 1))
+            score.check(front.name + at + "the stranger is counted", until(lambda: front.metric("etcd_proxy_history_refused_endpoints") == 1, 60))
             score.equal(front.name + at + "reads", [front.read() for _ in range(6)], [b"v"] * 6)
             if front.kind == "http":
                 score.equal(front.name + at + "reads in JSON", [json_read(front) for _ in range(6)], [["dg=="]] * 6)
@@ -226,7 +229,7 @@ def strangers():
         # A proxy without a history that sees only these two cannot choose. One with a history does not leave it in a short outage.
         undecided = Front("grpc", members[:2])
         score.check("a tie" + at + "the health check says why", until(lambda: "different histories" in fetch("http://%s/health" % undecided.endpoint)[1]))
-        score.check("a tie" + at + "reads fail", isinstance(undecided.read(), str) and undecided.metric("etcd_proxy_history_undecided") == 1)
+        score.check("a tie" + at + "reads fail", isinstance(undecided.read(timeout=3), str) and undecided.metric("etcd_proxy_history_undecided") == 1)
         for member in members[1:]:
             member.kill()
         for front in restarted:
@@ -234,8 +237,10 @@ def strangers():
             front.start()
             score.check(front.name + at + "an outage is reported after a restart",
                         until(lambda: "no member of cluster" in fetch("http://%s/health" % front.endpoint)[1]))
-            score.check(front.name + at + "reads fail meanwhile", isinstance(front.read(), str))
+            score.check(front.name + at + "reads fail meanwhile", isinstance(front.read(timeout=3), str))
         for member in members[1:]:
+            # They must be back within the 30 seconds after which a proxy turns to the stranger.
+            member.flags = FAST
             member.start(wait=False)
         for front in restarted:
             score.equal(front.name + at + "reads after the outage", front.first_answer(), [b"v"])
@@ -277,24 +282,25 @@ def long():
     """Restores that leave the cluster behind the proxies, and an outage that outlasts the wait for a minority."""
     restores(writes=0)
     restores([OURS], writes=0, save=volume_of)
-    cluster = Cluster([OURS] * 3, FAST)
+    cluster = Cluster([OURS] * 3, [*STEADY, "--enable-v2"])
     members = cluster.members
     put(members[0], b"v")
     fronts = every_kind(members)
     for front in fronts:
         assert front.first_answer() == [b"v"], front.name
+        assert until(lambda: front.metric("etcd_proxy_history_provisional") == 0), front.name
     cluster.kill()
     reinstall(members[0])
     put(members[0], b"stranger")
     for front in fronts:
-        score.check(front.name + ": the only cluster is served in the end", until(lambda: front.read() == b"stranger", 60))
+        score.check(front.name + ": the only cluster is served in the end", until(lambda: front.read() == b"stranger", 120))
         score.equal(front.name + ": provisionally", front.metric("etcd_proxy_history_provisional"), 1)
     time.sleep(2)  # for a wrong member list to be installed and saved
     score.equal("the stranger's peers are not saved", fronts[0].saved_peers(), sorted(member.peer_url for member in members))
     for member in members[1:]:
         member.start(wait=False)
     for front in fronts:
-        score.check(front.name + ": it returns to its members", until(lambda: front.read() == b"v"))
+        score.check(front.name + ": it returns to its members", until(lambda: front.read() == b"v", 60))
         score.equal(front.name + ": and stays", [front.read() for _ in range(6)], [b"v"] * 6)
 
 

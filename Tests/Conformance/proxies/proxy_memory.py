@@ -48,7 +48,7 @@ def waiting_requests():
     member.process.send_signal(signal.SIGSTOP)
     kind, stub = client.stubs["KV/Range"]
     reads = [stub.future(kind(key=LONG), timeout=120) for _ in range(400)]
-    score.check("most of them are ended", until(lambda: sum(read.done() for read in reads) > 300, 60))
+    score.check("most of them are ended", until(lambda: sum(read.done() for read in reads) > 300, 110))
     score.check("the proxy stays within its limit", peak_megabytes(front) < 400, peak_megabytes(front))
 
 

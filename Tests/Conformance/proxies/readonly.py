@@ -5,6 +5,7 @@ usage: readonly.py [part ...]
 import base64
 import json
 
+from support.clusters import STEADY
 from support.fronts import proxy
 from support.lib import GO, NEWERCTL, OURCTL, OURS, Client, Score, Server, message, need, need_newer, pb, run, scratch, until
 from support.proxies import Proxy, ask
@@ -58,7 +59,8 @@ def every_call():
 
 
 def every_page():
-    member = Server(OURS, flags=["--serve-discovery"])
+    # A slow fsync would fail the health checks.
+    member = Server(OURS, flags=["--serve-discovery", "--unsafe-no-fsync"])
     token = ask(member.client, "GET", "/new").body.decode().rsplit("/", 1)[1]
     pages = ["/version", "/health", "/livez/serializable_read", "/readyz/linearizable_read", "/v2/keys/", "/v2/members", "/v2/machines", "/v2/stats/store",
              "/v2/auth/enable", "/v2/auth/users", "/diagnosis", "/diagnosis/events", "/console/space", "/%76ersion", "/%s/_config/size" % token]
@@ -97,7 +99,7 @@ def websockets():
 def tools():
     """With users, a learner and a witness."""
     need_newer()
-    cluster = mixed_cluster()
+    cluster = mixed_cluster([*STEADY, "--bcrypt-cost", "4", "--unsafe-no-fsync"])
     member = cluster.members[0]
     Client(member.endpoint).call("KV/Put", key=b"k", value=b"v")
     enable_users(Client(member.endpoint))
@@ -106,7 +108,7 @@ def tools():
     for name, front in fronts(member).items():
         for program, commands in ((NEWERCTL, shared), (OURCTL, shared + [["events"], ["doctor"], ["space"]])):
             def ctl(*words):
-                return run([program, "--endpoints", front.endpoint, "--user", "root:secret", "--command-timeout", "20s", *words], timeout=60)
+                return run([program, "--endpoints", front.endpoint, "--user", "root:secret", "--dial-timeout=20s", "--command-timeout=20s", *words], timeout=60)
             for words in commands:
                 code, out, err = ctl(*words)
                 # The doctor has advice for such a cluster.

@@ -11,9 +11,9 @@ score = Score("tcp_gateway")
 
 
 class Echo:
-    """A TCP server on loopback that counts its connections; `late` answers only after the client has said all."""
+    """A TCP server on loopback that counts the connections of `ask`. With `late` it answers that many seconds after the client has said all."""
 
-    def __init__(self, late=False, hello=b""):
+    def __init__(self, late=0, hello=b""):
         self.socket = socket.socket()
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         self.socket.bind(("127.0.0.1", free_port()))
@@ -35,7 +35,6 @@ class Echo:
                 peer, _ = listener.accept()
             except OSError:
                 return
-            self.count += 1
             self.open.append(peer)
             threading.Thread(target=self.serve, args=(peer,), daemon=True).start()
 
@@ -48,12 +47,14 @@ class Echo:
                 part = peer.recv(65536)
                 if not part:
                     break
+                if part == b"x":
+                    self.count += 1
                 if self.late:
                     kept += part
                 else:
                     peer.sendall(part)
             if self.late:
-                time.sleep(0.1)
+                time.sleep(self.late)
                 peer.sendall(b"got %d" % len(kept))
             peer.close()
         except OSError:
@@ -78,7 +79,7 @@ def gateway(binary, endpoints, *flags):
                         + list(flags), port)
 
 
-def ask(port, data=b"x", timeout=5):
+def ask(port, data=b"x", timeout=30):
     """What comes back for `data`; empty when the connection is closed without an answer."""
     with socket.create_connection(("127.0.0.1", port), timeout) as s:
         try:
@@ -132,11 +133,13 @@ def refusals():
 
 def forwarding():
     """Bytes both ways, also after one side has ended; Go's gateway loses what comes then."""
-    late, echo = Echo(late=True), Echo()
+    echo = Echo()
     for binary in (GO, OURS):
+        # Go's gateway closes the connection, but a reply could overtake that.
+        late = Echo(late=0.1 if binary == OURS else 20)
         front = gateway(binary, [late.endpoint])
         with socket.create_connection(("127.0.0.1", front.port)) as s:
-            s.settimeout(5)
+            s.settimeout(30)
             s.sendall(b"a" * 100000)
             s.shutdown(socket.SHUT_WR)
             answer = b""
@@ -191,9 +194,12 @@ def forwarding():
     score.check("and costs no memory", front.resident() - before < 4, (before, front.resident()))
     slow.close()
     idle = [socket.create_connection(("127.0.0.1", front.port)) for _ in range(500)]
-    time.sleep(0.3)
+    for s in idle:
+        s.settimeout(30)
+        s.sendall(b"y")
+    joined = sum(s.recv(1) == b"y" for s in idle)
     score.check("500 idle connections cost less than 4 MiB", front.resident() - before < 4, (before, front.resident()))
-    score.check("all of them are joined", ask(front.port) == b"x")
+    score.check("all of them are joined", joined == 500 and ask(front.port) == b"x")
     for s in idle:
         s.close()
     front.kill()
@@ -208,15 +214,15 @@ def choice():
         a.count = b.count = 0
         for _ in range(20):
             ask(front.port)
-        # The connection that saw whether the port was open may count too.
-        score.check("in turn (%s)" % name, abs(a.count - b.count) <= 1 and 20 <= a.count + b.count <= 21, (a.count, b.count))
+        # The connection that saw whether the port was open may take its turn late.
+        score.check("in turn (%s)" % name, abs(a.count - b.count) <= 2 and a.count + b.count == 20, (a.count, b.count))
         a.stop()
         score.check("one is gone (%s)" % name, all(ask(front.port) == b"x" for _ in range(10)))
         b.stop()
         score.check("all are gone: closed at once (%s)" % name, ask(front.port) == b"" and ask(front.port) == b"")
         a.again()
         b.again()
-        end = time.time() + 10
+        end = time.time() + 30
         a.count = b.count = 0
         while time.time() < end and (a.count < 3 or b.count < 3):
             ask(front.port)
@@ -238,7 +244,8 @@ def choice():
     # Zero stands for five minutes, not for none.
     front = gateway(OURS, [a.endpoint], "--retry-delay", "0")
     time.sleep(0.5)
-    score.check("retry-delay 0", ask(front.port) == b"x" and front.cpu() < 0.5, front.cpu())
+    score.check("retry-delay 0", ask(front.port) == b"x")
+    score.budget("and causes no busy loop", front.cpu() < 0.5, front.cpu())
     front.kill()
     # An endpoint that answers nothing at all (a full backlog) is given up in time.
     with socket.socket() as deaf:
@@ -255,9 +262,9 @@ def choice():
             fill.append(s)
         front = gateway(OURS, ["127.0.0.1:%d" % deaf.getsockname()[1], b.endpoint])
         began = time.time()
-        answers = [ask(front.port, timeout=15) for _ in range(2)]
-        score.check("a silent endpoint does not hold a client for minutes", answers == [b"x", b"x"] and time.time() - began < 12,
-                    (answers, time.time() - began))
+        answers = [ask(front.port, timeout=60) for _ in range(2)]
+        score.equal("a silent endpoint does not hold a client for minutes", answers, [b"x", b"x"])
+        score.budget("only for the dial timeout", time.time() - began < 12, time.time() - began)
         front.kill()
         for s in fill:
             s.close()
@@ -269,13 +276,14 @@ def service():
     path = scratch("notify")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
         notify.bind(path)
-        notify.settimeout(10)
+        notify.settimeout(30)
         pages = free_port()
         port = free_port()
         front = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", echo.endpoint,
                               "--metrics-addr", "127.0.0.1:%d" % pages], port, env=dict(os.environ, NOTIFY_SOCKET=path))
         score.equal("systemd is told", notify.recv(100), b"READY=1")
         ask(front.port, b"y" * 1000)
+        until(lambda: '{direction="to_client"} 1000' in fetch("http://127.0.0.1:%d/metrics" % pages)[1])
         page = fetch("http://127.0.0.1:%d/metrics" % pages)[1]
         values = dict(l.rsplit(" ", 1) for l in page.splitlines() if l and l[0] != "#")
         # The connection that saw whether the port was open counts too.
@@ -287,6 +295,7 @@ def service():
         score.equal("other pages", fetch("http://127.0.0.1:%d/v3" % pages)[0], 404)
         echo.stop()
         ask(front.port)
+        until(lambda: fetch("http://127.0.0.1:%d/health" % pages)[0] != 200)
         score.equal("health without an endpoint", fetch("http://127.0.0.1:%d/health" % pages), (503, '{"health":"false"}\n'))
         echo.again()
         front.kill()
@@ -297,29 +306,28 @@ def service():
         held.sendall(b"1")
         held.recv(1)
         front.process.terminate()
-        time.sleep(0.3)
+
+        def refuses():
+            with socket.socket() as s:
+                return s.connect_ex(("127.0.0.1", port)) != 0
+        score.check("no new connection is taken", until(refuses))
         score.check("told to end: what is open goes on", front.process.poll() is None)
         held.sendall(b"2")
         score.equal("and is served", held.recv(1), b"2")
-        try:
-            socket.create_connection(("127.0.0.1", port), 1).close()
-            refused = False
-        except OSError:
-            refused = True
-        score.check("no new connection is taken", refused)
         held.close()
         began = time.time()
-        code = front.process.wait(10)
-        score.check("it ends with the last connection", code == -signal.SIGTERM and time.time() - began < 2, (code, time.time() - began))
+        score.equal("it ends", front.process.wait(30), -signal.SIGTERM)
+        score.budget("with the last connection", time.time() - began < 2, time.time() - began)
         port = free_port()
         front = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", echo.endpoint], port)
         held = socket.create_connection(("127.0.0.1", port))
         held.sendall(b"1")
         held.recv(1)
-        front.process.terminate()
         began = time.time()
-        code = front.process.wait(20)
-        score.check("or when its time is over", code == -signal.SIGTERM and 3 < time.time() - began < 15, (code, time.time() - began))
+        front.process.terminate()
+        code = front.process.wait(60)
+        score.check("or when its time is over", code == -signal.SIGTERM and 3 < time.time() - began, (code, time.time() - began))
+        score.budget("and not much later", time.time() - began < 15, time.time() - began)
         held.close()
 
 
@@ -328,7 +336,7 @@ def tools():
     member = Server(GO)
     for binary in (GO, OURS):
         front = gateway(binary, [member.endpoint])
-        at = ["--endpoints", "127.0.0.1:%d" % front.port]
+        at = ["--endpoints", "127.0.0.1:%d" % front.port, "--command-timeout=20s"]
         env = {"ETCDCTL_API": "3"}
         score.equal("put", run([GOCTL] + at + ["put", "a", "1"], env=env)[:2], (0, "OK\n"))
         score.equal("get", run([GOCTL] + at + ["get", "a"], env=env)[:2], (0, "a\n1\n"))

@@ -5,6 +5,8 @@ from support.lib import _running
 import urllib.error
 
 ENV = {"ETCDCTL_API": "3"}
+# Keeps a client's flow-control window small, so that a stream that is not read stays unfinished.
+SMALL_WINDOW = [("grpc.http2.bdp_probe", 0)]
 
 
 class FrontProcess:
@@ -22,17 +24,23 @@ class FrontProcess:
     def endpoint(self):
         return "127.0.0.1:%d" % self.port
 
-    def wait_open(self, seconds=20):
+    def wait_open(self, seconds=60):
+        # The port for metrics is opened after the one for clients.
+        metrics = re.findall(r"--metrics-addr (?:http://|https://)?127\.0\.0\.1:(\d+)", " ".join(self.process.args))
+        for port in [self.port, *map(int, metrics)]:
+            self.wait_port(port, seconds)
+
+    def wait_port(self, port, seconds):
         end = time.time() + seconds
         while time.time() < end:
             if self.process.poll() is not None:
                 raise AssertionError("ended with %s at start:\n%s" % (self.process.returncode, self.tail()))
             try:
-                socket.create_connection(("127.0.0.1", self.port), 1).close()
+                socket.create_connection(("127.0.0.1", port), 1).close()
                 return
             except OSError:
                 time.sleep(0.02)
-        raise AssertionError("port %d is not open:\n%s" % (self.port, self.tail()))
+        raise AssertionError("port %d is not open:\n%s" % (port, self.tail()))
 
     def tail(self, lines=25):
         with open(self.log, "rb") as f:
@@ -56,7 +64,7 @@ class FrontProcess:
         self.process.wait()
 
 
-def fetch(url, timeout=5):
+def fetch(url, timeout=30):
     """(status, body) of a page."""
     try:
         with urllib.request.urlopen(url, timeout=timeout) as reply:
@@ -73,12 +81,19 @@ def proxy(binary, endpoints, *flags, wait=True, port=None):
                          "--endpoints", ",".join(endpoints)] + list(flags), port, wait=wait)
 
 
+def wait_connected(front):
+    """Waits until a proxy reaches a member. After an outage it dials with a backoff."""
+    client = Client(front.endpoint)
+    assert until(lambda: client.attempt("Maintenance/Status")[0] == "ok", 60), front.tail()
+    client.close()
+
+
 def label(binary):
     return "ours" if binary == OURS else "Go"
 
 
-def ctl(endpoint, *arguments, timeout=30, input=None):
-    return run([GOCTL, "--endpoints", endpoint] + list(arguments), timeout=timeout, input=input, env=ENV)
+def ctl(endpoint, *arguments, timeout=60, input=None):
+    return run([GOCTL, "--endpoints", endpoint, "--dial-timeout=20s", "--command-timeout=20s"] + list(arguments), timeout=timeout, input=input, env=ENV)
 
 
 class Watch:
@@ -119,13 +134,13 @@ class Watch:
         request.progress_request.SetInParent()
         self.requests.put(request)
 
-    def next(self, timeout=5):
+    def next(self, timeout=30):
         try:
             return self.replies.get(timeout=timeout)
         except queue.Empty:
             return None
 
-    def events(self, count, timeout=10):
+    def events(self, count, timeout=60):
         """So many events, and their watch numbers."""
         found = []
         end = time.time() + timeout

@@ -36,7 +36,7 @@ class Proxy:
             self.wait_listening()
         return self
 
-    def wait_listening(self, seconds=25):
+    def wait_listening(self, seconds=60):
         end = time.time() + seconds
         while time.time() < end:
             if self.process.poll() is not None:
@@ -48,7 +48,7 @@ class Proxy:
                 time.sleep(0.02)
         raise AssertionError("%s does not listen:\n%s" % (self.binary, self.text()[-3000:]))
 
-    def wait_endpoints(self, count=1, seconds=30):
+    def wait_endpoints(self, count=1, seconds=60):
         """Waits until that many endpoints are available."""
         end = time.time() + seconds
         found = None
@@ -213,6 +213,7 @@ class FakeMember:
         self.peer_port = self.peer.getsockname()[1]
         self.others = list(others)
         self.lists = True
+        self.is_healthy, self.probes, self.has_ended = True, 0, False
         # A proxy refuses listed members that report another one.
         self.cluster_id = CLUSTER_ID
         self._accept(self.peer, self._members)
@@ -237,6 +238,9 @@ class FakeMember:
 
     def _guard(self, handler, s):
         with self.lock:
+            # A connection that was accepted just before `end` must not outlive it.
+            if self.has_ended:
+                return s.close()
             self.connected.append(s)
         try:
             handler(s)
@@ -271,7 +275,9 @@ class FakeMember:
                 return  # it knows HTTP/1.1 only
             if head.startswith(b"GET /health "):
                 # The proxy's own question; it is none of the requests that are looked at.
-                s.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 17\r\n\r\n{\"health\":\"true\"}")
+                self.probes += 1
+                s.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 17\r\n\r\n{\"health\":\"true\"}" if self.is_healthy else
+                          b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 18\r\n\r\n{\"health\":\"false\"}")
                 continue
             if head.startswith(b"GET /history "):
                 # The proxy checks each new connection. Go members do not know the path either.
@@ -287,6 +293,7 @@ class FakeMember:
         """As its process ends: its ports refuse, and whoever is connected hears of it."""
         self.close()
         with self.lock:
+            self.has_ended = True
             for s in self.connected:
                 try:
                     s.shutdown(socket.SHUT_RDWR)

@@ -22,9 +22,9 @@ def only_reads(name, request):
     return request.action == 0 if name in ("Alarm", "Downgrade") else name in READS
 
 
-def mixed_cluster():
+def mixed_cluster(flags=()):
     """One member with data, a witness and a learner. The learner is the last of `members`."""
-    cluster = WitnessCluster([OURS])
+    cluster = WitnessCluster([OURS], flags)
     cluster.add(OURS, learner=True).wait_ready()
     until(lambda: not re.search('etcdcluster":"(not_decided|3.0.0)"', cluster.members[0].get("/version")))
     return cluster
