@@ -2,6 +2,18 @@
 import json, threading
 from support.lib import *
 
+# Flags with which a member or an fsync that stalls for three seconds causes no election. They raise the shortest TTL of a lease to 6 s.
+STEADY = ["--election-timeout", "4000"]
+# For cases whose budgets hold at the default election timeout.
+STEADY_UNLESS_TIMED = [] if IS_BENCHMARK else STEADY
+# By default etcdctl waits 2 s for a connection and 5 s for a response.
+PATIENT_ETCDCTL = {"ETCDCTL_DIAL_TIMEOUT": "20s", "ETCDCTL_COMMAND_TIMEOUT": "25s"}
+# Log lines that a healthy member writes on a busy machine.
+SLOWNESS = re.compile(r"sync duration of|slow fdatasync|took too long|v3rpc: \S+ of \S+ took|heartbeat on time|likely overloaded|clock difference|clock drift")
+# The error for a membership change that an earlier attempt has made.
+ALREADY_DONE = {"Cluster/MemberAdd": "etcdserver: Peer URLs already exists", "Cluster/MemberRemove": "etcdserver: member not found",
+                "Cluster/MemberPromote": "etcdserver: can only promote a learner member"}
+
 
 class ClusterMember(Server):
     """One member of a `Cluster`; it may be stopped and started again, also as another program's."""
@@ -35,12 +47,28 @@ class ClusterMember(Server):
         return ["--listen-client-urls", "http://%s,https://%s" % (self.endpoint, self.endpoint), "--cert-file", self.cluster.pair[0],
                 "--key-file", self.cluster.pair[1]]
 
-    def call(self, method, timeout=10, **fields):
+    def call(self, method, timeout=30, **fields):
         client = Client(self.endpoint)
         try:
             return client.call(method, timeout=timeout, **fields)
         finally:
             client.close()
+
+    def read_range(self, **fields):
+        """A linearizable read that outlasts an election. The first response counts."""
+        import grpc
+        for _ in range(3):
+            try:
+                return self.call("KV/Range", **fields)
+            except grpc.RpcError as error:
+                if error.details() not in ("etcdserver: leader changed", "etcdserver: no leader"):
+                    raise
+                print("REPEATED: a read at %s, which met an election" % self.name, flush=True)
+                self.wait_ready()
+        return self.call("KV/Range", **fields)
+
+    def active_peers(self):
+        return len(re.findall(r"(?m)^etcd_network_active_peers{.*} 1$", self.get("/metrics")))
 
     def status(self):
         return self.call("Maintenance/Status")
@@ -93,7 +121,7 @@ class Cluster:
     def up(self):
         return [m for m in self.members if m.is_up()]
 
-    def leader(self, seconds=15):
+    def leader(self, seconds=40):
         """The member that all that are up agree on."""
         end = time.time() + seconds
         while time.time() < end:
@@ -113,9 +141,29 @@ class Cluster:
 
     def lead(self, member):
         """Makes a member the leader."""
-        if self.leader() is not member:
-            self.leader().call("Maintenance/MoveLeader", targetID=member.member_id)
-            self.leader()
+        import grpc
+        failure = None
+        for _ in range(4):
+            leader = self.leader()
+            if leader is member:
+                return
+            if failure:
+                print("REPEATED: the transfer of leadership to %s: %s" % (member.name, failure), flush=True)
+            try:
+                leader.call("Maintenance/MoveLeader", targetID=member.member_id)
+                failure = "another member was elected"
+            except grpc.RpcError as error:
+                failure = error.details()
+        assert self.leader() is member, "%s does not become the leader: %s\n%s" % (member.name, failure, self.tails())
+
+    def await_links(self):
+        """Waits until each running member is connected to all other running members, and to no others."""
+        assert until(lambda: all(member.active_peers() == len(self.up()) - 1 for member in self.up()), 40), self.tails()
+
+    def catch_up(self):
+        """Returns when each running member has applied every acknowledged write."""
+        for member in self.up():
+            member.read_range(key=b"barrier")
 
     def restart(self, member, binary):
         """Starts a program from a member's data directory."""
@@ -150,23 +198,27 @@ class Cluster:
         self.retry("Cluster/MemberRemove", message("MemberRemoveRequest")(ID=gone))
         return gone
 
-    def retry(self, method, request, seconds=20):
-        """A call to any member, again while the cluster settles."""
+    def retry(self, method, request, seconds=40):
+        """A call to any member, again while the cluster settles. None if a membership change was made by an attempt that timed out."""
         end = time.time() + seconds
-        last = None
+        last, may_be_done = None, False
         while time.time() < end and self.up():
             for member in self.up():
                 client = Client(member.endpoint)
                 try:
-                    return client.call(method, request, timeout=5)
+                    return client.call(method, request, timeout=15)
                 except client.grpc.RpcError as error:
+                    if may_be_done and error.details() == ALREADY_DONE.get(method):
+                        print("REPEATED: %s, which had taken effect without a response" % method, flush=True)
+                        return None
                     last = error
+                    may_be_done |= error.code().name == "DEADLINE_EXCEEDED" or "timed out" in error.details()
                 finally:
                     client.close()
             time.sleep(0.2)
         raise AssertionError("%s: %s" % (method, last))
 
-    def hashes(self, seconds=15):
+    def hashes(self, seconds=40):
         """HashKV of every member at one revision that all have reached."""
         revision = max(m.status().header.revision for m in self.up())
         end = time.time() + seconds
@@ -180,7 +232,7 @@ class Cluster:
 
     def is_equal(self):
         """All members hold the same keys; compactions may be under way on some."""
-        for _ in range(20):
+        for _ in range(150):
             found = self.hashes()
             if len(set(found.values())) == 1:
                 return True
@@ -213,6 +265,9 @@ class Load:
     """Writers that never stop asking, spread over the members; what was acknowledged is remembered, and the longest time
     that one of them went without an answer."""
 
+    # Go members return these with the code UNKNOWN, during a transfer of leadership and at the client's deadline.
+    GO_RETRIES = ("raft proposal dropped", "context deadline exceeded")
+
     def __init__(self, cluster, writers=2, pause=0.002):
         self.cluster, self.pause = cluster, pause
         self.acknowledged, self.errors, self.gap, self.count = {}, [], 0, 0
@@ -231,6 +286,7 @@ class Load:
         clients, count, place = {m.endpoint: Client(m.endpoint, options=soon) for m in self.cluster.members}, 0, number
         for client in clients.values():
             client.attempt("KV/Range", key=b"load", serializable=True, timeout=3)
+        first_key = 0
         while not self.ending.is_set():
             up = self.cluster.up()
             if not up:
@@ -239,7 +295,8 @@ class Load:
             member = up[place % len(up)]
             client = clients.get(member.endpoint) or clients.setdefault(
                 member.endpoint, Client(member.endpoint, options=soon))
-            key, value = b"load/%d/%d" % (number, count % 50), b"%d" % count
+            key, value = b"load/%d/%d" % (number, first_key + count % 50), b"%d" % count
+            binary = member.binary
             try:
                 client.call("KV/Put", key=key, value=value, timeout=3)
                 with self.lock:
@@ -251,10 +308,11 @@ class Load:
                 count += 1
             except grpc.RpcError as error:
                 code = error.code().name
-                if code not in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"):
+                if code not in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED") and (binary == OURS or error.details() not in self.GO_RETRIES):
                     self.errors.append("%s: %s" % (code, error.details()))
                 place += 1
-                # The outcome is not known: the next value is another one.
+                # The put may still be applied, even after later ones, so its key is not used again.
+                first_key += 50
                 count += 1
                 with self.lock:
                     self.acknowledged.pop(key, None)
@@ -266,7 +324,7 @@ class Load:
         with self.lock:
             self.gap, self.last = 0, [time.time()] * len(self.last)
 
-    def resumes(self, seconds=15):
+    def resumes(self, seconds=40):
         """Whether every writer is answered after now."""
         since, end = time.time(), time.time() + seconds
         while time.time() < end:
@@ -279,27 +337,27 @@ class Load:
     def stop(self):
         self.ending.set()
         for thread in self.threads:
-            thread.join(10)
+            thread.join(60)
 
     def lost(self, member):
         """Acknowledged values that the member does not hold."""
-        held = {kv.key: kv.value for kv in member.call("KV/Range", key=b"load/", range_end=b"load0").kvs}
+        held = {kv.key: kv.value for kv in member.read_range(key=b"load/", range_end=b"load0").kvs}
         return {key: value for key, value in self.acknowledged.items() if held.get(key) != value}
 
 
 class Application(Load):
     """Puts as an application makes them: when a member goes away, the call is made again at another one. An error is what the application
-    would see: another code, or no reply in ten seconds."""
+    would see: another code, or no reply in `PATIENCE` seconds."""
 
-    PATIENCE = 10
+    PATIENCE = 10 if IS_BENCHMARK else 40
 
     def run(self, number):
         import grpc
         soon = [("grpc.%s_reconnect_backoff_ms" % kind, 100) for kind in ("initial", "min", "max")]
-        clients, count, place = {}, 0, number
+        clients, count, place, first_key = {}, 0, number, 0
         while not self.ending.is_set():
             count += 1
-            key, value, began = b"load/%d/%d" % (number, count % 50), b"%d" % count, time.time()
+            key, value, began = b"load/%d/%d" % (number, first_key + count % 50), b"%d" % count, time.time()
             while True:
                 up = self.cluster.up()
                 member = up[place % len(up)]
@@ -309,9 +367,10 @@ class Application(Load):
                     break
                 except grpc.RpcError as error:
                     place += 1
-                    # Go members say the last while the leader hands over.
+                    # This attempt may still be applied, so the key gets no other value.
+                    first_key += 50
                     known = (error.code().name in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED") or "for learner" in error.details()
-                             or error.details() == "raft proposal dropped")
+                             or error.details() in self.GO_RETRIES)
                     if not known or time.time() - began > self.PATIENCE:
                         self.errors.append("%s after %.1f s: %s" % (error.code().name, time.time() - began, error.details()))
                         break

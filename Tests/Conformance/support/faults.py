@@ -25,8 +25,11 @@ class Faults:
         self.env = dict(os.environ, LD_PRELOAD=library(), FAULTS=self.folder)
 
     def set(self, name, value):
-        with open(os.path.join(self.folder, name), "w") as f:
+        # A member that read the file while it is empty would see no fault.
+        path = os.path.join(self.folder, name)
+        with open(path + ".new", "w") as f:
             f.write(str(value))
+        os.rename(path + ".new", path)
 
     def end(self, name):
         os.remove(os.path.join(self.folder, name))

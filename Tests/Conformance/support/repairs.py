@@ -34,7 +34,7 @@ TARGET = 100
 
 def v2_put(member, name, text, **more):
     body = "&".join("%s=%s" % pair for pair in {"value": text, **more}.items())
-    urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/" + name, body.encode(), method="PUT"), timeout=10).close()
+    urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/" + name, body.encode(), method="PUT"), timeout=30).close()
 
 
 def fill(member):
@@ -50,12 +50,15 @@ def fill(member):
     client.close()
 
 
+def is_stored(member):
+    """Whether the file of the store has everything that `fill` wrote."""
+    with damage.frozen(member):
+        store = damage.Store(member)
+    return any(b"gardener" in store.content[place:place + length] for *_, place, length in store.pairs("authUsers"))
+
+
 def prepare(cluster):
     """Fills the cluster. Returns when each member has all of that in its store's file, and knows whom to ask for a repair."""
-    def is_stored(member):
-        with damage.frozen(member):
-            store = damage.Store(member)
-        return any(b"gardener" in store.content[place:place + length] for *_, place, length in store.pairs("authUsers"))
     fill(cluster.leader())
     for member in [member for member in cluster.members if member.is_ours]:
         assert until(lambda: is_stored(member)), member.tail()
@@ -134,7 +137,7 @@ class Trials:
         revision = self.cluster.retry("KV/Put", message("PutRequest")(key=b"compaction")).header.revision
         for member in self.cluster.up() * 20:
             client = Client(member.endpoint)
-            outcome = client.attempt("KV/Compact", revision=revision, timeout=5)
+            outcome = client.attempt("KV/Compact", revision=revision, timeout=20)
             client.close()
             if outcome[0] == "ok" or "has been compacted" in outcome[2]:
                 return
@@ -145,7 +148,7 @@ class Trials:
         """A copy that came from a repair or a snapshot has no vote until it has matched all others at a compaction."""
         def are_independent():
             for member in self.cluster.members:
-                with urllib.request.urlopen(member.peer_url + "/history", timeout=5) as reply:
+                with urllib.request.urlopen(member.peer_url + "/history", timeout=20) as reply:
                     if not json.load(reply)["isIndependent"]:
                         return False
             return True
@@ -194,7 +197,7 @@ class Trials:
                 until(is_found, seconds)
 
     def mended(self, name, member, count, start, reason="", place=damage.snap_directory):
-        until(lambda: not member.is_up() or (repair_of(member) or {}).get("count", 0) > count and is_healthy(member), 40)
+        until(lambda: not member.is_up() or (repair_of(member) or {}).get("count", 0) > count and is_healthy(member), 90)
         repair, log = repair_of(member), log_of(member)[start:]
         assert repair and repair["count"] > count, "%s: not repaired\n%s" % (name, member.tail())
         self.score.equal(name + ": one repair", repair["count"], count + 1)

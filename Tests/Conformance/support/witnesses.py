@@ -16,7 +16,7 @@ def post(member, path, body, token=None):
     """(status, JSON) of a call of the JSON gateway."""
     request = urllib.request.Request(member.url + path, json.dumps(body).encode(), {"Authorization": token} if token else {})
     try:
-        with urllib.request.urlopen(request, timeout=15) as reply:
+        with urllib.request.urlopen(request, timeout=30) as reply:
             return reply.status, json.load(reply)
     except urllib.error.HTTPError as error:
         return error.code, json.load(error)
@@ -41,6 +41,8 @@ class Switch(Relay):
 
     # Connections whose first request has these bytes, in lower case, lose everything.
     lost_request = None
+    # (bytes of a first request, other bytes): these connections lose only the pieces that have the other bytes.
+    lost_content = None
 
     def __init__(self, member):
         self.member, self.first_bytes = member, {}
@@ -53,6 +55,8 @@ class Switch(Relay):
         head = self.first_bytes.setdefault(connection, piece[:1000].lower())
         while any(lost is self.member or b"x-peerurls: " + lost.peer_url.encode() in head for lost in list(self.member.cluster.cut_off)):
             time.sleep(0.02)
+        if self.lost_content and self.lost_content[0] in head and self.lost_content[1] in piece:
+            return True
         return self.lost_request and self.lost_request in head
 
 
@@ -90,7 +94,7 @@ class WitnessCluster(Cluster):
         def is_decided():
             replies.append(post(self.leader(), "/v3/cluster/member/" + path, body))
             return "unhealthy cluster" not in str(replies[-1])
-        until(is_decided)
+        until(is_decided, 40)
         return replies[-1]
 
     def add_witness(self, flags=(), start=True):
@@ -103,7 +107,7 @@ class WitnessCluster(Cluster):
         witness.initial = self.initial
         return witness.start() if start else witness
 
-    def settle(self, seconds=30):
+    def settle(self, seconds=60):
         """Waits until the cluster can lose any member: all have caught up, and the leader does not rely on the witness. Returns the leader."""
         def is_level():
             leader = self.leader()
@@ -111,7 +115,7 @@ class WitnessCluster(Cluster):
                 return None
             index = leader.status().raftIndex
             others = [member for member in self.everyone if member.is_up()]
-            return until(lambda: all(member.status().raftAppliedIndex >= index for member in others), 2) and leader
+            return until(lambda: all(member.status().raftAppliedIndex >= index for member in others), 5) and leader
         leader = until(is_level, seconds)
         assert leader, "the members do not catch up\n" + self.tails()
         return leader
