@@ -1,11 +1,10 @@
 """The end-to-end cases of Go etcd 3.5 or 3.7, run with our programs. Each case has a network and processes of its own.
 
-usage: end_to_end.py [--tests-37 FOLDER] [--original] [--all] [--once] [-k WORD] [-j COUNT] [-v] [CASE ...]
+usage: end_to_end.py [--tests-37 FOLDER] [--original] [--all] [-k WORD] [-j COUNT] [-v] [CASE ...]
 
   --tests-37 FOLDER  the cases of 3.7, not those of 3.5
   --original         with the programs of Go etcd themselves: what fails there proves nothing
   --all              also the cases that are left out; end_to_end_cases.py and end_to_end_cases_37.py have the reasons
-  --once             do not run failed cases a second time
   -k WORD            only cases whose name holds this word, in any case
   -j COUNT           so many cases at a time
   -v                 print everything, not only what the failed ones say
@@ -185,7 +184,6 @@ def main():
     parser.add_argument("--tests-37", type=os.path.abspath)
     parser.add_argument("--original", action="store_true")
     parser.add_argument("--all", action="store_true")
-    parser.add_argument("--once", action="store_true")
     parser.add_argument("-k", dest="word", default="")
     parser.add_argument("-j", dest="count", type=int, default=2 * (os.cpu_count() or 1))
     parser.add_argument("-v", dest="verbose", action="store_true")
@@ -201,14 +199,9 @@ def main():
     try:
         runs = [Case(suite, name, bin, without) for name in chosen(suite, options)]
         run_all(runs, options)
-        failed = [run for run in runs if run.failed]
-        if failed and not options.once:
-            print("\nonce more, one after another:")
-            options.count = 1
-            run_all(failed, options)
     finally:
         shutil.rmtree(bin)
-    summarise(runs, failed)
+    summarise(runs)
 
 
 def run_all(runs, options):
@@ -223,11 +216,12 @@ def run_all(runs, options):
         pool.shutdown()
 
 
-def summarise(runs, once_failed):
+def summarise(runs):
     counts = [sum(run.outcome == outcome for run in runs) for outcome in ("ok", "skip", "FAIL")]
     print("\n%d passed, %d skipped, %d failed" % tuple(counts))
-    for run in once_failed:
-        print("FAILED " + run.name if run.outcome == "FAIL" else "unsteady, passed the second time: " + run.name)
+    for run in runs:
+        if run.failed:
+            print("FAILED " + run.name)
     sys.exit(1 if counts[2] else 0)
 
 
