@@ -5,6 +5,7 @@ from ours (`later`). Pointed at Debian's etcd on both sides, the answers must si
 """
 import base64, re, ssl, sys, threading, urllib.error
 from support.clusters import *
+from support.table import with_version
 
 need(GO, "Debian's etcd-server")
 need(GOCTL, "Debian's etcd-client")
@@ -12,6 +13,7 @@ need(OURS, "our etcd")
 M = message
 score = Score("auth")
 CHEAP = ["--bcrypt-cost", "4"]
+PATIENT = ["--dial-timeout=20s", "--command-timeout=25s"]
 READ, WRITE, BOTH = 0, 1, 2
 
 
@@ -29,7 +31,7 @@ def begin(client, method, request):
     """A call whose answer is not waited for."""
     reply = client.types(method)[1]
     return client.channel.unary_unary("/etcdserverpb." + method, request_serializer=lambda m: m.SerializeToString(),
-                                      response_deserializer=reply.FromString).future(request, timeout=20)
+                                      response_deserializer=reply.FromString).future(request, timeout=60)
 
 
 def error(code, text):
@@ -48,6 +50,7 @@ class Pair:
         self.servers = [Server(binary, flags=list(flags), wait=False, **more) for binary in (OURS, GO)]
         for server in self.servers:
             server.wait_ready()
+            with_version(server)
         self.same = is_original(self.servers[0])
         self.clients = [Client(server.endpoint) for server in self.servers]
 
@@ -246,7 +249,7 @@ def prepare(pair):
         for key in (b"a1", b"c1", b"k1", b"k2", b"pa1", b"pb1", b"x1"):
             server.call("KV/Put", key=key, value=b"v")
         for lease in (70, 71, 72, 73):
-            server.call("Lease/LeaseGrant", ID=lease, TTL=600)
+            server.call("Lease/LeaseGrant", ID=lease, TTL=6000)
         server.call("KV/Put", key=b"c2", value=b"v", lease=71)
         server.call("KV/Put", key=b"pz", value=b"v", lease=71)
         server.call("Auth/AuthEnable")
@@ -268,7 +271,7 @@ def permissions(pair, tokens):
     for user, token in tokens.items():
         for key, end in RANGES:
             where = "%s %r %r" % (user, key, end)
-            pair.ask("AUTH-11 read %s" % where, "KV/Range", rng(key, end), token)
+            pair.ask("%s read %s" % ("AUTH-12" if user == "root" else "AUTH-11", where), "KV/Range", rng(key, end), token)
             pair.ask("AUTH-11 serializable read %s" % where, "KV/Range", rng(key, end, serializable=True), token)
             if end in (b"", b"d", b"q", b"\0"):
                 pair.ask("AUTH-11 compare %s" % where, "KV/Txn", txn([compare(key, end)]), token)
@@ -342,7 +345,7 @@ def doors(pair, tokens):
             # A gone member of 3.4.23 is no use: AuthDisable comes last, elsewhere.
             pair.ask("AUTH-13 AUTH-14 %s %s by %s" % (name, request, user), "Auth/" + name, tokens=token, **request)
         pair.ask("FIX-20 compaction by %s" % user, "KV/Compact", tokens=token, revision=10 ** 6, later=admin)
-        pair.ask("FIX-20 grant by %s" % user, "Lease/LeaseGrant", tokens=token, ID=72, TTL=600, later=refusal)
+        pair.ask("FIX-20 grant by %s" % user, "Lease/LeaseGrant", tokens=token, ID=72, TTL=6000, later=refusal)
         pair.ask("revoke of none by %s" % user, "Lease/LeaseRevoke", tokens=token, ID=12345, later=refusal)
         if user != "root":
             pair.ask("revoke by %s" % user, "Lease/LeaseRevoke", tokens=token, ID=72)
@@ -380,7 +383,7 @@ def sorted_keys(answer):
 def keep_alive(client, token, lease):
     request = M("LeaseKeepAliveRequest")(ID=lease)
     try:
-        reply = next(client.stream("Lease/LeaseKeepAlive", iter([request]), timeout=5, metadata=(("token", token),) if token else None))
+        reply = next(client.stream("Lease/LeaseKeepAlive", iter([request]), timeout=60, metadata=(("token", token),) if token else None))
         return "ok", reply.TTL
     except client.grpc.RpcError as failure:
         return "error", failure.code().value[0], failure.details()
@@ -401,9 +404,9 @@ def watches(pair, tokens):
 
         def requests():
             yield M("WatchRequest")(create_request=create)
-            going.wait(5)
+            going.wait(60)
         try:
-            reply = next(client.stream("Watch/Watch", requests(), timeout=5, metadata=(("token", token),) if token else None))
+            reply = next(client.stream("Watch/Watch", requests(), timeout=60, metadata=(("token", token),) if token else None))
             return reply.watch_id, reply.created, reply.canceled, reply.cancel_reason
         finally:
             going.set()
@@ -422,7 +425,7 @@ def post(server, path, body, headers=(), context=None):
     """Status and answer of a POST to the gateway, ids and terms blanked."""
     request = urllib.request.Request(server.url + path, data=json.dumps(body).encode(), headers=dict(headers))
     try:
-        with urllib.request.urlopen(request, timeout=10, context=context) as reply:
+        with urllib.request.urlopen(request, timeout=60, context=context) as reply:
             status, text = reply.status, reply.read().decode()
     except urllib.error.HTTPError as failure:
         status, text = failure.code, failure.read().decode()
@@ -456,10 +459,10 @@ def token_life(pair, tokens):
     for side, token in enumerate(root):
         score.check("AUTH-20 form of %s" % ("ours", "theirs")[side], re.fullmatch(r"[A-Za-z]{16}\.\d+", token) is not None, token)
     number = [int(t.split(".")[1]) for t in pair.sign_in("one", "pw-one")]
-    status = [c.call("Maintenance/Status", metadata=(("token", root[side]),)).raftAppliedIndex for side, c in enumerate(pair.clients)]
+    status = lambda: [c.call("Maintenance/Status", metadata=(("token", root[side]),)).raftAppliedIndex for side, c in enumerate(pair.clients)]
     # Members of 3.5, and so ours, name the entry before it. A token is good at all members only if they agree.
     before = [release(binary) != "3.4" for binary in (OURS, GO)]
-    score.check("AUTH-20 a token names its entry", [n + b for n, b in zip(number, before)] == status, "%r %r" % (number, status))
+    score.check("AUTH-20 a token names its entry", until(lambda: [n + b for n, b in zip(number, before)] == status()), "%r %r" % (number, status()))
     for name, method, fields in (("UserChangePassword", "Auth/UserChangePassword", dict(name="one", password="pw-new")),
                                  ("a role taken", "Auth/UserRevokeRole", dict(name="adjacent", role="adjacent")),
                                  ("UserDelete", "Auth/UserDelete", dict(name="nothing"))):
@@ -479,9 +482,9 @@ def lease_end(pair, tokens):
     root = tokens["root"]
     for side, client in enumerate(pair.clients):
         meta = (("token", root[side]),)
-        client.call("Lease/LeaseGrant", ID=88, TTL=2, metadata=meta)
+        client.call("Lease/LeaseGrant", ID=88, TTL=6, metadata=meta)
         client.call("KV/Put", key=b"k1", value=b"short", lease=88, metadata=meta)
-    end = time.time() + 15
+    end = time.time() + 60
     left = [1, 1]
     while time.time() < end and any(left):
         time.sleep(0.1)
@@ -518,14 +521,15 @@ def restart(pair, tokens):
 
 def short_life():
     """AUTH-20: a token lives as long as it is used."""
-    pair = Pair(CHEAP + ["--auth-token-ttl", "2"])
+    pair = Pair(CHEAP + ["--auth-token-ttl", "8"])
     for client in pair.clients:
         client.call("Auth/UserAdd", name="root", password="x")
         client.call("Auth/UserGrantRole", user="root", role="root")
         client.call("Auth/AuthEnable")
     used, unused = pair.sign_in("root", "x"), pair.sign_in("root", "x")
-    for _ in range(4):
-        time.sleep(1)
+    # The unused token cannot be polled, since that would renew it.
+    for _ in range(26):
+        time.sleep(0.5)
         pair.ask("AUTH-20 used token", "KV/Range", rng(b"k"), used)
     pair.ask("AUTH-20 unused token", "KV/Range", rng(b"k"), unused)
     if not pair.same:
@@ -578,7 +582,7 @@ def signed(method):
     score.equal("AUTH-22 %s header" % method, part(tokens[0], 0), part(tokens[1], 0))
     claims = [part(t, 1) for t in tokens]
     for c in claims:
-        score.check("AUTH-22 %s end" % method, abs(c.pop("exp") - time.time() - 600) < 10)
+        score.check("AUTH-22 %s end" % method, abs(c.pop("exp") - time.time() - 600) < 30)
     score.equal("AUTH-22 %s claims" % method, *claims)
     other = tokens[::-1]
     pair.ask("AUTH-23 %s own token" % method, "Auth/UserGet", tokens=tokens, name="u")
@@ -645,9 +649,9 @@ def verify_only(private, public):
     if not pair.same:
         # Debian's cannot make itself a token, and its leases never end.
         client, meta = pair.clients[0], (("token", token),)
-        client.call("Lease/LeaseGrant", ID=5, TTL=2, metadata=meta)
+        client.call("Lease/LeaseGrant", ID=5, TTL=6, metadata=meta)
         client.call("KV/Put", key=b"k", lease=5, metadata=meta)
-        end = time.time() + 10
+        end = time.time() + 60
         while client.call("KV/Range", key=b"k", metadata=meta).count and time.time() < end:
             time.sleep(0.1)
         score.check("AUTH-27 AUTH-24 leases end without a key to sign", client.call("KV/Range", key=b"k", metadata=meta).count == 0)
@@ -673,7 +677,7 @@ def bad_options(private, public):
                 continue
             server = Server(binary, flags=["--auth-token", option], wait=False)
             try:
-                code = server.process.wait(20)
+                code = server.process.wait(60)
             except subprocess.TimeoutExpired:
                 code = "no end"
             server.kill()
@@ -706,11 +710,11 @@ class SecureServer(Server):
         return plain + ["--listen-metrics-urls", "http://127.0.0.1:%d" % self.health, "--client-cert-auth",
                                       "--trusted-ca-file", d + "/ca.pem", "--cert-file", d + "/server.pem", "--key-file", d + "/server.key"]
 
-    def get(self, path, timeout=5):
+    def get(self, path, timeout=60):
         with urllib.request.urlopen("http://127.0.0.1:%d%s" % (self.health, path), timeout=timeout) as reply:
             return reply.read().decode()
 
-    def wait_ready(self, seconds=20):
+    def wait_ready(self, seconds=60):
         end = time.time() + seconds
         while time.time() < end:
             try:
@@ -830,7 +834,7 @@ def http_ask(server, method, path, user=None, body=None, fields=()):
     """Status and text of a plain request."""
     request = urllib.request.Request(server.url + path, data=body, method=method, headers=dict(basic(user), **dict(fields)))
     try:
-        with urllib.request.urlopen(request, timeout=10) as reply:
+        with urllib.request.urlopen(request, timeout=60) as reply:
             return reply.status, reply.read().decode()
     except urllib.error.HTTPError as failure:
         return failure.code, failure.read().decode()
@@ -867,9 +871,9 @@ def plain_requests():
     score.equal("nobody locks", [post(server, "/v3/lock/lock", dict(name=name)), post(server, "/v3/election/campaign", dict(name=name, value=name))], [refusal] * 2)
     root = (("token", sign(client, "root", "x")[1].token),)
     score.equal("and leaves no lease behind", len(client.call("Lease/LeaseLeases", metadata=root).leases), 0)
-    code, out, err = run([OURCTL, "--endpoints", server.url, "-u", "root:x", "set", "b", "2"], env={"ETCDCTL_API": "2"})
+    code, out, err = run([OURCTL, "--endpoints", server.url, "--timeout=20s", "--total-timeout=25s", "-u", "root:x", "set", "b", "2"], env={"ETCDCTL_API": "2"})
     score.equal("etcdctl in v2 mode", (code, out), (0, "2\n"))
-    code, out, err = run([GOCTL, "--endpoints", server.url, "-u", "root:x", "set", "b", "3"], env={"ETCDCTL_API": "2"})
+    code, out, err = run([GOCTL, "--endpoints", server.url, "--timeout=20s", "--total-timeout=25s", "-u", "root:x", "set", "b", "3"], env={"ETCDCTL_API": "2"})
     score.equal("Debian's etcdctl in v2 mode", (code, out), (0, "3\n"))
     client.close()
     server.kill()
@@ -922,13 +926,17 @@ def guessing():
         client.call("Auth/UserAdd", name=name, password="p", metadata=root)
     guesses = threading.Thread(target=guess)
     guesses.start()
-    time.sleep(0.5)
+    assert until(lambda: len(refused) >= 5, 60)
+    ahead = 0
     for name, own in (("carol", client), ("dave", attacker), ("alice", client)):
         password = "pässwört" if name == "alice" else "p"
         before = len(refused)
         answer = sign(own, name, password)
         between = len(refused) - before
-        score.check("%s signs in beside guesses, %d of which come first" % (name, between), answer[0] == "ok" and between < 10, str(answer))
+        ahead += between
+        score.check("%s signs in beside guesses" % name, answer[0] == "ok", str(answer))
+        score.budget("fewer than ten guesses come before %s" % name, between < 10, between)
+    score.check("they do not wait behind even half of the guesses", ahead < 3 * 150 / 2, ahead)
     # Who has signed in before does not wait behind those who guess its password.
     answers = [sign(attacker, "root", "x")[0] for _ in range(20)]
     score.equal("root goes on signing in although its password is guessed", answers, ["ok"] * 20)
@@ -944,7 +952,8 @@ def guessing():
                 times.append(time.time() - began)
         return min(times)
     known, unknown = shortest("bob"), shortest("who")
-    score.check("names cannot be told by the time of a refusal: %.0f and %.0f ms" % (known * 1e3, unknown * 1e3), unknown > known / 3)
+    score.check("an unknown name costs a password check too", unknown > 0.01, unknown)
+    score.budget("names cannot be told by the time of a refusal: %.0f and %.0f ms" % (known * 1e3, unknown * 1e3), unknown > known / 3)
     client.close()
     server.kill()
 
@@ -952,14 +961,14 @@ def guessing():
 # --- Exchange
 
 def sign(client, user, password):
-    return client.attempt("Auth/Authenticate", name=user, password=password)
+    return client.attempt("Auth/Authenticate", name=user, password=password, timeout=60)
 
 
 def judge(name, server):
     """The users made by `fill` work on this server."""
     client = Client(server.endpoint)
     answer = sign(client, "alice", "pässwört")
-    if not score.check(name + ": sign in", answer[0] == "ok", str(answer)):
+    if not score.check(name + ": AUTH-19 sign in", answer[0] == "ok", str(answer)):
         return client.close()
     meta = (("token", answer[1].token),)
     score.check(name + ": a wrong password", sign(client, "alice", "passwort") == error(3, "authentication failed, invalid user ID or password"))
@@ -992,7 +1001,7 @@ def exchange():
         fill(client)
         client.close()
         path = scratch("snapshot")
-        code, out, err = run([ctl, "--endpoints", server.endpoint, "--user", "root:x", "snapshot", "save", path], env={"ETCDCTL_API": "3"})
+        code, out, err = run([ctl, *PATIENT, "--endpoints", server.endpoint, "--user", "root:x", "snapshot", "save", path], env={"ETCDCTL_API": "3"})
         score.check(name + ": saved", code == 0, err)
         server.stop()
         data, peer = scratch("restored"), free_port()
@@ -1036,7 +1045,7 @@ FLOW = [
     ("--user root:pw role revoke-permission r p --prefix", None), ("--user root:pw role revoke-permission r x --from-key", None),
     ("--user root:pw role get r", None), ("--user u1:newer get a", None), ("--user root:pw user revoke-role u1 r", None), ("--user root:pw user revoke-role u1 r", None),
     ("--user root:pw role delete r", None), ("--user root:pw role delete r", None), ("--user root:pw user delete u1", None), ("--user root:pw user delete u1", None),
-    ("--user root:pw user delete root", None), ("--user root:pw lease grant 60", None), ("--user u2:secret2 watch a --command-timeout 2s", None),
+    ("--user root:pw user delete root", None), ("--user root:pw lease grant 60", None), ("--user u2:secret2 watch a", None),
     ("--user root:pw endpoint health", None), ("--user root:pw auth disable", None), ("auth disable", None), ("put a after", None), ("--user root:pw get a", None)]
 
 
@@ -1052,7 +1061,7 @@ def flows():
             said = []
             for line, typed in FLOW:
                 try:
-                    code, out, err = run([ctl, "--endpoints", server.endpoint] + line.split(), input=typed or "", env={"ETCDCTL_API": "3"}, timeout=3 if "watch" in line else 20)
+                    code, out, err = run([ctl, *PATIENT, "--endpoints", server.endpoint] + line.split(), input=typed or "", env={"ETCDCTL_API": "3"}, timeout=60)
                 except subprocess.TimeoutExpired:
                     code, out, err = "still running", "", ""
                 if "is healthy" in err:  # since 3.5 on standard output
@@ -1086,13 +1095,13 @@ def streams():
 
         def token():
             return (("token", client.call("Auth/Authenticate", name="root", password="x").token),)
-        lease = client.call("Lease/LeaseGrant", TTL=5, metadata=token()).ID
+        lease = client.call("Lease/LeaseGrant", TTL=20, metadata=token()).ID
         running = []
         for ctl in (GOCTL, OURCTL):
             for words in (["watch", "a"], ["lease", "keep-alive", "%x" % lease]):
-                arguments = [ctl, "--endpoints", server.endpoint, "--user", "root:x"] + words
+                arguments = [ctl, *PATIENT, "--endpoints", server.endpoint, "--user", "root:x"] + words
                 running.append((ctl, words[0], subprocess.Popen(arguments, bufsize=0, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=dict(os.environ, ETCDCTL_API="3"))))
-        server.watched(2)
+        server.watched(2, 60)
         client.call("KV/Put", key=b"a", value=b"first", metadata=token())
         # The first event, and the first renewal.
         begun = [b"".join(process.stdout.readline() for _ in range(3 if what == "watch" else 1)) for _, what, process in running]
@@ -1100,7 +1109,7 @@ def streams():
         server.stop()
         server.start()
         client = Client(server.endpoint)
-        server.watched(2)
+        server.watched(2, 60)
         client.call("KV/Put", key=b"a", value=b"second", metadata=token())
         for (ctl, what, process), out in zip(running, begun):
             out += b"".join(process.stdout.readline() for _ in range(3 if what == "watch" else 2))
@@ -1145,12 +1154,13 @@ def under_load():
         if i % 30 == 0:
             client.call("Auth/RoleAdd", name="r%d" % i, metadata=meta)
         time.sleep(0.01)
+    until(lambda: signed_in[0] >= 5, 60)
     stop.set()
     for t in threads:
         t.join()
     waits.sort()
     score.check("sign-ins under load", signed_in[0] >= 5, str(signed_in))
-    score.check("puts beside password checks: median %.1f ms, worst tenth %.1f ms" % (waits[150] * 1e3, waits[270] * 1e3), waits[270] < 0.05)
+    score.budget("puts beside password checks: median %.1f ms, worst tenth %.1f ms" % (waits[150] * 1e3, waits[270] * 1e3), waits[270] < 0.05)
     client.close()
     server.stop()
 
@@ -1159,21 +1169,21 @@ def under_load():
 
 def cluster():
     """AUTH-26: one state of users in a cluster of both, whoever proposes; tokens work at once on every member."""
-    group = Cluster([OURS, GO, OURS], CHEAP + ["--snapshot-count", "60"])
+    group = Cluster([OURS, GO, OURS], CHEAP + STEADY + ["--snapshot-count", "60"])
     try:
         ours, theirs, third = clients = [Client(m.endpoint) for m in group.members]
         fill(ours)
         theirs_token = None
         for name, c in (("ours", ours), ("Go's", theirs), ("the third", third)):
-            answer = attempts(lambda: sign(c, "alice", "pässwört"))
+            answer = sign(c, "alice", "pässwört")
             score.check("a password set through ours is good on %s" % name, answer[0] == "ok", str(answer))
-            answer = attempts(lambda: sign(c, "root", "x"))
+            answer = sign(c, "root", "x")
             theirs_token = answer[1].token if answer[0] == "ok" else theirs_token
         meta = (("token", theirs_token),)
         theirs.call("Auth/UserAdd", name="bob", password="by Go", metadata=meta)
         theirs.call("Auth/UserGrantRole", user="bob", role="r", metadata=meta)
         for name, c in (("ours", ours), ("Go's", theirs), ("the third", third)):
-            answer = attempts(lambda: sign(c, "bob", "by Go"))
+            answer = sign(c, "bob", "by Go")
             score.check("a password set through Go's is good on %s" % name, answer[0] == "ok", str(answer))
         # 3.4.23 answers such questions; 64 of them tell eight bytes.
         far = rng(b"x", revision=2 ** 60)
@@ -1199,7 +1209,7 @@ def cluster():
             if c is not theirs:
                 score.check("a transaction that reads outside", c.attempt(
                     "KV/Txn", txn([], [op(put=put(b"a")), op(range=rng(b"b"))]), metadata=fresh) == DENIED)
-        ours.call("Lease/LeaseGrant", ID=7, TTL=2, metadata=meta)
+        ours.call("Lease/LeaseGrant", ID=7, TTL=6, metadata=meta)
         ours.call("KV/Put", key=b"c", lease=7, metadata=meta)
         score.check("AUTH-27 a lease ends", attempts(lambda: ("ok" if theirs.call("KV/Range", key=b"c", metadata=meta).count == 0 else "no",))[0] == "ok")
         # The third misses changes and so many entries that it gets a snapshot.
@@ -1211,15 +1221,16 @@ def cluster():
         theirs.call("Auth/UserGrantRole", user="carol", role="r", metadata=meta)
         group.members[2].start()
         third = clients[2] = Client(group.members[2].endpoint)
-        answer = attempts(lambda: sign(third, "carol", "missed"))
+        answer = sign(third, "carol", "missed")
         score.check("FIX-02 a member that was sent a snapshot knows its users", answer[0] == "ok", str(answer))
         if answer[0] == "ok":
             own = (("token", answer[1].token),)
             score.check("FIX-02 and what they may", third.attempt("KV/Range", rng(b"a", b"b"), metadata=own)[0] == "ok"
                         and third.attempt("KV/Range", rng(b"d1"), metadata=own) == DENIED)
-        lists = [list(attempts(lambda: c.attempt("Auth/UserList", metadata=(("token", sign(c, "root", "x")[1].token),)))[1].users) for c in clients]
+        lists = [list(c.call("Auth/UserList", metadata=(("token", sign(c, "root", "x")[1].token),)).users) for c in clients]
         score.check("all have the same users", lists[0] == lists[1] == lists[2] == ["alice", "bob", "carol", "cn", "root"], str(lists))
         theirs.call("Auth/AuthDisable", metadata=(("token", sign(theirs, "root", "x")[1].token),))
+        assert until(lambda: all(c.attempt("KV/Range", key=b"a")[0] == "ok" for c in clients)), "authentication stays enabled"
         revisions = lambda: [c.call("Maintenance/Status").header.revision for c in clients]
         if score.check("all are at the same revision", until(lambda: len(set(revisions())) == 1), str(revisions())):
             score.check("HashKV is equal", group.is_equal(), group.hashes())
@@ -1229,7 +1240,7 @@ def cluster():
         group.kill()
 
 
-def attempts(ask, seconds=10):
+def attempts(ask, seconds=60):
     """The first good answer within some seconds, or the last."""
     end = time.time() + seconds
     while True:

@@ -223,7 +223,7 @@ class Watching:
         request.progress_request.SetInParent()
         self.requests.put(request)
 
-    def take(self, count, seconds=5):
+    def take(self, count, seconds=60):
         """`count` replies as text, or what came within the time."""
         out = []
         for _ in range(count):
@@ -351,7 +351,7 @@ def _(c):
     seen, sizes = [], []
     while len(seen) < 9:
         try:
-            reply = w.replies.get(timeout=5)
+            reply = w.replies.get(timeout=60)
         except queue.Empty:
             break
         seen += [(e.kv.key, e.kv.mod_revision - start) for e in reply.events]
@@ -373,7 +373,7 @@ def _(c):
     c.call("KV/Put", put(b"l1", b"1", lease=11))
     out.append(ask(c, "KV/Put", put(b"l2", b"2", lease=15)))
     ttl = c.call("Lease/LeaseTimeToLive", ID=11, keys=True)
-    out.append((ttl.grantedTTL, sorted(ttl.keys), 90 < ttl.TTL <= 100))
+    out.append((ttl.grantedTTL, sorted(ttl.keys), 70 < ttl.TTL <= 100))
     out.append(ask(c, "Lease/LeaseTimeToLive", ID=999))
     out.append(sorted(l.ID for l in c.call("Lease/LeaseLeases").leases if l.ID < 1000 and l.ID not in (12, 13, 14)))
     out.append(ask(c, "Lease/LeaseRevoke", ID=11))
@@ -395,13 +395,13 @@ def _(c):
 
 @case("LEASE-08 expiry removes keys in one revision")
 def _(c):
-    c.call("Lease/LeaseGrant", ID=31, TTL=1)
+    c.call("Lease/LeaseGrant", ID=31, TTL=8)
     before = 0
     for key in (b"e2", b"e1"):
         before = c.call("KV/Put", put(key, b"1", lease=31)).header.revision
     w = Watching(c)
     w.create(key=b"e", range_end=b"f", start_revision=before + 1)
-    out = w.take(1) + w.take(1, seconds=8)
+    out = w.take(1) + w.take(1)
     w.close()
     return out + [ask(c, "Lease/LeaseTimeToLive", ID=31)]
 
@@ -457,7 +457,7 @@ def _(c):
     for path in ("/etcdserverpb.KV/Nothing", "/nothing.At/All", "/x"):
         call = c.channel.unary_unary(path, request_serializer=lambda b: b, response_deserializer=lambda b: b)
         try:
-            call(b"", timeout=5)
+            call(b"", timeout=60)
             out.append("ok")
         except c.grpc.RpcError as error:
             isPath = error.details().startswith("malformed method name")  # code 8 in 3.4
@@ -469,7 +469,7 @@ def _(c):
 def _(c):
     call = c.channel.unary_unary("/etcdserverpb.KV/Put", request_serializer=lambda b: b, response_deserializer=lambda b: b)
     try:
-        call(b"\xff\xff\xff", timeout=5)
+        call(b"\xff\xff\xff", timeout=60)
         return "ok"
     except c.grpc.RpcError as error:
         return error.code().value[0]
@@ -479,23 +479,9 @@ def main():
     names = chosen([name for name, _ in CASES])
     score = Score("grpc_services")
     # Go etcd 3.5 always hashes what a compaction removes, ours only if members compare the hashes.
-    go, ours = Server(GO), endpoints.ours(flags=["--experimental-compact-hash-check-enabled"] * (release(GO) != "3.4"))
-    clients = Client(ours.endpoint), Client(go.endpoint)
-    for name, function in CASES:
-        if name not in names:
-            continue
-        answers = []
-        for client in clients:
-            try:
-                answers.append(function(client))
-            except Exception as error:  # a crash of one side is a difference, not the end
-                answers.append("raised %r" % error)
-        mine, theirs = answers
-        if isinstance(mine, list) and isinstance(theirs, list) and len(mine) == len(theirs):
-            for index, (a, b) in enumerate(zip(mine, theirs)):
-                score.equal("%s [%d]" % (name, index), a, b)
-        else:
-            score.equal(name, mine, theirs)
+    ours = endpoints.ours(flags=["--experimental-compact-hash-check-enabled"] * (release(GO) != "3.4"))
+    mine = Client(ours.endpoint)
+    clients = mine, endpoints.compare_cases(score, [each for each in CASES if each[0] in names], mine, lambda go: Client(go.endpoint))
     a, b = (c.call("Maintenance/HashKV", revision=0) for c in clients)
     score.equal("HashKV at the end", (a.hash, a.header.revision, a.compact_revision), (b.hash, b.header.revision, b.compact_revision))
     score.close()

@@ -41,7 +41,7 @@ class Gateway:
         self.is_go = server.binary == GO
 
     def connect(self):
-        s = socket.create_connection(("127.0.0.1", self.server.client), timeout=5)
+        s = socket.create_connection(("127.0.0.1", self.server.client), timeout=60)
         return self.context.wrap_socket(s) if self.context else s
 
     def head(self, method, path, headers, host="127.0.0.1"):
@@ -57,13 +57,13 @@ class Gateway:
             with s.makefile("rb") as reply:
                 framing = [("Transfer-Encoding", "chunked")] if chunks else [("Content-Length", len(body))]
                 s.sendall(self.head(method, path, list(headers) + framing))
-                if chunks:
-                    for chunk in chunks:
+                try:
+                    for chunk in chunks or []:
                         s.sendall(b"%x\r\n%s\r\n" % (len(chunk), chunk))
                         time.sleep(0.02)
-                    s.sendall(b"0\r\n\r\n")
-                else:
-                    s.sendall(body)
+                    s.sendall(b"0\r\n\r\n" if chunks else body)
+                except ConnectionError:
+                    pass  # a server may answer and close the connection before the body ends
                 return read_reply(reply)
         finally:
             s.close()
@@ -72,6 +72,8 @@ class Gateway:
         """What a comparison needs of a reply."""
         if not isinstance(body, (str, bytes)):
             body = json.dumps(body)
+        if self.is_go and path.startswith("/v3/cluster/"):
+            self.raw("/v3/maintenance/alarm", "{}")  # a barrier between membership changes: see Side.prepare in table.py
         status, fields, content, trailers = self.raw(path, body, method, headers, **more)
         kept = {k: v for k, v in fields.items() if k in (
             "content-type", "grpc-metadata-content-type", "trailer", "x-content-type-options", "sec-websocket-version")
@@ -87,7 +89,7 @@ class Gateway:
         assert status == 200, (path, status, content)
         return json.loads(content)
 
-    def lines(self, path, body, count, seconds=5):
+    def lines(self, path, body, count, seconds=60):
         """The first lines of a stream whose client then goes away."""
         with self.stream(path, body) as stream:
             return [blank(stream.line(seconds)) for _ in range(count)]
@@ -114,7 +116,7 @@ class Stream:
         self.reply.close()
         self.socket.close()
 
-    def line(self, seconds=5):
+    def line(self, seconds=60):
         self.socket.settimeout(seconds)
         if self.status is None:
             self.status, self.headers = read_head(self.reply)
@@ -201,7 +203,7 @@ class WebSocket:
     def send(self, payload, opcode=1, **more):
         self.socket.sendall(self.frame(opcode, payload if isinstance(payload, (str, bytes)) else json.dumps(payload), **more))
 
-    def read(self, seconds=5):
+    def read(self, seconds=60):
         """(opcode, payload), or ("end",) when the connection is over."""
         self.socket.settimeout(seconds)
         try:
@@ -216,7 +218,7 @@ class WebSocket:
         except ConnectionError:
             return ("end",)
 
-    def text(self, seconds=5):
+    def text(self, seconds=60):
         got = self.read(seconds)
         while got[0] == 1 and not self.is_final:
             got = 1, got[1] + self.read(seconds)[1]
@@ -309,7 +311,7 @@ def _(c):
 
 @case("GW-04 leases")
 def _(c):
-    out = [c.ask("/v3/lease/grant", {"TTL": "100", "ID": "4001"}), c.ask("/v3/lease/grant", {"TTL": 100, "ID": 4001}),
+    out = [c.ask("/v3/lease/grant", {"TTL": "1000", "ID": "4001"}), c.ask("/v3/lease/grant", {"TTL": 1000, "ID": 4001}),
            c.ask("/v3/lease/grant", {"TTL": "99999999999"}),
            c.ask("/v3/kv/put", {"key": b64("leased"), "lease": "4001"}),
            c.ask("/v3/lease/timetolive", {"ID": "4001", "keys": True}), c.ask("/v3/kv/lease/timetolive", {"ID": "4001", "keys": True}),
@@ -319,7 +321,7 @@ def _(c):
            c.ask("/v3/lease/revoke", {"ID": "4001"}), c.ask("/v3/lease/revoke", {"ID": "4001"}),
            c.ask("/v3/kv/lease/revoke", {"ID": "4001"})]
     # Seconds pass between the calls.
-    return [(a[0], a[1], re.sub(r'"TTL":"(99|98)"', '"TTL":"100"', a[2]), a[3]) for a in out]
+    return [(a[0], a[1], re.sub(r'"TTL":"9[7-9]\d"', '"TTL":"1000"', a[2]), a[3]) for a in out]
 
 
 @case("GW-05 cluster")
@@ -390,7 +392,7 @@ def _(c):
 
 @case("GW-08 locks")
 def _(c):
-    c.ask("/v3/lease/grant", {"TTL": "100", "ID": "8001"})
+    c.ask("/v3/lease/grant", {"TTL": "1000", "ID": "8001"})
     name = b64("gw-lock")
     out = [c.ask("/v3/lock/lock", {"name": name, "lease": "8001"})]
     key = json.loads(out[0][2])["key"]
@@ -401,21 +403,22 @@ def _(c):
 @case("GW-08 a lock that is waited for")
 def _(c):
     for number in ("8011", "8012"):
-        c.ask("/v3/lease/grant", {"TTL": "100", "ID": number})
+        c.ask("/v3/lease/grant", {"TTL": "1000", "ID": number})
     first = c.post("/v3/lock/lock", {"name": b64("gw-wait"), "lease": "8011"})
     out = []
     waiter = threading.Thread(target=lambda: out.append(c.ask("/v3/lock/lock", {"name": b64("gw-wait"), "lease": "8012"})))
     waiter.start()
+    assert until(lambda: c.post("/v3/kv/range", {"key": b64("gw-wait/"), "range_end": b64("gw-wait0")})["count"] == "2")
     time.sleep(0.3)
     out.append(len(out))
     c.post("/v3/lock/unlock", {"key": first["key"]})
-    waiter.join(5)
+    waiter.join(60)
     return out
 
 
 @case("GW-08 elections")
 def _(c):
-    c.ask("/v3/lease/grant", {"TTL": "100", "ID": "8021"})
+    c.ask("/v3/lease/grant", {"TTL": "1000", "ID": "8021"})
     name = b64("gw-election")
     out = [c.ask("/v3/election/leader", {"name": name}), c.ask("/v3/election/campaign", {"name": name, "lease": "8021", "value": b64("one")})]
     leader = json.loads(out[1][2])["leader"]
@@ -501,7 +504,7 @@ def _(c):
 def _(c):
     return [c.ask(path, body)[0::2] for path, body in (
         ("/v3/kv/put", {}), ("/v3/kv/range", {"key": "YQ==", "revision": "99999"}), ("/v3/lease/revoke", {"ID": "9"}),
-        ("/v3/lease/grant", {"TTL": "10", "ID": "31"}), ("/v3/lease/grant", {"TTL": "10", "ID": "31"}),
+        ("/v3/lease/grant", {"TTL": "1000", "ID": "31"}), ("/v3/lease/grant", {"TTL": "1000", "ID": "31"}),
         ("/v3/auth/authenticate", {"name": "a"}), ("/v3/lease/timetolive", {"ID": "-1"}), ("/v3/kv/put", {"key": "YQ==", "lease": "9"}))]
 
 
@@ -510,7 +513,7 @@ def _(c):
     key = {"key": b64("kv0")}
     out = [c.ask("/v3/kv/range", key, headers=[h]) for h in (
         ("Token", "zz"), ("Grpc-Metadata-Hasleader", "true"), ("Hasleader", "true"),
-        ("Grpc-Timeout", "5S"), ("Grpc-Timeout", "5"), ("Grpc-Timeout", "x"), ("Grpc-Timeout", "5x"), ("Client-Api-Version", "9"))]
+        ("Grpc-Timeout", "50S"), ("Grpc-Timeout", "5"), ("Grpc-Timeout", "x"), ("Grpc-Timeout", "5x"), ("Client-Api-Version", "9"))]
     out.append(c.ask("/v3/maintenance/status", {}, headers=[("Authorization", "zz")])[0])
     out.append(c.ask("/v3/lease/keepalive", {"ID": "1"}, headers=[("Grpc-Timeout", "x")]))
     return out
@@ -518,7 +521,7 @@ def _(c):
 
 @case("GW-12 errors of streams")
 def _(c):
-    return [c.ask("/v3/watch", {"create_request": {"key": b64("x")}}, headers=[("Grpc-Timeout", "200m")])[0],
+    return [c.ask("/v3/watch", {"create_request": {"key": b64("x")}}, headers=[("Grpc-Timeout", "4000m")])[0],
             c.ask("/v3/maintenance/snapshot", "{}", headers=[("Grpc-Timeout", "5")])]
 
 
@@ -560,7 +563,8 @@ def _(c):
         text = c.server.get("/metrics")
         return [int(float(line.split()[1])) for line in text.splitlines()
                 if line.startswith(("etcd_debugging_mvcc_watcher_total", "etcd_debugging_mvcc_watch_stream_total"))]
-    before = watchers()
+    before = [0, 0]
+    assert until(lambda: watchers() == before), "watches of earlier cases remain"
     streams = [c.stream("/v3/watch", '{"create_request":{"key":"eA=="}}') for _ in range(20)] + [WebSocket(c, "/v3/watch") for _ in range(20)]
     for s in streams[20:]:
         s.send('{"create_request":{"key":"eA=="}}')
@@ -569,11 +573,7 @@ def _(c):
     during = [a - b for a, b in zip(watchers(), before)]
     for s in streams:
         s.__exit__()
-    for _ in range(100):
-        if watchers() == before:
-            break
-        time.sleep(0.05)
-    return during, watchers() == before
+    return during, until(lambda: watchers() == before)
 
 
 @case("one connection serves many requests")
@@ -628,7 +628,7 @@ def _(c):
 
 @case("GW-15 keep-alives over WebSocket")
 def _(c):
-    c.raw("/v3/lease/grant", '{"TTL":"100","ID":"4900"}')
+    c.raw("/v3/lease/grant", '{"TTL":"1000","ID":"4900"}')
     with WebSocket(c, "/v3/lease/keepalive") as ws:
         out = []
         for number in ("4900", "1", "4900"):
@@ -661,6 +661,14 @@ def _(c):
 
 
 # --- Only ours: what Go's HTTP/1.1 server cannot do, or does worse
+
+def first_line(*arguments):
+    """The first line of a stream that curl reads."""
+    with subprocess.Popen(["curl", "-sN", "-m", "60", *arguments], stdout=subprocess.PIPE, text=True) as curl:
+        line = curl.stdout.readline()
+        curl.kill()
+    return line
+
 
 def own(score, c):
     with WebSocket(c, "/v3/kv/range") as ws:
@@ -706,8 +714,9 @@ def own(score, c):
     code, out, err = run(["curl", "-s", "--http2-prior-knowledge", "-w", " %{http_code} %{http_version}", "-d", '{"key":"Zm9v"}',
                           c.server.url + "/v3/kv/range"])
     score.check("HTTP/2 without TLS", out.endswith(" 200 2") and '"kvs"' in out, out + err)
-    code, out, err = run(["curl", "-s", "--http2-prior-knowledge", "-m", "1", "-d", '{"create_request":{"key":"Zm9v"}}', c.server.url + "/v3/watch"])
-    score.check("a stream over HTTP/2", '"created":true' in out, out + err)
+    out = first_line("--http2-prior-knowledge", "-d", '{"create_request":{"key":"Zm9v"}}', c.server.url + "/v3/watch")
+    score.check("a stream over HTTP/2", '"created":true' in out, out)
+    assert c.server.watched(0)
 
     # Bytes of the message, not of the JSON, are counted as received.
     def number(name):
@@ -808,7 +817,7 @@ def secure(score):
         context = ssl._create_unverified_context()
         c = Gateway(server, context)
         out = None
-        for _ in range(200):
+        for _ in range(1200):
             try:
                 if c.ask("/v3/kv/put", {"key": b64("tls"), "value": b64("1")})[0] == 200:
                     break
@@ -823,7 +832,7 @@ def secure(score):
         for body in ('{"key":"dGxz"}', "{bad", "", '{"key":"dGxz","revision":"99"}'):
             _, text, _ = run(["curl", "-sk", "--http2", "-w", " %{http_code} %{http_version} %{content_type}", "-d", body, server.url + "/v3/kv/range"])
             out.append(blank(text))
-        _, text, _ = run(["curl", "-sk", "--http2", "-m", "1", "-d", '{"create_request":{"key":"dGxz"}}', server.url + "/v3/watch"])
+        text = first_line("-k", "--http2", "-d", '{"create_request":{"key":"dGxz"}}', server.url + "/v3/watch")
         out.append(blank(text))
         answers.append([re.sub(r'"(revision|create_revision|mod_revision|version)":"\d+"', "", repr(x)) for x in out])
         server.kill()
@@ -840,26 +849,27 @@ def client_library(score, ours, go):
         return
 
     def work(server):
-        c = etcd3gw.client(host="127.0.0.1", port=server.client, api_path="/v3/")
-        out = [sorted(c.status())[:3], len(c.members()), c.put("gw/a", "1"), c.put("gw/b", "2"), c.get("gw/a"), c.get_prefix("gw/")[0][0],
+        c = etcd3gw.Etcd3Client(host="127.0.0.1", port=server.client, api_path="/v3/")
+        out = [sorted(c.status())[:2], len(c.members()), c.put("gw/a", "1"), c.put("gw/b", "2"), c.get("gw/a"), c.get_prefix("gw/")[0][0],
                [m["key"] for _, m in c.get_prefix("gw/", sort_order="descend", sort_target="key")], c.create("gw/a", "x"), c.create("gw/c", "3"),
                c.replace("gw/a", "1", "one"), c.replace("gw/a", "1", "two"), c.get("gw/a", metadata=True)[0][0], c.delete("gw/b"), c.delete("gw/b")]
-        lease = c.lease(ttl=50)
-        out += [c.put("gw/l", "leased", lease=lease), 45 <= lease.ttl() <= 50, lease.keys(), lease.refresh() == 50, lease.revoke(), c.get("gw/l")]
-        with c.lock("gw-lock", ttl=20) as lock:
+        lease = c.lease(ttl=500)
+        out += [c.put("gw/l", "leased", lease=lease), 450 <= lease.ttl() <= 500, lease.keys(), lease.refresh() == 500, lease.revoke(), c.get("gw/l")]
+        with c.lock("gw-lock", ttl=200) as lock:
             out.append(lock.is_acquired())
+        assert server.watched(0)
         events, cancel = c.watch("gw/w")
         seen = []
         reader = threading.Thread(target=lambda: seen.append([next(events)["kv"]["value"] for _ in range(2)]), daemon=True)
         reader.start()
-        time.sleep(0.3)
+        assert server.watched(1)
         c.put("gw/w", "first")
         c.put("gw/w", "second")
-        reader.join(5)
+        reader.join(60)
         cancel()
-        timer = threading.Timer(0.3, lambda: c.put("gw/w", "third"))
-        timer.start()
-        out += [seen, c.watch_once("gw/w", timeout=5)["kv"]["value"], len(c.delete_prefix("gw/") and [1])]
+        assert server.watched(0)
+        threading.Thread(target=lambda: server.watched(1) and c.put("gw/w", "third")).start()
+        out += [seen, c.watch_once("gw/w", timeout=60)["kv"]["value"], len(c.delete_prefix("gw/") and [1])]
         return out
     answers = []
     for c in (ours, go):
@@ -867,29 +877,15 @@ def client_library(score, ours, go):
             answers.append(work(c.server))
         except Exception as error:
             answers.append("raised %r" % error)
-    score.equal("python3-etcd3gw", *answers)
+    score.check("python3-etcd3gw", answers[0] == answers[1] and isinstance(answers[0], list), answers)
 
 
 def main():
     own_parts = [part for part in (survey, client_library, own, without, origins, secure) if part is not own or OURS != GO]
     names = chosen([name for name, _ in CASES] + [part.__name__ for part in own_parts])
     score = Score("json_gateway")
-    go, ours = Gateway(Server(GO)), Gateway(endpoints.ours())
-    for name, function in CASES:
-        if name not in names:
-            continue
-        answers = []
-        for c in (ours, go):
-            try:
-                answers.append(function(c))
-            except Exception as error:  # a crash of one side is a difference, not the end
-                answers.append("raised %r" % error)
-        mine, theirs = answers
-        if isinstance(mine, list) and isinstance(theirs, list) and len(mine) == len(theirs):
-            for index, (a, b) in enumerate(zip(mine, theirs)):
-                score.equal("%s [%d]" % (name, index), a, b)
-        else:
-            score.equal(name, mine, theirs)
+    ours = Gateway(endpoints.ours())
+    go = endpoints.compare_cases(score, [each for each in CASES if each[0] in names], ours, Gateway)
     for part in own_parts:
         if part.__name__ in names:
             part(*(score, ours, go)[:part.__code__.co_argcount])

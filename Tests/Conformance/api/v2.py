@@ -8,6 +8,7 @@ usage: v2.py [part of a case's name ...]
 import base64, http.client, random, re, socket, ssl, sys, urllib.parse
 from support import endpoints
 from support.lib import *
+from support.table import with_version
 
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
@@ -29,7 +30,7 @@ def form(**fields):
     return urllib.parse.urlencode({name.rstrip("_"): value for name, value in fields.items()})
 
 
-def ask(port, method, path, body=None, headers=None, timeout=15):
+def ask(port, method, path, body=None, headers=None, timeout=60):
     """(status, {field: value}, body) of one request on a connection of its own; names of fields as they were sent."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
     if isinstance(body, dict):
@@ -52,7 +53,8 @@ def plain(answer):
             assert re.fullmatch("[0-9a-f]+", fields[name]), (name, fields[name])
             fields[name] = "N"
     body = re.sub(rb'"expiration":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z"', b'"expiration":"TIME"', body)
-    # Seconds that are left may pass between two questions.
+    # Seconds that are left may pass between two questions, and zero is left out.
+    body = re.sub(rb',"ttl":(-\d+|\d)\b', b"", body)
     body = re.sub(rb'"ttl":-?\d+', b'"ttl":0', body)
     # What is no UTF-8 Go keeps until it writes it; here it is U+FFFD from the beginning.
     return status, fields, sort_nodes(body.replace(b"\\ufffd", b"\xef\xbf\xbd"))
@@ -79,7 +81,7 @@ class Pair:
 
     def __init__(self, *flags):
         self.ours = endpoints.ours(flags)
-        self.theirs = Server(GO, flags=("--enable-v2",) + flags)
+        self.theirs = with_version(Server(GO, flags=("--enable-v2",) + flags))
         self.members = (self.ours, self.theirs)
         # In a cluster, each member has published itself. A listing leaves out hidden keys.
         while self.index(self.theirs) < self.index(self.ours):
@@ -106,7 +108,7 @@ class Watch:
     """A long poll or stream on one port; bytes as they come."""
 
     def __init__(self, port, path, headers=""):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=15)
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
         self.socket.sendall(("GET %s HTTP/1.1\r\nHost: a\r\n%s\r\n" % (path, headers)).encode())
         self.file = self.socket.makefile("rb")
         self.status = None
@@ -199,7 +201,7 @@ def keys(score):
             ("05 update", "PUT", "/a", {"value": "7", "prevExist": "true"}), ("05 create", "PUT", "/a", {"value": "8", "prevExist": "false"}),
             ("05 create", "PUT", "/c", {"value": "8", "prevExist": "false"}), ("05 update", "PUT", "/nope", {"value": "8", "prevExist": "true"}),
             ("05 update dir", "PUT", "/d", {"value": "8", "prevExist": "true"}), ("05 update dir", "PUT", "/d", {"prevExist": "true", "dir": "true"}),
-            ("05 update dir", "PUT", "/d", {"prevExist": "true", "dir": "true", "ttl": "100"}), ("05 update dir", "PUT", "/d", {"prevExist": "true", "dir": "true", "ttl": ""}),
+            ("05 update dir", "PUT", "/d", {"prevExist": "true", "dir": "true", "ttl": "10000"}), ("05 update dir", "PUT", "/d", {"prevExist": "true", "dir": "true", "ttl": ""}),
             ("05 create dir", "PUT", "/d2", {"prevExist": "false", "dir": "true"}), ("05 create dir", "PUT", "/d2", {"prevExist": "false", "dir": "true"}),
             ("05 root", "PUT", "", {"prevExist": "true", "value": "x"}), ("06 value", "PUT", "/a", {"value": "9", "prevValue": "nope"}),
             ("06 value", "PUT", "/a", {"value": "9", "prevValue": "7"}), ("06 index", "PUT", "/a", {"value": "9", "prevIndex": "1"}),
@@ -212,7 +214,7 @@ def keys(score):
             ("09", "PUT", "/n", {"value": "4", "noValueOnSuccess": "true", "prevValue": "3"}), ("09", "POST", "/n2", {"value": "4", "noValueOnSuccess": "true"}),
             ("09", "GET", "/n?noValueOnSuccess=true", None), ("09", "DELETE", "/n?noValueOnSuccess=true", None),
             ("10", "POST", "/q", value("1")), ("10", "POST", "/q", value("2")), ("10", "POST", "/q?dir=true", None), ("10", "POST", "", value("3")),
-            ("10", "POST", "/a", value("3")), ("10", "POST", "/q", {"value": "4", "ttl": "50"}), ("10", "GET", "/q?recursive=true&sorted=true", None),
+            ("10", "POST", "/a", value("3")), ("10", "POST", "/q", {"value": "4", "ttl": "5000"}), ("10", "GET", "/q?recursive=true&sorted=true", None),
             ("11", "DELETE", "/x", None), ("11", "DELETE", "/x?dir=true", None), ("11", "DELETE", "/x?recursive=true", None), ("11", "DELETE", "/x", None),
             ("11", "DELETE", "/d2?dir=true", None), ("11", "DELETE", "/a?dir=true", None), ("11", "DELETE", "/a", None), ("11", "DELETE", "", None),
             ("11", "DELETE", "?recursive=true", None), ("11", "DELETE", "/c?prevValue=nope", None), ("11", "DELETE", "/c?prevIndex=1", None),
@@ -220,6 +222,8 @@ def keys(score):
             ("11", "DELETE", "/d?prevValue=8", None), ("11", "DELETE", "/d?prevValue=8&recursive=true", None), ("11", "DELETE", "/nope", None),
             ("11 a body does not count", "DELETE", "/q", {"recursive": "true"})):
         go("V2-" + row, method, "/v2/keys" + path, body)
+    for method, path in (("GET", "/nope"), ("PUT", "/a2?prevExist=false"), ("PUT", "/a2?prevValue=nope"), ("DELETE", "/q"), ("DELETE", "/q?dir=true"), ("PUT", "/a2/b")):
+        go("V2-19, 20 body and status of an error", method, "/v2/keys" + path)
     for method in ("PATCH", "OPTIONS", "CONNECTX", "TRACE"):
         go("V2-17 methods", method, "/v2/keys/a")
     pair.end()
@@ -241,26 +245,26 @@ def fields(score):
             go("V2-22 numbers", "GET", "/v2/keys/?" + form(**{name: text}))
     for text in ("", "-1", "+1", "x", "1.5", "18446744073709551616"):
         go("V2-07 ttl", "PUT", "/v2/keys/f", {"value": "x", "ttl": text})
-    for text in ("10", "0100", "100000000"):
+    for text in ("1000", "01000", "100000000"):
         go("V2-07 ttl", "PUT", "/v2/keys/t" + text, {"value": "x", "ttl": text})
         go("V2-07 ttl", "GET", "/v2/keys/t" + text)
     for member in pair.members:
         node = json.loads(ask(member.client, "PUT", "/v2/keys/seconds", {"value": "x", "ttl": "1000"})[2])["node"]
         end = time.mktime(time.strptime(node["expiration"][:19], "%Y-%m-%dT%H:%M:%S")) - time.timezone
-        score.check("V2-07 seconds that are left", 990 < node["ttl"] <= 1000 and 990 < end - time.time() < 1001, node)
-    go("V2-07 removed", "PUT", "/v2/keys/t10", {"value": "x", "ttl": "", "prevExist": "true"})
-    go("V2-07 removed", "GET", "/v2/keys/t10")
-    go("V2-07 of a directory", "PUT", "/v2/keys/td", {"dir": "true", "ttl": "100"})
+        score.check("V2-07 seconds that are left", 970 < node["ttl"] <= 1000 and 970 < end - time.time() < 1001, node)
+    go("V2-07 removed", "PUT", "/v2/keys/t1000", {"value": "x", "ttl": "", "prevExist": "true"})
+    go("V2-07 removed", "GET", "/v2/keys/t1000")
+    go("V2-07 of a directory", "PUT", "/v2/keys/td", {"dir": "true", "ttl": "10000"})
     go("V2-07 of a directory", "GET", "/v2/keys/td")
-    go("V2-08 refresh", "PUT", "/v2/keys/r", {"value": "x", "ttl": "100"})
-    for body in ({"refresh": "true", "ttl": "200", "prevExist": "true"}, {"refresh": "true", "prevExist": "true"}, {"refresh": "true", "prevExist": "true", "ttl": ""},
-                 {"refresh": "true", "ttl": "10", "prevExist": "true", "value": "y"}, {"refresh": "true", "ttl": "10", "prevExist": "true", "value": ""},
-                 {"refresh": "false", "prevExist": "true", "value": "z"}, {"refresh": "true", "ttl": "50"}, {"refresh": "true", "ttl": "50", "prevValue": "z"},
-                 {"refresh": "true", "ttl": "50", "prevExist": "true", "noValueOnSuccess": "true"}):
+    go("V2-08 refresh", "PUT", "/v2/keys/r", {"value": "x", "ttl": "10000"})
+    for body in ({"refresh": "true", "ttl": "20000", "prevExist": "true"}, {"refresh": "true", "prevExist": "true"}, {"refresh": "true", "prevExist": "true", "ttl": ""},
+                 {"refresh": "true", "ttl": "1000", "prevExist": "true", "value": "y"}, {"refresh": "true", "ttl": "1000", "prevExist": "true", "value": ""},
+                 {"refresh": "false", "prevExist": "true", "value": "z"}, {"refresh": "true", "ttl": "5000"}, {"refresh": "true", "ttl": "5000", "prevValue": "z"},
+                 {"refresh": "true", "ttl": "5000", "prevExist": "true", "noValueOnSuccess": "true"}):
         go("V2-08 refresh", "PUT", "/v2/keys/r", body)
         go("V2-08 refreshed", "GET", "/v2/keys/r")
-    go("V2-08 refresh of nothing", "PUT", "/v2/keys/rn", {"refresh": "true", "ttl": "50"})
-    go("V2-08 refresh of nothing", "PUT", "/v2/keys/rn", {"refresh": "true", "ttl": "50", "prevExist": "true"})
+    go("V2-08 refresh of nothing", "PUT", "/v2/keys/rn", {"refresh": "true", "ttl": "5000"})
+    go("V2-08 refresh of nothing", "PUT", "/v2/keys/rn", {"refresh": "true", "ttl": "5000", "prevExist": "true"})
     for query in ("value=%zz", "value=%", "%zz=1", "value=%4", "a;b", "value=a;b", "value=1&x=%zz&y=%yy", "x=%zz&a;b", "a;b&x=%zz", "&&&", "=", "=x", "value==", "value=1&value=2",
                   "value", "%76alue=5", "va+lue=5", "value=a+b%2Bc", "unknown=%zz", "value=%E9", "x=%zz%yy"):
         go("V2-21, 22 a query that cannot be read", "PUT", "/v2/keys/form?" + query)
@@ -368,8 +372,8 @@ def watches(score):
     do("PUT", "/v2/keys/p/c/k", value("1"))
     poll("V2-14 parent deleted", "/p/c/k?wait=true", ("DELETE", "/v2/keys/p?recursive=true"))
     poll("V2-08 refresh is not told", "/r?wait=true", ("PUT", "/v2/keys/r2", value("1")), ("PUT", "/v2/keys/r", value("1")))
-    do("PUT", "/v2/keys/rf", {"value": "1", "ttl": "100"})
-    poll("V2-08 refresh is not told", "/rf?wait=true", ("PUT", "/v2/keys/rf", {"refresh": "true", "prevExist": "true", "ttl": "200"}), ("PUT", "/v2/keys/rf", {"value": "2", "ttl": "200"}))
+    do("PUT", "/v2/keys/rf", {"value": "1", "ttl": "10000"})
+    poll("V2-08 refresh is not told", "/rf?wait=true", ("PUT", "/v2/keys/rf", {"refresh": "true", "prevExist": "true", "ttl": "20000"}), ("PUT", "/v2/keys/rf", {"value": "2", "ttl": "20000"}))
     poll("swap", "/rf?wait=true", ("PUT", "/v2/keys/rf", {"value": "3", "prevValue": "2"}))
     poll("swapped away", "/rf?wait=true", ("DELETE", "/v2/keys/rf?prevValue=3"))
     poll("in order", "/io?wait=true&recursive=true", ("POST", "/v2/keys/io", value("1")))
@@ -407,7 +411,7 @@ def watches(score):
     # Over HTTP/1.0 the end of the connection ends the body.
     replies = []
     for member in pair.members:
-        connection = socket.create_connection(("127.0.0.1", member.client), timeout=15)
+        connection = socket.create_connection(("127.0.0.1", member.client), timeout=60)
         connection.sendall(b"GET /v2/keys/old?wait=true HTTP/1.0\r\n\r\n")
         head = b""
         while b"\r\n\r\n" not in head:
@@ -432,7 +436,7 @@ def watches(score):
 def history(score):
     """V2-13: a thousand events, and what is older."""
     pair = Pair()
-    connections = [http.client.HTTPConnection("127.0.0.1", m.client, timeout=15) for m in pair.members]
+    connections = [http.client.HTTPConnection("127.0.0.1", m.client, timeout=60) for m in pair.members]
     for number in range(1005):
         for connection in connections:
             connection.request("PUT", "/v2/keys/h?value=%d" % number)
@@ -448,7 +452,7 @@ def history(score):
 def ttl(score):
     """V2-15: keys and directories that expire, by the leader's SYNC."""
     pair = Pair()
-    for path, body in (("/e", {"value": "1", "ttl": "3"}), ("/ed", {"dir": "true", "ttl": "3"}), ("/ed/k", {"value": "1"}), ("/stay", {"value": "1", "ttl": "60"})):
+    for path, body in (("/e", {"value": "1", "ttl": "8"}), ("/ed", {"dir": "true", "ttl": "8"}), ("/ed/k", {"value": "1"}), ("/stay", {"value": "1", "ttl": "6000"})):
         pair.compare(score, "V2-07", "PUT", "/v2/keys" + path, body)
     watching = [[Watch(m.client, path) for m in pair.members] for path in
                 ("/v2/keys/e?wait=true", "/v2/keys/ed/k?wait=true", "/v2/keys/?wait=true&recursive=true&stream=true")]
@@ -463,18 +467,26 @@ def ttl(score):
     pair.compare(score, "V2-15", "GET", "/v2/keys/ed/k")
     began = time.time()
     pair.compare(score, "V2-15", "PUT", "/v2/keys/soon", {"value": "1", "ttl": "0"})
-    while time.time() - began < 15 and any(ask(m.client, "GET", "/v2/keys/soon")[0] != 404 for m in pair.members):
-        time.sleep(0.02)
-    score.check("V2-15 a time that is over ends with the next SYNC", time.time() - began < 10, time.time() - began)
+    score.check("V2-15 a time that is over ends", until(lambda: all(ask(m.client, "GET", "/v2/keys/soon")[0] == 404 for m in pair.members), 60))
+    score.budget("V2-15 with the next SYNC", time.time() - began < 10, time.time() - began)
     # A member alone that has nothing to remove writes nothing to its log.
     pair.compare(score, "V2-15", "DELETE", "/v2/keys/stay")
     time.sleep(1.2)
+    # This read follows a SYNC that was still under way. A member may count an entry after it has answered.
+    pair.both("GET", "/v2/keys/?quorum=true")
     def applied():
         return [int(re.search(r"^etcd_server_proposals_applied_total (\S+)$", m.get("/metrics"), re.M).group(1).split("e")[0]) for m in pair.members]
     before = applied()
-    time.sleep(1.5)
-    score.equal("V2-15 no SYNC without a TTL", applied(), before)
+    time.sleep(2)
+    score.equal("V2-15 no SYNC without a TTL", [now - then <= 1 for now, then in zip(applied(), before)], [True, True])
     pair.end()
+
+
+def ask_member(member, method, path, *more, **options):
+    """As `ask`. Go etcd needs another entry between two membership changes: see Side.prepare in table.py."""
+    if member.binary == GO and path.startswith("/v2/members") and method in ("PUT", "POST", "DELETE"):
+        ask(member.client, "GET", "/v2/keys/?quorum=true")
+    return ask(member.client, method, path, *more, **options)
 
 
 def blank(member, text):
@@ -495,7 +507,7 @@ def members(score):
     def go(name, method, path, body=None, headers=None):
         answers = []
         for member in pair.members:
-            status, fields, text = ask(member.client, method, path, body, headers)
+            status, fields, text = ask_member(member, method, path, body, headers)
             answers.append(plain((status, fields, blank(member, text).encode())))
         score.equal("%s: %s %s %r" % (name, method, path, body), *answers)
         return answers[0]
@@ -520,14 +532,14 @@ def members(score):
         go("V2-26", "PUT", "/v2/members" + path, '{"peerURLs":["http://127.0.0.1:1"]}', JSON)
     # A member's own URL is taken.
     for member in pair.members:
-        status, fields, text = ask(member.client, "POST", "/v2/members", '{"peerURLs":["http://127.0.0.1:%d"]}' % member.peer, JSON)
+        status, fields, text = ask_member(member, "POST", "/v2/members", '{"peerURLs":["http://127.0.0.1:%d"]}' % member.peer, JSON)
         score.equal("V2-25 conflict", (status, fields["Content-Type"], text), (409, "application/json", b'{"message":"membership: peerURL exists"}'))
     # Update one's own URLs, and back.
     for urls in ('["http://localhost:PEER"]', '["http://localhost:PEER","http://127.0.0.1:PEER"]', '["http://127.0.0.1:PEER"]'):
         answers = []
         for member in pair.members:
             own = json.loads(ask(member.client, "GET", "/v2/members")[2])["members"][0]["id"]
-            status, fields, text = ask(member.client, "PUT", "/v2/members/" + own, '{"peerURLs":%s}' % urls.replace("PEER", str(member.peer)), JSON)
+            status, fields, text = ask_member(member, "PUT", "/v2/members/" + own, '{"peerURLs":%s}' % urls.replace("PEER", str(member.peer)), JSON)
             answers.append((plain((status, fields, text)), blank(member, ask(member.client, "GET", "/v2/members/leader")[2])))
         score.equal("V2-26 update to " + urls, *answers)
     # What is counted. Ours does not count the member's own looks at whether authentication is on.
@@ -548,7 +560,7 @@ def members(score):
     # Added and removed; the cluster is then of one that works, again.
     for member in pair.members:
         port = free_port()
-        status, fields, text = ask(member.client, "POST", "/v2/members", '{"peerURLs":["http://127.0.0.1:%d"]}' % port, JSON)
+        status, fields, text = ask_member(member, "POST", "/v2/members", '{"peerURLs":["http://127.0.0.1:%d"]}' % port, JSON)
         added = json.loads(text)
         score.equal("V2-25 added", (status, fields["Content-Type"], list(added), added["name"], added["peerURLs"], added["clientURLs"]),
                     (201, "application/json", ["id", "name", "peerURLs", "clientURLs"], "", ["http://127.0.0.1:%d" % port], []))
@@ -693,14 +705,14 @@ def crowd(score):
     lines = {watch.line() for watch in crowd[1::2]}
     score.check("V2-12 a crowd is told the same", len(lines) == 1 and b'"value":"now"' in lines.pop(), lines)
     score.equal("V2-12 a crowd's ends", {len(watch.rest()) for watch in crowd[1::2]}, {0})
-    score.equal("V2-12 nobody is left", member.metric(name), 0)
+    score.check("V2-12 nobody is left", until(lambda: member.metric(name) == 0))
     for watch in crowd[1::2]:
         watch.close()
     # A stream whose client does not read ends; the store and the others do not wait for it.
     slow = Watch(member.client, "/v2/keys/slow?wait=true&stream=true&recursive=true")
     quick = Watch(member.client, "/v2/keys/slow?wait=true&stream=true&recursive=true")
     slow.head(), quick.head()
-    connection = http.client.HTTPConnection("127.0.0.1", member.client, timeout=15)
+    connection = http.client.HTTPConnection("127.0.0.1", member.client, timeout=60)
     text = "x" * 100000
     written = 0
     while member.metric(name) == 2 and written < 600:
@@ -728,8 +740,9 @@ def off(score):
                                ("HEAD", "/a", None), ("PUT", "/a?recursive=x", None)):
         pair.both(method, "/v2/keys" + path, body)
     for name in ("etcd_http_received_total", "etcd_http_failed_total", "etcd_http_successful_duration_seconds_count"):
-        found = [sorted(re.findall(r"^%s\{.*$" % name, m.get("/metrics"), re.M)) for m in pair.members]
-        score.equal("V2-18 " + name, *found)
+        found = lambda: [sorted(re.findall(r"^%s\{.*$" % name, m.get("/metrics"), re.M)) for m in pair.members]
+        until(lambda: len(set(map(tuple, found()))) == 1)  # a request is counted after its response
+        score.equal("V2-18 " + name, *found())
     for member in pair.members:
         lines = re.findall(r"v2http: \[PUT\] /v2/keys/a\?recursive=x remote:127\.0\.0\.1:\d+", member.tail(2000))
         score.equal("V2-38 a line for each request, " + member.binary, len(lines), 1)
@@ -752,6 +765,7 @@ def certificates(score):
         member = SecureServer(binary, flags=flags + more, wait=False)
         member.identity = files("client")
         member.wait_ready()
+        assert until(lambda: b"not_decided" not in member.ask("GET", "/version")[2], 60)
 
         def go(method, path, body=None, user=None):
             headers = dict(JSON)

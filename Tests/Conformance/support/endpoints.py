@@ -5,16 +5,19 @@ that answers there. `GO` may be any release of etcd.
 
 Scripts with cases of their own call `ours()` for the server that is compared with Go's; it takes `--at KIND` too.
 """
-import re
+import os
 import sys
 import urllib.request
 
-from support.clusters import Cluster
+from support.clusters import STEADY, Cluster
 from support.fronts import FrontProcess, proxy
 from support.lib import GO, OURS, Server, free_port, scratch, until
 from support.proxies import Proxy
 from support.readonly_fronts import BehindReadOnlyGRPCProxy, BehindReadOnlyProxy, BehindReadOnlyProxyWithUsers
-from support.table import Twin
+from support.table import PATIENCE, Twin, with_version
+
+# How often a lane or script may ask Go etcd again. Each time replays the earlier cases, which is too slow if many really differ.
+GO_REPETITIONS = 3
 
 
 class Fronted(Twin):
@@ -38,6 +41,11 @@ class BehindGRPCProxy(Fronted):
 
 class BehindMirror(Fronted):
     """The proxy answers reads and watches itself."""
+    lagging = "copy"
+
+    def catch_up(self, client):
+        revision = client.call("KV/Range", key=b"\0", timeout=PATIENCE).header.revision
+        assert until(lambda: client.call("KV/Range", key=b"\0", serializable=True).header.revision >= revision, PATIENCE), "the mirror lags"
 
     def begin(self):
         return proxy(OURS, self.endpoint, "--mirror", "all", "--data-dir", scratch("proxy"))
@@ -65,8 +73,8 @@ class Follower:
         self.cluster = Cluster([self.leads, self.follows], flags=flags)
         leader, follower = self.cluster.members
         self.cluster.lead(leader)
-        # Its version is the last thing that a new cluster writes for itself.
-        until(lambda: not any(re.search('etcdcluster":"(not_decided|3.0.0)"', m.get("/version")) for m in self.cluster.members))
+        for member in self.cluster.members:
+            with_version(member)
         self.served = follower.endpoint
 
     def kill(self):
@@ -75,6 +83,11 @@ class Follower:
 
 class FollowerOfGo(Follower):
     leads = GO
+    # A Go leader answers forwarded lease calls without waiting for entries that its follower has already applied.
+    lagging = "leader"
+
+    def catch_up(self, client):
+        self.cluster.members[0].call("KV/Range", key=b"\0", timeout=PATIENCE)
 
 
 class GoFollower(Follower):
@@ -111,6 +124,9 @@ def option(name):
 
 
 AT = option("--at")
+if AT and not issubclass(KINDS[AT], Twin):
+    # These kinds are clusters. The variable also reaches the Go member that they are compared with, which needs the same minimum TTL.
+    os.environ["ETCD_ELECTION_TIMEOUT"] = STEADY[1]
 
 
 class Endpoint:
@@ -122,7 +138,7 @@ class Endpoint:
         self.client = int(self.endpoint.rsplit(":", 1)[1])
         self.url = "http://" + self.endpoint
 
-    def get(self, path, timeout=5):
+    def get(self, path, timeout=PATIENCE):
         with urllib.request.urlopen(self.url + path, timeout=timeout) as reply:
             return reply.read().decode()
 
@@ -132,4 +148,36 @@ class Endpoint:
 
 def ours(flags=()):
     """What stands for ours in a comparison: a single member, if the script's arguments name no other kind of endpoint."""
-    return Endpoint(AT, flags) if AT else Server(OURS, flags=flags)
+    return Endpoint(AT, flags) if AT else with_version(Server(OURS, flags=flags))
+
+
+def answer_of(function, client):
+    try:
+        return function(client)
+    except Exception as error:  # a crash of one side is a difference, not the end
+        return "raised %r" % error
+
+
+def compare_cases(score, cases, our_client, connect):
+    """Compares what each (name, function) answers at ours and at Go etcd. `connect` makes a client of a server. Returns the client of Go etcd.
+
+    Ours is asked once. Go etcd has races of its own, so after a difference a new Go member replays the cases up to that one."""
+    go, repetitions = with_version(Server(GO)), 0
+    client = connect(go)
+    for number, (name, function) in enumerate(cases):
+        mine, theirs = answer_of(function, our_client), answer_of(function, client)
+        while mine != theirs and repetitions < GO_REPETITIONS:
+            repetitions += 1
+            print("REPEATED: %s at Go etcd alone, which answered differently" % name, flush=True)
+            go.kill()
+            go = with_version(Server(GO))
+            client = connect(go)
+            theirs = [answer_of(each, client) for _, each in cases[:number + 1]][-1]
+        if str(mine).startswith("raised"):
+            score.check(name, False, mine)
+        elif isinstance(mine, list) and isinstance(theirs, list) and len(mine) == len(theirs):
+            for index, (a, b) in enumerate(zip(mine, theirs)):
+                score.equal("%s [%d]" % (name, index), a, b)
+        else:
+            score.equal(name, mine, theirs)
+    return client

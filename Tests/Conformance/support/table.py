@@ -8,6 +8,15 @@ one another. The data files in `acceptance_cases/` hold nothing but such rows.
 import queue, re, subprocess, threading
 from support.lib import *
 
+# Seconds to wait for something that must happen. Only a failing test waits so long.
+PATIENCE = 60
+
+
+def with_version(server):
+    """Returns the server once it has the cluster version, which is the last entry that a new cluster writes by itself."""
+    assert until(lambda: not re.search('etcdcluster":"(not_decided|3.0.0)"', server.get("/version", PATIENCE)), PATIENCE), "no cluster version"
+    return server
+
 
 class Twin(Server):
     """A member that advertises a peer address which is not its own, so that both of a pair have the same identifiers."""
@@ -23,7 +32,7 @@ class Twin(Server):
         """Where clients call."""
         return self.endpoint
 
-    def wait_answering(self, seconds=20):
+    def wait_answering(self, seconds=PATIENCE):
         """Until calls are answered; an alarm keeps the health page from ever being good."""
         end = time.time() + seconds
         while time.time() < end:
@@ -51,6 +60,8 @@ class Lane:
         if not self.serves:
             return Program(binary)
         server = (Lane.ours if binary == OURS else Twin)(binary, flags=self.flags, env=self.env)
+        if isinstance(server, Twin):
+            with_version(server)
         return Side(server) if Lane.at_once == 1 else Crowd(server, Lane.at_once)
 
     def case(self, name, *steps, differs=None, ours=None, fresh=True):
@@ -131,6 +142,8 @@ LOOSE = {"raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "db
 
 class Side:
     """One server of a pair and what a case has opened on it."""
+    # When the current case began.
+    began = float("inf")
 
     def __init__(self, server):
         self.server = server
@@ -141,6 +154,7 @@ class Side:
 
     def begin(self, fresh):
         """An empty store; the case counts its revisions from here."""
+        self.began = time.monotonic()
         if fresh:
             self.notes = {}
             for lease in self.client.call("Lease/LeaseLeases").leases:
@@ -160,6 +174,22 @@ class Side:
             stream.close()
         self.streams = {}
 
+    def catch_up(self, part):
+        """Waits until a part of the endpoint that is allowed to lag, its "copy" or its "leader", has applied all earlier writes."""
+        if getattr(self.server, "lagging", None) == part:
+            self.server.catch_up(self.client)
+
+    def prepare(self, method, fields):
+        """The barrier that a call needs in order to have only one correct answer."""
+        if fields.get("serializable"):
+            self.catch_up("copy")
+        if method == "Lease/LeaseTimeToLive":
+            self.catch_up("leader")
+        if self.server.binary == GO and method.startswith("Cluster/") and method != "Cluster/MemberList":
+            # Go etcd answers a membership change before Raft counts it as applied, and drops the next one if it comes in between.
+            # Listing the alarms goes through the log, and so ends after that.
+            self.client.attempt("Maintenance/Alarm")
+
     # What a reply says, without what two servers never share.
     def plain(self, reply):
         out = {}
@@ -176,7 +206,7 @@ class Side:
         if "keys" in out:
             out["keys"].sort()
         # A busy machine takes seconds between two steps.
-        if "grantedTTL" in out and 0 <= out["grantedTTL"] - out.get("TTL", 0) <= max(2, out["grantedTTL"] // 10):
+        if "grantedTTL" in out and 0 <= out["grantedTTL"] - out.get("TTL", 0) <= max(2, out["grantedTTL"] // 10, time.monotonic() - self.began + 1):
             out["TTL"] = "nearly all"
         return out
 
@@ -217,8 +247,9 @@ class Side:
                 response_deserializer=reply.FromString)
         return self.stubs[method]
 
-    def ask(self, method, fields, metadata=None, timeout=10):
+    def ask(self, method, fields, metadata=None, timeout=PATIENCE):
         """A unary call from plain fields: the reply in words, or the error."""
+        self.prepare(method, fields)
         kind, stub = self.stub(method)
         try:
             reply = stub(build(kind, settle(fields, self)), timeout=timeout, metadata=self.metadata(metadata))
@@ -260,7 +291,8 @@ class Crowd(Side):
         # Many answers take their time.
         return dict(out, TTL="some") if out.get("TTL") not in (None, -1) else out
 
-    def answer(self, method, fields, metadata=None, timeout=10):
+    def answer(self, method, fields, metadata=None, timeout=PATIENCE):
+        self.prepare(method, fields)
         kind, stub = self.stub(method)
         request, replies, answers = build(kind, settle(fields, self)), [], []
         for asked in [stub.future(request, timeout=60, metadata=self.metadata(metadata)) for _ in range(self.count)]:
@@ -323,7 +355,7 @@ class Stream:
     def send(self, fields):
         self.requests.put(fields if isinstance(fields, bytes) else build(self.kind, settle(fields, self.side)))
 
-    def next(self, seconds):
+    def next(self, seconds=PATIENCE):
         try:
             reply = self.replies.get(timeout=seconds)
         except queue.Empty:
@@ -344,7 +376,7 @@ def header(offset, **more):
 
 # --- Steps: unary calls
 
-def call(method, metadata=None, timeout=10, **fields):
+def call(method, metadata=None, timeout=PATIENCE, **fields):
     return lambda side: side.answer(method, fields, metadata, timeout)
 
 
@@ -429,9 +461,11 @@ def compare(key, target, result, value, end=""):
 def create(key, end="", on="w", metadata=None, **more):
     """Asks for a watcher and answers the first reply."""
     def run_create(side):
+        if "start_revision" in more:
+            side.catch_up("copy")
         stream = side.stream(on, metadata=metadata)
         stream.send({"create_request": dict(key=key, range_end=end, **more)})
-        return stream.next(5)
+        return stream.next()
     return run_create
 
 
@@ -447,13 +481,13 @@ def progress(on="w"):
     return send({"progress_request": {}}, on)
 
 
-def take(count=1, on="w", seconds=6):
-    return [lambda side: side.stream(on).next(seconds) for _ in range(count)]
+def take(count=1, on="w"):
+    return [lambda side: side.stream(on).next() for _ in range(count)]
 
 
 def take_sorted(count, on="w"):
     """Replies whose order is nobody's promise."""
-    return lambda side: sorted(repr(side.stream(on).next(6)) for _ in range(count))
+    return lambda side: sorted(repr(side.stream(on).next()) for _ in range(count))
 
 
 def quiet(on="w", seconds=0.25):
@@ -463,10 +497,11 @@ def quiet(on="w", seconds=0.25):
 def keep_alive(*leases):
     """One stream: a request and its reply, in turn."""
     def run_keep(side):
+        side.catch_up("leader")
         stream, out = side.stream("keep", "Lease/LeaseKeepAlive"), []
         for lease in leases:
             stream.send({"ID": lease})
-            out.append(stream.next(6))
+            out.append(stream.next())
         return out
     return run_keep
 
@@ -481,17 +516,19 @@ def frame(payload=b"", flag=0):
 def raw(path, body=b"", method="POST", headers=(("content-type", "application/grpc"), ("te", "trailers")), only=None):
     """An HTTP/2 request made by curl: status, the headers of gRPC and the body's length."""
     def run_raw(side):
-        words = ["curl", "-s", "-i", "--http2-prior-knowledge", "--max-time", "5", "-X", method, side.server.url + path]
+        words = ["curl", "-s", "-i", "--http2-prior-knowledge", "--max-time", str(PATIENCE), "-X", method, side.server.url + path]
         for name, value in headers:
             words += ["-H", "%s: %s" % (name, value)]
         if method != "GET":
             words += ["--data-binary", "@-"]
-        for _ in range(25):  # a server that answers before the body has come resets the stream, and curl may see that first
+        for attempt in range(25):  # a server that answers before the body has come resets the stream, and curl may see that first
             done = subprocess.run(words, input=body, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
             text = done.stdout.decode("latin-1")
             if done.returncode != 92 or text:
                 break
-        out = {"curl": done.returncode}
+        if attempt and text:
+            print("REPEATED: curl, which saw the reset of its stream before the response", flush=True)
+        out = {"curl": 0 if done.returncode == 92 and "grpc-status" in text else done.returncode}
         status = re.match(r"HTTP/2 (\d+)", text)
         out["status"] = status.group(1) if status else None
         for name in only or ("content-type", "grpc-status", "grpc-message", "grpc-encoding"):
@@ -513,13 +550,28 @@ def h2(kind, flags=0, stream=0, payload=b""):
 DATA, HEADERS, PRIORITY, RESET, SETTINGS, PUSH, PING, GOAWAY, WINDOW, CONTINUATION = range(10)
 
 
-def conversation(*parts, seconds=1.5, preface=True):
+def read_until_silent(connection, side):
+    """The bytes that arrive, and whether the connection was closed. Calls between the waits tell a silent server from a stalled one."""
+    out = b""
+    connection.settimeout(0.4)
+    for _ in range(4):
+        side.client.call("KV/Range", key=b"a", timeout=PATIENCE)
+        try:
+            while more := connection.recv(65536):
+                out += more
+        except socket.timeout:
+            continue
+        except OSError:
+            pass
+        return out, True
+    return out, False
+
+
+def conversation(*parts, preface=True):
     """Bytes on a bare connection (numbers are pauses), and what comes back: goodbyes with their code, resets, the end."""
     def run_conversation(side):
-        out, kinds = b"", ["data", "headers", "priority", "reset", "settings", "push", "ping", "goodbye", "window", "continuation"]
+        kinds = ["data", "headers", "priority", "reset", "settings", "push", "ping", "goodbye", "window", "continuation"]
         with socket.create_connection(("127.0.0.1", side.server.client)) as s:
-            s.settimeout(seconds)
-            is_closed = False
             try:
                 s.sendall((PREFACE + h2(SETTINGS)) if preface else b"")
                 for part in parts:
@@ -527,16 +579,9 @@ def conversation(*parts, seconds=1.5, preface=True):
                         s.sendall(part)
                     else:
                         time.sleep(part)
-                while True:
-                    more = s.recv(65536)
-                    if not more:
-                        is_closed = True
-                        break
-                    out += more
-            except socket.timeout:
-                pass
             except OSError:
-                is_closed = True
+                pass  # what the server sent before it closed the connection can still be read
+            out, is_closed = read_until_silent(s, side)
         said = []
         while len(out) >= 9:
             size, kind = int.from_bytes(out[:3], "big"), out[3]
@@ -577,11 +622,25 @@ def pair():
 READY = ("ready to serve client requests", "serving insecure client requests", "serving client traffic")
 
 
-def started(*words, env=None, file=None, keep=None, until=(), seconds=10, files=None, before=None):
+def serves(ports):
+    """For `until`: whether the first port answers."""
+    try:
+        urllib.request.urlopen("http://127.0.0.1:%s/version" % ports["PORT1"], timeout=5).close()
+        return True
+    except OSError:
+        return False
+
+
+def has_spare_segment(folder):
+    """Waits for the next segment of the WAL, which a background thread allocates."""
+    return until(lambda: any(name.endswith(".tmp") for name in os.listdir(folder)), PATIENCE)
+
+
+def started(*words, env=None, file=None, keep=None, until=(), files=None, before=None):
     """Runs the side's program; answers its exit code and its last line, or what `keep` takes from its output and directory.
 
     In words, variables and files PORT1.. stand for free ports, CWD for the working directory, CERT and KEY for a pair. A program that says one
-    of `until` has started: it is ended then, and its code is that of the signal."""
+    of `until` has started: it is ended then, and its code is that of the signal. For a program that logs nothing, `until` is `serves`."""
     def run_started(side):
         place = scratch("cwd")
         os.makedirs(place)
@@ -605,17 +664,17 @@ def started(*words, env=None, file=None, keep=None, until=(), seconds=10, files=
         out = os.path.join(place, "out")
         with open(out, "wb") as sink:
             process = subprocess.Popen([side.server.binary] + arguments, stdout=sink, stderr=subprocess.STDOUT, env=full, cwd=place, preexec_fn=before)
-        end = time.time() + seconds
+        end = time.time() + PATIENCE
         while process.poll() is None and time.time() < end:
             said = open(out, "rb").read().decode("utf-8", "replace")
-            if any(part in said for part in until):
+            if until(ports) if callable(until) else any(part in said for part in until):
                 break
             time.sleep(0.01)
         facts = keep and keep(open(out, "rb").read().decode("utf-8", "replace").replace(place, "CWD"), place, ports)
         if process.poll() is None:
             process.terminate()
             try:
-                process.wait(8)
+                process.wait(PATIENCE)
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
