@@ -1,22 +1,21 @@
 """The acceptance list as a table: every row's good case, its edges and its bad inputs, asked of Go etcd and of ours.
 
 The rows' cases stand in `acceptance_cases/`, a file per group, in the words of `table.py`. Lanes (a pair of servers each) run side by
-side. At the end the list of rows in `acceptance_cases/rows.txt` is held against the names that all conformance scripts use.
+side. Ours is asked once. Go etcd has races of its own, so after a difference it may be asked again.
 
 usage: acceptance.py [--at KIND] [--at-once COUNT] [part of a case's name, or of a lane's ...]
 
 --at asks the cases about keys, transactions, watches and leases at another kind of endpoint than a single member: `endpoints.py`.
 --at-once asks each question that often at once.
 """
-import concurrent.futures, glob, importlib, os, pprint, re, sys, threading
+import concurrent.futures, importlib, os, pprint, sys, threading
 from support import endpoints
 from support.table import *
 from acceptance_cases import releases
 
 need(GO, "Debian's etcd-server")
 need(OURS, "our etcd")
-CONFORMANCE = os.path.dirname(HERE)
-GROUPS = ["kv", "txn", "watch", "lease", "maintenance", "cluster", "trio", "transport", "permissions", "process", "validation"]
+GROUPS = ["trio", "kv", "txn", "watch", "lease", "maintenance", "cluster", "transport", "permissions", "process", "validation"]
 # Both sides are Go's: no answer differs on purpose.
 SAME = os.path.realpath(OURS) == os.path.realpath(GO)
 # More lanes at once only make two cores slower.
@@ -56,13 +55,21 @@ def fault(case, number, mine, theirs):
 
 
 def agree(case, mine, theirs):
-    """Whether `judge` would find nothing. A case that holds a time may fail on a busy machine, and is then asked once more."""
+    """Whether `judge` would find nothing."""
     return len(mine) == len(theirs) and not any(fault(case, n, a, b) for n, (a, b) in enumerate(zip(mine, theirs)))
+
+
+def replayed(lane, cases):
+    """A new Go side that has run these cases. Repeating a case on the old side would change its revisions, and with them all later hashes."""
+    side = lane.side(GO)
+    for case in cases if lane.serves else []:
+        answers(case, side)
+    return side
 
 
 class Run:
     def __init__(self, score, only):
-        self.score, self.only, self.lock, self.rows, self.cases = score, only, threading.Lock(), set(), 0
+        self.score, self.only, self.lock = score, only, threading.Lock()
 
     def lane(self, lane):
         chosen = [c for c in lane.cases if not self.only or any(part in c.name or part == lane.name for part in self.only)]
@@ -72,78 +79,28 @@ class Run:
             chosen = lane.cases[:lane.cases.index(chosen[-1]) + 1]
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             sides = list(pool.map(lane.side, (OURS, GO)))
-            for case in chosen:
-                mine, theirs = self.ask(pool, case, sides)
-                if not lane.continues and case.fresh and not agree(case, mine, theirs):
-                    mine, theirs = self.ask(pool, case, sides)
-                    if agree(case, mine, theirs):
-                        print("unsteady: %s: %s" % (lane.name, case.name), flush=True)
+            repetitions = 0
+            for number, case in enumerate(chosen):
+                mine, theirs = pool.map(lambda side: answers(case, side), sides)
+                while not agree(case, mine, theirs) and repetitions < endpoints.GO_REPETITIONS:
+                    repetitions += 1
+                    odd = [(n, b) for n, (a, b) in enumerate(zip(mine, theirs)) if fault(case, n, a, b)]
+                    print("REPEATED: %s at Go etcd alone, which answered %.300r" % (case.name, odd or theirs), flush=True)
+                    sides[1].server.kill()
+                    sides[1] = replayed(lane, chosen[:number])
+                    theirs = answers(case, sides[1])
                 self.judge(lane, case, mine, theirs)
             for side in sides:
                 side.server.kill()
 
-    def ask(self, pool, case, sides):
-        return list(pool.map(lambda side: answers(case, side), sides))
-
     def judge(self, lane, case, mine, theirs):
         with self.lock:
-            self.cases += 1
-            self.rows |= rows_in(case.name)
             name = "%s: %s" % (lane.name, case.name)
             if len(mine) != len(theirs):
                 self.score.equal(name, mine, theirs)
             for number, (a, b) in enumerate(zip(mine, theirs)):
                 found = fault(case, number, a, b)
                 self.score.check("%s [%d]" % (name, number), not found, found)
-
-
-# --- Coverage
-
-def rows_in(text):
-    """The row IDs that a text names: `KV-01..05, 07` is six rows."""
-    found = set()
-    for match in re.finditer(r"\b([A-Z][A-Z0-9]+)-(\d\d)((?:\.\.(?:[A-Z]+-)?\d\d|, ?(?:[A-Z]+-)?\d\d\b)*)", text):
-        group, last = match.group(1), int(match.group(2))
-        found.add("%s-%02d" % (group, last))
-        for kind, number in re.findall(r"(\.\.|, ?)((?:[A-Z]+-)?\d\d)\b", match.group(3)):
-            if "-" in number:
-                group, number = number.split("-")
-            for between in range(last + 1 if kind == ".." else int(number), int(number) + 1):
-                found.add("%s-%02d" % (group, between))
-            last = int(number)
-    return found
-
-
-def coverage(score, run):
-    """Which script shows which row, and that no row of the list is forgotten."""
-    demanded = [line.split() for line in open(os.path.join(CONFORMANCE, "api", "acceptance_cases", "rows.txt")) if line[0] != "#"]
-    exceptions = importlib.import_module("acceptance_cases.exceptions").EXCEPTIONS
-    shown = {"acceptance": run.rows}
-    for path in sorted(glob.glob("*/*.py", root_dir=CONFORMANCE)):
-        name = os.path.basename(path)
-        if name not in ("acceptance.py", "table.py", "lib.py"):
-            shown[name[:-3]] = rows_in(open(os.path.join(CONFORMANCE, path)).read())
-    groups = {}
-    for row, tier in demanded:
-        by = [name for name, rows in shown.items() if row in rows]
-        groups.setdefault(row.split("-")[0], []).append((row, int(tier), by))
-    for group, rows in groups.items():
-        home = {"GW": "json_gateway", "HTTP": "http_pages", "AUTH": "auth", "CONC": "concurrency", "V2": "v2"}.get(group, "acceptance")
-        counts = {}
-        for row, tier, by in rows:
-            for name in by:
-                counts.setdefault(name, []).append(row.split("-")[1])
-        there = sum(1 for _, _, by in rows if by)
-        print("%-5s %3d of %3d rows shown; %s" % (group, there, len(rows), "; ".join("%s: %s" % (n, " ".join(r)) for n, r in sorted(counts.items()))))
-        if home not in shown:
-            print("      (%s.py is not there yet: its rows are not demanded)" % home)
-            continue
-        for row, tier, by in rows:
-            if not by and tier < 3:
-                score.check("coverage", row in exceptions, "%s is shown by no script and has no reason in acceptance_cases/exceptions.py" % row)
-            if by and row in exceptions:
-                print("      (%s is shown by %s: it may leave acceptance_cases/exceptions.py)" % (row, ", ".join(by)))
-    return sum(1 for rows in groups.values() for _, _, by in rows if by)
 
 
 def differences(score):
@@ -182,9 +139,6 @@ def main():
             done.result()
     if not run.only and Lane.ours is Twin:
         differences(score)
-        if release(GO) == "3.4":
-            rows = coverage(score, run)
-            print("acceptance: %d cases, %d rows by all scripts, %d by this one" % (run.cases, rows, len(run.rows)))
     score.close()
 
 

@@ -44,7 +44,7 @@ both = Lane("both alarms")
 both.case("MAINT-02, 04 both alarms at once", alarm(RAISE, CORRUPT), alarm(RAISE, NOSPACE), put("k"), grant(8), alarm(LOWER, CORRUPT), put("k"), grant(8), CLEAR, differs="NOSPACE and CORRUPT raised together",
           ours={2: ("error", 15, "etcdserver: corrupt cluster"), 3: ("error", 15, "etcdserver: corrupt cluster"), 5: ("error", 8, "etcdserver: mvcc: database space exceeded"), 6: ("error", 8, "etcdserver: mvcc: database space exceeded")})
 case("MAINT-06 status", status, lambda side: (side.last.leader == side.member, side.last.header.member_id == side.member, side.last.raftIndex >= side.last.raftAppliedIndex > 0, side.last.dbSize >= side.last.dbSizeInUse > 0, side.last.raftTerm == side.last.header.raft_term, side.last.version[:2]),
-     put("a"), status, lambda side: side.last.raftIndex == side.last.raftAppliedIndex, call("Maintenance/Status", timeout=0.5))
+     put("a"), status, lambda side: until(lambda: status(side) and side.last.raftIndex == side.last.raftAppliedIndex), status)
 case("MAINT-08 defragmentation", silently([put("k%d" % i, "x" * 1000) for i in range(100)]), call("Maintenance/Defragment"), get("k", "l", count_only=True), hash_at(), call("Maintenance/Defragment"), put("k1", "2"), delete("\0", "\0"), compact(rev(102), physical=True), call("Maintenance/Defragment"), everything(),
      put("so that the next case does not begin at a compacted revision"))
 case("MAINT-10 hashes at revisions", silently(put("a", "1"), put("b", "2"), put("a", "3"), delete("b"), put("c", "4")), [lambda side, n=n: hash_at(rev(n))(side)[0] for n in range(0, 6)], hash_at(rev(6)), hash_at(HUGE), hash_at(-1), compact(rev(3), physical=True), hash_at(rev(2)),
@@ -87,6 +87,6 @@ def loosely(step):
     return lambda side: (lambda answer: answer if isinstance(answer, tuple) else sorted(answer))(step(side))
 
 
-small.case("MAINT-05, ERR-09 a quota that is reached", until_full, alarm(), put("small", "1"), txn(then=[op.put("small", "1")]), [loosely(s) for s in (txn(then=[op.get("fill1", keys_only=True)]), grant(9), status)], lambda side: len(side.last.errors), [loosely(s) for s in (delete("fill", "fill9"), get("small"), delete("\0", "\0"))],
+small.case("MAINT-05, ERR-09 a quota that is reached", until_full, lambda side: until(lambda: alarm()(side)), put("small", "1"), txn(then=[op.put("small", "1")]), [loosely(s) for s in (txn(then=[op.get("fill1", keys_only=True)]), grant(9), status)], lambda side: len(side.last.errors), [loosely(s) for s in (delete("fill", "fill9"), get("small"), delete("\0", "\0"))],
            lambda side: compact(side.last.header.revision, physical=True)(side) and None, call("Maintenance/Defragment"), silently(alarm(LOWER, NOSPACE)), [loosely(s) for s in (put("small", "1"), grant(9))], alarm(), fresh=False)
 small.case("MAINT-05 a request that alone is larger than what is left", put("a", "x" * 1400000), put("b", "x" * 1400000), put("c", "x" * 1400000), delete("\0", "\0"), fresh=False)

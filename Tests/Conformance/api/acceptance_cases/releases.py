@@ -20,7 +20,6 @@ LIKE_35 = {
     "A token while authentication is disabled": {"GRPC-12, WATCH-15 a token while it is off": {0, 1, 2}},
     "Compact, LeaseGrant and MemberList without credentials": {"ERR-27, FIX-20 calls that only later versions keep from nobody": {0, 1, 2}},
     "Status": {"MAINT-14 nobody's Status": {0}},
-    "Open calls on a connection that is closed with `too_many_pings`": {"GRPC-08 pings too close": {0}},
 }
 LIKE_34 = {
     HASHES: {"KV-22 physical compaction": {6}, "KV-23 a compaction keeps the newest below it": {4}, "MAINT-10 hashes at revisions": {13}},

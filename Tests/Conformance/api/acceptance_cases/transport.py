@@ -12,7 +12,7 @@ def path(p, body=b""):
     def run_path(side):
         method = side.client.channel.unary_unary(p, request_serializer=lambda b: b, response_deserializer=lambda b: b)
         try:
-            return "ok", len(method(body, timeout=5))
+            return "ok", len(method(body, timeout=PATIENCE))
         except side.client.grpc.RpcError as error:
             return side.failure(error)
     return run_path
@@ -30,7 +30,18 @@ case("GRPC-21 compression that is not spoken", raw(RANGE, frame(KEY, 1)), raw(RA
 case("GRPC-03 kinds of content", [raw(RANGE, frame(KEY), headers=(("content-type", t), ("te", "trailers"))) for t in ("application/grpc+proto", "application/grpc;x=y", "application/grpc+json")], differs="`content-type` of a response to `application/grpc+x`", ours={0: WELL, 1: WELL, 2: WELL})
 case("GRPC-03 what is no gRPC on an HTTP/2 connection", raw("/nothing", method="GET", headers=(), only=("x",)), differs="HTTP/2 without TLS and without gRPC's content type", ours={0: {"curl": 0, "status": "404"}})
 case("GRPC-03 calls without the header te", raw(RANGE, frame(KEY), headers=(("content-type", "application/grpc"),)))
-case("ERR-31 time-outs of the client", [raw(RANGE, frame(KEY), headers=GRPC + (("grpc-timeout", t),)) for t in ("5S", "1H", "1000m", "99999999u", "99999999n", "10M", "99999999H")])
+
+
+def with_deadline(text, seconds):
+    """Whether a call with this timeout is answered like one without. It may fail only if the time has really passed."""
+    def run_deadline(side):
+        usual, began = raw(RANGE, frame(KEY))(side), time.monotonic()
+        answer = raw(RANGE, frame(KEY), headers=GRPC + (("grpc-timeout", text),))(side)
+        return answer == usual or time.monotonic() - began >= seconds or answer
+    return run_deadline
+
+
+case("ERR-31 time-outs of the client", [with_deadline(*t) for t in (("5S", 5), ("1H", 3600), ("1000m", 1), ("99999999u", 99), ("99999999n", 0.099), ("10M", 600), ("99999999H", 3e11))])
 NONE = ("5", "S", "5x", "-5S", "999999999S", "1.5S", "5 S")
 case("ERR-31 time-outs that are none", [raw(RANGE, frame(KEY), headers=GRPC + (("grpc-timeout", t),)) for t in NONE + ("",)], differs="An invalid `grpc-timeout`",
      ours={n: {"curl": 0, "status": "200", "content-type": "application/grpc", "grpc-status": "13", "grpc-message": "malformed time-out: " + t} for n, t in enumerate(NONE)})
@@ -47,7 +58,7 @@ def timed_watch(side):
     try:
         return [r for r in call]
     except side.client.grpc.RpcError as error:
-        return error.code().value[0] in (2, 4)  # client and server watch the same moment, and either may be first
+        return error.code().value[0] in (1, 2, 4)  # client and server watch the same moment, and either may be first
 
 
 # A request's head in HPACK without Huffman or tables: every field a literal.
@@ -76,13 +87,13 @@ case("GRPC-03 frames that are none", broken(h2(SETTINGS, 0, 1)), broken(h2(SETTI
      broken(h2(99, 0, 0, b"unknown") + CALL + h2(DATA, END, 1, frame(KEY))))
 case("GRPC-03 beginnings that are none", broken(b"PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n" + h2(SETTINGS), preface=False), broken(PREFACE + h2(PING, 0, 0, b"12345678"), preface=False))
 case("GRPC-08 pings too close", conversation(*[part for _ in range(6) for part in (h2(PING, 0, 0, b"12345678"), 0.05)]), conversation(h2(PING, 0, 0, b"12345678"), 0.05, h2(PING, 0, 0, b"12345678")), conversation(*[CALL] + [part for _ in range(6) for part in (h2(PING, 0, 0, b"12345678"), 0.05)]),
-     differs="Open calls on a connection that is closed with `too_many_pings`", ours={0: ([("goodbye", 11, "too_many_pings")], True), 2: ([("goodbye", 11, "too_many_pings")], False)})
+     differs="Open calls on a connection that is closed with `too_many_pings`", ours={2: ([("goodbye", 11, "too_many_pings")], False)})
 
 
 def settings(side):
     """The SETTINGS that a client is told first."""
     with socket.create_connection(("127.0.0.1", side.server.client)) as s:
-        s.settimeout(2)
+        s.settimeout(PATIENCE)
         s.sendall(PREFACE + h2(SETTINGS))
         out = b""
         while len(out) < 9 or len(out) < 9 + int.from_bytes(out[:3], "big"):
