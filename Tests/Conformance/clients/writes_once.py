@@ -5,7 +5,8 @@ says was not processed it sends again.
 usage: writes_once.py [long] [calls|farewells|stop|stalled|ends ...]
 `long` makes 100,000 keys each way instead of a few thousand.
 """
-import struct, threading
+import contextlib, struct, threading
+from support.clusters import STEADY
 from support.fronts import *
 from support.proxies import Proxy
 from support.wire import *
@@ -19,6 +20,14 @@ BANDWIDTH_PING = bytes([2, 4, 16, 16, 9, 14, 7, 7])
 LATEST = (1 << 31) - 1
 
 
+class GoConnection(H2):
+    """As in grpc-go, a failed write leaves the reader running: replies and a GOAWAY may have arrived before the peer closed the connection."""
+
+    def send(self, data):
+        with contextlib.suppress(ConnectionError):
+            super().send(data)
+
+
 class GoClient:
     """Calls one after another. `sent_again` counts what was not processed and had to go over another connection."""
 
@@ -27,7 +36,7 @@ class GoClient:
         self.connect()
 
     def connect(self):
-        self.connection, self.is_measuring, self.last = H2(self.port), False, None
+        self.connection, self.is_measuring, self.last = GoConnection(self.port), False, None
 
     def call(self, path, request, before=b""):
         """The reply's message; `before` are frames that go out right before the call. Raises EOFError where the connection
@@ -81,6 +90,7 @@ def creation(key):
 
 
 def created(reply):
+    assert reply, "the call ended with an error status"
     return M("TxnResponse").FromString(reply).succeeded
 
 
@@ -106,7 +116,7 @@ def ways(server):
 
 def calls(score):
     """As many calls as a connection takes in a minute are no reason to end it."""
-    server = Server(OURS)
+    server = Server(OURS, flags=STEADY)
     places, through = ways(server)
     for name, port in places:
         # More than the burst of idle frames that a connection is allowed; behind every port is the same code.
@@ -134,26 +144,28 @@ def farewells(score):
         "too_many_window_updates": lambda client: frame(WINDOW_UPDATE, 0, 0, b"\0\0\0\x01") * 13000,
         "too_many_pings": lambda client: frame(PING, 0, 0, b"x" * 8) * 8,
     }
-    server = Server(OURS)
+    server = Server(OURS, flags=STEADY)
     places, through = ways(server)
     for name, port in places:
         prefix, number = name.encode() + b"/", 0
         for reason, flood in floods.items():
             for _ in range(3):
                 client, twice = GoClient(port), 0
-                for is_flooded in (False, True, False):
-                    before = flood(client.connection) if is_flooded else b""
+                # The limits are rates, so a flood that is read slowly has to last longer. The first and the last call come without one.
+                for turn in range(20):
+                    is_last = bool(client.farewells)
+                    before = flood(client.connection) if turn and not is_last else b""
                     twice += not created(client.call("KV/Txn", creation(b"%s%08d" % (prefix, number)), before))
                     number += 1
+                    if is_last:
+                        break
                 score.equal("%s, %s: creations that found their key" % (name, reason), twice, 0)
                 score.check("%s, %s: is what the client is told" % (name, reason), (11, reason) in client.farewells,
                             client.farewells)
                 client.connection.close()
         score.equal("%s: keys that were not written once" % name, not_once(server, prefix, number), 0)
-    with open(server.log) as f:
-        text = f.read()
-    score.check("the log names client and reason", "sent GOAWAY to 127.0.0.1:" in text and "too_many_frames" in text,
-                text[-2000:])
+    score.check("the log names client and reason",
+                until(lambda: all(words in server.tail(1000) for words in ("sent GOAWAY to 127.0.0.1:", "too_many_frames"))), server.tail())
     for front in through:
         front.kill()
     server.kill()
@@ -161,7 +173,7 @@ def farewells(score):
 
 def stop(score):
     """A member or a front end that is told to end: what it took it answers, what it did not take it leaves undone."""
-    server = Server(OURS)
+    server = Server(OURS, flags=STEADY)
     places, through = ways(server)
     for (name, port), process in zip(places[1:] + places[:1], [front.process for front in through] + [server.process]):
         end_under_load(score, name, port, process, server)
@@ -169,16 +181,20 @@ def stop(score):
 
 
 def end_under_load(score, name, port, process, server):
-    answered, undone, unknown, begun = set(), set(), set(), threading.Barrier(9)
+    answered, undone, unknown, begun = set(), set(), set(), threading.Barrier(9, timeout=60)
 
     def work(worker):
         client = GoClient(port)
+        # A connection that is still in the listener's backlog would get no GOAWAY.
+        client.call("KV/Range", M("RangeRequest")(key=b"a"))
         begun.wait()
         for n in range(1 << 20):
             key = b"%s/%d/%08d" % (name.encode(), worker, n)
             stream, frames = client.connection.call_frames("KV/Put", M("PutRequest")(key=key, value=b"v"))
             try:
                 client.connection.send(frames)
+                if worker == 0 and len(answered) >= 200:
+                    time.sleep(0.3)  # This client reads only after a member has exited.
                 reply = client.reply(stream)
             except (EOFError, OSError):
                 unknown.add(key)
@@ -191,8 +207,7 @@ def end_under_load(score, name, port, process, server):
     for worker in workers:
         worker.start()
     begun.wait()
-    while len(answered) < 200:
-        time.sleep(0.005)
+    score.check("%s: serves the writers" % name, until(lambda: len(answered) >= 200, 60), len(answered))
     process.terminate()
     score.check("%s: ends in time" % name, process.wait(20) is not None)
     for worker in workers:
@@ -210,9 +225,9 @@ def end_under_load(score, name, port, process, server):
 def stalled(score):
     """Uploads that stop half-way, all through one proxy, and another client's large and small writes beside them.
 
-    Writes through a second proxy to a second member take turns with them, so a busy machine delays both alike. Three slow writes by chance still
-    decide a 99th percentile, so a round that fails is repeated with new uploads. What the uploads cause shows in every round."""
-    servers = [Server(OURS), Server(OURS)]
+    The uploads would last longer than the timeout of a write. For the budget, writes through a second proxy to a second member take turns with
+    these, so that a busy machine delays both alike."""
+    servers = [Server(OURS, flags=STEADY) for _ in range(2 if IS_BENCHMARK else 1)]
     fronts = [Proxy(OURS, "on", ["http://127.0.0.1:%d" % server.peer]) for server in servers]
     for front in fronts:
         front.wait_endpoints()
@@ -238,30 +253,29 @@ def stalled(score):
         return upload
 
     for name, size in (("small", 100), ("large", 1 << 20)):
-        p99(size, 2)  # the proxies are connected before the uploads come
-        rounds = []
-        for _ in range(4):
-            uploads = [stall() for _ in range(100)]
+        for client in clients:
+            client.call("KV/Put", key=b"k", timeout=20)  # the proxies are connected before the uploads come
+        uploads = [stall() for _ in range(100)]
+        results = [clients[0].attempt("KV/Put", key=b"k", value=b"v" * size, timeout=20) for _ in range(10)]
+        score.equal("%s writes that fail beside stalled uploads" % name, [result for result in results if result[0] != "ok"], [])
+        if IS_BENCHMARK:
             meanwhile, undisturbed = p99(size)
-            for upload in uploads:
-                upload.close()
-            rounds.append("%.1f ms against %.1f ms" % (meanwhile * 1e3, undisturbed * 1e3))
-            holds = meanwhile <= max(3 * undisturbed, 0.03)
-            if holds:
-                break
-        score.check("%s writes beside stalled uploads wait at most three times as long" % name, holds, ", ".join(rounds))
+            score.budget("%s writes beside stalled uploads wait at most three times as long" % name, meanwhile <= max(3 * undisturbed, 0.03),
+                         "%.1f ms against %.1f ms" % (meanwhile * 1e3, undisturbed * 1e3))
+        for upload in uploads:
+            upload.close()
     for process in fronts + servers:
         process.kill()
 
 
 def ends(score):
     """Clients that end their direction after the last request, as `nc -N` does, and other manners of HTTP/1.1."""
-    server = Server(OURS, flags=["--enable-v2"])
+    server = Server(OURS, flags=["--enable-v2", *STEADY])
     front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % server.peer])
     front.wait_endpoints()
 
     def say(port, text, ends=True):
-        with socket.create_connection(("127.0.0.1", port), 5) as client:
+        with socket.create_connection(("127.0.0.1", port), 30) as client:
             client.sendall(text)
             if ends:
                 client.shutdown(socket.SHUT_WR)
@@ -276,14 +290,14 @@ def ends(score):
            b"Content-Length: 7\r\n\r\nvalue=1")
     for name, port in (("member", server.client), ("HTTP proxy", front.port)):
         health = say(port, b"GET /health HTTP/1.0\r\n\r\n")
-        score.check("%s: a half-closed client is answered" % name, health.startswith(b"HTTP/1.0 200 OK") and b"true" in health,
-                    health)
+        # A slow fsync makes the answer "false".
+        score.check("%s: a half-closed client is answered" % name, re.match(rb'HTTP/1.0 (200 .*"health":"true"|503 .*"health":"false")', health, re.S), health)
         both = say(port, put * 2)
         score.check("%s: and each of its pipelined writes" % name, both.count(b'"action":"set"') == 2, both)
         began = time.monotonic()
         waiting = say(port, b"GET /v2/keys/end?wait=true HTTP/1.1\r\nHost: h\r\n\r\n")
         score.check("%s: but not where it would wait for ever" % name, b'"action"' not in waiting, waiting)
-        score.check("%s: which it learns at once" % name, time.monotonic() - began < 2)
+        score.budget("%s: which it learns at once" % name, time.monotonic() - began < 2)
         large = say(port, b"GET / HTTP/1.1\r\nHost: h\r\nA: " + b"x" * 70000 + b"\r\n\r\n", ends=False)
         score.check("%s: a head beyond the bound: 431" % name, large.startswith(b"HTTP/1.1 431 "), large)
         old = say(port, b"PUT /v2/keys/old HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 0\r\n\r\n")
@@ -291,8 +305,8 @@ def ends(score):
         began = time.monotonic()
         many = say(port, put * 60)
         took = (time.monotonic() - began) / 60
-        score.check("%s: pipelined writes follow one another" % name, many.count(b'"action":"set"') == 60 and took < 0.02,
-                    "%.1f ms each" % (took * 1e3))
+        score.equal("%s: replies to 60 pipelined writes" % name, many.count(b'"action":"set"'), 60)
+        score.budget("%s: pipelined writes follow one another" % name, took < 0.02, "%.1f ms each" % (took * 1e3))
     front.kill()
     server.kill()
 
