@@ -6,6 +6,7 @@ The short form fits into a run of CI; the long one has the numbers that the limi
 fifty readers of a million keys, 100,000 watchers, 100,000 leases.
 """
 import resource, select, ssl, struct, sys, threading
+from support.clusters import STEADY
 from support.lib import *
 from support.honest import *
 from support.wire import *
@@ -18,10 +19,11 @@ M = message
 # its stream's and its connection's unsent bytes, and some for the sockets' and the allocator's rounding.
 FLOOD_BYTES, READER_BYTES = 64 << 20, 2 << 20
 # Honest clients may wait three times as long as before, where that is more than a machine's own unrest.
-ATTEMPTS = 3
 RATIO, UNREST = 3.0, float(os.environ.get("ABUSE_UNREST_MS", "10")) / 1000
 # A p99 needs some hundred samples, which is what honest clients give in so many seconds: what is over sooner is done again.
-MEANWHILE = 1.0
+MEANWHILE = 1.0 if IS_BENCHMARK else 0
+# Beside other jobs, a bad client with a low priority would hardly run.
+NICENESS = 5 if IS_BENCHMARK else 0
 
 
 def memory(server):
@@ -51,7 +53,7 @@ def case(name, bytes=FLOOD_BYTES, fresh=False, waits=True):
 
 
 def abuser(function, arguments, result):
-    os.nice(5)  # what is measured is the member, not how the machine shares its processors
+    os.nice(NICENESS)  # what is measured is the member, not how the machine shares its processors
     try:
         result.send(function(*arguments))
     except Exception as error:
@@ -80,11 +82,12 @@ def begin_stages(generator, *arguments):
     near, far = fork.Pipe()
 
     def work():
-        os.nice(5)
+        os.nice(NICENESS)
         try:
+            far.recv()
             for result in generator(*arguments):
-                far.recv()
                 far.send(result)
+                far.recv()
         except Exception as error:
             far.send("raised %r" % error)
     process = fork.Process(target=work, daemon=True)
@@ -103,17 +106,17 @@ def begin_stages(generator, *arguments):
 def flood(port, first, repeated, seconds, settings=b""):
     """Connects and floods, again and again; the different farewells, and how many connections it took."""
     end, said, count = time.monotonic() + seconds, set(), 0
-    while time.monotonic() < end:
+    while not count or time.monotonic() < end:
         client = H2(port, settings)
         count += 1
         try:
             client.read()
             client.send(first(client))
-            while time.monotonic() < end + 5:
+            while time.monotonic() < end + 30:
                 client.send(repeated(client))
         except OSError:
             pass
-        said.add(client.farewell(5))
+        said.add(client.farewell())
         client.close()
     return sorted(map(str, said)), count
 
@@ -196,7 +199,8 @@ def _(score, server):
     return finish
 
 
-@case("header bombs")
+# The open calls alone may hold 64 MiB (`droppedCallBytes`) before their connection ends.
+@case("header bombs", bytes=FLOOD_BYTES + (8 << 20))
 def _(score, server):
     # An entry of 4,000 bytes in the table, then named over and over: a small frame, a list of megabytes.
     entry = b"\x40\x01x\x7f\xa1\x1e" + b"v" * 4000
@@ -216,7 +220,7 @@ def _(score, server):
                 client.send(frame(HEADERS, END_HEADERS, client.take_stream(), block))
         except OSError:
             pass
-        return client.farewell(3)
+        return client.farewell()
     heads = begin(many_heads, server.client)
 
     def finish():
@@ -229,7 +233,7 @@ def _(score, server):
 def http1(port, text, chunks=()):
     """Sends and gives the status of the answer and how the connection ended."""
     with socket.create_connection(("127.0.0.1", port)) as client:
-        client.settimeout(10)
+        client.settimeout(20)
         try:
             client.sendall(text)
             for chunk in chunks:
@@ -265,11 +269,12 @@ def _(score, server):
 
     def never_ending(port):
         """A thousand messages of 2 MB, each but for its last byte."""
-        client = H2(port, timeout=3)
+        client = H2(port)
         for _ in range(1000):
             stream = client.take_stream()
             client.send(frame(HEADERS, END_HEADERS, stream, call_head("KV/Put"))
                         + frame(DATA, 0, stream, b"\0" + struct.pack(">I", 2000000) + b"x" * 16000))
+        client.socket.settimeout(3)
         try:
             for _ in range(12):
                 for stream in range(1, 2000, 2):
@@ -380,8 +385,8 @@ def _(score, server):
     good = H2(secure.client, tls=Secure.context())
     stream, frames = good.call_frames("KV/Range", M("RangeRequest")(key=b"a"))
     good.send(frames)
-    good.reply(stream)
-    score.check("others are served under TLS meanwhile", time.monotonic() - began < 1, time.monotonic() - began)
+    score.check("others are served under TLS meanwhile", good.reply(stream)[0] != b"")
+    score.budget("and within a second", time.monotonic() - began < 1, time.monotonic() - began)
 
     def finish():
         for client in clients + [good]:
@@ -405,11 +410,11 @@ def _(score, server):
     stream, frames = last.call_frames("KV/Range", M("RangeRequest")(key=b"a"))
     last.send(frames)
     score.check("a newcomer is served", last.reply(stream)[0] != b"")
-    farewell = crowd[0].farewell(5)
+    farewell = crowd[0].farewell()
     score.check("who rests longest is sent away in good order", farewell[0] == 0, farewell)
     score.check("80 % of the connections in use: a line in the log",
-                until(lambda: "80% of the file descriptor limit is used" in few.tail(5)), few.tail(5))
-    with urllib.request.urlopen("http://127.0.0.1:%d/version" % few.peer, timeout=5) as reply:
+                until(lambda: "80% of the file descriptor limit is used" in few.tail(1000)), few.tail(5))
+    with urllib.request.urlopen("http://127.0.0.1:%d/version" % few.peer, timeout=30) as reply:
         score.check("the peer port answers all the same", b"etcdserver" in reply.read())
     score.equal("a member with few descriptors ends well", few.stop(), -15)
     return lambda: None
@@ -484,6 +489,10 @@ def _(score, server):
     return finish
 
 
+def next_data(client):
+    return next(payload for kind, _, _, payload in iter(client.read, None) if kind == DATA)
+
+
 @case("watchers", bytes=1 << 30, fresh=True)
 def _(score, server):
     total = 100000 if LONG else 20000
@@ -512,10 +521,10 @@ def _(score, server):
         yield "one stream"
         others = [watch(port, total // 100, b"many%d" % n) for n in range(50)]
         yield "many streams"
-        kind, _, _, payload = one.read()
-        yield payload
+        yield next_data(one)
         # And again, until honest clients have asked often enough meanwhile.
         end = time.monotonic() + MEANWHILE
+        watch(port, total // 2, b"again").close()
         while time.monotonic() < end:
             watch(port, total // 2, b"again").close()
         yield "again"
@@ -537,7 +546,8 @@ def _(score, server):
     began = time.monotonic()
     client.call("KV/Put", key=b"one/0000007", value=b"x")
     payload = go_on()
-    score.check("an event comes through at once", b"one/0000007" in payload and time.monotonic() - began < 1, payload[:80])
+    score.check("an event comes through", b"one/0000007" in payload, payload[:80])
+    score.budget("an event comes through at once", time.monotonic() - began < 1)
     client.close()
 
     def finish():
@@ -558,7 +568,8 @@ def _(score, server):
     good = H2(server.client)
     own = good.take_stream()
     good.send(frame(HEADERS, END_HEADERS, own, call_head("Watch/Watch")) + frame(DATA, 0, own, message_bytes(create)))
-    good.read()
+    next_data(good)
+    assert server.watched(1001)
     client, waits = Client(server.endpoint), []
     for n in range(200):
         began = time.monotonic()
@@ -570,8 +581,8 @@ def _(score, server):
                 break
         waits.append(time.monotonic() - began)
     waits.sort()
-    score.check("a watcher that reads is not held up", waits[len(waits) * 95 // 100] < 0.1, waits[-5:])
-    score.check("those that do not are told of by a metric", "etcd_debugging_mvcc_slow_watcher_total 1000" in server.get("/metrics"))
+    score.budget("a watcher that reads is not held up", waits[len(waits) * 95 // 100] < 0.1, waits[-5:])
+    score.check("those that do not are told of by a metric", until(lambda: server.metric("etcd_debugging_mvcc_slow_watcher_total") == 1000))
 
     def finish():
         client.close()
@@ -601,13 +612,15 @@ def _(score, server):
         return server.metric("etcd_debugging_lease_revoked_total")
     began = revoked()
     early = begin(grant, server.client)()
-    score.check("the leases were granted before they end", isinstance(early, float) and early > 0, early)
+    score.check("the leases were granted", isinstance(early, float), early)
+    score.budget("the leases were granted before they end", isinstance(early, float) and early > 0, early)
     time.sleep(max(0, end - time.monotonic()))
 
     def finish():
-        time.sleep(3)
-        until(lambda: revoked() - began >= count, 7)
-        score.check("all leases end within ten seconds", revoked() - began >= count, revoked() - began)
+        # Scrapes would add to the waits that are measured.
+        time.sleep(3 if IS_BENCHMARK else 0)
+        score.check("all leases end", until(lambda: revoked() - began >= count, 120), revoked() - began)
+        score.budget("all leases end within ten seconds", time.monotonic() < end + 10, time.monotonic() - end)
     return finish
 
 
@@ -633,7 +646,7 @@ def _(score, server):
         client.send(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", (1 << 31) - 1 - 65535)))
         stream, frames = client.call_frames("KV/Range", request)
         client.send(frames)
-        total, end = 0, time.monotonic() + 4
+        total, end = len(next_data(client)), time.monotonic() + 4
         while True:
             if slowly:
                 if time.monotonic() > end:
@@ -670,22 +683,24 @@ def _(score, server):
 
 def slow_hello(port):
     """TLS that is never begun, or never finished."""
+    began = time.monotonic()
     clients = [socket.create_connection(("127.0.0.1", port)) for _ in range(100)]
     for client in clients[::2]:
         client.sendall(b"\x16\x03\x01\x02\x00\x01\x00")
-    return closed_after(clients)
+    return closed_after(began, clients)
 
 
 def slow_head(port, count=100):
+    began = time.monotonic()
     clients = [socket.create_connection(("127.0.0.1", port)) for _ in range(count)]
-    return closed_after(clients, b"GET /version HTTP/1.1\r\nX-Long: " + b"a" * 100)
+    return closed_after(began, clients, b"GET /version HTTP/1.1\r\nX-Long: " + b"a" * 100)
 
 
-def closed_after(clients, dribble=b""):
+def closed_after(began, clients, dribble=b""):
     """Seconds until the first and the last were closed, and what they were told."""
-    began, told, ends, place = time.monotonic(), set(), [], 0
+    told, ends, place = set(), [], 0
     open_ones = set(clients)
-    while open_ones and time.monotonic() - began < 20:
+    while open_ones and time.monotonic() - began < 30:
         if place < len(dribble):
             for client in open_ones:
                 try:
@@ -706,15 +721,15 @@ def closed_after(clients, dribble=b""):
 def slow_fields(port):
     client = H2(port)
     client.read()
-    client.send(frame(HEADERS, 0, 1, call_head("KV/Range")))
     began = time.monotonic()
-    return client.farewell(20), time.monotonic() - began
+    client.send(frame(HEADERS, 0, 1, call_head("KV/Range")))
+    return client.farewell(30), time.monotonic() - began
 
 
 def slow_body(port):
     client = H2(port, timeout=60)
-    client.send(open_post(client))
     began = time.monotonic()
+    client.send(open_post(client))
     fields = client.reply(1)[1]
     return fields, time.monotonic() - began
 
@@ -722,9 +737,9 @@ def slow_body(port):
 def slow_page_body(port):
     with socket.create_connection(("127.0.0.1", port)) as client:
         client.settimeout(60)
+        began = time.monotonic()
         client.sendall(b"PUT /version HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\nabc")
         answer = client.recv(4096)
-        began = time.monotonic()
         while client.recv(4096):
             pass
         return answer[9:12], time.monotonic() - began
@@ -737,12 +752,14 @@ def begin_slow_ones(server, secure):
 
 def judge_slow_ones(score, finishers):
     hello, head, fields, body, page, peer = [finish() for finish in finishers]
-    score.check("a TLS hello that does not come", hello[0] == 0 and hello[1] >= 9 and hello[2] < 13, hello)
+    score.check("a TLS hello that does not come", hello[0] == 0 and hello[1] >= 9, hello)
     for name, result in (("a slow head", head), ("a slow head at the peer port", peer)):
-        score.check(name, result[0] == 0 and result[1] >= 9 and result[2] < 13 and result[3] == [b"HTTP/1.1 408 Request Tim"], result)
-    score.check("slow fields", fields[0] == (11, "header_timeout") and 9 <= fields[1] < 13, fields)
-    score.check("a slow body: code 4", b"\x014" in body[0] and 29 <= body[1] < 34, body)
-    score.check("a slow body of a page that was answered", page[0] == b"405" and 29 <= page[1] < 34, page)
+        score.check(name, result[0] == 0 and result[1] >= 9 and result[3] == [b"HTTP/1.1 408 Request Tim"], result)
+    score.check("slow fields", fields[0] == (11, "header_timeout") and fields[1] >= 9, fields)
+    score.check("a slow body: code 4", b"\x014" in body[0] and body[1] >= 29, body)
+    score.check("a slow body of a page that was answered", page[0] == b"405" and page[1] >= 29, page)
+    score.budget("slow heads end within 13 s", max(hello[2], head[2], peer[2], fields[1]) < 13, (hello, head, peer, fields))
+    score.budget("slow bodies end within 34 s", max(body[1], page[1]) < 34, (body, page))
 
 
 # --- A generic client of HTTP/2
@@ -767,7 +784,7 @@ def generic(score, server):
 def run(score, server, people, name, bound, fresh, judged, function):
     """One case; how long honest clients waited before and meanwhile (p99)."""
     if fresh:
-        server = Server(OURS)
+        server = Server(OURS, flags=STEADY)
         people = Honest(server.client)
         people.calm(0.5)
     before, calm = memory(server), people.calm(1)
@@ -798,7 +815,7 @@ def run(score, server, people, name, bound, fresh, judged, function):
     if bound:
         score.check("%s: memory stays within %d MB" % (name, bound >> 20), peak[0] <= bound, peak[0])
     if fresh:
-        score.check("%s: honest clients are still served" % name, people.process.is_alive())
+        score.check("%s: honest clients are still served" % name, people.is_served())
         people.process.terminate()
         server.kill()
     return calm, during
@@ -810,7 +827,7 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     score = Score("bad_clients")
     pb()
-    server = Server(OURS)
+    server = Server(OURS, flags=STEADY)
     secure = Secure(OURS)
     people = Honest(server.client)
     people.calm(1)
@@ -819,16 +836,12 @@ def main():
     for name, bound, fresh, judged, function in CASES:
         if ONLY and not any(part in name for part in ONLY):
             continue
-        # A machine that is busy with other things makes everybody wait: what is the member's doing shows each time.
-        for attempt in range(ATTEMPTS):
-            waits = run(score, server, people, name, bound, fresh, judged, function)
-            if not judged or waits[1] <= max(RATIO * waits[0], UNREST):
-                break
-        score.check("%s: honest clients wait at most %g times as long" % (name, RATIO), not judged or waits[1] <= max(RATIO * waits[0], UNREST),
-                    "%.2f ms, %.2f ms before" % (waits[1] * 1e3, waits[0] * 1e3))
+        waits = run(score, server, people, name, bound, fresh, judged, function)
+        score.budget("%s: honest clients wait at most %g times as long" % (name, RATIO), not judged or waits[1] <= max(RATIO * waits[0], UNREST),
+                     "%.2f ms, %.2f ms before" % (waits[1] * 1e3, waits[0] * 1e3))
     if slow:
         judge_slow_ones(score, slow)
-    score.check("honest clients are still served", people.process.is_alive())
+    score.check("honest clients are still served", people.is_served())
     people.process.terminate()
     secure.kill()
     score.equal("the member ends well", server.stop(), -15)

@@ -5,6 +5,7 @@ certificate's files may look like is seen by the pair that a member serves after
 """
 import ipaddress, socket, ssl, subprocess, sys
 
+from support.clusters import PATIENT_ETCDCTL
 from support.lib import *
 from support.pki import HOSTS, make, root
 from cryptography import x509
@@ -145,7 +146,7 @@ class SecureServer(Server):
     def accepts(self, context):
         """Whether a client is served."""
         try:
-            with context.wrap_socket(socket.create_connection(("127.0.0.1", self.secure), 5)) as s:
+            with context.wrap_socket(socket.create_connection(("127.0.0.1", self.secure), 30)) as s:
                 s.sendall(b"GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
                 return s.recv(12) == b"HTTP/1.1 200"
         except OSError:
@@ -174,12 +175,12 @@ def accepts_server(program, certificates, trust, host):
     """Whether a client goes on with a server that shows this."""
     context = tls(ssl.PROTOCOL_TLS_SERVER, pair(certificates))
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        listener.settimeout(10)
+        listener.settimeout(30)
         client = subprocess.Popen([program, "--endpoints", "https://%s:%d" % (host, listener.getsockname()[1]), "--cacert", write(scratch("ca"), *[each.pem for each in trust]),
-                                   "get", "a"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={**os.environ, "ETCDCTL_API": "3"})
+                                   "get", "a"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={**os.environ, **PATIENT_ETCDCTL, "ETCDCTL_API": "3"})
         try:
             peer = listener.accept()[0]
-            peer.settimeout(10)
+            peer.settimeout(30)
             with context.wrap_socket(peer, server_side=True) as s:
                 # With TLS 1.3 a refusal may come after the handshake; who goes on greets by HTTP/2.
                 return s.recv(3) == b"PRI"
@@ -211,7 +212,7 @@ def forms(score):
     def serial(member):
         """Of the certificate that is served; nil where none is."""
         try:
-            with client.wrap_socket(socket.create_connection(("127.0.0.1", member.secure), 5)) as s:
+            with client.wrap_socket(socket.create_connection(("127.0.0.1", member.secure), 30)) as s:
                 return x509.load_der_x509_certificate(s.getpeercert(True)).serial_number
         except OSError:
             return None

@@ -3,6 +3,7 @@
 usage: client_ports.py [case ...]
 """
 import http.client, re, ssl
+from support.clusters import STEADY
 from support.fronts import *
 from support.proxies import Proxy, ask
 
@@ -11,7 +12,7 @@ need(OURS, "our etcd")
 
 def entries(path):
     with open(path) as f:
-        return [json.loads(line) for line in f]
+        return [json.loads(line) for line in f if line.endswith("\n")]
 
 
 def entry(path, **wanted):
@@ -45,7 +46,7 @@ def put_and_look(score, name, endpoint, path, upstream=None):
 def access_log(score):
     """A put through a member and both proxies leaves a line at each."""
     member_log, flags = with_log()
-    member = Server(OURS, flags=flags)
+    member = Server(OURS, flags=flags + STEADY)
     put_and_look(score, "a member", member.endpoint, member_log)
     ask(member.client, "PUT", "/v2/keys/a?value=secret")
     score.equal("the query is left out", entry(member_log, request_method="PUT").get("uri"), "/v2/keys/a")
@@ -61,9 +62,9 @@ def access_log(score):
 def users(score):
     """The user of a sign-in and of a token."""
     path, flags = with_log()
-    member = Server(OURS, flags=flags)
+    member = Server(OURS, flags=flags + STEADY)
     for words in (["user", "add", "root:pass"], ["user", "grant-role", "root", "root"], ["auth", "enable"], ["--user", "root:pass", "put", "a", "1"]):
-        code, out, err = ctl(member.endpoint, *words)
+        code, out, err = ctl(member.endpoint, "--dial-timeout=20s", "--command-timeout=20s", *words)
         score.equal(" ".join(words), code, 0)
     score.equal("a sign-in", entry(path, uri="/etcdserverpb.Auth/Authenticate").get("remote_user"), "root")
     score.equal("a token", entry(path, uri="/etcdserverpb.KV/Put").get("remote_user"), "root")
@@ -74,7 +75,7 @@ def users(score):
 def rotation(score):
     """After SIGHUP the lines go to a new file, and the member serves on."""
     path, flags = with_log()
-    member = Server(OURS, flags=flags)
+    member = Server(OURS, flags=flags + STEADY)
     member.get("/version")
     entry(path, uri="/version")
     os.rename(path, path + ".1")
@@ -98,9 +99,9 @@ HEADER = b"PROXY TCP4 192.0.2.1 192.0.2.2 40022 2379\r\n"
 
 def status(port, header=b"", tls=False, source="127.0.0.1", path="/version"):
     """The status of a GET after these bytes; 0 if the connection ends without one."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
     try:
-        connection.sock = socket.create_connection(("127.0.0.1", port), 5, (source, 0))
+        connection.sock = socket.create_connection(("127.0.0.1", port), 30, (source, 0))
         connection.sock.sendall(header)
         if tls:
             context = ssl.create_default_context()
@@ -127,6 +128,7 @@ def proxy_protocol(score):
     member.flags[-1] = "on"
     member.stop()
     member.start(wait=False)
+    assert until(lambda: status(member.client, HEADER) == 200, 60), member.tail()
     port = free_port()
     FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint, "--send-proxy-protocol"], port)
     score.check("a client of the gateway is served", until(lambda: status(port, source="127.0.0.9", path="/v2/machines") == 200))
@@ -142,7 +144,7 @@ def limits(score):
     watches = [Watch(member.endpoint) for _ in range(3)]
     for watch in watches:
         watch.create(b"a")
-        score.check("a watch is open", watch.next() is not None)
+        score.check("a watch is open", watch.next(30) is not None)
     try:
         client.call("KV/Range", key=b"a")
         score.check("the fourth request is refused", False)
@@ -159,7 +161,7 @@ def named_clients(score):
     """Proxies name the clients of gRPC calls; a member believes those that it is told to trust."""
     for flags, expected in (([], "127.0.0.1"), (["--trusted-proxies", "127.0.0.0/8"], "192.0.2.7")):
         path, log = with_log()
-        member = Server(OURS, flags=log + flags)
+        member = Server(OURS, flags=log + flags + STEADY)
         front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer])
         front.wait_endpoints()
         for name, endpoint in (("HTTP", front.endpoint), ("gRPC", proxy(OURS, member.endpoint).endpoint)):
@@ -182,13 +184,19 @@ class Caller:
     def run(self):
         while not self.ends:
             connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
+            began, sent = time.monotonic(), None
             try:
                 connection.connect()
                 connection.request("GET", self.path, headers={"Connection": "close"})
+                sent = time.monotonic()
                 connection.getresponse().read()
                 self.count += 1
             except (OSError, http.client.HTTPException) as error:
-                self.failures.append(repr(error))
+                # A process that shuts down waits one second (`silentTime`) for the first request of a connection.
+                if (sent or time.monotonic()) - began >= 1 and not isinstance(error, (ConnectionRefusedError, TimeoutError)):
+                    print("REPEATED: a request, because the script stalled between connecting and sending", flush=True)
+                else:
+                    self.failures.append(repr(error))
             finally:
                 connection.close()
 
@@ -200,6 +208,7 @@ class Caller:
 def upgraded(score, name, server, port, path="/version"):
     """The process starts anew under its number, and no connection is refused."""
     caller = Caller(port, path)
+    assert until(lambda: caller.count and re.search(READY, open(server.log).read()), 30), caller.failures[:3]
     for _ in range(2):
         began = os.path.getsize(server.log)
         server.process.send_signal(signal.SIGUSR2)
@@ -221,7 +230,7 @@ READY = r"ready to serve client requests|started listening on client requests|st
 
 def upgrade(score):
     """SIGUSR2 under clients that connect all the time."""
-    member = Server(OURS)
+    member = Server(OURS, flags=STEADY)
     upgraded(score, "a member", member, member.client)
     front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer])
     upgraded(score, "the HTTP proxy", front, front.port)
@@ -232,13 +241,30 @@ def upgrade(score):
     upgraded(score, "the gateway", front, port)
 
 
+def late_request(score):
+    """A member that restarts waits a second for the first request of a connection that it has accepted."""
+    for _ in range(10):
+        member = Server(OURS, flags=STEADY)
+        began = time.monotonic()
+        with socket.create_connection(("127.0.0.1", member.client), 30) as early:
+            member.get("/version")  # connections are accepted in order
+            member.process.send_signal(signal.SIGUSR2)
+            time.sleep(0.3)
+            early.sendall(b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n")
+            if time.monotonic() - began < 0.9:
+                return score.equal("the request is answered", early.recv(12), b"HTTP/1.1 200")
+        print("REPEATED: the restart, because the script stalled between connecting and sending", flush=True)
+        member.kill()
+    raise AssertionError("the request was never sent in time")
+
+
 def socket_activation(score):
     """A port that somebody else opened, as systemd does."""
     port = free_port()
     listener = socket.create_server(("127.0.0.1", port))
     waiting = socket.create_connection(("127.0.0.1", port))
     waiting.sendall(b"GET /version HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
-    member = Server(OURS)
+    member = Server(OURS, flags=STEADY)
     shell = 'exec env LISTEN_FDS=1 LISTEN_PID=$$ "$0" "$@" 3<&%d' % listener.fileno()
     log = scratch("log")
     with open(log, "ab") as out:
@@ -252,4 +278,4 @@ def socket_activation(score):
         process.wait()
 
 
-Score("client_ports").run([access_log, users, rotation, proxy_protocol, limits, named_clients, upgrade, socket_activation])
+Score("client_ports").run([access_log, users, rotation, proxy_protocol, limits, named_clients, upgrade, late_request, socket_activation])

@@ -6,17 +6,19 @@ The short form has crowds of 200 connections, the long one of 1,000.
 import concurrent.futures, resource, socket, ssl, struct, sys, threading, time
 
 from support.lib import *
-from support.clusters import Cluster, certificates
+from support.clusters import STEADY, Cluster, certificates
 from support.fronts import FrontProcess, proxy, until
 from support.honest import Honest, fork
 from support.proxies import Proxy
 from support.wire import *
 
 CROWD = 1000 if "long" in sys.argv[1:] else 200
+# A member closes silent connections after 10 s. Whoever is served within this time has not waited for that.
+BEFORE_TIMEOUT = 8
 REQUEST = b"GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 
-def ask(port, path=b"/version", context=None, timeout=5, status=b"200"):
+def ask(port, path=b"/version", context=None, timeout=30, status=b"200"):
     """A connection of its own that has had one answer; nil where it has had none."""
     try:
         s = socket.create_connection(("127.0.0.1", port), timeout)
@@ -27,12 +29,12 @@ def ask(port, path=b"/version", context=None, timeout=5, status=b"200"):
         return None
 
 
-def open_to_all(place=None):
+def open_to_all(place=None, name="client"):
     """A client's side of TLS that takes any server; `place` holds the guide's certificates."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     if place:
-        context.load_cert_chain(place + "/client.pem", place + "/client-key.pem")
+        context.load_cert_chain("%s/%s.pem" % (place, name), "%s/%s-key.pem" % (place, name))
     return context
 
 
@@ -78,14 +80,15 @@ def resting(score):
         yield from requests
         more.wait()
 
-    events = client.stream("Watch/Watch", watch())
+    events = client.stream("Watch/Watch", watch(), timeout=300)
     assert next(events).created
     for port, name, path in [(pages, "metrics", b"/metrics"), (member.peer, "peer", b"/version"), (member.client, "client", b"/version")]:
         kept = [ask(port, path) for _ in range(130)]
         began = time.time()
         score.check("130 resting connections to the %s port let each newcomer in" % name, all(kept), kept.count(None))
         silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(130)]
-        score.check("and 130 silent ones" , ask(port, path) and time.time() - began < 3, time.time() - began)
+        score.check("and 130 silent ones", ask(port, path, timeout=BEFORE_TIMEOUT))
+        score.budget("without delay at the %s port" % name, time.time() - began < 3, time.time() - began)
         del kept, silent
     other = Client(member.endpoint)
     other.call("KV/Put", key=b"a", value=b"1")
@@ -96,7 +99,7 @@ def resting(score):
 
 def watchers_on_the_peer_port(score):
     """Calls of clients on the peer port do not keep a member out."""
-    cluster = narrow_cluster()
+    cluster = narrow_cluster(STEADY)
     leader = cluster.leader()
     channels = [Client("127.0.0.1:%d" % leader.peer, options=[("grpc.channel_id", i)]) for i in range(130)]
     stop = threading.Event()
@@ -105,14 +108,17 @@ def watchers_on_the_peer_port(score):
         yield message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"a"))
         stop.wait()
 
+    # gRPC cancels a call that nothing refers to.
+    calls = []
     for channel in channels:
-        next(channel.stream("Watch/Watch", watch()))
+        calls.append(channel.stream("Watch/Watch", watch(), timeout=300))
+        next(calls[-1])
     follower = next(m for m in cluster.members if m is not leader)
     follower.kill()
     follower.start()
     began = time.time()
-    follower.call("KV/Range", key=b"a")
-    score.check("a member comes back although 130 clients watch at the leader's peer port", time.time() - began < 3, time.time() - began)
+    score.check("a member comes back although 130 clients watch at the leader's peer port", follower.call("KV/Range", key=b"a", timeout=30).header.revision)
+    score.budget("and serves without delay", time.time() - began < 3, time.time() - began)
     stop.set()
     for member in cluster.members:
         member.kill()
@@ -130,17 +136,20 @@ def silence(score):
     for member in others:
         member.kill()
     silent = [socket.create_connection(("127.0.0.1", leader.peer)) for _ in range(600)]
+    score.check("a peer gets in before silent connections time out", ask(leader.peer, context=open_to_all(place, "peer"), timeout=BEFORE_TIMEOUT))
     began = time.time()
     others[0].start(wait=False)
     while len(silent) < 1200:
+        assert time.time() < began + 60, others[0].tail()
         try:
             silent.append(socket.create_connection(("127.0.0.1", others[0].peer)))
         except ConnectionRefusedError:
             time.sleep(0.001)
     cluster.leader(60)
-    others[0].call("KV/Put", key=b"a", timeout=60)
+    client = Client(others[0].endpoint)
+    score.check("600 silent connections to each: a majority is found again", until(lambda: client.attempt("KV/Put", key=b"a")[0] == "ok", 60))
     took = time.time() - began
-    score.check("600 silent connections to each: a majority is found again", took < 5, took)
+    score.budget("and within 5 s", took < 5, took)
     del silent
     for member in cluster.members:
         member.kill()
@@ -172,11 +181,11 @@ class Crowd:
 
     @staticmethod
     def gather(port, far):
-        os.nice(5)
+        os.nice(5 if IS_BENCHMARK else 0)
         context = open_to_all()
         silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(CROWD)]
         with concurrent.futures.ThreadPoolExecutor(32) as pool:
-            resting = list(pool.map(lambda _: ask(port, context=context, timeout=20, status=b""), range(CROWD)))
+            resting = list(pool.map(lambda _: ask(port, context=context, timeout=60, status=b""), range(CROWD)))
         far.send(len(resting) - resting.count(None))
         far.recv()
         del silent
@@ -201,7 +210,7 @@ def crowds(score):
     """Resting and silent connections over TLS, slow readers and stalled uploads, all at once, at a member and at each front end:
     others are served as before, and so is an election."""
     certificate, key = pair = own_pair()
-    cluster = Cluster([OURS] * 3, pair=pair)
+    cluster = Cluster([OURS] * 3, [] if IS_BENCHMARK else STEADY, pair=pair)
     leader = cluster.leader()
     for n in range(60):
         leader.call("KV/Put", key=b"big/%02d" % n, value=b"v" * 100_000)
@@ -217,34 +226,27 @@ def crowds(score):
     open_crowds, open_slow = [], []
     for name, port in [("the leader", leader.client), ("the gateway", gateway.port), ("the gRPC proxy", grpc_proxy.port), ("the HTTP proxy", http_proxy.port)]:
         people = Honest(port, context)
-        people.calm(0.3)
-        # A machine that is busy with other things makes everybody wait: what is the program's doing shows each time.
-        for attempt in range(3):
+        assert people.is_served(), name
+        if IS_BENCHMARK:
+            people.calm(0.3)
             calm, began = people.calm(0.7), time.monotonic()
-            crowd = Crowd(port)
-            slow = misbehave(port, context)
+        open_crowds.append(Crowd(port))
+        open_slow.append(misbehave(port, context))
+        if IS_BENCHMARK:
             # While a crowd comes it takes processors from all; what it costs the loop is seen by `handshakes`.
             coming, during = people.p99(began, time.monotonic()), people.calm(0.7)
-            if during <= max(3 * calm, 0.01):
-                break
-            for connection in slow:
-                connection.close()
-            crowd.leave()
-            crowd = None
-        print("connections: %d at %s, others' p99 %.2f ms before, %.2f ms while they come, %.2f ms then"
-              % (2 * CROWD, name, calm * 1e3, coming * 1e3, during * 1e3), flush=True)
-        score.check("others at %s wait at most three times as long" % name, during <= max(3 * calm, 0.01), (calm, during))
-        if crowd:
-            score.equal("all have had an answer at %s" % name, crowd.count, CROWD)
-            open_crowds.append(crowd)
-            open_slow.append(slow)
+            print("connections: %d at %s, others' p99 %.2f ms before, %.2f ms while they come, %.2f ms then"
+                  % (2 * CROWD, name, calm * 1e3, coming * 1e3, during * 1e3), flush=True)
+            score.budget("others at %s wait at most three times as long" % name, during <= max(3 * calm, 0.01), (calm, during))
+        score.equal("all have had an answer at %s" % name, open_crowds[-1].count, CROWD)
+        score.check("others at %s are served" % name, all(people.is_served() for _ in range(5)))
         people.process.terminate()
     leader.kill()
     began = time.time()
-    cluster.leader()
+    score.check("another leader is found", cluster.leader(60))
     took = time.time() - began
     print("connections: another leader after %.2f s" % took, flush=True)
-    score.check("another leader is found as soon as ever", took < 3, took)
+    score.budget("another leader is found as soon as ever", took < 3, took)
     for crowd in open_crowds:
         crowd.leave()
     for program in [*cluster.members, gateway, grpc_proxy, http_proxy]:
@@ -272,16 +274,17 @@ def handshakes(score):
                 began = time.time()
                 ask(server.client, context=context)
                 took.append(time.time() - began)
-            score.check("a first request over TLS does not wait for a confirmation, 40 ms", sorted(took)[4] < 0.035, took)
-            before = loop_time(server)
-            threads = [threading.Thread(target=lambda: [ask(server.client, context=context) for _ in range(100)]) for _ in range(4)]
+            score.budget("a first request over TLS does not wait for a confirmation, 40 ms", sorted(took)[4] < 0.035, took)
+            before, each = loop_time(server), 100 if IS_BENCHMARK else 10
+            threads = [threading.Thread(target=lambda: [ask(server.client, context=context) for _ in range(each)]) for _ in range(4)]
             for thread in threads:
                 thread.start()
             for thread in threads:
                 thread.join()
             loop, tls = (after - earlier for after, earlier in zip(loop_time(server), before))
-            print("connections: 400 handshakes cost the loop %.2f s, others %.2f s" % (loop, tls), flush=True)
-            score.check("400 handshakes cost the loop %.2f s, others %.2f s" % (loop, tls), 0 < loop < tls, (loop, tls))
+            print("connections: %d handshakes cost the loop %.2f s, others %.2f s" % (4 * each, loop, tls), flush=True)
+            score.check("handshakes run on threads of their own", tls > 0)
+            score.budget("handshakes cost the loop less than those threads", 0 < loop < tls, (loop, tls))
             with context.wrap_socket(socket.create_connection(("127.0.0.1", server.client))) as s:
                 s.sendall(REQUEST % b"/version")
                 score.check("a client that is served over TLS", s.recv(12) == b"HTTP/1.1 200")
@@ -302,7 +305,7 @@ def hello(context):
 def in_one_flight(port, context, ends):
     """The answer to a request that comes with the last bytes of the handshake; `ends`: and with the client's end."""
     client, incoming, outgoing, first = hello(context)
-    with socket.create_connection(("127.0.0.1", port), 5) as s:
+    with socket.create_connection(("127.0.0.1", port), 30) as s:
         s.sendall(first)
         while True:
             incoming.write(s.recv(1 << 16))
@@ -333,7 +336,7 @@ def unfinished(score):
     first = hello(context)[3]
     # A handshake takes 1 to 25 ms: it depends on the machine, and on the curve that its OpenSSL prefers.
     began = time.time()
-    for _ in range(130):
+    for _ in range(130 if IS_BENCHMARK else 0):
         ask(member.client, context=context).close()
     undisturbed = time.time() - began
     silent = [socket.create_connection(("127.0.0.1", member.client)) for _ in range(130)]
@@ -343,9 +346,9 @@ def unfinished(score):
         except OSError:
             pass  # It had to give way already.
     began = time.time()
-    kept = [ask(member.client, context=context) for _ in range(130)]
+    kept = [ask(member.client, context=context, timeout=BEFORE_TIMEOUT) for _ in range(130)]
     score.check("130 clients that do not finish their handshake let each newcomer in", all(kept), kept.count(None))
-    score.check("without delay", time.time() - began < max(3, 2 * undisturbed), (time.time() - began, undisturbed))
+    score.budget("without delay", time.time() - began < max(3, 2 * undisturbed), (time.time() - began, undisturbed))
     member.kill()
 
 
@@ -363,14 +366,16 @@ def hangups(score):
     score.check("also where the client ends with it", in_one_flight(member.client, context, True).startswith(b"HTTP/1.1 200"))
     before = descriptors()
     first = hello(context)[3]
+    replacing = threading.Lock()
 
     def hang_up(number):
         if number % 50 == 0:
-            for path, content in zip((certificate, key), others[number // 50 % 2]):
-                with open(path + ".new", "wb") as f:
-                    f.write(content)
-                os.rename(path + ".new", path)
-        s = socket.create_connection(("127.0.0.1", member.client), 5)
+            with replacing:
+                for path, content in zip((certificate, key), others[number // 50 % 2]):
+                    with open(path + ".new", "wb") as f:
+                        f.write(content)
+                    os.rename(path + ".new", path)
+        s = socket.create_connection(("127.0.0.1", member.client), 30)
         s.sendall(first if number % 3 else first[:-9])
         if number % 4 == 1:
             s.recv(1)

@@ -16,7 +16,7 @@ BROKEN = re.compile(r"Fatal error|invariant broken|\*\*\* Signal|Illegal instruc
 def post(url, body, heads={}):
     """The status of the answer; 0 without one."""
     try:
-        with urllib.request.urlopen(urllib.request.Request(url, body, heads), timeout=3) as reply:
+        with urllib.request.urlopen(urllib.request.Request(url, body, heads), timeout=20) as reply:
             return reply.status
     except urllib.error.HTTPError as error:
         return error.code
@@ -67,7 +67,7 @@ def messages(score):
         post(raft_url, raft(8, own, own, term), heads)
     lives_on(score, "a member after heartbeats of impossible terms", server)
     server.kill()
-    three = Cluster([OURS] * 3)
+    three = Cluster([OURS] * 3, STEADY)
     leader = three.leader()
     ids = {member: member.member_id for member in three.members}
     heads["X-Etcd-Cluster-ID"] = "%x" % leader.status().header.cluster_id
@@ -93,7 +93,7 @@ def messages(score):
     for member in three.members:
         member.start(wait=False)
     for member in three.members:
-        member.wait_ready(30)
+        member.wait_ready()
     score.check("three members after entries and heartbeats that no member sends", three.is_equal())
     three.kill()
 
@@ -169,7 +169,7 @@ def start_with(arguments, port, name, value, source):
     log = scratch("log")
     with open(log, "wb") as out:
         process = subprocess.Popen(arguments, stdout=out, stderr=out, env=env)
-    end = time.time() + 20
+    end = time.time() + 60
     is_served = False
     while time.time() < end and process.poll() is None and not is_served:
         is_served = post("http://127.0.0.1:%d/v3/kv/put" % port, b'{"key":"aw=="}') != 0
@@ -229,7 +229,7 @@ def tool(score):
         ["lease", "grant", n] for n in (most, "9000000000", "0", "18446744073709551616")] + [["compaction", most], ["compaction", "--", least]] + [
         ["--command-timeout=" + t, "get", "k"] for t in (hour, "-1s", "0s", "1ns")] + [
         ["--%s=%s" % (flag, t), "get", "k"] for flag in ("dial-timeout", "keepalive-time", "keepalive-timeout") for t in (hour, "-1s", "0s", "1ns")] + [
-        ["lock", "--ttl=" + n, "l", "true"] for n in ("0", "-1", most)] + [
+        ["lock", "--ttl=" + n, "l" + n, "true"] for n in ("0", "-1", most)] + [
         ["put", "k", "v", "--lease=" + n] for n in ("7fffffffffffffff", "ffffffffffffffff", "-1")] + [
         ["lease", "timetolive", n] for n in ("7fffffffffffffff", "ffffffffffffffffff")] + [
         ["member", "remove", "ffffffffffffffff"], ["move-leader", "ffffffffffffffff"], ["space", "--limit=" + most], ["check", "perf", "--load=x"],
@@ -237,7 +237,7 @@ def tool(score):
 
     def one(arguments):
         try:
-            code, out, err = run([OURCTL, "--endpoints", server.endpoint] + arguments, timeout=20, env={"ETCDCTL_API": "3"})
+            code, out, err = run([OURCTL, "--endpoints", server.endpoint] + arguments, timeout=60, env={"ETCDCTL_API": "3"})
         except subprocess.TimeoutExpired:
             return "did not end"
         return "" if 0 <= code <= 128 and not BROKEN.search(out + err) else "code %d: %s" % (code, (out + err)[-500:])

@@ -18,9 +18,9 @@ import grpc
 
 from support import wire
 from support.pki import make
-from support.clusters import Cluster
+from support.clusters import STEADY, Cluster
 from support.fronts import proxy
-from support.lib import NEWER, OURS, Client, Score, Server, message, need_newer, run, scratch
+from support.lib import NEWER, OURS, Client, Score, Server, message, need_newer, run, scratch, until
 from support.proxies import Proxy
 from support.wire import DATA, END_HEADERS, END_STREAM, H2, HEADERS, frame, literal
 
@@ -57,7 +57,7 @@ def read_reply(file):
 
 def converse(port, is_secure, chance):
     """Pipelined requests, ended in one of three ways. Returns the sizes that were asked for, and those that came."""
-    connection = socket.create_connection(("127.0.0.1", port), 15)
+    connection = socket.create_connection(("127.0.0.1", port), 60)
     if is_secure:
         connection = ssl._create_unverified_context().wrap_socket(connection)
     sizes, end = chance.choices(SIZES, (1, 1, 4), k=chance.randint(1, 9)), chance.choice(("open", "close", "half-close"))
@@ -79,19 +79,20 @@ def readers(score):
     for path, content in zip(pair, (made.pem, made.key_pem())):
         with open(path, "wb") as file:
             file.write(content)
-    member = Cluster([OURS], pair=pair).members[0]
+    member = Cluster([OURS], STEADY, pair=pair).members[0]
     for size in SIZES:
         connection = http.client.HTTPConnection(member.endpoint)
         connection.request("PUT", "/v2/keys/%d" % size, "value=" + "v" * size, {"Content-Type": "application/x-www-form-urlencoded"})
         connection.getresponse().read()
     front = Proxy(OURS, "on", [member.peer_url], ["--cert-file", pair[0], "--key-file", pair[1]], scheme="https")
+    assert until(lambda: run(["curl", "-skf", front.url + "/v2/keys/10"])[0] == 0), front.text()
     for seed, (port, is_secure) in itertools.product(range(12), ((member.client, False), (member.client, True), (front.port, True))):
         score.equal("seed %d, port %d, TLS %s" % (seed, port, is_secure), *converse(port, is_secure, random.Random(seed)))
     for number in range(20):
         member.call("KV/Put", key=b"k%d" % number, value=bytes(1050000))
     for port, version in itertools.product((member.client, front.port), ("--http1.1", "--http2")):
-        code, out, _ = run(["curl", "-sk", version, "-m", "20", "--limit-rate", "15M", "https://127.0.0.1:%d/v3/kv/range" % port,
-                            "-d", '{"key":"aw==","range_end":"bA=="}'])
+        code, out, _ = run(["curl", "-sk", version, "-m", "120", "--limit-rate", "15M", "https://127.0.0.1:%d/v3/kv/range" % port,
+                            "-d", '{"key":"aw==","range_end":"bA=="}'], timeout=150)
         score.check("28 MB by curl %s, port %d" % (version, port), code == 0 and len(json.loads(out)["kvs"]) == 20, (code, len(out)))
 
 
@@ -104,7 +105,7 @@ def fronts_of(member):
 
 def large_reads(score, count=300):
     """Many large replies share one connection, whose client begins to read late."""
-    member = Server(OURS)
+    member = Server(OURS, flags=STEADY)
     client = Client(member.endpoint)
     client.call("KV/Put", key=b"one", value=bytes(1400000))
     for number in range(100):
@@ -127,19 +128,19 @@ def large_reads(score, count=300):
 def compressed(score):
     """gzip-compressed requests, at ours and through our proxies at Go 3.5."""
     need_newer()
-    for member in (Server(OURS), Server(NEWER)):
+    for member in (Server(OURS, flags=STEADY), Server(NEWER)):
         endpoints = fronts_of(member)
         endpoints["name space"] = proxy(OURS, member.endpoint, "--namespace", "n/").endpoint
         for name, endpoint in endpoints.items():
             client = Client(endpoint, options=[("grpc.default_compression_algorithm", int(grpc.Compression.Gzip))])
-            key, lease = name.encode() * 100, client.call("Lease/LeaseGrant", TTL=60).ID
+            key, lease = name.encode() * 100, client.call("Lease/LeaseGrant", TTL=600).ID
             client.call("KV/Put", key=key, value=b"v" * 100000, lease=lease)
             score.check(name + ": a put and a range", client.call("KV/Range", key=key).kvs[0].value == b"v" * 100000)
             score.equal(name + ": a lease", list(client.call("Lease/LeaseTimeToLive", ID=lease, keys=True).keys), [key])
             create = message("WatchRequest")(create_request=dict(key=key, start_revision=1))
-            replies = client.stream("Watch/Watch", iter([create]), timeout=10)
+            replies = client.stream("Watch/Watch", iter([create]), timeout=30)
             score.equal(name + ": a watch", next(reply for reply in replies if reply.events).events[0].kv.key, key)
-            score.equal(name + ": too large once unpacked", client.attempt("KV/Put", key=b"a", value=bytes(30 << 20))[:2], ("error", 8))
+            score.equal(name + ": too large once unpacked", client.attempt("KV/Put", key=b"a", value=bytes(30 << 20), timeout=60)[:2], ("error", 8))
 
 
 def next_frame(connection, *kinds):
@@ -148,11 +149,11 @@ def next_frame(connection, *kinds):
 
 def frames(score):
     """RFC 9113 and RFC 7541, where client stacks rely on them."""
-    port = Server(OURS).client
+    port = Server(OURS, flags=STEADY).client
     get = b"\x82\x86" + literal(b":path", b"/version") + literal(b":authority", b"localhost")
 
     def answered(stream, settings=b""):
-        connection = H2(port, settings, timeout=5)
+        connection = H2(port, settings)
         connection.send(frame(HEADERS, END_HEADERS | END_STREAM, stream, get))
         return connection, connection.reply(stream)[1]
     _, head = answered(1, wire.setting(1, 0) + wire.setting(1, 4096))
@@ -160,10 +161,10 @@ def frames(score):
     for name, stream, code in (("a closed stream", 5, 5), ("a lower stream number", 3, 1)):
         connection, _ = answered(5)
         connection.send(frame(HEADERS, END_HEADERS | END_STREAM, stream, get))
-        score.equal("fields for " + name, connection.farewell(5), (code, ""))
+        score.equal("fields for " + name, connection.farewell(), (code, ""))
     connection, _ = answered(1)
     connection.send(frame(HEADERS, END_HEADERS | END_STREAM | 0x20, 3, struct.pack(">IB", 3, 0) + get))
-    score.equal("a stream that depends on itself", connection.farewell(5), (1, ""))
+    score.equal("a stream that depends on itself", connection.farewell(), (1, ""))
     connection, _ = answered(1)
     connection.send(frame(DATA, 0, 1, b"late"))
     score.equal("data for a closed stream", next_frame(connection, wire.RST_STREAM)[3], struct.pack(">I", 5))

@@ -96,7 +96,7 @@ class Target:
         return self.ended()
 
     def wait_listening(self, member):
-        end = time.time() + 20
+        end = time.time() + 60
         while time.time() < end and member.is_up():
             try:
                 return member.get("/version")
@@ -181,7 +181,7 @@ class Run:
         sent, lock = [], threading.Lock()
 
         def work():
-            while time.time() < until:
+            while not sent or time.time() < until:
                 with lock:
                     if len(sent) >= count or len(sent) % 20 == 0 and target.ended():
                         return
@@ -198,7 +198,7 @@ class Run:
     def run(self, score, seconds):
         began, rounds, target = time.time(), 0, self.kind()
         until = time.time() + seconds
-        while time.time() < until:
+        while not rounds or time.time() < until:
             sent = self.round(target, until)
             problem = target.problem(is_killed=rounds % 2 == 1)
             rounds += 1

@@ -12,6 +12,7 @@ import grpc
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
+from support.clusters import STEADY
 from support.fronts import FrontProcess
 from support.lib import OURS, Client, Score, Server, free_port, scratch, until
 from support.pki import DAY, NOW, Made, make, root
@@ -55,7 +56,7 @@ class Caller:
         self.context.load_cert_chain(replace(scratch("pair"), made.pem + made.key_pem()))
         self.session: ssl.SSLSession | None = None
 
-    def is_served(self, port: int, path: str = "/health") -> bool:
+    def is_served(self, port: int, path: str = "/metrics") -> bool:
         """Offers the session of the previous connection, so that a server that resumed it would be noticed."""
         try:
             with socket.create_connection(("127.0.0.1", port), 20) as plain:
@@ -128,12 +129,12 @@ def rotation(score: Score) -> None:
     initial: str = "--initial-cluster=" + ",".join(f"{member.name}=https://127.0.0.1:{member.peer}" for member in members)
     for member in members:
         # A busy machine must not cause an election, which would fail requests for another reason.
-        member.flags += [initial, "--election-timeout=3000"]
+        member.flags += [initial, *STEADY]
         member.start(wait=False)
     front, front_peer, ports = Identity(old), Identity(old_peer), [free_port(), free_port()]
     old_client: Made = make("/CN=client", old)
     former: Caller = Caller(old_client, old, new)
-    assert until(lambda: all(former.is_served(member.client) for member in members), 60), members[0].tail()
+    assert until(lambda: all(former.is_served(member.client, "/health") for member in members), 60), members[0].tail()
     proxies: list[FrontProcess] = [
         FrontProcess([OURS, "--proxy=on", f"--data-dir={scratch('proxy')}", f"--listen-client-urls=https://127.0.0.1:{ports[0]}", initial,
                       *front.flags(), *front_peer.flags("--peer-")], ports[0]),
@@ -169,7 +170,7 @@ def rotation(score: Score) -> None:
         callers: list[Caller] = [Caller(make("/CN=peer", ca), new_peer) for ca in (old_peer, new, new_peer)]
         score.equal("the peer port trusts only the new peer CA", [caller.is_served(member.peer, "/version") for caller in callers], [False, False, True])
     for process in members + proxies:
-        score.check("the log reports the reload", "reloaded the trusted CA file" in process.tail(10000), process.tail())
+        score.check("the log reports the reload", until(lambda: "reloaded the trusted CA file" in process.tail(10000)), process.tail())
 
     # Lasting connections would hide an outgoing side that still has the old CAs, so all of them are closed.
     for member in members[1:]:
@@ -187,7 +188,7 @@ def damaged(score: Score) -> None:
     member.for_clients.trust(first, second)
     member.start(wait=False)
     callers: list[Caller] = [Caller(make("/CN=client", ca), first) for ca in (first, second, third)]
-    assert until(lambda: callers[0].is_served(member.client)), member.tail()
+    assert until(lambda: callers[0].is_served(member.client, "/health"), 60), member.tail()
     path: str = member.for_clients.trusted
 
     def served() -> list[bool]:
@@ -228,7 +229,7 @@ def revocations(score: Score) -> None:
     member.flags.append("--client-crl-file=" + path)
     member.start(wait=False)
     callers: list[Caller] = [Caller(made, first) for made in clients]
-    assert until(lambda: callers[0].is_served(member.client)), member.tail()
+    assert until(lambda: callers[0].is_served(member.client, "/health"), 60), member.tail()
     one, two = revocation_list(first, clients[0]), revocation_list(second, clients[1])
     der: serialization.Encoding = serialization.Encoding.DER
     for title, content, expected in [

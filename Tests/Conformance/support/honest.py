@@ -1,6 +1,6 @@
 """Clients that do as they should, and note how long they wait: what others may not make worse."""
 import multiprocessing, threading, time
-from support.lib import message
+from support.lib import message, until
 from support.wire import H2
 
 fork = multiprocessing.get_context("fork")
@@ -42,6 +42,11 @@ class Honest:
                 self.notes += self.pipe.recv()
         except EOFError:
             pass
+
+    def is_served(self):
+        """Waits for the reply to a request that begins after this call."""
+        since = time.monotonic()
+        return until(lambda: not self.process.is_alive() or self.notes and self.notes[-1][0] > since, 60) and self.process.is_alive()
 
     def p99(self, start, end):
         waits = sorted(wait for when, wait in list(self.notes) if start <= when <= end)
