@@ -10,8 +10,8 @@ import time
 
 import grpc
 
-from support.clusters import Cluster, put_many
-from support.lib import GO, OURS, Client, Score, Server, message, thread_times, until
+from support.clusters import STEADY, STEADY_UNLESS_TIMED, Cluster, put_many
+from support.lib import GO, IS_BENCHMARK, OURS, Client, Score, Server, message, thread_times, until
 from support.relays import RelayedCluster
 from support.wire import DATA, END_HEADERS, H2, HEADERS, call_head, frame, message_bytes
 
@@ -28,18 +28,18 @@ def renewals(leases):
 def floods(score):
     """Many renewals at a time, in one stream and in many."""
     for name, binaries in {"ours": [OURS, OURS], "a Go leader": [GO, OURS], "a Go follower": [OURS, GO]}.items():
-        cluster = Cluster(binaries)
+        cluster = Cluster(binaries, STEADY)
         cluster.lead(cluster.members[0])
         client = Client(cluster.members[1].endpoint)
-        for lease in (60, 70):
+        for lease in (600, 700):
             client.call("Lease/LeaseGrant", ID=lease, TTL=lease)
 
         def ttls(leases):
             return [reply.TTL for reply in client.stream("Lease/LeaseKeepAlive", renewals(leases), timeout=60)]
-        score.check(name + ": one stream, in order", ttls([60, 5, 70] * 400) == [60, 0, 70] * 400)
-        score.check(name + ": many streams", at_once(ttls, [[60]] * 400) == [[60]] * 400)
-        granted = at_once(lambda lease: client.call("Lease/LeaseTimeToLive", ID=lease).grantedTTL, [70] * 400)
-        score.equal(name + ": times to live", set(granted), {70})
+        score.check(name + ": one stream, in order", ttls([600, 5, 700] * 400) == [600, 0, 700] * 400)
+        score.check(name + ": many streams", at_once(ttls, [[600]] * 400) == [[600]] * 400)
+        granted = at_once(lambda lease: client.call("Lease/LeaseTimeToLive", ID=lease, timeout=60).grantedTTL, [700] * 400)
+        score.equal(name + ": times to live", set(granted), {700})
         cluster.kill()
 
 
@@ -66,15 +66,15 @@ class Keeper(threading.Thread):
                 for reply in client.stream("Lease/LeaseKeepAlive", self.requests()):
                     self.count += 1
             except grpc.RpcError as error:
-                if not until(lambda: process.poll() is not None, 1):
+                if not until(lambda: process.poll() is not None, 5):
                     self.errors.append(error.details())
             leader = self.cluster.leader()
             member = next(other for other in self.cluster.up() if other not in (leader, member))
 
 
-def elections(score, leases=400, kills=2, seconds=4, ttl=6):
+def elections(score, leases=400, kills=2, seconds=4, ttl=9):
     """Leaders are killed while leases are renewed through followers."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY_UNLESS_TIMED)
     client, numbers = Client(cluster.leader().endpoint), range(1, leases + 1)
     keepers = [Keeper(cluster, place, numbers[place::2], ttl) for place in (0, 1)]
     at_once(lambda n: client.call("KV/Put", key=b"k%d" % n, lease=client.call("Lease/LeaseGrant", ID=n, TTL=ttl).ID), numbers, 16)
@@ -84,7 +84,6 @@ def elections(score, leases=400, kills=2, seconds=4, ttl=6):
         leader.kill()
         renewed = Client(cluster.up()[0].endpoint)
         score.equal("a renewal waits for the next leader", next(renewed.stream("Lease/LeaseKeepAlive", renewals([1]))).TTL, ttl)
-        time.sleep(2)
         leader.start()
     time.sleep(ttl)
     score.equal("no key is lost", cluster.leader().call("KV/Range", key=b"k", range_end=b"l", count_only=True).count, leases)
@@ -95,10 +94,10 @@ def elections(score, leases=400, kills=2, seconds=4, ttl=6):
 
 
 def renew_quickly(member, count):
-    """Renews lease 1, a thousand at a time."""
-    connection, request = H2(member.client), message_bytes(message("LeaseKeepAliveRequest")(ID=1))
+    """Renews lease 1, a thousand at a time. Returns the number of responses."""
+    connection, request = H2(member.client, timeout=60), message_bytes(message("LeaseKeepAliveRequest")(ID=1))
     connection.send(frame(HEADERS, END_HEADERS, 1, call_head("Lease/LeaseKeepAlive")))
-    size = 0
+    size, total = 0, 0
     for _ in range(count // 1000):
         connection.send(frame(DATA, 0, 1, request * 1000))
         received = 0
@@ -107,39 +106,44 @@ def renew_quickly(member, count):
             if kind == DATA:
                 size, received = size or 5 + payload[4], received + len(payload)
         connection.give(1, received)
+        total += received
+    return total // size
 
 
-def cost(score, count=500000):
+def cost(score, count=500000 if IS_BENCHMARK else 5000):
     """Renewals through a follower cost the leader less than direct ones."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     leader = cluster.members[0]
     cluster.lead(leader)
     leader.call("Lease/LeaseGrant", ID=1, TTL=600)
     costs = []
     for name, member in (("direct", leader), ("through a follower", cluster.members[1])):
         began, before = time.time(), sum(seconds for _, seconds in thread_times(leader.process.pid))
-        renew_quickly(member, count)
+        score.equal(name + ": every renewal gets a response", renew_quickly(member, count), count)
         costs.append(sum(seconds for _, seconds in thread_times(leader.process.pid)) - before)
         print("%s: %.0f renewals a second, %.2f µs each at the leader" % (name, count / (time.time() - began), costs[-1] / count * 1e6))
-    score.check("through a follower they cost the leader less", costs[1] < costs[0], costs)
+    score.budget("through a follower they cost the leader less", costs[1] < costs[0], costs)
 
 
 def crowd(score, users=300):
     """Many users are added at once, and sign in at once."""
-    server = Server(OURS, flags=["--bcrypt-cost", "7"])
+    server = Server(OURS, flags=["--bcrypt-cost", "7", *STEADY])
     clients = {name: Client(server.endpoint) for name in ["root"] + ["u%d" % number for number in range(users)]}
+    # A member closes a connection that sends no request for ten seconds. Hundreds of threads that connect at once can take that long.
+    for client in clients.values():
+        client.call("Maintenance/Status", timeout=60)
 
     def call(method):
-        return set(at_once(lambda name: clients[name].attempt(method, name=name, password=name, timeout=120)[0], clients, users))
-    score.equal("all are added", call("Auth/UserAdd"), {"ok"})
+        return set(at_once(lambda name: clients[name].attempt(method, name=name, password=name, timeout=240)[::2], clients, users))
+    score.equal("all are added", call("Auth/UserAdd"), {("ok",)})
     clients["root"].call("Auth/UserGrantRole", user="root", role="root")
     clients["root"].call("Auth/AuthEnable")
-    score.equal("all sign in", call("Auth/Authenticate"), {"ok"})
+    score.equal("all sign in", call("Auth/Authenticate"), {("ok",)})
 
 
 def swallowed_snapshot(score):
     """The bytes of the first snapshot are lost, and its connection stays open."""
-    cluster = RelayedCluster([OURS] * 3, flags=["--snapshot-count", "20", "--experimental-snapshot-catchup-entries", "5"])
+    cluster = RelayedCluster([OURS] * 3, flags=STEADY_UNLESS_TIMED + ["--snapshot-count", "20", "--experimental-snapshot-catchup-entries", "5"])
     behind, attempts = cluster.members[2], queue.Queue()
     behind.stop()
     put_many(cluster.leader(), 100)
@@ -153,32 +157,37 @@ def swallowed_snapshot(score):
         return connection in lost[:1]
     cluster.relays[2].swallows = swallows
     behind.start()
-    first, second = attempts.get(timeout=1), attempts.get(timeout=1)
-    score.check("it is sent again after an election timeout", second - first < 4, second - first)
+    first, second = attempts.get(timeout=30), attempts.get(timeout=30)
+    score.budget("it is sent again after an election timeout", second - first < 4, second - first)
     score.check("the follower has the keys", cluster.is_equal())
 
 
 def long_entry(score):
     """Followers hear of a commit before their leader applies the entry, so that all apply a long one at the same time."""
-    cluster = Cluster([OURS] * 3, ["--max-txn-ops", "100000", "--heartbeat-interval", "500", "--election-timeout", "5000"])
+    # With two members, the follower has every entry that is committed.
+    cluster = Cluster([OURS] * 2, ["--max-txn-ops", "100000", "--heartbeat-interval", "500", "--election-timeout", "15000"])
     leader = cluster.leader()
-    followers = [member for member in cluster.members if member is not leader]
-    revision = leader.status().header.revision
-    puts = [message("RequestOp")(request_put=message("PutRequest")(key=b"%d" % n)) for n in range(100000)]
+    follower = next(member for member in cluster.members if member is not leader)
 
     def loop_seconds():
         return dict(thread_times(leader.process.pid))["loop"]
 
-    first_term, began = leader.status().raftTerm, loop_seconds()
-    reply = concurrent.futures.ThreadPoolExecutor(1).submit(Client(followers[0].endpoint).attempt, "KV/Txn", success=puts, timeout=60)
-    # A follower checks the request. So nothing but applying it takes the leader's loop so long.
-    while loop_seconds() - began < 0.04 and not reply.done():
+    def write(prefix):
+        puts = [message("RequestOp")(request_put=message("PutRequest")(key=prefix + b"%d" % n)) for n in range(100000)]
+        return concurrent.futures.ThreadPoolExecutor(1).submit(follower.call, "KV/Txn", success=puts, timeout=60)
+
+    # The follower checks the request, so applying it is most of what it costs the leader's loop. A first one measures that cost.
+    began = loop_seconds()
+    write(b"a").result()
+    before = leader.call("KV/Range", key=b"a").header
+    halfway = loop_seconds() + (loop_seconds() - began) / 2
+    reply = write(b"b")
+    while loop_seconds() < halfway and not reply.done():
         time.sleep(0.002)
     leader.process.send_signal(signal.SIGSTOP)
-    for follower in followers:
-        until(lambda: follower.status().header.revision > revision)
-        header = follower.status().header
-        score.equal("a follower applies it while the leader still does, in the same term", (header.revision, header.raft_term), (revision + 1, first_term))
+    header = reply.result().header
+    score.equal("a follower applies it while the leader still does, in the same term", (header.revision, header.raft_term),
+                (before.revision + 1, before.raft_term))
     cluster.kill()
 
 

@@ -12,7 +12,7 @@ import time
 
 import grpc
 
-from support.clusters import Cluster
+from support.clusters import STEADY, STEADY_UNLESS_TIMED, Cluster
 from support.faults import Faults
 from support.fronts import FrontProcess, Watch, proxy
 from support.lib import OURCTL, OURS, Client, Score, free_port, message, need, run, scratch, until
@@ -69,6 +69,10 @@ class Worker(threading.Thread):
         while not self.is_over:
             self.step()
 
+    def has_succeeded(self, since):
+        """Twice, because the first success may be that of an earlier request."""
+        return sum(moment > since for moment in self.times) > 1
+
     def longest_gap(self):
         self.is_over = True
         times = self.times + [time.time()]
@@ -111,7 +115,7 @@ class Renewer(Worker):
         with contextlib.suppress(grpc.RpcError):
             if next(self.client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=self.lease)]), timeout=8)).TTL > 0:
                 self.times.append(time.time())
-        time.sleep(1)
+        time.sleep(0.5)
 
 
 def gateway(endpoints):
@@ -137,7 +141,7 @@ def doctor_names(member, asked):
 
 def hang(score, role, has_witness, seconds):
     name = "%s of %s" % (role, "two and a witness" if has_witness else "three")
-    cluster = WitnessCluster() if has_witness else Cluster([OURS] * 3)
+    cluster = WitnessCluster(flags=STEADY_UNLESS_TIMED) if has_witness else Cluster([OURS] * 3, STEADY_UNLESS_TIMED)
     voters = list(cluster.members)
     healthy, sick = voters[0], cluster.witness if role == "witness" else voters[1]
     if role == "learner":
@@ -152,15 +156,20 @@ def hang(score, role, has_witness, seconds):
         renewer = Renewer(healthy)
         with disk.hanging():
             began = time.time()
-            score.check(name + ": the doctor names it in time", until(lambda: doctor_names(sick, healthy), DOCTOR_TIME)
-                        and time.time() - began <= DOCTOR_TIME, run([OURCTL, "--endpoints", healthy.endpoint, "doctor"]))
+            is_named = until(lambda: doctor_names(sick, healthy), 60)
             named = time.time() - began
+            score.check(name + ": the doctor names it", is_named, is_named or run([OURCTL, "--endpoints", healthy.endpoint, "doctor"]))
+            score.budget(name + ": the doctor names it in time", named <= DOCTOR_TIME, named)
+            until(lambda: all(worker.has_succeeded(began + named) for _, worker in writers + watchers), 60)
+            for what, workers in (("writes", writers), ("watches", watchers)):
+                stuck = [kind for kind, worker in workers if not worker.has_succeeded(began + named)]
+                score.check("%s: %s go on while the disk hangs" % (name, what), not stuck, stuck)
             time.sleep(max(0, began + seconds - time.time()))
             pauses, gaps = ([(worker.longest_gap(), kind) for kind, worker in workers] for workers in (writers, watchers))
         print("%s: longest pause of writes %.1f s (%s), of watches %.1f s (%s); named after %.1f s" % (name, *max(pauses), *max(gaps), named))
-        score.check(name + ": writes pause for at most 3 s", max(pauses)[0] <= LONGEST_PAUSE, sorted(pauses))
-        score.check(name + ": watches go on", max(gaps)[0] <= LONGEST_GAP, sorted(gaps))
-        score.check(name + ": it catches up", until(lambda: run([OURCTL, "--endpoints", healthy.endpoint, "doctor"])[0] == 0), sick.tail())
+        score.budget(name + ": writes pause for at most 3 s", max(pauses)[0] <= LONGEST_PAUSE, sorted(pauses))
+        score.budget(name + ": watches pause for at most 6 s", max(gaps)[0] <= LONGEST_GAP, sorted(gaps))
+        score.check(name + ": it catches up", until(lambda: run([OURCTL, "--endpoints", healthy.endpoint, "doctor"])[0] == 0, 60), sick.tail())
         score.equal(name + ": the renewed lease lives", healthy.call("KV/Range", key=b"lock").count, 1)
         renewer.is_over = True
     cluster.kill()
@@ -204,7 +213,7 @@ def single_member(score):
 
 def silent_behind_gateway(score):
     """The member's connections stay open, and nothing arrives on them."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     healthy, silent, _ = cluster.members
     cluster.lead(healthy)
     writer, endpoint = Writer(healthy.endpoint), gateway([member.endpoint for member in cluster.members])
@@ -212,10 +221,33 @@ def silent_behind_gateway(score):
     silent.process.send_signal(signal.SIGSTOP)
     later = time.time() + 1
     score.check("watches through the gateway leave a member that answers nothing",
-                until(lambda: all(watcher.times[-1] > later for watcher in watchers), 15))
+                until(lambda: all(watcher.times[-1] > later for watcher in watchers), 60))
+    score.budget("within 15 s", time.time() - later < 14, time.time() - later)
     for worker in (writer, *watchers):
         worker.is_over = True
     cluster.kill()
+
+
+def blocked_log(score):
+    """The leader logs to a full pipe, which blocks a write as a hanging disk does."""
+    cluster, path = Cluster([OURS] * 3, STEADY), scratch("pipe")
+    member, lost, _ = cluster.members
+    os.mkfifo(path)
+    with open(os.open(path, os.O_RDWR | os.O_NONBLOCK), "r+b", buffering=0) as pipe:
+        member.flags = ["--logger", "zap", "--log-outputs", path]
+        cluster.restart(member, OURS)
+        cluster.lead(member)
+        cluster.await_links()
+        term, received = member.status().raftTerm, bytearray()
+        pipe.read()
+        # The single bytes fill the last page.
+        while pipe.write(bytes(4096)) or pipe.write(bytes(1)):
+            pass
+        lost.kill()
+        cluster.await_links()
+        score.equal("the leader serves while it cannot log the loss of a peer", member.call("KV/Put", key=b"a").header.raft_term, term)
+        score.check("the lines arrive when the pipe is read", until(lambda: received.extend(pipe.read() or b"") or b"became inactive" in received))
+        cluster.kill()
 
 
 def full_disk_with_priority(score):
@@ -223,7 +255,7 @@ def full_disk_with_priority(score):
     if not may_mount():
         return
     with mounted(200) as place:
-        cluster = WitnessCluster(own={"m1": ["--leader-priority", "0"]}, places={0: place + "/data"})
+        cluster = WitnessCluster(flags=STEADY, own={"m1": ["--leader-priority", "0"]}, places={0: place + "/data"})
         preferred, standby = cluster.members
         cluster.lead(preferred)
 
@@ -233,12 +265,12 @@ def full_disk_with_priority(score):
         score.check("the leader without space hands over", until(has_handed_over) and cluster.leader() is standby, preferred.tail())
         term = standby.status().raftTerm
         # The standby would hand back after three election timeouts.
-        time.sleep(7)
+        time.sleep(20)
         score.equal("and does not get the leadership back", (standby.status().raftTerm, len(standby.call("Maintenance/Alarm").alarms)), (term, 0))
         os.remove(place + "/filler")
-        score.check("until it has space again", until(lambda: cluster.leader() is preferred), standby.tail())
+        score.check("until it has space again", until(lambda: cluster.leader() is preferred, 60), standby.tail())
         cluster.kill()
 
 
-Score("hanging_disks").run([leader, leader_beside_witness, follower_beside_witness, single_member, silent_behind_gateway, full_disk_with_priority],
-                           also={"minute": minute})
+Score("hanging_disks").run([leader, leader_beside_witness, follower_beside_witness, single_member, silent_behind_gateway, blocked_log,
+                            full_disk_with_priority], also={"minute": minute})

@@ -9,13 +9,12 @@ import signal
 import urllib.request
 from pathlib import Path
 
-from support.clusters import Cluster, ClusterMember, put_many
+from support.clusters import STEADY, Cluster, ClusterMember, put_many
 from support.damage import flip_text, store_path
 from support.lib import GO, OURS, OURCTL, OURUTL, Client, Score, Server, need, run, scratch, until
 from support.witnesses import WitnessCluster, facts, log_of
 
 need(OURS, "our etcd")
-FAST = ["--heartbeat-interval", "50", "--election-timeout", "500"]
 
 
 def history(member):
@@ -41,7 +40,7 @@ def empty(*members):
 
 def last_words(member):
     """The last log line that a member writes before it exits by itself with code 1. Empty if it does not."""
-    if not until(lambda: member.process.poll() is not None) or member.process.returncode != 1:
+    if not until(lambda: member.process.poll() is not None, 60) or member.process.returncode != 1:
         return ""
     return [line for line in log_of(member).splitlines() if " C | " in line][-1]
 
@@ -85,7 +84,7 @@ def stop(*members):
 
 
 def identity(score):
-    cluster = Cluster([OURS] * 3, FAST)
+    cluster = Cluster([OURS] * 3, STEADY)
     first = history(cluster.members[0])
     score.equal("all members have one history", [history(member) for member in cluster.members], [first] * 3)
     score.check("it was bootstrapped", first and first["origin"] == "bootstrapped" and not first["ancestors"], first)
@@ -102,7 +101,7 @@ def identity(score):
 
 
 def emptied_majority(score):
-    cluster = filled(Cluster([OURS] * 3, FAST))
+    cluster = filled(Cluster([OURS] * 3, STEADY))
     old, *others = cluster.members
     former = history(old)
     stop(*cluster.members)
@@ -131,7 +130,7 @@ def emptied_majority(score):
 def late_objection(score):
     """The empty member starts while nobody can object. A Go member objects too, although it states no history."""
     for peer in (OURS, GO):
-        cluster = filled(Cluster([OURS, peer, peer], FAST))
+        cluster = filled(Cluster([OURS, peer, peer], STEADY))
         lost, keeper, other = cluster.members
         stop(*cluster.members)
         empty(lost)
@@ -147,7 +146,7 @@ def late_objection(score):
 
 def witness_unknown_to_candidate(score):
     """The stale member went down before it learned that the witness had taken part, so it cannot object to the empty one."""
-    cluster = WitnessCluster(flags=["--election-timeout", "3000", "--strict-reconfig-check=false"], witness=False)
+    cluster = WitnessCluster(flags=STEADY + ["--strict-reconfig-check=false"], witness=False)
     witness = cluster.add_witness(start=False)
     current = filled(cluster).leader()
     stale, = (member for member in cluster.members if member is not current)
@@ -166,7 +165,7 @@ def witness_unknown_to_candidate(score):
 
 
 def witness_of_a_single_member(score):
-    cluster = WitnessCluster([OURS], FAST, witness=False)
+    cluster = WitnessCluster([OURS], STEADY, witness=False)
     member, witness = cluster.members[0], cluster.add_witness(start=False)
     assert until(lambda: member.status().leader == 0)
     witness.start()
@@ -207,7 +206,7 @@ def separate_volumes(score):
 
 
 def snapshots_of_one_revision(score):
-    cluster = filled(Cluster([OURS] * 3, FAST))
+    cluster = filled(Cluster([OURS] * 3, STEADY))
     odd, *others = cluster.members
     earlier = save(odd)
     odd.call("Lease/LeaseGrant", TTL=1000)
@@ -222,21 +221,21 @@ def snapshots_of_one_revision(score):
 
 
 def majority_without_logs(score):
-    cluster = filled(Cluster([OURS] * 3, FAST))
+    cluster = filled(Cluster([OURS] * 3, STEADY))
     lost = cluster.members[1:]
     until(lambda: all(os.path.exists(member.data + "/member/peers") for member in lost))
     stop(*lost)
     for member in lost:
         os.truncate(glob.glob(member.data + "/member/wal/*.wal")[0], 1024)
         member.start(wait=False)
-    until(lambda: not any(member.is_up() for member in lost), 40)
+    until(lambda: not any(member.is_up() for member in lost), 90)
     for member in lost:
         score.check("a repair that lacks a quorum ends with advice", "if a majority has lost its logs" in last_words(member), member.tail())
 
 
 def strangers_of_go(score):
     """Two machines are reinstalled with Go etcd, which states no history."""
-    cluster = filled(Cluster([OURS] * 3, FAST))
+    cluster = filled(Cluster([OURS] * 3, STEADY))
     old, *others = cluster.members
     stop(*cluster.members)
     empty(*others)
@@ -256,7 +255,7 @@ def strangers_of_go(score):
 
 def unrestored_go_member(score):
     """Its log begins as that of the restored members does, and is longer, so Raft alone would elect it."""
-    cluster = filled(Cluster([OURS, OURS, GO], FAST))
+    cluster = filled(Cluster([OURS, OURS, GO], STEADY))
     *restored, old = cluster.members
     path = save(restored[0])
     put_many(restored[0], 10, b"later/")
@@ -272,7 +271,7 @@ def unrestored_go_member(score):
 
 
 def forced_minority(score):
-    cluster = filled(Cluster([OURS] * 3, FAST))
+    cluster = filled(Cluster([OURS] * 3, STEADY))
     forced, former, _ = cluster.members
     stop(*cluster.members)
     force(forced)
@@ -284,7 +283,7 @@ def forced_minority(score):
 
 
 def rolled_back_majority(score):
-    cluster = Cluster([OURS] * 3, FAST)
+    cluster = Cluster([OURS] * 3, STEADY)
     keeper, *others = cluster.members
     stop(*cluster.members)
     images = [shutil.copytree(member.data, scratch("image")) for member in others]
@@ -309,7 +308,7 @@ def rolled_back_majority(score):
 
 
 def restores(score):
-    cluster = filled(WitnessCluster(flags=FAST))
+    cluster = filled(WitnessCluster(flags=STEADY))
     first, second = cluster.members
     former = history(first)
     path = save(first)
@@ -339,7 +338,7 @@ def restores(score):
 
 
 def second_cluster(score):
-    running = Cluster([OURS], FAST)
+    running = Cluster([OURS], STEADY)
     running.members += [ClusterMember(running, name, OURS) for name in ("m1", "m2")]
     newcomer = running.members[1].start(wait=False)
     said = last_words(newcomer)
@@ -349,7 +348,7 @@ def second_cluster(score):
 
 
 def quarantine(score):
-    cluster = filled(Cluster([OURS] * 3, FAST))
+    cluster = filled(Cluster([OURS] * 3, STEADY))
     member = cluster.members[2]
     for number in range(1, 6):
         until(lambda: glob.glob(member.data + "/member/peers"))
@@ -372,7 +371,7 @@ def quarantine(score):
 
 def crash(score):
     """A signal from outside is no fault, so the member is started as its fault handler would start it (`repair_restarts.py`)."""
-    cluster = filled(Cluster([OURS] * 2, FAST))
+    cluster = filled(Cluster([OURS] * 2, STEADY))
     member = cluster.members[1]
     until(lambda: glob.glob(member.data + "/member/peers"))
     member.kill()
@@ -385,7 +384,7 @@ def crash(score):
 
 def lagging_source(score):
     """The follower has the last entry, but cannot learn that it is committed while the leader is down."""
-    cluster = Cluster([OURS] * 2, FAST)
+    cluster = Cluster([OURS] * 2, STEADY)
     leader = cluster.leader()
     follower = next(member for member in cluster.members if member is not leader)
     until(lambda: glob.glob(leader.data + "/member/peers"))
@@ -399,7 +398,7 @@ def lagging_source(score):
 
 
 def stranger_as_source(score):
-    cluster = filled(Cluster([OURS] * 3, FAST))
+    cluster = filled(Cluster([OURS] * 3, STEADY))
     old, *others = cluster.members
     until(lambda: glob.glob(old.data + "/member/peers"))
     old.call("KV/Put", key=b"k", value=b"a damaged value")

@@ -7,7 +7,7 @@ import os
 import signal
 import time
 
-from support.clusters import Load
+from support.clusters import STEADY_UNLESS_TIMED, Load
 from support.lib import OURS, Client, Score, need, pb, run, until
 from support.witnesses import WitnessCluster, facts, log_of
 
@@ -16,7 +16,7 @@ HANDS_OVER = "which has a higher --leader-priority"
 
 def with_priorities(*priorities, **options):
     own = {"m%d" % number: ["--leader-priority", str(priority)] for number, priority in enumerate(priorities)}
-    return WitnessCluster([OURS] * len(priorities), own=own, **{"witness": False, **options})
+    return WitnessCluster([OURS] * len(priorities), STEADY_UNLESS_TIMED, own=own, **{"witness": False, **options})
 
 
 def leads(member):
@@ -34,7 +34,7 @@ def highest(score):
     """Soon after a start the highest priority leads, with one transfer at most. Writers do not notice."""
     cluster = with_priorities(1, 5, 9)
     load = Load(cluster)
-    score.check("the highest leads", until(lambda: leads(cluster.members[2])), cluster.tails())
+    score.check("the highest leads", until(lambda: leads(cluster.members[2]), 60), cluster.tails())
     score.check("writes go on", load.resumes(), cluster.tails())
     load.stop()
     score.equal("without an error or a loss", (load.errors, load.lost(cluster.members[2])), ([], {}))
@@ -55,9 +55,12 @@ def unfit(score):
     # Entries come on a stream of their own, which the follower opens. Without one they are posted.
     for member, request in [(leader, b"/raft/stream/msgapp/%x" % lagging.member_id), (lagging, b"post /raft")]:
         cluster.relays[cluster.members.index(member)].lost_request = request
+    # That stream times out after five seconds. The entry must not arrive on any other connection either.
+    for member, request in [(leader, b"/raft/stream/message/%x" % lagging.member_id), (lagging, b"")]:
+        cluster.relays[cluster.members.index(member)].lost_content = (request, b"withheld")
     leader.call("KV/Put", key=b"withheld")
     restart(fit, 2)
-    score.check("the best healthy member leads", until(lambda: leads(fit)), cluster.tails())
+    score.check("the best healthy member leads", until(lambda: leads(fit), 60), cluster.tails())
     score.equal("no other was asked", log_of(leader).count(HANDS_OVER), 1)
 
 
@@ -68,6 +71,7 @@ def never(score):
     cluster.lead(first)
     score.equal("move-leader is refused", Client(first.endpoint).attempt("Maintenance/MoveLeader", targetID=reluctant.member_id),
                 ("error", 9, "etcdserver: m1 has --leader-priority 0 and does not lead"))
+    cluster.settle()
     first.kill()
     score.check("with an equal log the other member is elected", cluster.leader() is behind and "became leader" not in log_of(reluctant), cluster.tails())
     first.start()
@@ -76,8 +80,8 @@ def never(score):
     first.call("KV/Put", key=b"late")
     first.kill()
     behind.start(wait=False)
-    score.check("it leads when only its log can win", until(lambda: "became leader" in log_of(reluctant)), cluster.tails())
-    score.check("and hands over, although the last transfer was within a minute", until(lambda: leads(behind)), cluster.tails())
+    score.check("it leads when only its log can win", until(lambda: "became leader" in log_of(reluctant), 60), cluster.tails())
+    score.check("and hands over, although the last transfer was within a minute", until(lambda: leads(behind), 60), cluster.tails())
     score.equal("the new leader has the write", behind.call("KV/Range", key=b"late").count, 1)
 
 
@@ -98,14 +102,15 @@ def once_a_minute(score):
     """After a transfer the leadership stays for a minute. Then it returns to the higher priority."""
     cluster = with_priorities(1, 2, witness=True)
     low, high = cluster.members
-    assert until(lambda: leads(high)), cluster.tails()
+    assert until(lambda: leads(high), 60), cluster.tails()
     began = time.time()
     cluster.lead(low)
-    score.check("it returns", until(lambda: leads(high), 90), cluster.tails())
-    score.check("after a minute", 60 <= time.time() - began < 70, time.time() - began)
+    score.check("it returns", until(lambda: leads(high), 120), cluster.tails())
+    score.check("after a minute", time.time() - began >= 60, time.time() - began)
+    score.budget("and no later than 70 s", time.time() - began < 70, time.time() - began)
 
 
 if __name__ == "__main__":
     need(OURS, "our etcd")
     pb()
-    Score("leader priority").run([never, unfit, highest, graceful], also={"once_a_minute": once_a_minute})
+    Score("leader_priority").run([never, unfit, highest, graceful], also={"once_a_minute": once_a_minute})

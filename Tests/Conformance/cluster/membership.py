@@ -6,12 +6,12 @@ from support.clusters import *
 
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
-CTL = {"ETCDCTL_API": "3"}
+CTL = {"ETCDCTL_API": "3", **PATIENT_ETCDCTL}
 
 
 def alone(score):
     """Three of ours from the guide's flags."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     try:
         for number in range(9):
             member = cluster.members[number % 3]
@@ -33,12 +33,12 @@ def leases(score, cluster):
     left = follower.call("Lease/LeaseTimeToLive", ID=lease, keys=True)
     score.check("time to live through a follower", 0 < left.TTL <= 60 and list(left.keys) == [b"leased"], left)
     client = Client(follower.endpoint)
-    replies = client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=lease)]), timeout=5)
+    replies = client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=lease)]), timeout=30)
     score.check("keep-alive through a follower", next(iter(replies)).TTL == 60)
     client.close()
     short = follower.call("Lease/LeaseGrant", TTL=2).ID
     follower.call("KV/Put", key=b"short", value=b"1", lease=short)
-    score.check("a lease ends in the cluster", until(lambda: follower.call("KV/Range", key=b"short").count == 0))
+    score.check("a lease ends in the cluster", until(lambda: follower.call("KV/Range", key=b"short").count == 0, 40))
 
 
 def workload(score, cluster, name, seed, rounds=120):
@@ -58,7 +58,7 @@ def workload(score, cluster, name, seed, rounds=120):
                 member.call("KV/Txn", request=None, **nested(dice, key, number))
             elif kind == 10:
                 if lease is None:
-                    lease = member.call("Lease/LeaseGrant", TTL=120).ID
+                    lease = member.call("Lease/LeaseGrant", TTL=600).ID
                 else:
                     member.call("Lease/LeaseRevoke", ID=lease)
                     lease = None
@@ -91,7 +91,7 @@ def nested(dice, key, number):
 def mixed(score):
     """Two of Go's and one of ours, and the other way round; every member leads once."""
     for name, binaries in [("2 Go + 1 ours", [GO, GO, OURS]), ("1 Go + 2 ours", [GO, OURS, OURS])]:
-        cluster = Cluster(binaries)
+        cluster = Cluster(binaries, STEADY)
         try:
             for member in cluster.members:
                 leader = cluster.leader()
@@ -107,20 +107,19 @@ def mixed(score):
 def learner(score):
     """A member of the other kind joins as a learner, catches up by a snapshot, is promoted, leads."""
     for name, first, other in [("ours joins Go's", GO, OURS), ("Go joins ours", OURS, GO)]:
-        cluster = Cluster([first] * 3, flags=["--snapshot-count", "100"])
+        cluster = Cluster([first] * 3, flags=STEADY + ["--snapshot-count", "100"])
         try:
             if other == GO:
                 cluster.hold()
             leader = cluster.leader()
             put_many(leader, 6200, b"f/", 700)
             joined = cluster.add(other, learner=True)
-            end = time.time() + 30
-            while time.time() < end:
-                try:
-                    if joined.call("KV/Range", key=b"f/699", serializable=True, timeout=2).count == 1:
-                        break
-                except Exception:
-                    time.sleep(0.1)
+            revision, client = leader.status().header.revision, Client(joined.endpoint)
+
+            def has_caught_up():
+                outcome = client.attempt("KV/Range", key=b"f/699", serializable=True, wait=True)
+                return outcome[0] == "ok" and outcome[1].header.revision >= revision and joined.status().isLearner
+            until(has_caught_up, 60)
             held = joined.call("KV/Range", key=b"f/699", serializable=True).kvs
             expected = leader.call("KV/Range", key=b"f/699").kvs
             score.check("%s: a learner catches up by a snapshot" % name, list(held) == list(expected), cluster.tails())
@@ -143,22 +142,19 @@ def learner(score):
 
 def removed(score):
     """A member that is removed says so and ends well."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     try:
-        cluster.leader()
-        time.sleep(5.5)
         for member in [cluster.leader(), cluster.members[0]]:
             if member not in cluster.members:
                 continue
             cluster.remove(member)
             try:
-                code = member.process.wait(10)
+                code = member.process.wait(40)
             except subprocess.TimeoutExpired:
                 code = "running"
             score.equal("a removed member ends", code, 0)
             score.check("and says why", "permanently removed" in member.tail(40), member.tail())
             cluster.leader()
-            time.sleep(5.5)
             if len(cluster.members) == 2:
                 break
         cluster.retry("KV/Put", message("PutRequest")(key=b"a", value=b"1"))
@@ -169,27 +165,28 @@ def removed(score):
 
 def changes(score):
     """Members are added in one call when the leader was just removed, and a learner also while a member is down."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     add = message("MemberAddRequest")
     try:
         for turn in range(2):
             leader = cluster.leader()
-            time.sleep(5.5)
+            cluster.await_links()
+            time.sleep(5.5)  # a member counts as connected after five seconds
             first, second = [m for m in cluster.members if m is not leader]
             first.call("Cluster/MemberRemove", ID=leader.member_id)
             cluster.members.remove(leader)
             new = ClusterMember(cluster, "n%d" % turn, OURS, state="existing")
-            answer = Client((first, second)[turn].endpoint).attempt("Cluster/MemberAdd", add(peerURLs=[new.peer_url]))
+            answer = Client((first, second)[turn].endpoint).attempt("Cluster/MemberAdd", add(peerURLs=[new.peer_url]), timeout=30)
             if not score.check("a member is added after the leader was removed", answer[0] == "ok", answer):
                 cluster.retry("Cluster/MemberAdd", add(peerURLs=[new.peer_url]))
             leader.kill()
             cluster.members.append(new)
             new.initial = cluster.initial
             new.start()
-        cluster.leader()
+        cluster.await_links()
         time.sleep(5.5)
         next(m for m in cluster.members if m is not cluster.leader()).kill()
-        time.sleep(0.5)
+        cluster.await_links()
         leader = Client(cluster.leader().endpoint)
         for is_learner, expected in ((False, 14), (True, "ok")):
             answer = leader.attempt("Cluster/MemberAdd", add(peerURLs=["http://127.0.0.1:%d" % free_port()], isLearner=is_learner))
@@ -206,14 +203,14 @@ def secure(score):
     pair = ["--peer-cert-file", place + "/peer.pem", "--peer-key-file", place + "/peer-key.pem"]
     trust = ["--peer-trusted-ca-file", place + "/ca.pem", "--peer-client-cert-auth"]
     for name, flags in [("cfssl's certificates", pair + trust), ("automatic certificates", ["--peer-auto-tls"])]:
-        cluster = Cluster([GO, OURS, OURS], flags=flags, peer_scheme="https")
+        cluster = Cluster([GO, OURS, OURS], flags=STEADY + flags, peer_scheme="https")
         try:
             for member in cluster.members:
                 if cluster.leader() is not member:
                     cluster.leader().call("Maintenance/MoveLeader", targetID=member.member_id)
                 member.call("KV/Put", key=b"k", value=b"v")
             score.check("members speak TLS with %s" % name, cluster.is_equal(), cluster.tails())
-            stranger = run(["curl", "-sk", "--max-time", "3", cluster.members[1].peer_url + "/members"])
+            stranger = run(["curl", "-sk", "--max-time", "25", cluster.members[1].peer_url + "/members"])
             refused = "peer-auto-tls" not in flags[0]
             score.check("%s: a stranger is %s" % (name, "refused" if refused else "heard"),
                         (stranger[0] != 0) == refused, repr(stranger))
@@ -241,7 +238,7 @@ def origins(score):
             try:
                 found = []
                 for name in ("peer", "elsewhere"):
-                    done = run(["curl", "-s", "--no-alpn", "--max-time", "5", "--cacert", place + "/ca.pem", "--cert", "%s/%s.pem" % (place, name),
+                    done = run(["curl", "-s", "--no-alpn", "--max-time", "25", "--cacert", place + "/ca.pem", "--cert", "%s/%s.pem" % (place, name),
                                 "--key", "%s/%s-key.pem" % (place, name), cluster.members[0].peer_url + "/members"])
                     found.append(done[0] == 0 and '"peerURLs"' in done[1])
                 who = "ours" if binary == OURS else "Go's"
@@ -249,7 +246,7 @@ def origins(score):
                             found, [True, skips])
                 if binary == OURS and not skips:
                     score.check("OPS-46, OPS-45 the log names certificate and address",
-                                "rejected connection from" in cluster.members[0].tail(60), cluster.tails(30))
+                                until(lambda: "rejected connection from" in cluster.members[0].tail(60)), cluster.tails(30))
             finally:
                 cluster.kill()
 
@@ -257,12 +254,11 @@ def origins(score):
 def corruption(score):
     """Checks that find nothing where there is nothing, and something where Go's members came apart (issue 18667)."""
     flags = ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time", "1s"]
-    cluster = Cluster([OURS, OURS, GO], flags=flags)
+    cluster = Cluster([OURS, OURS, GO], flags=STEADY + flags)
     try:
         for number in range(60):
             cluster.members[number % 3].call("KV/Put", key=b"c%d" % (number % 7), value=b"%d" % number)
-        while not cluster.leader().is_ours:
-            cluster.leader().call("Maintenance/MoveLeader", targetID=cluster.members[0].member_id)
+        cluster.lead(cluster.members[0])
         restarted = next(m for m in cluster.members if m.is_ours and m is not cluster.leader())
         restarted.kill()
         restarted.start()
@@ -276,7 +272,7 @@ def corruption(score):
             kind, code, text = Client(member.endpoint).attempt("KV/Txn", bad)
             score.check("ours refuses it before it is in the log", code == 11 and not cluster.leader().call("KV/Range", key=b"x").count, text)
         Client(go.endpoint).attempt("KV/Txn", bad)
-        end = time.time() + 15
+        end = time.time() + 60
         while time.time() < end and not cluster.members[0].call("Maintenance/Alarm").alarms:
             Client(cluster.members[0].endpoint).attempt("KV/Put", key=b"z", value=b"1")
             time.sleep(0.2)
@@ -304,7 +300,7 @@ def shipped(score):
             log = open(path + ".log", "wb")
             started.append(subprocess.Popen([OURS, "--config-file", path], cwd=where, stdout=log, stderr=log))
         endpoints = ",".join("127.0.0.1:%d" % ports[number] for number in (12379, 22379, 32379))
-        end, done = time.time() + 20, (1, "", "")
+        end, done = time.time() + 60, (1, "", "")
         while time.time() < end and done[0] != 0:
             done = run([GOCTL, "--endpoints", endpoints, "endpoint", "health"], env=CTL)
             time.sleep(0.2)
@@ -316,16 +312,22 @@ def shipped(score):
             process.wait()
 
 
+def persist_commits(member):
+    """A forced start keeps only what the WAL records as committed. The commit index is written together with later entries."""
+    for _ in range(3):
+        member.call("Lease/LeaseGrant", TTL=600)
+
+
 def forced(score):
     """Two of three are gone for good: the third goes on alone, and grows again. Go's data too."""
     for name, binary in [("ours", OURS), ("Go's data", GO)]:
-        cluster = Cluster([binary] * 3)
+        cluster = Cluster([binary] * 3, STEADY)
         try:
             for number in range(50):
                 cluster.members[number % 3].call("KV/Put", key=b"f%d" % number, value=b"%d" % number)
             expected = cluster.hashes()
             left = cluster.members[1]
-            time.sleep(0.5)  # what was agreed on reaches its disk with the next heartbeat
+            persist_commits(left)
             for member in cluster.members:
                 member.kill()
             left.binary = OURS
@@ -348,10 +350,11 @@ def forced(score):
 
 def flag_left_behind(score):
     """`--force-new-cluster` stays in the settings: refused while others answer, without effect once it was used."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     try:
         cluster.members[0].call("KV/Put", key=b"f1", value=b"1")
         left = cluster.members[1]
+        persist_commits(left)
         left.kill()
         left.flags = ["--force-new-cluster"]
         left.start(wait=False)

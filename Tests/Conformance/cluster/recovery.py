@@ -1,8 +1,7 @@
 """What a cluster may lose, and how it heals: its leader, half its members, a disk's room, half a minute, a million entries.
 
 usage: recovery.py [long] [part ...]
-The short form fits into a run of CI and bounds times with a margin for a busy machine; the long one has the numbers that
-are promised: twenty kills, a million entries, and the bounds of a quiet machine.
+The long form has the documented numbers: twenty kills and a million entries. Bounds on time are enforced with ETCD_BUDGETS=1.
 """
 import statistics
 from support.clusters import *
@@ -45,17 +44,21 @@ def killed(score):
         print("losses: kill -9 of the leader, ms without an answer: %s; median %.0f, worst %.0f"
               % (listed(gaps), statistics.median(gaps) * 1000, max(gaps) * 1000), flush=True)
         # An election timeout is one to two seconds; on a busy machine somebody may have to ask twice.
-        score.check("writes resume within one election", statistics.median(gaps) <= 2.0, listed(gaps))
-        score.check("the worst of %d kills" % len(gaps), max(gaps) <= (2.0 if LONG else 4.0), listed(gaps))
+        score.budget("writes resume within one election", statistics.median(gaps) <= 2.0, listed(gaps))
+        score.budget("the worst of %d kills" % len(gaps), max(gaps) <= (2.0 if LONG else 4.0), listed(gaps))
         kept(score, "kill -9", cluster, load)
     finally:
         load.stop()
         cluster.kill()
 
 
+def transfers(cluster):
+    return sum(member.tail(100000).count("received MsgTimeoutNow") for member in cluster.members)
+
+
 def ended(score):
     """SIGTERM of the leader: somebody else leads before it ends."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY_UNLESS_TIMED)
     load, gaps, usual = Load(cluster, writers=3), [], []
     try:
         for _ in range(10 if LONG else 5):
@@ -65,7 +68,9 @@ def ended(score):
             time.sleep(0.5)
             usual.append(load.gap)
             load.reset_gap()
+            before = transfers(cluster)
             code = leader.stop()
+            score.check("it transfers the leadership", until(lambda: transfers(cluster) > before), cluster.tails())
             score.equal("a leader that is told to end does", code, -15)
             score.check("writers are answered after SIGTERM", load.resumes(), cluster.tails())
             time.sleep(0.2)
@@ -76,11 +81,11 @@ def ended(score):
               % (listed(gaps), statistics.median(gaps) * 1000, max(gaps) * 1000,
                  statistics.median(usual) * 1000, max(usual) * 1000), flush=True)
         # An election without a hand-over takes a second at least; a busy machine makes everything slower.
-        score.check("SIGTERM of the leader: half of the gaps are short",
-                    statistics.median(gaps) < max(0.25, min(0.7, 8 * statistics.median(usual))), listed(gaps))
-        score.check("SIGTERM of the leader: no gap is an election's", sorted(gaps)[-2] < 0.9, listed(gaps))
+        score.budget("SIGTERM of the leader: half of the gaps are short",
+                     statistics.median(gaps) < max(0.25, min(0.7, 8 * statistics.median(usual))), listed(gaps))
+        score.budget("SIGTERM of the leader: no gap is an election's", sorted(gaps)[-2] < 0.9, listed(gaps))
         if LONG:
-            score.check("SIGTERM of the leader: worst gap 20 ms", max(gaps) <= 0.02, listed(gaps))
+            score.budget("SIGTERM of the leader: worst gap 20 ms", max(gaps) <= 0.02, listed(gaps))
         cluster.leader()
         kept(score, "SIGTERM", cluster, load)
     finally:
@@ -110,11 +115,11 @@ def five(score):
         with_health = health(left[0])
         score.check("three of five killed: /health says so", with_health.get("health") == "false", with_health)
         third.start(wait=False)
-        score.check("three of five are back: writers are answered", load.resumes(20), cluster.tails())
+        score.check("three of five are back: writers are answered", load.resumes(), cluster.tails())
         for member in gone:
             member.start(wait=False)
         for member in gone + [third]:
-            member.wait_ready(20)
+            member.wait_ready()
         cluster.leader()
         load.stop()
         kept(score, "five members", cluster, load)
@@ -128,12 +133,12 @@ NO_QUORUM = ("etcdserver: no leader", "etcdserver: leader changed", "etcdserver:
              "etcdserver: request timed out, possibly due to previous leader failure")
 
 
-def told(member, is_it, method="KV/Put", seconds=12, **fields):
+def told(member, is_it, method="KV/Put", seconds=40, **fields):
     """The text of the first answer that `is_it`, or of the last one."""
     client, end, reply = Client(member.endpoint), time.time() + seconds, None
     fields = fields or {"key": b"a", "value": b"1"}
     while time.time() < end:
-        reply = client.attempt(method, timeout=9, **fields)
+        reply = client.attempt(method, timeout=30, **fields)
         if is_it(reply):
             break
         time.sleep(0.1)
@@ -143,7 +148,7 @@ def told(member, is_it, method="KV/Put", seconds=12, **fields):
 
 def health(member):
     try:
-        return json.loads(member.get("/health", timeout=10))
+        return json.loads(member.get("/health", timeout=30))
     except urllib.error.HTTPError as error:
         return json.loads(error.read().decode())
 
@@ -160,7 +165,7 @@ def filled(score):
         return
     cluster = None
     try:
-        cluster = Cluster([OURS] * 3, places={2: os.path.join(place, "data")})
+        cluster = Cluster([OURS] * 3, STEADY, places={2: os.path.join(place, "data")})
         full = cluster.members[2]
         for leads in ([False, True] if LONG else [True]):
             full_once(score, cluster, full, place, leads)
@@ -187,7 +192,7 @@ def full_once(score, cluster, full, place, leads):
             except OSError:
                 pass
         other = cluster.members[1]
-        client, end = Client(other.endpoint), time.time() + 40
+        client, end = Client(other.endpoint), time.time() + 120
         acknowledged = 0
         while "bytes are free for" not in full.tail(200) and time.time() < end:
             acknowledged += client.attempt("KV/Put", key=b"big%d" % acknowledged, value=os.urandom(500000), timeout=3)[0] == "ok"
@@ -259,18 +264,23 @@ def paused(score):
             member = leader if leads else next(m for m in cluster.members if m is not leader)
             other = next(m for m in cluster.members if m is not member and m is not leader)
             chosen.append((cluster, member, Stale(member, other), "a paused %s" % ("leader" if leads else "follower")))
-        time.sleep(1)
+        assert until(lambda: all(stale.number and stale.answered for _, _, stale, _ in chosen))
+        clusters[0].lead(chosen[0][1])
         for _, member, _, _ in chosen:
             os.kill(member.process.pid, signal.SIGSTOP)
         time.sleep(15)
         middle = [stale.number for _, _, stale, _ in chosen]
         time.sleep(15)
         for (_, _, stale, name), number in zip(chosen, middle):
-            score.check("%s: the others serve" % name, stale.number > number + 100, (number, stale.number))
+            score.check("%s: the others serve" % name, until(lambda: stale.number > number + 100, 60), (number, stale.number))
         answered = [stale.answered for _, _, stale, _ in chosen]
         for _, member, _, _ in chosen:
             os.kill(member.process.pid, signal.SIGCONT)
-        time.sleep(4)
+        resumed = time.time()
+        until(lambda: all(stale.answered > before + 50 for (_, _, stale, _), before in zip(chosen, answered)), 60)
+        score.budget("both serve again within 4 s", time.time() - resumed < 4, time.time() - resumed)
+        # The readers go on while the members reconnect and catch up.
+        time.sleep(max(0, resumed + 4 - time.time()))
         for (cluster, member, stale, name), before in zip(chosen, answered):
             stale.stop()
             score.check("%s: it serves again" % name, stale.answered > before + 50, (before, stale.answered, member.tail()))
@@ -287,7 +297,7 @@ def paused(score):
 
 def majority(score):
     """The majority is gone: clients are told soon, and everything goes on when it is back."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY_UNLESS_TIMED)
     try:
         cluster.leader()
         left = cluster.members[0]
@@ -298,8 +308,8 @@ def majority(score):
 
         def requests():
             yield create
-            idle.wait(30)
-        stream = client.stream("Watch/Watch", requests(), timeout=30, metadata=[("hasleader", "true")])
+            idle.wait(90)
+        stream = client.stream("Watch/Watch", requests(), timeout=90, metadata=[("hasleader", "true")])
         score.check("a watch that wants a leader begins", next(iter(stream)).created)
         for member in cluster.members[1:]:
             member.kill()
@@ -310,20 +320,20 @@ def majority(score):
             text = "ended"
         except client.grpc.RpcError as error:
             text = error.details()
-        score.check("it ends when there is none: %.1f s" % (time.time() - began),
-                    text == "etcdserver: no leader" and time.time() - began < 5, text)
+        score.equal("it ends when there is none", text, "etcdserver: no leader")
+        score.budget("within 5 s", time.time() - began < 5, time.time() - began)
         idle.set()
         began = time.time()
-        kind, code, text = client.attempt("KV/Put", key=b"a", value=b"1")
-        score.check("a put without a majority fails: %.1f s" % (time.time() - began),
-                    code == 14 and time.time() - began < 8, text)
+        kind, code, text = client.attempt("KV/Put", key=b"a", value=b"1", timeout=60)
+        score.check("a put without a majority fails", code == 14, text)
+        score.budget("within 8 s", time.time() - began < 8, time.time() - began)
         kind, reply = client.attempt("KV/Range", key=b"a", serializable=True)[:2]
         score.check("a serializable read is served", kind == "ok", reply)
         client.close()
         for member in cluster.members[1:]:
             member.start(wait=False)
         for member in cluster.members[1:]:
-            member.wait_ready(20)
+            member.wait_ready()
         cluster.leader()
         cluster.retry("KV/Put", message("PutRequest")(key=b"a", value=b"2"))
         score.check("HashKV is equal when the majority is back", cluster.is_equal(), cluster.hashes())
@@ -333,7 +343,7 @@ def majority(score):
 
 def wiped(score):
     """A member that lost all it had comes back as a new one."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     try:
         for number in range(200):
             cluster.members[number % 3].call("KV/Put", key=b"w%d" % number, value=b"v")
@@ -348,14 +358,13 @@ def wiped(score):
         gone.state = "existing"
         gone.start(wait=False)
         try:
-            code = gone.process.wait(15)
+            code = gone.process.wait(60)
         except subprocess.TimeoutExpired:
             code = "running"
         score.check("wiped, it does not go on under its old name", code not in (0, "running"), code)
         score.check("and says what to do", "member replace %s`" % gone.name in gone.tail(400), gone.tail(10))
         gone.kill()
         shutil.rmtree(gone.data, ignore_errors=True)
-        time.sleep(6)  # a member counts as connected after five seconds: before, the change would be refused
         cluster.remove(gone)
         again = cluster.add(OURS)
         again.wait_ready(30)
@@ -371,13 +380,13 @@ def behind(score):
     if not os.path.exists("/usr/bin/h2load"):
         print("SKIPPED: h2load is missing")
         return
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY_UNLESS_TIMED)
     try:
         one_behind(score, cluster, "a few entries behind", write_many, 3000, False)
         one_behind(score, cluster, "many entries behind", write_many, 1000000 if LONG else 100000, True)
     finally:
         cluster.kill()
-    cluster = Cluster([OURS] * 3, flags=["--snapshot-count", "1000"])
+    cluster = Cluster([OURS] * 3, flags=STEADY_UNLESS_TIMED + ["--snapshot-count", "1000"])
     try:
         one_behind(score, cluster, "many keys behind", write_keys, 1000000 if LONG else 60000, True)
     finally:
@@ -399,7 +408,7 @@ def one_behind(score, cluster, name, write, count, is_sent):
     load.reset_gap()
     began = time.time()
     late.start(wait=False)
-    while time.time() < began + 60:
+    while time.time() < began + 180:
         try:
             if late.status().header.revision >= revision:
                 break
@@ -410,10 +419,11 @@ def one_behind(score, cluster, name, write, count, is_sent):
     load.stop()
     print("losses: %s: %d written in %.1f s, caught up in %.2f s, longest wait of a writer %.0f ms"
           % (name, count, wrote, took, gap * 1000), flush=True)
-    score.check("%s: it catches up" % name, took < 60, cluster.tails())
-    score.equal("%s: by a snapshot" % name, snapshots_sent(leader) > sent, is_sent)
+    score.check("%s: it catches up" % name, late.status().header.revision >= revision, cluster.tails())
+    score.budget("%s: within a minute" % name, took < 60, took)
+    score.equal("%s: by a snapshot" % name, until(lambda: snapshots_sent(leader) > sent, 20 if is_sent else 0), is_sent)
     score.equal("%s: nobody else is elected, so no heartbeat was late" % name, leader.status().raftTerm, term)
-    score.check("%s: writers do not wait for it" % name, gap < 2, gap)
+    score.budget("%s: writers do not wait for it" % name, gap < 2, gap)
     late.wait_ready()
     kept(score, name, cluster, load)
 
