@@ -106,9 +106,10 @@ def never(score):
     score.check("the doctor", code == 1 and "has failing backups" in said and "No backup is known to be restorable" in said, said)
     findings = json.loads(server.get("/diagnosis/cluster"))["findings"]
     score.check("the console's findings", any((each["subject"], each["severity"]) == ("backup", "problem") for each in findings), findings)
-    score.check("an event", "does not exist" in events(server), events(server))
+    score.check("an event", until(lambda: "does not exist" in events(server)), events(server))
     os.mkdir(place)
     score.check("the recovery is an event too", until(lambda: "makes backups again" in events(server)), server.tail())
+    until(lambda: server.metric(RESTORABLE) > 0 and doctor(server)[0] == 0)
     code, said = doctor(server)
     score.check("the doctor shows what can be restored", code == 0 and "backups restorable to 20" in said and "failing" not in said, said)
 
@@ -143,7 +144,7 @@ def losses(score):
         score.check(name + ": it is counted", until(lambda: server.metric("etcd_backup_failures_total") > 0), server.tail())
         score.check(name + ": and repaired", until(lambda: not json.loads(server.get("/diagnosis"))["backup"].get("failure")), server.tail())
         score.equal(name + ": a restore", restored_value(place), str(number))
-    score.check("the loss is an event", "disappeared" in events(server), events(server))
+    score.check("the loss is an event", until(lambda: "disappeared" in events(server)), events(server))
     label, = files(place, ".history")
     content = read(label)
     for spoil in (os.remove, lambda path: write(path, b"other")):
@@ -166,9 +167,10 @@ def read_only(score):
 
 
 def hanging(score):
-    store, released = ObjectStore(), threading.Event()
+    store, held, released = ObjectStore(), threading.Event(), threading.Event()
     server = member("s3://backups", *OFTEN, env=store.env)
-    store.before = lambda request: released.wait(120)
+    store.before = lambda request: held.set() or released.wait(120)
+    assert held.wait(60), server.tail()
     since = time.time()
     score.check("it is counted", until(lambda: server.metric("etcd_backup_failures_total") > 0, 60), server.tail())
     score.check("the doctor names it", "hangs" in doctor(server)[1], doctor(server))

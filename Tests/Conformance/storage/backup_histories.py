@@ -8,7 +8,7 @@ import os
 import shutil
 
 from support import originals
-from support.clusters import Cluster
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, need, run, scratch, until
 from support.object_store import ObjectStore
 
@@ -24,7 +24,7 @@ AS_TWIN = ["--initial-cluster", "default=" + PEER, "--initial-advertise-peer-url
 
 
 def ctl(*words, env=None):
-    return run([OURCTL, *words], env={"ETCDCTL_API": "3", **(env or {})}, timeout=120)
+    return run([OURCTL, *words], env={"ETCDCTL_API": "3", **PATIENT_ETCDCTL, **(env or {})}, timeout=120)
 
 
 def new_place():
@@ -165,7 +165,7 @@ def twins(score, place=None, env=None):
         # Each start closes a file of entries, after which a snapshot is due.
         staging.stop()
         staging.start()
-        return until(lambda: "old files of backups" in staging.tail(200), 1)
+        return until(lambda: "old files of backups" in staging.tail(200), 4)
     score.check("staging applies its retention", until(has_cleaned, 60), staging.tail())
     score.check("but not to production's files", kept and rows() == kept, rows())
     file = save(staging)
@@ -242,7 +242,7 @@ def timelines(score):
 def members(score):
     """Damaged files of a cluster of three, and a member that is restored after the others have started."""
     place = new_place()
-    cluster = Cluster([OURS] * 3, flags=["--backup-dir", place])
+    cluster = Cluster([OURS] * 3, flags=STEADY + ["--backup-dir", place])
     for member in cluster.members:
         assert until(lambda: glob.glob("%s/*/%s/*/*.db" % (place, member.name))), member.tail()
     lagging, *others = sorted(cluster.members, key=lambda member: member is cluster.leader())

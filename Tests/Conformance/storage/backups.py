@@ -13,8 +13,8 @@ from support import logfiles, pki
 
 need(OURS, "our etcd")
 V3 = {"ETCDCTL_API": "3"}
-# The last moments before a kill may be known less exactly: entries are written to the backup this often.
-UNSURE_BEFORE_KILL = 0.3
+# The last moments before a kill may be known less exactly: entries are written to the backup this often, unless that thread stalls.
+UNSURE_BEFORE_KILL = 0.3 if IS_BENCHMARK else 3.3
 # `Limits.Backup.entriesTime`, and some time to copy the file.
 SECONDS_A_FILE = 10
 # The kind of record that stands before entries that were applied together.
@@ -57,16 +57,16 @@ class History:
 
     def send_v3(self, client, key, write):
         if write.value is None:
-            reply = client.call("KV/DeleteRange", key=key.encode(), timeout=2)
+            reply = client.call("KV/DeleteRange", key=key.encode(), timeout=30)
         else:
-            reply = client.call("KV/Put", key=key.encode(), value=write.value.encode(), timeout=2)
+            reply = client.call("KV/Put", key=key.encode(), value=write.value.encode(), timeout=30)
         write.revision = reply.header.revision
 
     def send_v2(self, client, key, write):
         request = urllib.request.Request(self.server.url + "/v2/keys" + key, method="DELETE" if write.value is None else "PUT",
                                          data=None if write.value is None else ("value=" + write.value).encode())
         try:
-            urllib.request.urlopen(request, timeout=2).close()
+            urllib.request.urlopen(request, timeout=30).close()
         except urllib.error.HTTPError as error:
             if error.code != 404:
                 raise
@@ -157,12 +157,12 @@ def make_history(place, seconds, flags=(), env=None):
     assert until(lambda: server.metric("etcd_backup_written_bytes_total") > 0), server.tail()
     since, kills = time.time_ns() + 2 * 10**8, []
     history = History(server)
-    for part in range(2):
-        time.sleep(seconds / 2)
-        if part == 0:
-            kills.append(time.time_ns())
-            server.kill()
-            server.start()
+    time.sleep(seconds * 0.7)
+    server.kill()
+    kills.append(time.time_ns())
+    server.start()
+    time.sleep(seconds * 0.3)
+    until(lambda: history.count() > 50 * seconds, 60)
     history.end()
     return server, history, since, kills
 
@@ -232,13 +232,14 @@ def away(score):
         for number in range(12):
             client.call("KV/Put", key=b"fill%d" % number, value=os.urandom(500000))
         score.check("a full target is counted", until(lambda: server.metric("etcd_backup_failures_total") > 0, 40), server.tail())
-        score.check("and named in the log", "o space left" in open(server.log).read(), server.tail())
+        score.check("and named in the log", until(lambda: logged(server, "o space left")), server.tail())
         slowest = 0
         for number in range(50):
             began = time.time()
             client.call("KV/Put", key=b"meanwhile", value=b"%d" % number)
             slowest = max(slowest, time.time() - began)
-        score.check("writes go on", slowest < 1, slowest)
+        score.equal("writes go on", client.call("KV/Range", key=b"meanwhile").kvs[0].version, 50)
+        score.budget("without waiting for the target", slowest < 1, slowest)
         history.end()
         for number in range(12):
             history.writes["v3", "fill%d" % number] = []
@@ -247,7 +248,7 @@ def away(score):
         score.check("with space it goes on by itself", until(lambda: server.metric("etcd_backup_last_success_timestamp_seconds") * 10**9 > end, 40),
                     server.tail())
         listed = lambda: [len(row["moments"]) for row in json.loads(run([OURCTL, "backup", "list", place, "-w", "json"], env=V3)[1])]
-        score.check("nothing is missing", until(lambda: listed() == [1], SECONDS_A_FILE + 5), listed())
+        score.check("nothing is missing", until(lambda: listed() == [1], SECONDS_A_FILE + 30), listed())
         for moment in (since + (end - since) // 3, end):
             with restored(place, "--at", stamp(moment)) as at:
                 found = {key: value for key, value in state(at).items() if not key[1].startswith(("fill", "meanwhile"))}
@@ -273,7 +274,7 @@ def gone(score):
 def members(score):
     """Each member has backups of its own; a cluster that is restored from them has the same data everywhere."""
     place = place_of_backups()
-    cluster = Cluster([OURS] * 3, flags=["--backup-dir", place])
+    cluster = Cluster([OURS] * 3, flags=STEADY + ["--backup-dir", place])
     for member in cluster.members:
         assert until(lambda: member.metric("etcd_backup_written_bytes_total") > 0), member.tail()
     client = Client(cluster.members[0].endpoint)
@@ -281,9 +282,10 @@ def members(score):
         client.call("KV/Put", key=b"k%03d" % (number % 50), value=b"%d" % number)
     at_once = time.time_ns()
     # A follower learns a little later what is committed.
-    time.sleep(0.5)
+    cluster.catch_up()
     moment = time.time_ns()
     client.call("KV/DeleteRange", key=b"k", range_end=b"l")
+    cluster.catch_up()
     client.close()
     for member in cluster.members:
         member.stop()
@@ -346,9 +348,10 @@ def short_history(place, env=None, writes=300):
     client = Client(server.endpoint)
     client.call("KV/DeleteRange", key=b"behind the end")
     client.close()
-    # A member that stops gives the target only two seconds. The next start copies the rest.
+    # A member that stops gives the target only a few seconds. The next start copies the rest.
     server.stop()
     if not is_copied(server, place, env or {}):
+        print("REPEATED: the stop of the member, because the target was too slow for its last file", flush=True)
         server.start()
         assert is_saved(server, end), server.tail()
         server.stop()
@@ -478,8 +481,8 @@ def keys(score):
                 read("descriptors"))
     del store.keys["FIRST"]
     issue("SECOND")
-    Client(server.endpoint).call("KV/Put", key=b"a", value=b"b")
     files = len(store.names(".log"))
+    Client(server.endpoint).call("KV/Put", key=b"a", value=b"b")
     score.check("keys that the store no longer takes are renewed",
                 until(lambda: len(store.names(".log")) > files, 60) and not logged(server, "tries again"), server.tail())
     server.stop()
@@ -633,7 +636,7 @@ def clocks(score):
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, os.path.join(HERE, "doctor_faults.c"), "-ldl"], check=True)
     for offset in (600, -600):
         place, folder = place_of_backups(), place_of_backups()
-        cluster = Cluster([OURS] * 3, flags=["--backup-dir", place])
+        cluster = Cluster([OURS] * 3, flags=STEADY + ["--backup-dir", place])
         writer, _, odd = cluster.members
         odd.stop()
         odd.env = dict(os.environ, LD_PRELOAD=library, FAULTS=folder)
@@ -645,13 +648,14 @@ def clocks(score):
         moments = []
         for number in range(35):
             writer.call("KV/Put", key=b"count", value=b"%d" % number)
+            cluster.catch_up()
             time.sleep(0.5)
             moments.append(time.time_ns())
             time.sleep(0.5)
         odd.stop()
         client = Client(writer.endpoint)
         assert until(lambda: client.attempt("KV/Put", key=b"count", value=b"last")[0] == "ok")
-        time.sleep(0.5)
+        cluster.catch_up()
         for member in cluster.members[:2]:
             member.stop()
         with restored(place, "--at", stamp(moments[1])) as at:

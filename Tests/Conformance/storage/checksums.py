@@ -8,7 +8,7 @@ import urllib.error
 import grpc
 
 from support import damage
-from support.clusters import Cluster, ClusterMember
+from support.clusters import STEADY, Cluster, ClusterMember
 from support.damage import PAGE, flip_text, store_path, wal_directory
 from support.fronts import FrontProcess
 from support.lib import GO, OURS, OURUTL, Client, Score, free_port, message, need, run, scratch, until
@@ -23,7 +23,7 @@ GOOD = b"the-precious-value"
 
 def filled(count=1, flags=()):
     """Returns the cluster and the revision of the key `precious`, once all members have it in their files."""
-    cluster = Cluster([OURS] * count, FLAGS + list(flags))
+    cluster = Cluster([OURS] * count, (STEADY if count > 1 else FLAGS) + list(flags))
     leader = cluster.leader()
     leader.call("Lease/LeaseGrant", ID=0x5151515151, TTL=100000)
     revision = leader.call("KV/Put", key=b"precious", value=GOOD, lease=0x5151515151).header.revision
@@ -69,7 +69,7 @@ def health(member):
 def watched(member, **fields):
     """The first response behind the one that confirms the watch."""
     client = Client(member.endpoint)
-    replies = client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(**fields))]), timeout=10)
+    replies = client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(**fields))]), timeout=30)
     try:
         return next(reply for reply in replies if not reply.created)
     finally:
@@ -278,7 +278,7 @@ def mirror(score):
     proxy.process.wait()
     flip_text(second, GOOD)
     proxy = FrontProcess(arguments, port)
-    score.check("also at its start", "checksum mismatch" in proxy.tail(), proxy.tail())
+    score.check("also at its start", until(lambda: "checksum mismatch" in proxy.tail()), proxy.tail())
     score.equal("with the right value", attempt(proxy, "KV/Range", key=b"precious", wait=True)[1].kvs[0].value, GOOD)
     proxy.kill()
     shutil.rmtree(directory)

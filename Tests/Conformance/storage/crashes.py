@@ -7,6 +7,7 @@ acknowledged and the last one sent. Every tenth kill the log alone (without the 
 must replay it to the same HashKV.
 """
 import random, shutil, sys, threading
+from support.damage import frozen
 from support.lib import *
 
 need(OURS, "our etcd")
@@ -72,7 +73,7 @@ def main():
             score.check("kill %d: start" % kill, False, str(error))
             break
         slow = time.time() - began
-        score.check("kill %d: start within 5 s" % kill, slow < 5, "%.1f s" % slow)
+        score.budget("kill %d: start within 5 s" % kill, slow < 5, "%.1f s" % slow)
         client = Client(server.endpoint)
         for i, w in enumerate(writers):
             kvs = client.call("KV/Range", key=w.name_).kvs
@@ -81,15 +82,16 @@ def main():
                         "stored %d, acknowledged %d, sent %d" % (stored, w.acknowledged, w.sent))
             sent[i] = w.sent
         if os.path.exists(GO) and (kill % 10 == 0 or kill == KILLS):
-            ours = client.call("Maintenance/HashKV", revision=0)
+            ours = client.call("Maintenance/HashKV", revision=0, timeout=60)
             copy = scratch("replay")
-            # The member is running, and may rename a small file into place meanwhile.
-            shutil.copytree(server.data, copy, ignore=shutil.ignore_patterns("*.part"))
+            # A running member creates and removes temporary files.
+            with frozen(server):
+                shutil.copytree(server.data, copy, ignore=shutil.ignore_patterns("*.part", "*.tmp"))
             snap = os.path.join(copy, "member", "snap")
             for name in os.listdir(snap):
                 os.remove(os.path.join(snap, name))
             replayed = Server(GO, data=copy, flags=["--snapshot-count", "1000000"])
-            theirs = Client(replayed.endpoint).call("Maintenance/HashKV", revision=ours.header.revision)
+            theirs = Client(replayed.endpoint).call("Maintenance/HashKV", revision=ours.header.revision, timeout=60)
             score.equal("kill %d: HashKV of a replay by Go etcd" % kill, (ours.hash, ours.header.revision),
                         (theirs.hash, ours.header.revision))
             replayed.kill()

@@ -91,7 +91,7 @@ def starts(binary, data):
     """(did it start, text of its log, revision or None)."""
     server = Server(binary, data=data, wait=False)
     try:
-        server.wait_ready(15)
+        server.wait_ready()
         client = Client(server.endpoint)
         revision = client.call("KV/Range", key=b"a").header.revision
         client.close()
@@ -104,6 +104,8 @@ def starts(binary, data):
 
 def records_damaged(score):
     server = Server(OURS)
+    # The member's own entries must come before the records that are damaged.
+    assert until(lambda: "not_decided" not in server.get("/version") and os.path.exists(server.data + "/member/wal/.history")), server.tail()
     client = Client(server.endpoint)
     for i in range(30):
         client.call("KV/Put", key=b"k%d" % i, value=b"v" * 100)

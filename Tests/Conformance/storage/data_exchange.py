@@ -3,12 +3,14 @@
 Every check ends in equal HashKV values. Needs Debian's etcd and etcdctl.
 """
 import shutil, sys, urllib.error, urllib.parse
+from support.clusters import PATIENT_ETCDCTL
 from support.lib import *
 from support.stores import *
 
 need(GO, "Debian's etcd-server")
 need(GOCTL, "Debian's etcd-client")
 need(OURS, "our etcd")
+os.environ.update(PATIENT_ETCDCTL)
 
 
 def save_and_restore(score, title, source, ctl_save, ctl_restore, binary):
@@ -139,7 +141,7 @@ def interrupted_restore(score):
     data = scratch("data")
     os.makedirs(os.path.join(data, "member.part", "snap"))
     server = Server(OURS, data=data, wait=False)
-    score.equal("an interrupted restore: no member starts", server.process.wait(10), 1)
+    score.equal("an interrupted restore: no member starts", server.process.wait(30), 1)
     score.check("an interrupted restore: and says so", "was interrupted" in server.tail(), server.tail())
     server.kill()
 

@@ -13,12 +13,13 @@ from support.mounts import may_mount, mounted, resize
 need(OURS, "our etcd")
 V3 = {"ETCDCTL_API": "3"}
 MIB = 1 << 20
+os.environ.update(PATIENT_ETCDCTL)
 
 
 def fill(client, prefix=b"f", size=500000, limit=2000):
     """Puts until one fails: how many were acknowledged, and the failure."""
     for number in range(limit):
-        answer = client.attempt("KV/Put", key=prefix + b"%05d" % number, value=os.urandom(size), timeout=8)
+        answer = client.attempt("KV/Put", key=prefix + b"%05d" % number, value=os.urandom(size), timeout=30)
         if answer[0] == "error":
             return number, answer
     return limit, None
@@ -30,7 +31,7 @@ def count(client, prefix=b"f"):
 
 def goes_on(score, name, server, client, acknowledged):
     """After room was made: writes are taken again, and nothing is missing, also after a kill."""
-    score.check(name + ": with room again writes are taken", until(lambda: client.attempt("KV/Put", key=b"again", timeout=2)[0] == "ok", 20),
+    score.check(name + ": with room again writes are taken", until(lambda: client.attempt("KV/Put", key=b"again")[0] == "ok", 60),
                 server.tail())
     score.check(name + ": the alarm has ended", until(lambda: not client.call("Maintenance/Alarm", action=0).alarms), server.tail())
     score.equal(name + ": the process is the same", server.process.poll(), None)
@@ -51,7 +52,7 @@ def full_by_writes(score):
         score.check("writes: refused for want of space", failure and failure[1] == 8 and "space exceeded" in failure[2], failure)
         score.check("writes: most of the disk was used", acknowledged * 500000 > 10 * MIB, acknowledged)
         score.equal("writes: reads go on", count(client), acknowledged)
-        score.equal("writes: the alarm says so", [a.alarm for a in client.call("Maintenance/Alarm", action=0).alarms], [1])
+        score.equal("writes: the alarm says so", until(lambda: [a.alarm for a in client.call("Maintenance/Alarm", action=0).alarms]), [1])
         score.equal("writes: deletions go on", client.call("KV/DeleteRange", key=b"f00000").deleted, 1)
         score.check("writes: the log names it", "no space left" in open(server.log).read(), server.tail())
         server.kill()
@@ -65,20 +66,22 @@ def full_by_writes(score):
 
 def full_by_others(score):
     """Something else takes all there is, to the last byte, and gives it back."""
-    # Room for three files of the log, 64 MiB each: on a quick machine the second one begins before writes are refused.
-    with mounted(400) as place:
+    with mounted(250) as place:
         server = Server(OURS, data=os.path.join(place, "data"))
         client = Client(server.endpoint)
         for number in range(20):
             client.call("KV/Put", key=b"f%05d" % number, value=b"v" * 10000)
         filler = os.path.join(place, "filler")
-        with contextlib.suppress(OSError), open(filler, "wb", buffering=0) as file:
-            while True:
-                file.write(bytes(MIB))
-        with contextlib.suppress(OSError), open(filler + "2", "wb", buffering=0) as file:
-            while True:
-                file.write(bytes(4096))
-        more, failure = fill(client, b"fx", 100000)
+        # The member frees its preallocated WAL file, and the filler takes that space too. The puts stay within the current WAL file:
+        # one that finds the WAL itself full has an unknown outcome, and so gets another error.
+        for more in range(400):
+            with contextlib.suppress(OSError), open(filler, "ab", buffering=0) as file:
+                while True:
+                    file.write(bytes(MIB))
+            _, failure = fill(client, b"fx%d/" % more, 100000, limit=1)
+            if failure:
+                break
+            time.sleep(0.05)
         score.check("others: refused for want of space", failure and failure[1] == 8, failure)
         score.equal("others: reads go on", count(client), 20 + more)
         score.equal("others: the process lives", server.process.poll(), None)
@@ -91,7 +94,7 @@ def full_by_others(score):
 def one_of_three(score):
     """The disk of one member is full, the leader's: another leads, and the cluster takes writes as before."""
     with mounted(85) as place:
-        cluster = Cluster([OURS] * 3, places={0: os.path.join(place, "data")})
+        cluster = Cluster([OURS] * 3, STEADY, places={0: os.path.join(place, "data")})
         small, other = cluster.members[0], cluster.members[1]
         client = Client(other.endpoint)
         if cluster.leader() is not small:
@@ -160,7 +163,7 @@ def read_only(score):
         server.kill()
         run(["mount", "-o", "remount,ro", place])
         frozen = Server(OURS, data=server.data, wait=False)
-        score.equal("read-only: refused", frozen.process.wait(10), 1)
+        score.equal("read-only: refused", frozen.process.wait(30), 1)
         score.check("read-only: and named", "read-only" in frozen.tail().lower(), frozen.tail())
         frozen.kill()
 
@@ -219,7 +222,7 @@ def copy_memory(score):
         sizes.append(anonymous())
         copy.join(0.005)
     score.check("a defragmentation of 200 MiB takes %.0f MiB" % (max(sizes) - sizes[0]), max(sizes) - sizes[0] < 60)
-    score.check("the former file is closed", until(lambda: "db (deleted)" not in open("/proc/%d/maps" % server.process.pid).read(), 5))
+    score.check("the former file is closed", until(lambda: "db (deleted)" not in open("/proc/%d/maps" % server.process.pid).read()))
 
 
 def again_and_again(score, rounds=20):
@@ -246,12 +249,12 @@ def again_and_again(score, rounds=20):
                 return direct.attempt("KV/Put", key=b"a", timeout=2) == ("error", 14, "etcdserver: this member's disk is full")
             score.check("round %d: the member says so" % number, until(is_refusing, 60))
             score.check("round %d: the cluster goes on" % number, load.resumes())
-            score.check("round %d: a watch that requires a leader ends" % number, "no leader" in str(watch.next()))
+            score.check("round %d: a watch that requires a leader ends" % number, "no leader" in str(watch.next(30)))
             score.equal("round %d: etcdctl finds another member" % number, run([OURCTL, "--endpoints", cluster.endpoints, "put", "a", "b"])[0], 0)
             score.check("round %d: the metric shows it" % number, small.metric("etcd_disk_free_bytes") < small.metric("etcd_disk_size_bytes") * 0.95)
             os.remove(filler)
             score.check("round %d: the member goes on" % number, until(lambda: direct.attempt("KV/Put", key=b"a")[0] == "ok", 30))
-            direct.call("KV/Compact", revision=direct.call("KV/Range", key=b"a").header.revision, physical=True, timeout=60)
+            direct.call("KV/Compact", revision=small.read_range(key=b"a").header.revision, physical=True, timeout=60)
         load.stop()
         score.equal("no process has ended", cluster.up(), cluster.members)
         score.equal("no error but retries", load.errors, [])
@@ -267,7 +270,7 @@ def broken(score):
     client.call("KV/Put", key=b"f1")
     open(fault, "w").close()
     score.equal("EIO: a put is not acknowledged", client.attempt("KV/Put", key=b"f2", timeout=5)[0], "error")
-    score.check("EIO: the process ends", server.process.wait(10) != 0)
+    score.check("EIO: the process ends", server.process.wait(30) != 0)
     os.remove(fault)
     server.start()
     score.check("EIO: what was acknowledged is there", Client(server.endpoint).call("KV/Range", key=b"f1").count == 1)

@@ -1,7 +1,7 @@
 """Healthy members that reached the same state in different ways raise no alarm, and none of them is repaired."""
 import urllib.request
 
-from support.clusters import Cluster
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.digests import check_no_alarm
 from support.lib import NEWER, NEWERUTL, OURCTL, OURS, OURUTL, Client, Score, message, need, need_newer, run, scratch, until
 
@@ -10,13 +10,13 @@ need_newer()
 
 
 def succeed(*words: str) -> None:
-    code, _, errors = run(list(words))
+    code, _, errors = run(list(words), env=PATIENT_ETCDCTL)
     assert code == 0, (words, errors)
 
 
 def refused_transaction(score: Score) -> None:
     """The request never enters the log, so that Go members, which would apply it, agree too."""
-    cluster = Cluster([OURS])
+    cluster = Cluster([OURS], STEADY)
     first = cluster.members[0]
     client = Client(first.endpoint)
     operation = message("RequestOp")
@@ -35,22 +35,22 @@ def refused_transaction(score: Score) -> None:
 
 def learners(score: Score) -> None:
     """A member with the default --max-learners replays the additions that a member with a higher limit accepted."""
-    cluster = Cluster([OURS], ["--max-learners", "2"])
+    cluster = Cluster([OURS], STEADY + ["--max-learners", "2"])
     cluster.retry("Cluster/MemberAdd", message("MemberAddRequest")(peerURLs=["http://127.0.0.1:1"], isLearner=True))
     absent = next(member for member in cluster.members[0].call("Cluster/MemberList").members if member.isLearner)
     second = cluster.retry("Cluster/MemberAdd", message("MemberAddRequest")(peerURLs=["http://127.0.0.1:2"], isLearner=True)).member
     for learner in (absent, second):
         cluster.retry("Cluster/MemberRemove", message("MemberRemoveRequest")(ID=learner.ID))
-    cluster.flags = []
+    cluster.flags = STEADY
     cluster.add(OURS).wait_ready()
     for member in cluster.members:
-        urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/queue", b"value=v"), timeout=10).close()
+        urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/queue", b"value=v"), timeout=30).close()
     check_no_alarm(score, "in-order keys, whose names count the changes of members", cluster)
 
 
 def state_of_go(score: Score) -> None:
     """Go 3.5 writes the store and a snapshot of one member. The other member replays the log."""
-    cluster = Cluster([NEWER], ["--enable-v2"])
+    cluster = Cluster([NEWER], STEADY + ["--enable-v2"])
     first = cluster.members[0]
     first.call("Auth/RoleAdd", name="tenants")
     for number in [number * 7 % 11 for number in range(11)] + [3, 4, 5, 6]:
@@ -58,7 +58,7 @@ def state_of_go(score: Score) -> None:
             first.call("Auth/RoleGrantPermission", name="tenants", perm=dict(key=b"/t%d/" % number, range_end=end, permType=2 if end else 0))
     for path, text in (("cut", "%E2%82"), ("%F0%9F%98/inner", "v"), ("%FF", "1"), ("%FE", "2")):
         request = urllib.request.Request(first.url + "/v2/keys/" + path, b"value=" + text.encode(), method="PUT")
-        urllib.request.urlopen(request, timeout=10).close()
+        urllib.request.urlopen(request, timeout=30).close()
     cluster.add(OURS).wait_ready()
     first.flags = ["--snapshot-count", "1"]
     cluster.restart(first, NEWER)
@@ -73,7 +73,7 @@ def state_of_go(score: Score) -> None:
 
 def two_restore_tools(score: Score) -> None:
     """HashKV is equal as well, which etcd's own checks and Go members rely on."""
-    cluster = Cluster([OURS] * 2)
+    cluster = Cluster([OURS] * 2, STEADY)
     snapshot = scratch("snapshot")
     cluster.leader().call("KV/Put", key=b"k", value=b"v")
     succeed(OURCTL, "--endpoints", cluster.leader().endpoint, "snapshot", "save", snapshot)

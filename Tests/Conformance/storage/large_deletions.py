@@ -3,6 +3,7 @@
 usage: large_deletions.py [part ...]
 """
 import base64
+import functools
 import json
 import os
 import urllib.request
@@ -20,6 +21,7 @@ os.environ["GOGC"] = "1000"
 
 def fill(member):
     client = Client(member.endpoint)
+    client.call = functools.partial(client.call, timeout=120)
     client.call("Lease/LeaseGrant", ID=1, TTL=600)
     bulk.put_keys(member, range(0, KEYS, 2), value=b"leased", lease=1)
     bulk.put_keys(member, range(1, KEYS, 2), value=b"free")
@@ -49,7 +51,7 @@ def delete_and_write(client):
 
 
 def watch(client, **fields):
-    stream = client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(**fields))]), timeout=120)
+    stream = client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(**fields))]), timeout=400)
     assert next(stream).created
     return stream
 
@@ -76,7 +78,7 @@ def beside_go(score):
         result.update({name: events(stream, first + 3) for name, stream in watches.items()})
         result["hash"] = client.call("Maintenance/HashKV").hash
         request = {"key": base64.b64encode(b"k").decode(), "range_end": base64.b64encode(b"l").decode(), "prev_kv": True}
-        with urllib.request.urlopen(server.url + "/v3/kv/deleterange", json.dumps(request).encode(), timeout=60) as reply:
+        with urllib.request.urlopen(server.url + "/v3/kv/deleterange", json.dumps(request).encode(), timeout=180) as reply:
             result["JSON"] = [(name, field) for name, field in json.load(reply).items() if name != "header"]
         results.append(result)
     for name, ours in results[0].items():
@@ -90,7 +92,7 @@ def json_watcher(score):
         server = Server(program, flags=bulk.FLAGS)
         client = fill(server)
         create = {"create_request": {"key": base64.b64encode(b"k").decode(), "range_end": base64.b64encode(b"l").decode(), "prev_kv": True}}
-        with urllib.request.urlopen(server.url + "/v3/watch", json.dumps(create).encode(), timeout=60) as lines:
+        with urllib.request.urlopen(server.url + "/v3/watch", json.dumps(create).encode(), timeout=180) as lines:
             assert json.loads(lines.readline())["result"]["created"]
             client.call("KV/DeleteRange", key=b"k", range_end=b"l")
             client.call("KV/Put", key=b"k", value=b"after")
@@ -136,7 +138,7 @@ def interrupted(score):
 def large_reply(score):
     server = Server(OURS, flags=bulk.FLAGS)
     bulk.put_keys(server, range(70), value=b"v" * 1_000_000)
-    reply = Client(server.endpoint).call("KV/DeleteRange", key=b"k", range_end=b"l", prev_kv=True, timeout=60)
+    reply = Client(server.endpoint).call("KV/DeleteRange", key=b"k", range_end=b"l", prev_kv=True, timeout=180)
     score.equal("70 MB of previous pairs", (reply.deleted, [len(pair.value) for pair in reply.prev_kvs]), (70, [1_000_000] * 70))
 
 

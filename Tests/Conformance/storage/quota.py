@@ -34,7 +34,7 @@ def space(score):
         warned = "of its quota of %d bytes" % QUOTA
         score.check("it is warned of", until(lambda: warned in open(ours.log).read()))
         score.equal("the metric says so", ours.metric("etcd_server_quota_nearly_used"), 1)
-    score.equal("the alarm is this member's", alarms(client), [(1, me)])
+    score.equal("the alarm is this member's", until(lambda: alarms(client)), [(1, me)])
     for name, method, fields in (("a small put", "KV/Put", dict(key=b"a")), ("a grant", "Lease/LeaseGrant", dict(ID=7, TTL=60)),
                                  ("a read", "KV/Range", dict(key=b"fill000", count_only=True)),
                                  ("a delete", "KV/DeleteRange", dict(key=b"fill001")),
@@ -66,7 +66,7 @@ def space(score):
 
     # An alarm that stands at a start was raised by the run before.
     fill(client)
-    score.equal("the alarm is back", alarms(client), [(1, me)])
+    score.equal("the alarm is back", until(lambda: alarms(client)), [(1, me)])
     client.close()
     ours.stop()
     ours.start(wait=False)  # not healthy, by the alarm

@@ -9,12 +9,13 @@ import os
 import random
 import re
 import shutil
+import sys
 import time
 
 import grpc
 
 from support import damage, logfiles
-from support.clusters import Cluster
+from support.clusters import STEADY, Cluster
 from support.damage import PAGE, Store, flip, store_path, wal_directory
 from support.lib import OURS, Client, Score, message, need, run, scratch, until
 from support.repairs import is_healthy, key, repair_of, value
@@ -22,7 +23,8 @@ from support.witnesses import WitnessCluster, log_of
 
 need(OURS, "our etcd")
 SEED = int(os.environ.get("SEED", random.randrange(1 << 30)))
-FLAGS = ["--bcrypt-cost", "4", "--heartbeat-interval", "30", "--election-timeout", "300"]
+# `long` goes through hundreds of elections.
+FLAGS = ["--bcrypt-cost", "4"] + (["--heartbeat-interval", "30", "--election-timeout", "300"] if "long" in sys.argv else STEADY)
 EXPECTED = [(key(number), value(number) * (20 if number % 50 == 7 else 1)) for number in range(200)]
 ACCUSED = re.compile(r"is damaged|serves nobody|Distrust|differs from|members differ")
 CLUSTERS = {"one": lambda: Cluster([OURS], FLAGS), "two": lambda: Cluster([OURS] * 2, FLAGS), "witness": lambda: WitnessCluster(flags=FLAGS),
@@ -152,7 +154,7 @@ class Rounds:
         way = "compaction" if change in OF_LOG else self.choice.choice(["compaction", "snapshot"])
         with connected(member) as client:
             if way == "compaction":
-                client.attempt("KV/Compact", revision=revision, timeout=2)
+                client.attempt("KV/Compact", revision=revision, timeout=10)
                 return
             try:
                 list(client.download("Maintenance/Snapshot", message("SnapshotRequest")(), timeout=10))

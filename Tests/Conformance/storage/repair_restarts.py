@@ -7,7 +7,7 @@ import socket
 import subprocess
 
 from support import damage
-from support.clusters import Cluster, ClusterMember
+from support.clusters import STEADY, Cluster, ClusterMember
 from support.lib import OURS, Score, need, run, scratch, started, until
 from support.repairs import TARGET, Trials, is_healthy, value
 from support.witnesses import log_of
@@ -70,7 +70,7 @@ def truncate_store(member: Service) -> None:
 
 
 def repairs(score: Score, prefix: list[str], command: str, flags: list[str], is_replaced: bool) -> None:
-    cluster = Cluster([OURS] * 3, ["--bcrypt-cost", "4"])
+    cluster = Cluster([OURS] * 3, STEADY + ["--bcrypt-cost", "4"])
     cluster.members[2].stop()
     cluster.members[2].flags = flags
     member = cluster.members[2] = Service(cluster.members[2], prefix, command)

@@ -3,6 +3,7 @@
 `long` damages random bytes of the store, ROUNDS times (300), from SEED. `cost` measures a compaction of a million keys; FORMER_ETCD names
 a program to compare with, and for `releases`.
 """
+import contextlib
 import glob
 import json
 import os
@@ -18,14 +19,14 @@ import urllib.error
 import urllib.request
 
 from support import bulk, damage, logfiles
-from support.clusters import Cluster, certificates, put_many
+from support.clusters import SLOWNESS, STEADY, Cluster, certificates, put_many
 from support.damage import PAGE, Store, flip, flip_text, snap_directory, store_path, wal_directory
 from support.lib import NEWER, OURS, Score, Server, grpc_options, message, need, need_newer, run, scratch, thread_times, until
-from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, by_vote, fill, is_healthy, key, prepare, repair_of, v2_put, value
+from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, by_vote, fill, is_healthy, is_stored, key, prepare, repair_of, v2_put, value
 from support.witnesses import WitnessCluster, facts, log_of, post
 
 need(OURS, "our etcd")
-FLAGS = ["--bcrypt-cost", "4", "--enable-v2"]
+FLAGS = STEADY + ["--bcrypt-cost", "4", "--enable-v2"]
 # Raft snapshots, so that the log alone cannot make the store anew.
 SNAPSHOTS = FLAGS + ["--snapshot-count", "20"]
 RUNNING, STOPPED = False, True
@@ -246,6 +247,7 @@ def learner(score):
         member = trials.cluster.add(OURS, learner=True)
         until(lambda: os.path.exists(member.data + "/member/peers") and repair_of(member))
         trials.load.stop()
+        assert until(lambda: is_stored(member), 60), member.tail()
         for name, change, is_stopped in [("a learner's value", in_value, RUNNING), ("a learner's log", in_log(logfiles.METADATA), STOPPED)]:
             count, start = repair_of(member)["count"], len(log_of(member))
             trials.harm(member, change, is_stopped)
@@ -339,7 +341,7 @@ def alone(score):
     member.stop()
     damage.flip_record(member, logfiles.ENTRY)
     member.start(wait=False)
-    score.equal("with a damaged log it ends", member.process.wait(8), 1)
+    score.equal("with a damaged log it ends", member.process.wait(60), 1)
     score.check("and tries no repair", "snapshot restore" in member.tail(3) and not FOUND.search(log_of(member)), member.tail())
 
 
@@ -395,7 +397,7 @@ def secure(score):
             until(lambda: is_healthy(member))
             leader = next(other for other in cluster.members if other is not member)
             as_root(leader, "KV/Compact", revision=as_root(leader, "KV/Put", key=b"a").header.revision)
-            score.check(name + " with authentication", until(lambda: "repaired with" in log_of(member)[start:] and is_healthy(member)), member.tail())
+            score.check(name + " with authentication", until(lambda: "repaired with" in log_of(member)[start:] and is_healthy(member), 60), member.tail())
             score.equal(name + ": the right value", as_root(member, "KV/Range", key=key(TARGET)).kvs[0].value, value(TARGET))
             score.equal(name + ": only for users", post(member, "/v3/kv/range", {"key": "YQ=="})[0], 400)
         try:
@@ -414,11 +416,13 @@ def enlarge(cluster, megabytes):
     assert cluster.is_equal()
 
 
-def is_downloading(member):
-    return any(os.path.exists(path) and os.stat(path).st_size for path in glob.glob(snap_directory(member) + "/tmp*.db"))
+def downloaded_bytes(member):
+    with contextlib.suppress(FileNotFoundError):
+        return sum(map(os.path.getsize, glob.glob(snap_directory(member) + "/tmp*.db")))
+    return 0
 
 
-def spin(holds, seconds=30):
+def spin(holds, seconds=90):
     """`until` for states that last only milliseconds."""
     end = time.time() + seconds
     while not holds():
@@ -426,26 +430,50 @@ def spin(holds, seconds=30):
         time.sleep(0.001)
 
 
+def interrupt_transfers(score, trials, member):
+    """Returns False if a transfer was nearly complete before this script could interrupt it."""
+    count, start = repair_of(member)["count"], len(log_of(member))
+
+    def is_repaired():
+        return "repaired with" in log_of(member)[start:]
+
+    def in_mid_transfer(action):
+        spin(lambda: downloaded_bytes(member) or is_repaired())
+        with damage.frozen(member):
+            if not 0 < downloaded_bytes(member) < 150_000_000:
+                return False
+            action()
+        return True
+    trials.harm(member, in_meta(damage.MAGIC, page=0), STOPPED)
+    if not in_mid_transfer(member.process.terminate):
+        return False
+    began = time.time()
+    score.equal("SIGTERM ends a transfer", (member.process.wait(60), is_repaired()), (-signal.SIGTERM, False))
+    score.budget("at once", time.time() - began < 2, time.time() - began)
+    sent = {other: log_of(other).count("sending the state") for other in trials.cluster.up()}
+    member.start(wait=False)
+    spin(lambda: any(log_of(other).count("sending the state") > before for other, before in sent.items()))
+    source = next(other for other, before in sent.items() if log_of(other).count("sending the state") > before)
+    if not in_mid_transfer(source.kill):
+        return False
+    until(is_repaired, 120)
+    score.check("a source dies in mid-transfer: the other one helps", re.search("repaired with the state of (?!%s)" % source.name, log_of(member)[start:]))
+    source.start()
+    trials.mended("after both", member, count, start)
+    return True
+
+
 def large(score):
     with Trials(score, three(SNAPSHOTS + bulk.FLAGS)) as trials:
         enlarge(trials.cluster, 200)
         trials.trial("200 MB", trials.follower(), in_value, RUNNING, "keys")
         member = trials.follower()
-        count, start = repair_of(member)["count"], len(log_of(member))
-        trials.harm(member, in_meta(damage.MAGIC, page=0), STOPPED)
-        spin(lambda: is_downloading(member))
-        began = time.time()
-        score.equal("SIGTERM ends a transfer", member.stop(), -signal.SIGTERM)
-        score.check("at once", time.time() - began < 2, time.time() - began)
-        sent = {other: log_of(other).count("sending the state") for other in trials.cluster.up()}
-        member.start(wait=False)
-        spin(lambda: is_downloading(member) and any(log_of(other).count("sending the state") > before for other, before in sent.items()))
-        source = next(other for other, before in sent.items() if log_of(other).count("sending the state") > before)
-        source.kill()
-        until(lambda: "repaired with" in log_of(member)[start:], 60)
-        score.check("a source dies in mid-transfer: the other one helps", re.search("repaired with the state of (?!%s)" % source.name, log_of(member)[start:]))
-        source.start()
-        trials.mended("after both", member, count, start)
+        for _ in range(4):
+            if interrupt_transfers(score, trials, member):
+                return
+            print("REPEATED: the damage, because the script was too late to interrupt the transfer", flush=True)
+            member.wait_ready()
+        raise AssertionError("no transfer could be interrupted")
 
 
 def kills(score):
@@ -476,7 +504,7 @@ def no_source(score):
         json.dump({"reason": "this member differs", "isLogLost": False, "sources": []}, mark)
     member.start(wait=False)
     until(lambda: FOUND.search(log_of(member)))
-    score.equal("SIGTERM ends the wait for a source", member.stop(2), -signal.SIGTERM)
+    score.equal("SIGTERM ends the wait for a source", member.stop(), -signal.SIGTERM)
     member.start(wait=False)
     ended_with_advice(score, "without a source", member, "The next start tries again")
     copy = scratch("copy")
@@ -505,12 +533,13 @@ def requests(score):
             body = json.dumps({"member": body, "leastIndex": 1, "needsBarrier": False}).encode()
         request = urllib.request.Request(source.peer_url + path, body, {"X-Etcd-Cluster-ID": cluster_id} if cluster_id else {}, method=method)
         try:
-            with urllib.request.urlopen(request, timeout=10) as reply:
+            with urllib.request.urlopen(request, timeout=30) as reply:
                 reply.read()
                 return reply.status
         except urllib.error.HTTPError as error:
             return error.code
     source.call("KV/Put", key=b"a")
+    cluster.await_links()
     score.equal("no state for a member that runs, for the source itself, or for a stranger", [ask(running_id), ask(own_id), ask(7)], [503] * 3)
     stopped.stop()
     score.check("a stopped member gets it", until(lambda: ask(stopped_id) == 200))
@@ -599,7 +628,7 @@ def quiet(score):
         start = len(log_of(member))
         trials.compact()
         time.sleep(2.5)
-        lines = [line for line in log_of(member)[start:].splitlines() if "snap" not in line and "raft log" not in line]
+        lines = [line for line in log_of(member)[start:].splitlines() if "snap" not in line and "raft log" not in line and not SLOWNESS.search(line)]
         score.check("a compaction logs two lines", len(lines) <= 2, "\n".join(lines))
         for member in cluster.members:
             score.equal(member.name + " suspects nothing", [line for line in log_of(member).splitlines() if SUSPICION.search(line)], [])

@@ -11,7 +11,7 @@ CHECKED = re.compile(r"successfully checked (the )?hash .*on (the )?whole cluste
 
 def hashes(score):
     """The hash of a compaction is the same on members of both kinds, whoever leads and asks."""
-    cluster = Cluster([OURS, NEWER, OURS], flags=["--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time", "1s"])
+    cluster = Cluster([OURS, NEWER, OURS], flags=STEADY + ["--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time", "1s"])
     keys = Client(cluster.members[0].endpoint)
     for member in cluster.members[:2]:
         leader = cluster.leader()
@@ -37,6 +37,7 @@ def learners(score):
     learner = cluster.add(OURS, learner=True)
     client = Client(learner.endpoint)
     client.call("Maintenance/Status", wait=True, timeout=30)
+    assert until(lambda: learner.status().isLearner), learner.tail()
     for version, code in ((None, 14), ("3.4", 14), ("3.5", 14), ("3.6", 9), ("3.7", 9)):
         try:
             client.call("KV/Put", key=b"a", metadata=version and (("client-api-version", version),))
@@ -44,7 +45,7 @@ def learners(score):
         except client.grpc.RpcError as error:
             score.equal("the code for a client of %s" % version, (error.code().value[0], error.details()), (code, "etcdserver: rpc not supported for learner"))
     both = "%s,%s" % (learner.endpoint, cluster.members[0].endpoint)
-    done = [run([NEWERCTL, "--endpoints", both, "put", "k", str(n)])[:2] for n in range(10)]
+    done = [run([NEWERCTL, "--endpoints", both, "put", "k", str(n)], env=PATIENT_ETCDCTL)[:2] for n in range(10)]
     score.equal("puts of etcdctl 3.5", done, [(0, "OK\n")] * 10)
     cluster.kill()
 

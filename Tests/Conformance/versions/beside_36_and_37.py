@@ -11,10 +11,12 @@ import threading
 import time
 
 from support import originals
-from support.clusters import Application, Cluster
+from support.clusters import PATIENT_ETCDCTL, STEADY, Application, Cluster
 from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, message, run, scratch, until
 from support.proxies import ask
 from migration import change, reaches
+
+os.environ.update(PATIENT_ETCDCTL)
 
 
 def later(release):
@@ -59,7 +61,7 @@ class Clients:
 
 def told(score):
     """A peer that tells a later version stops v2 writes, also while it is down and the others restart."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     first, _, last = cluster.members
     header, gone = first.status().header, last.member_id
     last.stop()
@@ -103,7 +105,7 @@ def swap(cluster: Cluster, member: Server, release: str) -> None:
 def in_place(score: Score) -> None:
     """Go → ours → Go on the same directories, each new program leading once. Also from a cluster that ours founded."""
     for first, release in ((later("3.6"), "3.6"), (later("3.7"), "3.7"), (OURS, "3.7")):
-        cluster: Cluster = Cluster([first] * 3)
+        cluster: Cluster = Cluster([first] * 3, STEADY)
         reaches(score, cluster, "at first", "3.5.0" if first == OURS else release + ".0")
         load: Application = Application(cluster)
         for member, is_back in [(member, is_back) for is_back in (False, True) for member in cluster.members]:
@@ -132,7 +134,7 @@ def snapshots(score: Score) -> None:
 
 def failing_ranges(score: Score) -> None:
     """In a cluster of 3.7 every member refuses a transaction with a range that fails. Go's members propose those without a check."""
-    cluster: Cluster = Cluster([later("3.7"), OURS, OURS])
+    cluster: Cluster = Cluster([later("3.7"), OURS, OURS], STEADY)
     reaches(score, cluster, "mixed", "3.7.0")
     operation = message("RequestOp")
     both: list = [operation(request_range=message("RangeRequest")(key=b"a", revision=99)), operation(request_put=message("PutRequest")(key=b"a"))]
@@ -154,7 +156,7 @@ def targets(cluster: Cluster) -> set[str]:
 def down_and_up(score: Score) -> None:
     """A mixed cluster goes from 3.7 to 3.6 and back, by `cancel` and by Go members of 3.6 that come and go, whoever leads."""
     for leader in (0, 1):
-        cluster: Cluster = Cluster([later("3.7"), OURS, OURS], flags=["--downgrade-check-time", "1s"])
+        cluster: Cluster = Cluster([later("3.7"), OURS, OURS], flags=STEADY + ["--downgrade-check-time", "1s"])
         go: Server = cluster.members[0]
         reaches(score, cluster, "mixed", "3.7.0")
         cluster.lead(cluster.members[leader])
@@ -175,7 +177,7 @@ def down_and_up(score: Score) -> None:
 
 def alone(score: Score) -> None:
     """Without Go members a cluster stays at the version that it prefers, and an operator can take it to any other."""
-    cluster: Cluster = Cluster([OURS] * 2, flags=["--downgrade-check-time", "100ms"])
+    cluster: Cluster = Cluster([OURS] * 2, flags=STEADY + ["--downgrade-check-time", "100ms"])
     reaches(score, cluster, "new", "3.5.0")
     score.equal("/version", json.loads(cluster.members[0].get("/version")), dict(etcdserver="3.7.1", etcdcluster="3.5.0", storage="3.5.0"))
     for words, version, target in ((["enable", "3.6"], "3.6.0", "3.6.0"), (["cancel"], "3.7.0", ""), (["enable", "3.6"], "3.6.0", "3.6.0"),
@@ -184,7 +186,7 @@ def alone(score: Score) -> None:
         reaches(score, cluster, " ".join(words), version)
         score.check(f"the target is {target!r}", until(lambda: targets(cluster) == {target}), targets(cluster))
     score.equal("v2 writes are accepted", v2_put(cluster.members[0]).status, 201)
-    reaches(score, Cluster([OURS] * 2, flags=["--preferred-cluster-version", "3.7"]), "preferred", "3.7.0")
+    reaches(score, Cluster([OURS] * 2, flags=STEADY + ["--preferred-cluster-version", "3.7"]), "preferred", "3.7.0")
 
 
 def features(score: Score) -> None:
@@ -205,7 +207,7 @@ def features(score: Score) -> None:
         for name in (gate % ("PriorityRequest", "ALPHA"), gate % ("TxnModeWriteWithSharedBuffer", "BETA"), took % ("true", "Put"),
                      took % ("false", "Range"), took % ("true", "ReadonlyTxn"), took % ("true", "LeaseGrant"), loop % "control_stream_duration",
                      loop % "watch_stream_duration", loop % "watch_stream_duration_per_event"):
-            score.check(f"{binary}: {name}", until(lambda: member.metric(name) >= 1, 2))
+            score.check(f"{binary}: {name}", until(lambda: member.metric(name) >= 1))
         score.check(f"{binary}: a put takes time", member.metric((took % ("true", "Put")).replace("_count", "_sum")) > 0)
         score.check(f"{binary}: a gate that is off", gate % ("FastLeaseKeepAlive", "BETA") + " 0\n" in member.get("/metrics"))
         score.equal(f"{binary}: Health.List", client.channel.unary_unary("/grpc.health.v1.Health/List")(b"")[-4:], b"\x12\x02\x08\x01")
@@ -216,14 +218,14 @@ def features(score: Score) -> None:
         token: str = client.call("Auth/Authenticate", name="root", password="root").token
         for given, code in ((token, 0), ("Bearer " + token, 0), ("wrong", 1)):
             score.equal(f"{binary}: --auth-jwt-token {given}", run(ctl + ["--auth-jwt-token", given, "put", "b", "1"])[0], code)
-        score.check(f"{binary}: etcdutl gives up", run([OURUTL, "defrag", "--data-dir", member.data, "--timeout", "50ms"], timeout=10)[0] != 0)
+        score.check(f"{binary}: etcdutl gives up", run([OURUTL, "defrag", "--data-dir", member.data, "--timeout", "50ms"])[0] != 0)
         threading.Timer(0.3, member.stop).start()
         score.equal(f"{binary}: etcdutl waits for the lock", run([OURUTL, "defrag", "--data-dir", member.data, "--timeout", "0"])[0], 0)
 
 
 def upgraded(score):
     """Two Go members go from 3.6 to 3.7 beside one of ours, which restarts and leads afterwards."""
-    cluster = Cluster([later("3.6")] * 3)
+    cluster = Cluster([later("3.6")] * 3, STEADY)
     reaches(score, cluster, "Go", "3.6.0")
     with Clients(score, cluster):
         for place, binary in ((0, OURS), (1, later("3.7")), (2, later("3.7")), (0, OURS), (1, later("3.7"))):
@@ -234,7 +236,7 @@ def upgraded(score):
 
 def founded(score):
     """A new cluster of three releases, whoever leads."""
-    cluster = Cluster([OURS, later("3.6"), later("3.7")])
+    cluster = Cluster([OURS, later("3.6"), later("3.7")], STEADY)
     with Clients(score, cluster):
         for member in cluster.members:
             cluster.lead(member)
@@ -245,7 +247,7 @@ def founded(score):
 def joining(score):
     """Go members join a cluster whose log has v2 requests. They get a snapshot instead."""
     for release in ("3.6", "3.7"):
-        cluster = Cluster([OURS])
+        cluster = Cluster([OURS], STEADY)
         first = cluster.members[0]
         v2_put(first)
         ask(first.client, "DELETE", "/v2/keys/a")
@@ -259,7 +261,7 @@ def joining(score):
 
 def downgraded(score):
     """What our messages advise works: from 3.7 down to 3.6, to members of ours, and on to 3.5 for v2 keys."""
-    cluster = Cluster([later("3.7")] * 3)
+    cluster = Cluster([later("3.7")] * 3, STEADY)
     reaches(score, cluster, "Go", "3.7.0")
     cluster.retry("Maintenance/Downgrade", message("DowngradeRequest")(action=1, version="3.6"))
     reaches(score, cluster, "Go", "3.6.0")

@@ -10,14 +10,14 @@ import os
 import shutil
 
 from support import logfiles, originals
-from support.clusters import Cluster, ClusterMember, put_many
+from support.clusters import STEADY, Cluster, ClusterMember, put_many
 from support.damage import snap_directory, store_path, wal_directory
 from support.lib import OURS, OURUTL, Client, Score, Server, free_port, message, run, scratch, until
 from support.proxies import ask
 from support.snapshot_relay import SnapshotRelay
 from support.witnesses import WitnessCluster, files_of, log_of
 
-SHORT_LOG: list[str] = ["--snapshot-count", "20", "--snapshot-catchup-entries", "5", "--strict-reconfig-check=false"]
+SHORT_LOG: list[str] = STEADY + ["--snapshot-count", "20", "--snapshot-catchup-entries", "5", "--strict-reconfig-check=false"]
 AT_37: list[str] = SHORT_LOG + ["--preferred-cluster-version", "3.7"]
 SECRET: bytes = b"not for the witness"
 
@@ -39,6 +39,7 @@ def remove(cluster: Cluster, member_id: int) -> None:
 def leave_behind(cluster: Cluster, member: ClusterMember) -> None:
     """Stops a follower, changes the members, and writes until the leader's log no longer has the follower's next entry."""
     cluster.lead(cluster.members[0])
+    assert until(lambda: "not_decided" not in member.get("/version")), member.tail()
     member.stop()
     remove(cluster, add_learner(cluster))
     add_learner(cluster)

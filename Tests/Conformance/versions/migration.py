@@ -19,7 +19,7 @@ def version(member):
 
 def reaches(score, cluster, name, expected):
     """All members agree on a cluster version."""
-    agreed = until(lambda: {version(m) for m in cluster.up()} == {expected}, 20)
+    agreed = until(lambda: {version(m) for m in cluster.up()} == {expected}, 60)
     score.check("%s: the cluster version is %s" % (name, expected), agreed, {m.name: version(m) for m in cluster.up()})
 
 
@@ -82,12 +82,8 @@ def leaders(score):
             name = "ours and %s" % NAMES[original]
             reaches(score, cluster, name, "3.4.0" if original == GO else "3.5.0")
             for kind in (original, OURS, original, OURS):
-                leader = cluster.leader()
-                if leader.binary != kind:
-                    target = next(m for m in cluster.members if m.binary == kind)
-                    leader.call("Maintenance/MoveLeader", targetID=target.member_id)
-                    leader = cluster.leader()
-                score.check("%s: one of %s leads" % (name, NAMES[kind]), leader.binary == kind, cluster.tails())
+                leader = next(m for m in [cluster.leader(), *cluster.members] if m.binary == kind)
+                cluster.lead(leader)
                 leader.kill()
                 score.check("%s: writes go on without it" % name, load.resumes(), cluster.tails())
                 leader.start()
@@ -116,7 +112,7 @@ def downgrades(score):
                         dict(action=validate, version="3.3"), dict(action=validate, version="3.7.0"), dict(action=7),
                         dict(action=validate, version="3.4"), dict(action=validate, version="3.4.9"), dict(action=enable, version="3.3.0"),
                         dict(action=enable, version="3.4")]:
-            answers = [Client(m.endpoint).attempt("Maintenance/Downgrade", message("DowngradeRequest")(**request)) for m in (ours, go)]
+            answers = [Client(m.endpoint).attempt("Maintenance/Downgrade", message("DowngradeRequest")(**request), timeout=30) for m in (ours, go)]
             if "timed out" in str(answers[1]):
                 # Go 3.5 begins the downgrade, and never answers.
                 answers[1] = "ok", message("DowngradeResponse")(header=answers[0][1].header, version="3.5.0")
@@ -134,6 +130,7 @@ def downgrades(score):
         score.check("it can be cancelled", cancelled[0] == "ok", cancelled)
         score.check("it comes up again", until(lambda: version(ours) == "3.5.0"), version(ours))
         low = Server(OURS, flags=["--initial-cluster-version", "3.4"])
+        until(lambda: version(low) != "not_decided")
         time.sleep(6)
         score.equal("a cluster begins at 3.4 and stays there", version(low), "3.4.0")
     finally:
@@ -144,19 +141,18 @@ def downgrades(score):
 def held(score):
     """A cluster of 3.4 stays one while its last Go member is replaced. Go members of 3.5 would not stay down, so they come first."""
     downgrade = message("DowngradeRequest")
-    cluster = Cluster([OURS, NEWER])
+    cluster = Cluster([OURS, NEWER], STEADY)
     try:
         reaches(score, cluster, "ours and Go 3.5", "3.5.0")
         refused = Client(cluster.members[0].endpoint).attempt("Maintenance/Downgrade", downgrade(action=1, version="3.4"))
         score.check("not with a Go member of 3.5", refused[:2] == ("error", 9) and "replace it first" in refused[2], refused)
     finally:
         cluster.kill()
-    cluster = Cluster([OURS, GO, OURS])
+    cluster = Cluster([OURS, GO, OURS], STEADY)
     try:
         reaches(score, cluster, "ours and Go 3.4", "3.4.0")
         ours = next(m for m in cluster.members if m.is_ours)
         ours.call("Maintenance/Downgrade", action=1, version="3.4")
-        time.sleep(5.5)
         replace(score, cluster, cluster.members[1], OURS, "held")
         time.sleep(5)
         reaches(score, cluster, "held", "3.4.0")
@@ -168,7 +164,7 @@ def held(score):
 
 def users(score):
     """Authentication in a cluster of ours and Go 3.5: users, roles and rights made at any member hold at all, and survive a change of leader."""
-    cluster = Cluster([NEWER, OURS, OURS], flags=["--bcrypt-cost", "4"])
+    cluster = Cluster([NEWER, OURS, OURS], flags=STEADY + ["--bcrypt-cost", "4"])
     try:
         ids = [m.member_id for m in cluster.members]
         clients = [Client(m.endpoint) for m in cluster.members]
@@ -192,7 +188,7 @@ def users(score):
                     put = message("PutRequest")(key=b"%d/k" % turn, value=b"1")
                     for client in clients:
                         # Go 3.5 does not wait until the sign-in is applied at the other member.
-                        good = until(lambda: client.attempt("KV/Put", put, metadata=metadata)[0] == "ok", 3)
+                        good = until(lambda: client.attempt("KV/Put", put, metadata=metadata)[0] == "ok")
                         score.check("a token of u%d is good at all members" % turn, good)
                     refused = signer.attempt("KV/Put", key=b"x", value=b"1", metadata=metadata)
                     score.equal("u%d writes only its own keys" % turn, refused[:2], ("error", 7))

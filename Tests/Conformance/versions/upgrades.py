@@ -17,7 +17,7 @@ import threading
 import urllib.error
 
 from support import damage, originals
-from support.clusters import Cluster, ClusterMember
+from support.clusters import STEADY, Cluster, ClusterMember
 from support.digests import check_no_alarm
 from support.fronts import Watch, proxy
 from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, message, plain, run, scratch, until
@@ -85,7 +85,7 @@ class StoredCluster(Cluster):
     """Three members with data and a witness, none of them started."""
 
     def __init__(self, binary, folder):
-        self.folder, self.flags, self.pair = folder, ["--snapshot-count", "25"], None
+        self.folder, self.flags, self.pair = folder, STEADY + ["--snapshot-count", "25"], None
         self.members = [StoredMember(self, name, binary, data=name, flags=["--witness"] * (name == "w")) for name in ("m0", "m1", "m2", "w")]
 
     def start(self, members):
@@ -175,7 +175,7 @@ def files(score):
             score.equal("%s: restored from %s" % (name, source), content(Server(OURS, data=data)), expected)
         server = Server(OURS, data=place + "/data", flags=["--backup-dir", place + "/backups"])
         front = proxy(OURS, server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror")
-        score.check(name + ": the mirror is kept", "the mirror continues" in front.tail(), front.tail())
+        score.check(name + ": the mirror is kept", until(lambda: "the mirror continues" in front.tail()), front.tail())
         score.equal(name + ": its keys", plain(Client(front.endpoint).call("KV/Range", key=b"\0", range_end=b"\0")), expected["keys"])
         score.equal(name + ": the data directory", content(server), expected)
         server.stop()
@@ -211,12 +211,12 @@ def rolling(score):
     """Three members are upgraded, and one is taken back. At each step every member changes a password, renews a lease and is watched."""
     if not os.path.exists(EARLIER):
         return print("SKIPPED: the last release is not built")
-    cluster = Cluster([EARLIER] * 3, flags=["--bcrypt-cost", "4"])
+    cluster = Cluster([EARLIER] * 3, flags=STEADY + ["--bcrypt-cost", "4"])
     first = Client(cluster.members[0].endpoint)
     add_root(first)
     for member in cluster.members:
         first.call("Auth/UserAdd", name=member.name, password="first")
-    first.call("Lease/LeaseGrant", ID=7, TTL=30)
+    first.call("Lease/LeaseGrant", ID=7, TTL=300)
     first.call("Auth/AuthEnable")
     values = []
     for step, (place, binary) in enumerate(((0, OURS), (1, OURS), (2, OURS), (0, EARLIER), (0, OURS))):
@@ -232,10 +232,10 @@ def rolling(score):
             score.equal(password + " signs in everywhere", answers, ["ok"] * 3)
             values.append(password.encode())
             client.call("KV/Put", key=b"k", value=values[-1], lease=7, metadata=signed_in(client))
-            renewals = client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=7)] * 10), 10, signed_in(client))
-            score.equal(password + " renews", [reply.TTL for reply in renewals], [30] * 10)
+            renewals = client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=7)] * 10), 30, signed_in(client))
+            score.equal(password + " renews", [reply.TTL for reply in renewals], [300] * 10)
         for watch in watches:
-            score.equal("step %d: a watch has every event" % step, [event[3] for event in watch.events(len(values))], values)
+            score.equal("step %d: a watch has every event" % step, [event[3] for event in watch.events(len(values), 60)], values)
             watch.close()
         hashes = {client.call("Maintenance/HashKV", metadata=signed_in(client)).hash for client in clients.values()}
         score.equal("step %d: one hash" % step, len(hashes), 1)
@@ -259,7 +259,7 @@ class Writer(threading.Thread):
 
     def advances(self):
         count = len(self.acknowledged)
-        return until(lambda: len(self.acknowledged) > count + 20)
+        return until(lambda: len(self.acknowledged) > count + 20, 60)
 
 
 def history_of(member):
@@ -304,7 +304,7 @@ def under_load(score):
         return print("SKIPPED: the last release is not built")
     backups = scratch("backups")
     os.makedirs(backups)
-    cluster = Cluster([EARLIER] * 3, ["--bcrypt-cost", "4", "--snapshot-count", "500", "--backup-dir", backups])
+    cluster = Cluster([EARLIER] * 3, STEADY + ["--bcrypt-cost", "4", "--snapshot-count", "500", "--backup-dir", backups])
     there_and_back(score, cluster)
     expected = plain(cluster.leader().call("KV/Range", key=b"load/", range_end=b"load0"))
     for member in cluster.members:
@@ -319,7 +319,7 @@ def under_load(score):
 def with_witness(score):
     if not os.path.exists(EARLIER):
         return print("SKIPPED: the last release is not built")
-    there_and_back(score, WitnessCluster([EARLIER] * 2, ["--bcrypt-cost", "4", "--snapshot-count", "500"], witness_binary=EARLIER))
+    there_and_back(score, WitnessCluster([EARLIER] * 2, STEADY + ["--bcrypt-cost", "4", "--snapshot-count", "500"], witness_binary=EARLIER))
 
 
 Score("upgrades").run([files, cluster_files, rolling, under_load, with_witness], also={"build": build, "write": write})
