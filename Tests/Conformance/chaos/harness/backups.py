@@ -1,0 +1,94 @@
+"""Checks that continuous backups restore exactly the keys that the log has at their revision."""
+import json
+import os
+import pathlib
+import re
+
+from harness import workload
+from harness.connection import Failed, fetch
+from harness.history import PREFIX, Violation
+from harness.processes import Member
+from support.lib import OURCTL, OURS, scratch
+
+GAP = re.compile("moments are missing|entries are missing|there is no snapshot")
+# A member cannot back up entries that it has no room for, has lost, or has skipped with a Raft snapshot.
+CAUSES_OF_GAPS = re.compile("full_disk|damaged|rolled_back|emptied_backup_target|replacement|addition")
+
+
+def emptied_backup_target(cluster, random):
+    """The members must notice the loss and write new snapshots."""
+    for name in os.listdir(cluster.backup_target):
+        os.rename(os.path.join(cluster.backup_target, name), scratch("lost"))
+    await_snapshots(cluster)
+
+
+def await_snapshots(cluster):
+    for member in cluster.data_members:
+        if not member.is_go:
+            cluster.wait("a backup of %s" % member, lambda: snapshot_revisions(cluster, member), "backups", pause_seconds=1)
+    cluster.backed_up_from = cluster.wait_serving(cluster.members[0])
+
+
+def snapshot_revisions(cluster, member="*"):
+    history = identity(cluster)
+    return sorted(int(path.name.split(".")[1][1:]) for path in pathlib.Path(cluster.backup_target).glob("*/%s/*/*.db" % member)
+                  if not history or any(path.parent.glob("*%s.history" % history["timeline"].lstrip("0"))))
+
+
+def restore_newest(cluster):
+    """Waits until the backups have caught up with the present. Returns a member restored from them, and its revision."""
+    acknowledged = cluster.wait_serving(cluster.members[0])
+
+    def attempt():
+        member, cluster.backed_up_through = restore_alone(cluster)
+        return cluster.backed_up_through >= acknowledged and member
+    return cluster.wait("a backup of revision %d" % acknowledged, attempt, "backups", pause_seconds=5), cluster.backed_up_through
+
+
+def restorable_revision(cluster, random, log):
+    """Any revision, unless `backup verify` reports gaps that the faults explain. Snapshots must be restorable even then."""
+    try:
+        cluster.tool(OURCTL, "backup", "verify", cluster.backup_target, *history_flags(cluster))
+        return random.randint(cluster.backed_up_from, cluster.backed_up_through)
+    except Failed as error:
+        has_only_gaps = "Error: %d problem" % len(GAP.findall(str(error))) in str(error)
+        if not (has_only_gaps and (cluster.plan.short_log or CAUSES_OF_GAPS.search(" ".join(cluster.timeline)))):
+            raise Violation("backups", "backup verify: %s" % error) from None
+    return random.choice([cluster.backed_up_through, *(each for each in snapshot_revisions(cluster) if cluster.backed_up_from <= each <= log.revision)])
+
+
+def restore_alone(cluster, revision=None):
+    """A stopped single member that is restored to this revision or to the newest one, and that revision."""
+    member = Member(cluster, "restored", cluster.binary)
+    member.flags = ["--initial-cluster", "restored=" + member.peer_url]
+    output = cluster.tool(*restore_command(cluster, revision), *member.identity_flags(), *member.flags)
+    return member, revision or int(re.search(r'replayed the log.*"revision": ?"?(\d+)', output)[1])
+
+
+def check_restored(cluster, log, member, revision):
+    member.start()
+    compare(cluster, member, log, revision)
+    member.kill()
+
+
+def restore_command(cluster, revision):
+    return [OURCTL, "snapshot", "restore", "--from", cluster.backup_target, *(["--revision", revision] if revision else []), *history_flags(cluster)]
+
+
+def identity(cluster):
+    """The system and timeline of the cluster. The last release has none."""
+    return cluster.binary == OURS and json.loads(cluster.wait("the history", lambda: fetch(cluster.members[0], "/history")))["history"]
+
+
+def history_flags(cluster):
+    """Clock jumps can make timelines appear to overlap, in which case the tools require a choice."""
+    history = identity(cluster)
+    return ["--history", "%(system)s/%(timeline)s" % history] if history else []
+
+
+def compare(cluster, member, log, revision):
+    """Keys with a lease may have expired since the restore."""
+    found, expected = set(workload.read_all(cluster, member)[1]), set(log.read(PREFIX, revision))
+    missing = {pair for pair in expected - found if not pair.lease}
+    if missing or found - expected:
+        raise Violation("backups", "the restore of revision %d lacks %s, and should not have %s" % (revision, missing, found - expected))

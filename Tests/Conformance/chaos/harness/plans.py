@@ -1,0 +1,105 @@
+"""Derives the configuration and the steps of a run from its seed."""
+import dataclasses
+import functools
+import os
+import random
+
+from harness import backups, faults, maintenance, restores, volumes
+from harness.processes import FRONTS, PATIENCE_SECONDS
+from support import originals
+from support.lib import OURS
+
+# `versions/upgrades.py build` makes this program.
+LAST_RELEASE = os.environ.get("EARLIER_ETCD", os.path.join(originals.FOLDER, "cb27cf38", "etcd"))
+STEPS_PER_RUN = 8
+
+
+@dataclasses.dataclass
+class Plan:
+    seed: int = 0
+    # The number of data members.
+    members: int = 3
+    witness: bool = False
+    go_member: bool = False
+    tls: bool = False
+    users: bool = False
+    backups: bool = False
+    # Frequent snapshots, so that a lagging member needs one to catch up.
+    short_log: bool = False
+    priorities: tuple = ()
+    fronts: tuple = ()
+    steps: tuple = ()
+    # From less than an election timeout to more than the longest TTL.
+    fault_seconds: tuple = (0.3, 1, 1.5, 2, 3, 3, 4, 5, 7, 18)
+    # Only the self-tests change the remaining fields.
+    patience_seconds: int = PATIENCE_SECONDS
+    targets_leader: bool = False
+    mislabels_reads: bool = False
+    last_release_only: bool = False
+
+    @property
+    def first_binary(self):
+        return LAST_RELEASE if "upgrade" in self.steps else self.last_binary
+
+    @property
+    def last_binary(self):
+        return LAST_RELEASE if self.last_release_only else OURS
+
+    def __str__(self):
+        shown = [field.name for field in dataclasses.fields(self)[1:] if field.name == "members" or getattr(self, field.name) != field.default]
+        values = {name: getattr(self, name) for name in shown}
+        return " ".join(name if value is True else "%s=%s" % (name, ",".join(map(str, value)) if isinstance(value, (list, tuple)) else value)
+                        for name, value in values.items())
+
+
+def catalog(plan):
+    """Each step by name, with its weight in this configuration. A weight of 0 means that the configuration does not tolerate it."""
+    has_peers = plan.members > 1
+    # Go members neither check histories nor take part in repairs.
+    is_guarded = has_peers and not plan.go_member
+    weights = {
+        faults.storm: 4,
+        faults.blackout: 2,
+        faults.lost_quorum: has_peers,
+        faults.proxy_fault: 2,
+        faults.blackout_without_fsync: 0,
+        maintenance.compact: 0.5,
+        maintenance.defragment: 1,
+        maintenance.move_leader: has_peers,
+        maintenance.rotate_certificates: 2 * plan.tls,
+        maintenance.add_and_remove_member: 1,
+        maintenance.replace_member: has_peers,
+        maintenance.upgrade: 0,
+        volumes.damaged_store: is_guarded,
+        volumes.damaged_values: is_guarded,
+        volumes.damaged_wal: is_guarded,
+        volumes.damaged_live_wal: 0.5 * (not plan.go_member),
+        volumes.rolled_back_volume: is_guarded,
+        volumes.emptied_volume: is_guarded,
+        volumes.emptied_voter: is_guarded and plan.members < 5,
+        volumes.emptied_majority: is_guarded and not plan.witness,
+        # The TCP gateway can pass a connection to a stranger before it has probed it.
+        volumes.stranger: is_guarded and "gateway" not in plan.fronts,
+        restores.restore_snapshot: 0.5,
+        restores.restore_reusing_revisions: 0.5 * (not plan.go_member),
+        restores.restore_backup: plan.backups and not plan.go_member,
+        restores.force_new_cluster: 0.5 * (plan.members < 5),
+        backups.emptied_backup_target: plan.backups,
+    }
+    steps = {fault.__name__: (functools.partial(faults.in_minority, fault), 1) for fault in faults.FAULTS}
+    return steps | {step.__name__: (step, weight) for step, weight in weights.items()}
+
+
+def from_seed(seed):
+    dice = random.Random(seed)
+    members = dice.choice([1, 2, 2, 3, 3, 3, 5])
+    plan = Plan(seed, members, witness=members == 2, go_member=members > 2 and dice.random() < 0.25, tls=dice.random() < 0.35, users=dice.random() < 0.35,
+                backups=dice.random() < 0.4, short_log=dice.random() < 0.6, fronts=dice.sample(list(FRONTS), dice.randint(2, 3)))
+    if members > 1 and dice.random() < 0.4:
+        plan.priorities = [dice.randint(1, 3), *dice.choices([0, 0, 1, 2], k=members - 1)]
+    steps = catalog(plan)
+    plan.steps = dice.choices(list(steps), [weight for _, weight in steps.values()], k=STEPS_PER_RUN)
+    # The upgrade comes first, because the last release has known bugs.
+    if dice.random() < 0.15:
+        plan.steps[0] = "upgrade"
+    return plan

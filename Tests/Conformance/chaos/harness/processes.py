@@ -1,0 +1,136 @@
+"""Members and proxies as processes, each on a `Machine` of its own."""
+import pathlib
+import subprocess
+
+from harness.history import PREFIX, Violation
+from harness.machine import Machine
+from support.lib import NEWER, free_port, scratch, started
+
+# How long anything may take that must happen eventually.
+PATIENCE_SECONDS = 90
+PASSWORD = "secret"
+LEASING_PREFIX = "owners/"
+
+# The command and the flags of each kind of proxy.
+FRONTS = {
+    "gateway": ("gateway", []),
+    "http-proxy": ("http", ["--proxy", "on"]),
+    "http-shared": ("http", ["--proxy", "on", "--proxy-share"]),
+    "http-readonly": ("http", ["--proxy", "readonly"]),
+    "http-namespace": ("http", ["--proxy", "on", "--proxy-namespace", PREFIX]),
+    "http-readonly-mirror": ("http", ["--proxy", "readonly", "--proxy-mirror", "all"]),
+    "grpc-proxy": ("grpc", []),
+    "grpc-readonly": ("grpc", ["--readonly"]),
+    "grpc-namespace": ("grpc", ["--namespace", PREFIX, "--namespace-isolation"]),
+    "grpc-mirror": ("grpc", ["--mirror", "all"]),
+    "grpc-prefix-mirror": ("grpc", ["--mirror", PREFIX]),
+    "grpc-leasing": ("grpc", ["--experimental-leasing-prefix", LEASING_PREFIX]),
+}
+
+
+class Process:
+    is_readonly = is_leasing = has_namespace = is_witness = False
+
+    def __init__(self, cluster, name, binary):
+        self.cluster, self.name, self.binary = cluster, name, binary
+        self.machine, self.port, self.log = Machine(), free_port(), scratch("log")
+        self.data, self.process = str(self.machine.volume), None
+        # An exit is a finding while the process should run, unless a fault has given it a reason. It is then restarted, as by systemd.
+        self.should_run = self.may_exit = False
+        self.was_damaged, self.settled_log_length = False, 0
+        pathlib.Path(self.log).touch()
+        cluster.processes.append(self)
+
+    def __repr__(self):
+        return self.name
+
+    @property
+    def is_go(self):
+        return self.binary == NEWER
+
+    @property
+    def address(self):
+        """Go programs bypass libc, so the preloaded library has no effect on them."""
+        return "127.0.0.1" if self.is_go else self.machine.address
+
+    @property
+    def url(self):
+        return self.cluster.url(self.port)
+
+    def is_up(self):
+        return self.process is not None and self.process.poll() is None
+
+    def start(self, *flags):
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen([self.binary, *self.arguments(), *flags], stdout=log, stderr=log, env=None if self.is_go else self.machine.env)
+        self.should_run = True
+        started(self)
+
+    def kill(self):
+        self.should_run = False
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def stop(self):
+        self.should_run = False
+        self.process.terminate()
+        try:
+            self.process.wait(PATIENCE_SECONDS)
+        except subprocess.TimeoutExpired:
+            raise Violation("recovery", "%s does not exit after SIGTERM" % self) from None
+
+    def log_text(self):
+        return pathlib.Path(self.log).read_text(errors="replace")
+
+
+class Member(Process):
+    """The test's clients connect to `port`. Peers and proxies go through the advertised ports.
+
+    A member that stands in for another one has its name and advertised ports, but not its volume or its direct clients."""
+
+    def __init__(self, cluster, name, binary, flags=(), stands_in_for=None):
+        super().__init__(cluster, name, binary)
+        self.flags, self.peer_port, self.is_witness = list(flags), free_port(), "--witness" in flags
+        self.state = "new"
+        self.advertised = stands_in_for.advertised if stands_in_for else [free_port(), free_port()]
+        self.client_url, self.peer_url = map(cluster.url, self.advertised)
+
+    def start(self, *flags):
+        self.route(self.port, self.peer_port)
+        super().start(*flags)
+
+    def route(self, *targets):
+        for port, target in zip(self.advertised, targets):
+            self.cluster.network.route(port, self, target)
+
+    def identity_flags(self):
+        return ["--name", self.name, "--data-dir", self.data, "--initial-advertise-peer-urls", self.peer_url, "--initial-cluster", self.cluster.initial]
+
+    def arguments(self):
+        flags = [*self.identity_flags(), "--initial-cluster-state", self.state, "--listen-client-urls", self.url, "--advertise-client-urls", self.client_url,
+                 "--listen-peer-urls", self.cluster.url(self.peer_port), "--bcrypt-cost", "4", *self.flags]
+        if tls := self.cluster.certificates:
+            flags += [*tls.server_flags(), "--client-cert-auth", *tls.server_flags("--peer-"), "--peer-client-cert-auth"]
+        return flags
+
+
+class Front(Process):
+    """A proxy, named after its kind in FRONTS."""
+
+    def __init__(self, cluster, name, binary):
+        super().__init__(cluster, name, binary)
+        self.is_readonly, self.is_leasing, self.has_namespace = "readonly" in name, "leasing" in name, "namespace" in name
+
+    def arguments(self):
+        command, flags = FRONTS[self.name]
+        tls = self.cluster.certificates
+        if "mirror" in self.name and self.cluster.plan.users:
+            flags = [*flags, "--proxy-mirror-user" if command == "http" else "--mirror-user", "root:" + PASSWORD]
+        if command == "http":
+            return [*flags, "--data-dir", self.data, "--listen-client-urls", self.url, "--initial-cluster", self.cluster.initial,
+                    "--proxy-refresh-interval", "2000", *(tls.server_flags() + tls.server_flags("--peer-") if tls else [])]
+        start = ["start", "--listen-addr", "127.0.0.1:%d" % self.port, "--endpoints", ",".join(member.client_url for member in self.cluster.data_members)]
+        if command == "gateway":
+            return ["gateway", *start, "--retry-delay", "2s", *(["--cert", tls.pair_file, "--key", tls.pair_file] if tls else [])]
+        return ["grpc-proxy", *start, *flags, "--data-dir", self.data, *(tls.server_flags() + tls.client_flags() if tls else [])]

@@ -1,0 +1,96 @@
+"""The recoveries that begin a new timeline. Restored keys are compared with the log of the old timeline."""
+import json
+
+from harness import backups, liveness, maintenance, workload
+from harness.history import Violation
+from support.lib import OURUTL, scratch
+
+
+def restore_snapshot(cluster, random, bumps=True):
+    source, path = random.choice([member for member in cluster.data_members if not member.is_go]), scratch("snapshot")
+    acknowledged = cluster.wait_serving(source)
+    cluster.wait("a snapshot of %s" % source, lambda: cluster.etcdctl([source], "snapshot", "save", path), "backups")
+    revision = json.loads(cluster.tool(OURUTL, "snapshot", "status", path, "-w", "json"))["revision"]
+    if revision < acknowledged:
+        raise Violation("backups", "%s acknowledged revision %d, and then saved a snapshot of revision %d" % (source, acknowledged, revision))
+    log = finish_timeline(cluster, random)
+    restore(cluster, random, log, revision, [OURUTL, "snapshot", "restore", path, *(["--bump-revision", 10**6, "--mark-compacted"] if bumps else [])])
+
+
+def restore_reusing_revisions(cluster, random):
+    restore_snapshot(cluster, random, bumps=False)
+
+
+def restore_backup(cluster, random):
+    log = finish_timeline(cluster, random)
+    revision = backups.restorable_revision(cluster, random, log)
+    restore(cluster, random, log, revision, backups.restore_command(cluster, revision))
+
+
+def restore(cluster, random, log, revision, command):
+    stopped = [front for front in cluster.fronts if random.random() < 0.5]
+    cluster.note("  to revision %d of %d, while %s are stopped" % (revision, log.revision, stopped))
+    for front in stopped:
+        front.stop()
+    for member in cluster.members:
+        member.kill()
+    for member in cluster.data_members:
+        member.machine.erase()
+        cluster.tool(*command, *member.identity_flags())
+    for member in cluster.data_members:
+        member.start()
+    backups.compare(cluster, cluster.members[0], log, revision)
+    workload.begin_history(cluster)
+    if cluster.plan.witness:
+        restore_witness(cluster, cluster.members[-1])
+    # A stopped proxy then cannot recognize the restore by a revision that went backward.
+    for _ in range(log.revision + 5 - cluster.history.log.first_revision):
+        cluster.wait_serving(cluster.members[0])
+    resume(cluster)
+
+
+def restore_witness(cluster, witness):
+    """The operator forgets to empty the witness, and does so only if it is unhealthy."""
+    witness.start()
+    witness.should_run = False
+    cluster.hold(3)
+    is_healthy = liveness.is_healthy(witness)
+    witness.kill()
+    if not is_healthy:
+        witness.machine.erase()
+    witness.state = "new"
+    witness.start()
+
+
+def force_new_cluster(cluster, random):
+    """As docs/lost-quorum.md. The survivor has applied the last write, so nothing may be lost."""
+    log = finish_timeline(cluster, random)
+    survivor, *lost = cluster.members
+    for member in cluster.members:
+        member.kill()
+    cluster.members = [survivor]
+    survivor.start("--force-new-cluster")
+    backups.compare(cluster, survivor, log, log.revision)
+    workload.begin_history(cluster)
+    # The flag works again only after a start without it.
+    maintenance.restart(cluster, survivor)
+    for member in lost:
+        maintenance.join(cluster, member)
+    resume(cluster)
+
+
+def resume(cluster):
+    """Starts the clients of a new timeline."""
+    workload.start_clients(cluster)
+    if cluster.plan.backups:
+        backups.await_snapshots(cluster)
+
+
+def finish_timeline(cluster, random):
+    """Checks the history and the backups of the current timeline. Returns its log."""
+    newest = cluster.plan.backups and backups.restore_newest(cluster)
+    log = workload.finish(cluster)
+    if newest:
+        backups.check_restored(cluster, log, *newest)
+        backups.check_restored(cluster, log, *backups.restore_alone(cluster, backups.restorable_revision(cluster, random, log)))
+    return log

@@ -1,0 +1,73 @@
+"""Runs one plan. It is a process of its own, so that its ports, threads and files end with it.
+
+usage: python3 -m harness.trial PLAN FOLDER    PLAN is JSON. FOLDER receives result.json and, after a failure, the logs
+"""
+import json
+import pathlib
+import random
+import shutil
+import sys
+import time
+import traceback
+
+from harness import liveness, plans, restores, workload
+from harness.cluster import Cluster
+from harness.connection import Failed
+from harness.history import Violation
+
+
+def execute(cluster):
+    plan = cluster.plan
+    cluster.note("start")
+    for member in cluster.members:
+        member.start()
+    if plan.users:
+        cluster.enable_users()
+    workload.begin_history(cluster)
+    restores.resume(cluster)
+    for number, name in enumerate(plan.steps):
+        if cluster.violations:
+            return
+        cluster.note(name)
+        step, _ = plans.catalog(plan)[name]
+        step(cluster, random.Random("%d %d" % (plan.seed, number)))
+        cluster.note("  recovery")
+        liveness.settle(cluster)
+        cluster.hold(0.5)
+    cluster.note("final checks")
+    restores.finish_timeline(cluster, random.Random(plan.seed))
+    cluster.supervise()
+
+
+def save_evidence(cluster, folder):
+    for number, process in enumerate(cluster.processes):
+        if process.process:
+            shutil.copy(process.log, folder / ("%02d-%s.log" % (number, process)))
+    if cluster.plan.backups:
+        shutil.copytree(cluster.backup_target, folder / "backups")
+
+
+def main(plan, folder):
+    cluster, began = Cluster(plan), time.monotonic()
+    try:
+        execute(cluster)
+    except Violation as violation:
+        cluster.violations.append(violation.args)
+    except Failed as error:
+        cluster.violations.append(("tools", str(error)))
+    except Exception:
+        cluster.violations.append(("harness", traceback.format_exc()))
+    cluster.note("end")
+    for process in cluster.processes:
+        process.kill()
+    if cluster.history:
+        workload.check_history(cluster)
+    violations = cluster.violations + liveness.logged_crashes(cluster)
+    if violations:
+        save_evidence(cluster, folder)
+    result = dict(violations=violations, timeline=cluster.timeline, operations=cluster.operation_count, seconds=time.monotonic() - began)
+    (folder / "result.json").write_text(json.dumps(result))
+
+
+if __name__ == "__main__":
+    main(plans.Plan(**json.loads(sys.argv[1])), pathlib.Path(sys.argv[2]))

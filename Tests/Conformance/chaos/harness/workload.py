@@ -1,0 +1,55 @@
+"""Begins and ends the history of one timeline."""
+import itertools
+
+from harness import clients, liveness
+from harness.checkers import CHECKERS
+from harness.connection import Connection
+from harness.history import PREFIX, Get, History, Log, Operation
+
+
+def read_all(cluster, member):
+    """(revision, pairs) from a linearizable read."""
+    with Connection(member, timeout=10) as connection:
+        response = cluster.wait("the keys of %s" % member, lambda: connection.call("KV/Range", **connection.range(PREFIX)))
+        return response.header.revision, list(map(connection.pair, response.kvs))
+
+
+def begin_history(cluster):
+    cluster.history = History(Log(*read_all(cluster, cluster.members[0])))
+    cluster.auditor, = clients.start(cluster, cluster.members[0], [clients.Auditor])
+
+
+def start_clients(cluster):
+    for front in cluster.fronts:
+        if not front.should_run:
+            front.start()
+    liveness.settle(cluster)
+    cluster.clients = clients.start(cluster, cluster.members[0], [clients.RoamingWatcher, clients.LeaseHolder])
+    for endpoint in cluster.endpoints:
+        cluster.clients += clients.start_at(cluster, endpoint)
+    cluster.hold(2)
+
+
+def finish(cluster):
+    """Checks that everything has recovered, stops the clients, and checks their history. Returns its log."""
+    liveness.check_clients(cluster, cluster.clients)
+    clients.stop(cluster.clients)
+    for endpoint in cluster.endpoints:
+        if not endpoint.is_leasing:
+            with Connection(endpoint, timeout=10) as connection:
+                cluster.wait("a last read at %s" % endpoint, lambda: connection.perform(cluster.history, Operation([Get(PREFIX)])))
+    liveness.check_copies(cluster)
+    log, revision = cluster.history.log, cluster.wait_serving(cluster.members[0])
+    cluster.wait("the events up to revision %d" % revision, lambda: log.revision >= revision or not cluster.auditor.is_alive(), "watches")
+    check_history(cluster)
+    return log
+
+
+def check_history(cluster):
+    clients.stop([cluster.auditor, *cluster.clients])
+    history, cluster.history = cluster.history, None
+    cluster.operation_count += sum(operation.revision is not None for operation in history.operations)
+    for name, checker in CHECKERS.items():
+        # A deposed Go leader can renew and revoke leases.
+        if name != "leases" or not cluster.plan.go_member:
+            cluster.violations += [(name, text) for text in itertools.islice(checker(history), 3)]
