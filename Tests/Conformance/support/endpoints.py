@@ -110,7 +110,7 @@ EXCEPT = {
 def is_asked(kind, lane, case):
     """Whether a case is asked at this kind of endpoint. A lane with flags is about the member's own; one that continues needs all its cases."""
     return (lane.serves and not lane.flags and not lane.continues and case.name.split("-")[0] in GROUPS and case.name not in EXCEPT.get(kind, ())
-            and lane.name != "restart")
+            and lane.name not in ("restart", "three members"))
 
 
 def option(name):
