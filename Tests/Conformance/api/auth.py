@@ -862,7 +862,7 @@ def plain_requests():
     token = url.rsplit("/", 1)[-1]
     found = [status] + [http_ask(server, "PUT", "/%s/%s" % (token, name), None, b"value=m%3Dhttp://127.0.0.1:1", form)[0] for name in ("1", "_config/size")]
     found.append(http_ask(server, "PUT", "/%s/1" % ("0" * 32), None, b"value=1", form)[0])
-    score.equal("a new member registers below a token that root has made, and does nothing else", found, [200, 201, 401, 401])
+    score.equal("DSC-12 a new member registers below a token that root has made, and does nothing else", found, [200, 201, 401, 401])
     answers = [http_ask(server, method, path, "root:x", body, fields)[0] for method, path, body, fields in changes]
     # The new member has no URL, there is no member 1234, and v2 has no root of its own.
     score.equal("root may", answers, [201, 201, 200, 400, 404, 404, 201, 201, 409, 200, 204, 200])

@@ -1,6 +1,6 @@
 """An etcd under imitated API servers of Kubernetes: the same replies as Go's etcd gives them, and nothing lost when the leader is killed."""
 from support.controlplane import *
-from support.clusters import Cluster
+from support.clusters import STEADY, Cluster
 from support.history import History, first_difference, judge
 
 need(OURS, "our etcd")
@@ -61,7 +61,7 @@ def calls(score):
 
 def killed(score):
     """Three members under 40 watches and four callers; the leader is killed and comes back, twice."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     plane = ControlPlane(cluster, ttl=5, compaction=2)
     for _ in range(2):
         time.sleep(1)

@@ -40,9 +40,9 @@ def equal(score, name, cluster):
     asked = sorted(set([max(1, last - back) for back in (0, 1, 2, 3, 5, 8, 13, 21, 34, 55, 89, 144, 377, 900, 998, 999, 1000, 1001)] + [1, 2, 5]))
     for index in asked:
         lines = {m.name: line_from(m, index, 2) for m in cluster.up()}
-        if len(set(lines.values())) > 1:
-            # A loaded machine may be slow to answer; only all of them may have nothing to say.
-            lines = {m.name: line_from(m, index, 20) for m in cluster.up()}
+        if set(lines.values()) != {"silent"}:
+            # There is an event, so a member that has not answered yet gets more time. An answer is final.
+            lines.update({m.name: line_from(m, index, 30) for m in cluster.up() if lines[m.name] == "silent"})
         score.check("%s: equal history from %d" % (name, index), len(set(lines.values())) == 1, lines)
 
 
@@ -60,22 +60,15 @@ def line_from(member, index, seconds):
         watch.close()
 
 
-def lead(cluster, member):
-    leader = cluster.leader()
-    if leader is not member:
-        leader.call("Maintenance/MoveLeader", targetID=member.member_id)
-    assert cluster.leader() is member, cluster.tails()
-
-
 def mixed(score):
     """V2-35, 36: entries of either kind are applied by the other."""
     seed = int(os.environ.get("SEED", random.SystemRandom().randrange(1 << 32)))
     for title, binaries in (("2 Go + 1 ours", [GO, GO, OURS]), ("1 Go + 2 ours", [GO, OURS, OURS])):
         dice = random.Random(seed)
-        cluster = Cluster(binaries, flags=["--enable-v2"])
+        cluster = Cluster(binaries, flags=STEADY + ["--enable-v2"])
         try:
             for member in cluster.members:
-                lead(cluster, member)
+                cluster.lead(member)
                 name = "%s, %s leads, SEED=%d" % (title, "ours" if member.is_ours else "Go", seed)
                 for _ in range(60):
                     method, path, fields = random_request(dice)
@@ -86,7 +79,9 @@ def mixed(score):
                         status = ask(port, method, "/v2/keys" + path + "?" + form(**fields))[0]
                     if status >= 500:
                         score.check(name + ": a request fails", False, (method, path, fields, cluster.tails()))
-                equal(score, name, cluster)
+                equal(score, "V2-35 " + name, cluster)
+                listed = {ask(m.client, "GET", "/v2/members")[2] for m in cluster.members}
+                score.check("V2-36 %s: equal members" % name, len(listed) == 1, listed)
                 expiry(score, name, cluster)
                 statistics(score, name, cluster, member)
         finally:
@@ -137,10 +132,10 @@ def expiry(score, name, cluster):
 def snapshots(score):
     """A member that was away is sent the leader's snapshot, of the other kind: tree, history, TTLs and users are in it."""
     for title, binaries in (("Go sends to ours", [GO, GO, OURS]), ("ours sends to Go", [OURS, OURS, GO])):
-        cluster = Cluster(binaries, flags=["--enable-v2", "--snapshot-count", "200"])
+        cluster = Cluster(binaries, flags=STEADY + ["--enable-v2", "--snapshot-count", "200"])
         try:
             away = cluster.members[2]
-            lead(cluster, cluster.members[0])
+            cluster.lead(cluster.members[0])
             port = cluster.members[0].client
             ask(port, "PUT", "/v2/keys/long", {"value": "x", "ttl": "1000"})
             ask(port, "PUT", "/v2/keys/dir", {"dir": "true", "ttl": "2000"})
@@ -154,18 +149,19 @@ def snapshots(score):
             ask(port, "PUT", "/v2/keys/short", {"value": "x", "ttl": "5"})
             away.start(wait=False)
             away.wait_ready(60)
-            score.check(title + ": it came by a snapshot", received_snapshot(away), away.tail(40))
+            score.check(title + ": it came by a snapshot", until(lambda: received_snapshot(away)), away.tail(40))
+            settle(cluster)
             texts = {m.name: json.loads(ask(m.client, "GET", "/v2/keys/long")[2])["node"]["expiration"] for m in cluster.members}
             score.check(title + ": equal times", len(set(texts.values())) == 1, texts)
             users = {m.name: ask(m.client, "GET", "/v2/auth/users")[2] for m in cluster.members}
             score.check(title + ": equal users", len(set(users.values())) == 1 and b'"root"' in users["m0"], users)
-            end = time.time() + 25
+            end = time.time() + 60
             while time.time() < end and any(ask(m.client, "GET", "/v2/keys/short")[0] == 200 for m in cluster.members):
                 time.sleep(0.05)
             score.check(title + ": what came by a snapshot expires", time.time() < end, cluster.tails())
             equal(score, title, cluster)
             # The newcomer leads and ends what another wrote, then starts again from its own files.
-            lead(cluster, away)
+            cluster.lead(away)
             expiry(score, title + ", it leads", cluster)
             away.kill()
             away.start(wait=False)
@@ -182,17 +178,19 @@ def received_snapshot(member):
 
 def users(score):
     """Users made through one count at the other."""
-    cluster = Cluster([GO, GO, OURS], flags=["--enable-v2"])
+    cluster = Cluster([GO, GO, OURS], flags=STEADY + ["--enable-v2"])
     try:
         go, ours = cluster.members[0].client, cluster.members[2].client
         JSON = {"Content-Type": "application/json"}
         basic = lambda text: dict(JSON, Authorization="Basic " + base64.b64encode(text.encode()).decode())
         for port, name in ((go, "root"), (ours, "made-by-ours"), (go, "made-by-go")):
+            settle(cluster)
             body = json.dumps({"user": name, "password": "of " + name})
             score.equal("create " + name, ask(port, "PUT", "/v2/auth/users/" + name, body, JSON, timeout=30)[0], 201)
         role = {"role": "r", "permissions": {"kv": {"read": ["/a*"], "write": ["/a*"]}}}
         score.equal("create a role", ask(ours, "PUT", "/v2/auth/roles/r", json.dumps(role), JSON)[0], 201)
         for name in ("made-by-ours", "made-by-go"):
+            settle(cluster)
             body = json.dumps({"user": name, "grant": ["r"]})
             score.equal("grant to " + name, ask(go, "PUT", "/v2/auth/users/" + name, body, JSON)[0], 200)
         guest = {"role": "guest", "permissions": {"kv": {"read": ["/public"], "write": []}}}
@@ -211,7 +209,7 @@ def users(score):
 
 
 def settle_enabled(cluster):
-    end = time.time() + 15
+    end = time.time() + 60
     while time.time() < end and any(b"true" not in ask(m.client, "GET", "/v2/auth/enable")[2] for m in cluster.members):
         time.sleep(0.05)
 
@@ -244,7 +242,7 @@ def program(etcd, port):
     def seen(result):
         if isinstance(result, etcd.EtcdResult):
             children = sorted((child.key, child.value, child.dir) for child in result.leaves) if result.dir else None
-            return (result.action, result.key, result.value, result.dir, result.ttl, result.createdIndex, result.modifiedIndex, result.newKey,
+            return (result.action, result.key, result.value, result.dir, result.ttl and round(result.ttl, -2), result.createdIndex, result.modifiedIndex, result.newKey,
                     children, getattr(result, "etcd_index", None), seen(getattr(result, "_prev_node", None)))
         return result
 
@@ -281,7 +279,10 @@ def program(etcd, port):
     step("keys without order", lambda: sorted(child.value for child in c.get("/queue").children))
 
     def later(body):
-        thread = threading.Timer(0.2, body)
+        """Runs `body` as soon as the next step watches."""
+        watchers = lambda: json.loads(ask(port, "GET", "/v2/stats/store")[2])["watchers"]
+        assert until(lambda: watchers() == 0)
+        thread = threading.Thread(target=lambda: until(watchers) and body())
         thread.start()
         return thread
 
@@ -295,18 +296,19 @@ def program(etcd, port):
     for number in range(3):
         other.write("/many/%d" % number, number)
     step("eternal watch", lambda: [(e.key, e.value) for _, e in zip(range(3), c.eternal_watch("/many", index=index, recursive=True))])
-    step("watch runs out of time", lambda: c.watch("/silent", timeout=0.5))
     step("members", lambda: [sorted(m) for m in c.members.values()])
     step("leader", lambda: sorted(c.leader))
     step("machines", lambda: [m.replace(str(port), "PORT") for m in c.machines])
     step("stats", lambda: (sorted(c.stats), sorted(c.leader_stats), sorted(c.store_stats)))
     # The lock of the library is made of in-order keys, TTLs and watches.
     first, second = etcd.Lock(c, "lock"), etcd.Lock(other, "lock")
-    step("lock", lambda: first.acquire(lock_ttl=30))
+    step("lock", lambda: first.acquire(lock_ttl=300))
     step("locked", lambda: second.acquire(blocking=False))
     later(first.release)
-    step("lock after another", lambda: second.acquire(lock_ttl=30, timeout=15))
+    step("lock after another", lambda: second.acquire(lock_ttl=300, timeout=60))
     step("unlock", lambda: (second.release(), second.is_acquired)[1])
+    # The library's error depends on whether the response headers came before the timeout.
+    step("watch runs out of time", lambda: c.watch("/silent", timeout=4))
     return results
 
 

@@ -279,6 +279,9 @@ class Caller:
             self.compacted[:2] = reply.responses[0].response_range.kvs[0].version, reply.header.revision
             return
         self.compacted[:2] = version + 1, reply.header.revision
+        if "watched" in self.plan:
+            # The interval is only seconds here, so a compaction could rightly cancel a watch that a busy machine has delayed.
+            revision = min(revision, self.plan["watched"].value)
         if revision:
             self.session.call("compact", "KV/Compact", kind("CompactionRequest")(revision=revision))
 

@@ -43,8 +43,11 @@ class Cache:
                 self.place += 1
         self.stream, self.body = self.connection.take_stream(), b""
         head = call_head("Watch/Watch") + literal(b"hasleader", b"true")
-        self.connection.send(frame(HEADERS, END_HEADERS, self.stream, head)
-                             + frame(DATA, 0, self.stream, message_bytes(watch(self.resource, self.revision + 1))))
+        try:
+            self.connection.send(frame(HEADERS, END_HEADERS, self.stream, head)
+                                 + frame(DATA, 0, self.stream, message_bytes(watch(self.resource, self.revision + 1))))
+        except OSError:
+            pass  # the member was just killed, and `Watchers.read` connects again
         poller.register(self.connection.socket, select.EPOLLIN)
 
     def request_progress(self):
@@ -147,11 +150,12 @@ def watch_all(plan, pipe):
         watchers.serve_client()
         now = time.monotonic()
         if until is None and pipe.poll():
-            until, deadline = pipe.recv(), now + 30
+            until, deadline = pipe.recv(), now + 90
         if now < next_time:
             continue
         # An API server requests progress every 100 ms while a client waits.
         next_time = now + 0.1
+        plan["watched"].value = min(cache.revision for cache in watchers.caches)
         late = [cache for cache in watchers.caches if until and cache.revision < until]
         if until and (not late or now > deadline):
             return pipe.send(watchers.report(until))
@@ -198,6 +202,8 @@ class ControlPlane:
 
     def __init__(self, cluster, **plan):
         self.cluster, self.plan = cluster, dict(PLAN, ports=[member.client for member in cluster.members], **plan)
+        # The revision that every watch cache has reached.
+        self.plan["watched"] = multiprocessing.get_context("spawn").RawValue("q", 0)
         fill(cluster.leader().client, keys(self.plan["resources"], self.plan["objects"]), self.plan["size"])
         self.watcher = Child(watch_all, self.plan)
         self.callers = [Child(call_all, number, self.plan) for number in range(self.plan["callers"])]
