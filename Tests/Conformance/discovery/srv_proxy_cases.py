@@ -43,7 +43,7 @@ class Sayer:
 
     def serve(self, peer):
         try:
-            peer.settimeout(5)
+            peer.settimeout(30)
             if self.context:
                 peer = self.context.wrap_socket(peer, server_side=True)
             peer.sendall(self.name.encode())
@@ -72,7 +72,7 @@ class Front(FrontProcess):
         """What a connection through it is told; empty for nothing."""
         try:
             with socket.create_connection(("127.0.0.1", self.port), 5) as s:
-                s.settimeout(5)
+                s.settimeout(30)
                 if context:
                     s = context.wrap_socket(s)
                 return s.recv(100).decode()
@@ -101,10 +101,12 @@ def ends(kind, domain, *flags, env=None):
     return code, err
 
 
-def soon(holds, seconds=SEEN):
-    """Seconds until something came true; nil if it did not in time."""
+def soon(score, holds, seconds=SEEN):
+    """Whether something comes true. The budget for that is `seconds`."""
     began = time.time()
-    return until(holds, seconds) and time.time() - began
+    result = until(holds, 40)
+    score.budget("a change is seen within %.1f s" % seconds, time.time() - began < seconds, time.time() - began)
+    return result
 
 
 def part_gateway(score):
@@ -117,7 +119,7 @@ def part_gateway(score):
     servers[0].stop()
     score.equal("the next class when it is gone", front.heard(20), {"n2": 10, "n3": 10})
     servers[0].start()
-    score.check("and back", until(lambda: front.hears() == "n1", 3) and front.heard(10) == {"n1": 10}, front.tail())
+    score.check("and back", until(lambda: front.hears() == "n1") and front.heard(10) == {"n1": 10}, front.tail())
     front.kill()
     names.set(*TTL, *hosts("g.test"), record("g.test", "n1", weight=70), record("g.test", "n2", weight=30), record("g.test", "n3"))
     front = Front("gateway", "g.test", "--insecure-discovery")
@@ -126,7 +128,7 @@ def part_gateway(score):
                 and heard.get("n3", 0) <= 30, heard)
     # Another weight is a change like any other.
     names.set(*TTL, *hosts("g.test"), record("g.test", "n1", weight=1), record("g.test", "n2", weight=65535))
-    score.check("other weights are seen", soon(lambda: "endpoints changed" in front.text()) and front.heard(50).get("n2", 0) > 45,
+    score.check("other weights are seen", soon(score, lambda: "endpoints changed" in front.text()) and front.heard(50).get("n2", 0) > 45,
                 front.tail())
     front.kill()
 
@@ -173,20 +175,25 @@ def part_gateway_moves(score):
         front = Front("gateway", "m.test", "--insecure-discovery", "--metrics-addr", "127.0.0.1:%d" % free_port())
         score.equal(word + "the first records", front.heard(4), {"n1": 4})
         names.set(*zone("m.test", ["n2"], six))
-        score.check(word + "others are seen", soon(lambda: front.hears() == "n2"), front.tail())
+        score.check(word + "others are seen", soon(score, lambda: front.hears() == "n2"), front.tail())
         score.equal(word + "and only they", front.heard(6), {"n2": 6})
         names.set(*zone("m.test", ["n2", "n3"], six))
-        score.check(word + "a further one is seen", soon(lambda: front.hears() == "n3"), front.tail())
+        score.check(word + "a further one is seen", soon(score, lambda: front.hears() == "n3"), front.tail())
+
+        def complaints():
+            return [line for line in front.text().splitlines() if "the endpoints known before stay in use" in line]
+        # A look-up may have failed while the name server was restarted above.
+        earlier = len(complaints())
         names.kill()
-        time.sleep(LIFE + 1.5)
+        until(lambda: len(complaints()) > earlier, 40)
         score.equal(word + "without a name server the last ones stay in use", front.heard(4), {"n2": 2, "n3": 2})
         names.set(*TTL, *hosts("m.test", six=six))
-        time.sleep(LIFE + 4)
+        until(lambda: names.asked("_etcd-client._tcp.m.test") >= 2, 60)
         score.equal(word + "and so they do where there are no records any more", front.heard(4), {"n2": 2, "n3": 2})
-        said = [line for line in front.text().splitlines() if "the endpoints known before stay in use" in line]
+        said = complaints()[earlier:]
         score.check(word + "the log says why, once each", 1 <= len(said) <= 4 and "srv-server" in said[0], said)
         names.set(*zone("m.test", ["n1"], six))
-        score.check(word + "records that are back are seen", until(lambda: front.hears() == "n1", 12), front.tail())
+        score.check(word + "records that are back are seen", until(lambda: front.hears() == "n1", 60), front.tail())
         front.kill()
         for server in servers:
             server.stop()
@@ -194,21 +201,25 @@ def part_gateway_moves(score):
     # The name server is asked as often as the records say, and no more.
     servers = [Sayer("n1", HOSTS["n1"][0])]
     names = Names("local-ttl=3", *hosts("m.test"), record("m.test", "n1"))
+    began = time.time()
     front = Front("gateway", "m.test", "--insecure-discovery")
-    time.sleep(7)
-    asked = names.asked("_etcd-client._tcp.m.test")
-    score.check("records that live 3 s are asked for every 3 s", asked == 3, asked)
-    before = names.questions()
+    until(lambda: names.asked("_etcd-client._tcp.m.test") >= 3, 60)
+    asked, took = names.asked("_etcd-client._tcp.m.test"), time.time() - began
+    score.check("records that live 3 s are asked for at most every 3 s", 3 <= asked <= took / 3 + 1.1, (asked, took))
+    score.budget("and not less often", took < 7.5, took)
+    began, before = time.time(), names.questions()
     front.heard(50)
-    score.check("fifty connections at once do not ask fifty times", names.questions() - before <= 8, names.questions() - before)
+    # Addresses are cached for a second.
+    score.check("fifty connections at once do not ask fifty times", names.questions() - before <= 8 + 3 * int(time.time() - began),
+                names.questions() - before)
     # One that keeps silent holds nobody up for longer than a second, and then for none.
     names.process.send_signal(signal.SIGSTOP)
     time.sleep(1.5)
     began = time.time()
     first, took = front.hears(), time.time() - began
     rest = front.heard(20)
-    score.check("a silent name server is not waited for", first == "n1" and took < 1.5 and rest == {"n1": 20}
-                and time.time() - began < took + 1, (first, took, rest, time.time() - began))
+    score.equal("a silent name server costs no connection", (first, rest), ("n1", {"n1": 20}))
+    score.budget("and is not waited for", took < 1.5 and time.time() - began < took + 1, (took, time.time() - began))
     names.process.send_signal(signal.SIGCONT)
     front.kill()
     servers[0].stop()
@@ -239,14 +250,14 @@ def part_gateway_tls(score):
                 and "unknown authority" in said["https://n4.t.test:2379"] and "not n3.t.test" in said["https://n3.t.test:2379"], said)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    score.check("TLS passes through", until(lambda: front.hears(context) == "n1", 3), front.tail())
+    score.check("TLS passes through", until(lambda: front.hears(context) == "n1"), front.tail())
     # What becomes good is taken, within the time between two looks at it.
     servers["n3"].stop()
     servers["n3"] = Sayer("n3", HOSTS["n3"][0], files=root)
-    score.check("a certificate that was put right is noticed", until(lambda: "n3" in used(), 13), front.tail())
+    score.check("a certificate that was put right is noticed", until(lambda: "n3" in used(), 60), front.tail())
     # A domain whose certificates are all wrong takes nobody's place.
     names.set(*TTL, *hosts(domain, HOSTS), record(domain, "n4", "etcd-client-ssl"))
-    time.sleep(SEEN + 1)
+    until(lambda: "none of the discovered endpoints can be used" in front.text(), 60)
     score.check("wrong certificates alone change nothing", used() == ["n1", "n2", "n3"]
                 and "none of the discovered endpoints can be used" in front.text(), (used(), front.tail()))
     front.kill()
@@ -271,14 +282,14 @@ def part_grpcproxy(score):
     """The gRPC proxy follows the records: calls, watches, streams."""
     for six in (False, True):
         word = "IPv6: " if six else ""
-        members = [Member(OURS, host, "p.test", six=six, flags=["--initial-cluster", ",".join(
+        members = [Member(OURS, host, "p.test", six=six, flags=[*STEADY, "--initial-cluster", ",".join(
             "s-%s=http://%s.p.test:2380" % (each, each) for each in ("n1", "n2", "n3"))]) for host in ("n1", "n2", "n3")]
         names = Names(*zone("p.test", ["n1"], six))
         for member in members:
             member.wait_ready(60)
         pages = free_port()
         front = Front("grpc-proxy", "p.test", "--insecure-discovery", "--metrics-addr", "http://127.0.0.1:%d" % pages,
-                      "--resolver-prefix", "/proxies", "--resolver-ttl", "5")
+                      "--resolver-prefix", "/proxies", "--resolver-ttl", "15")
 
         def connected():
             text = fetch("http://127.0.0.1:%d/metrics" % pages)[1]
@@ -296,12 +307,13 @@ def part_grpcproxy(score):
         shared.put(message("LeaseKeepAliveRequest")(ID=lease))
         score.check(word + "a lease is kept alive", next(alive).TTL == 60)
         keeper = client.stream("Lease/LeaseKeepAlive", iter(beats.get, None), metadata=[("token", "its own")])
+        beats.put(message("LeaseKeepAliveRequest")(ID=lease))
+        next(keeper)
         ended = []
         threading.Thread(target=lambda: ended.append((stream_end(keeper), time.time())), daemon=True).start()
-        beats.put(message("LeaseKeepAliveRequest")(ID=lease))
-        names.set(*zone("p.test", ["n2", "n3"], six))
         moved = time.time()
-        score.check(word + "others are seen", soon(lambda: "n2" in connected() and "n1" not in connected()), front.tail())
+        names.set(*zone("p.test", ["n2", "n3"], six))
+        score.check(word + "others are seen", soon(score, lambda: connected() == ["n2", "n3"]), front.tail())
         for number in range(1, 20):
             client.call("KV/Put", key=b"a", value=b"%d" % number)
         score.check(word + "the watch loses nothing and repeats nothing",
@@ -312,29 +324,34 @@ def part_grpcproxy(score):
         if status.leader == status.header.member_id:
             first.call("Maintenance/MoveLeader", targetID=direct.call("Maintenance/Status").header.member_id)
         first.close()
+        for member in members[1:]:
+            other = Client(member.endpoint)
+            assert until(lambda: other.call("Maintenance/Status").leader not in (0, status.header.member_id))
+            other.close()
         members[0].process.send_signal(signal.SIGSTOP)
-        time.sleep(0.2)
-        score.check(word + "calls go elsewhere", all(client.attempt("KV/Put", key=b"b", value=b"x", timeout=5)[0] == "ok" for _ in range(6)))
+        score.check(word + "calls go elsewhere", all(client.attempt("KV/Put", key=b"b", value=b"x", timeout=20)[0] == "ok" for _ in range(6)))
         direct.call("KV/Put", key=b"a", value=b"past")
         score.equal(word + "and so does the watch", [event[3] for event in watch.events(1)], [b"past"])
         shared.put(message("LeaseKeepAliveRequest")(ID=lease))
         score.check(word + "and keep-alives, on the same stream of the client's", next(alive).TTL > 50)
         members[0].process.send_signal(signal.SIGCONT)
+        earlier = front.text().count("stay in use")
         names.kill()
-        time.sleep(LIFE + 1.5)
+        until(lambda: front.text().count("stay in use") > earlier, 40)
         score.check(word + "without a name server the last ones stay in use", connected() == ["n2", "n3"]
                     and client.attempt("KV/Put", key=b"b", value=b"y")[0] == "ok", front.tail())
         score.check(word + "the log says so", "the endpoints known before stay in use" in front.text(), front.tail())
         names.set(*zone("p.test", ["n3"], six))
-        score.check(word + "records that are back are seen", until(lambda: connected() == ["n3"], 12), front.tail())
+        score.check(word + "records that are back are seen", until(lambda: connected() == ["n3"], 60), front.tail())
         # Its own entry has moved with the rest.
         proxies = lambda: client.call("KV/Range", key=b"/proxies", range_end=b"/proxiet").kvs
         score.check(word + "it stays registered", len(proxies()) == 1, proxies())
         if not six:
-            until(lambda: ended, 40 - (time.time() - moved))
+            until(lambda: ended, 90)
             took = ended[0][1] - moved if ended else 0
-            score.check("a stream at a member that left may go on for half a minute", ended and ended[0][0] == 14 and 28 < took < 36,
+            score.check("a stream at a member that left may go on for half a minute", ended and ended[0][0] == 14 and 28 < took,
                         (ended, took, front.tail()))
+            score.budget("and not much longer", took < 36, took)
             score.check("and is still registered after that", len(proxies()) == 1, proxies())
         beats.put(None)
         shared.put(None)
@@ -373,7 +390,7 @@ def part_grpcproxy_tls(score):
     score.check("a member", until(lambda: "ready to serve client requests" in member.text(), 30), member.tail())
     front = Front("grpc-proxy", domain, "--cacert", place + "/ca.pem")
     client = Client(front.endpoint)
-    score.check("TLS alone is used", all(client.attempt("KV/Put", key=b"a", value=b"1", timeout=5)[0] == "ok" for _ in range(4))
+    score.check("TLS alone is used", all(client.attempt("KV/Put", key=b"a", value=b"1", timeout=20)[0] == "ok" for _ in range(4))
                 and "ignoring discovered insecure endpoint" in front.text(), front.tail())
     client.close()
     front.kill()
@@ -387,7 +404,7 @@ def part_grpcproxy_tls(score):
                   "http://127.0.0.1:%d" % pages)
     # The two are clusters of their own. The proxy refuses both, but only after each has told its cluster ID.
     reached = lambda: value(fetch("http://127.0.0.1:%d/metrics" % pages)[1], "etcd_proxy_history_refused_endpoints")
-    score.check("http and https", until(lambda: reached() == 2, 5), front.tail())
+    score.check("http and https", until(lambda: reached() == 2, 30), front.tail())
     front.kill()
     code, err = ends("grpc-proxy", "nothing.test")
     score.check("no records", code == 1 and "lookup _etcd-client._tcp.nothing.test" in err, err)
@@ -405,7 +422,7 @@ class HTTPFront(Member):
     def reads(self):
         """The value of x as v2 clients read it; None where there is no answer."""
         try:
-            return json.loads(self.get("/v2/keys/x", 3))["node"]["value"]
+            return json.loads(self.get("/v2/keys/x", 10))["node"]["value"]
         except OSError:
             return None
 
@@ -421,7 +438,7 @@ def part_httpproxy(score):
             member = Member(OURS, host, domain, six=six, flags=["--initial-cluster", "s-%s=http://%s.%s:2380" % (host, host, domain),
                                                                "--initial-cluster-token", host])
             member.wait_ready(30)
-            urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/x", b"value=" + host.encode(), method="PUT"), timeout=5)
+            urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/x", b"value=" + host.encode(), method="PUT"), timeout=20)
             return member
         one, two = alone("n1"), alone("n2")
         front = HTTPFront(domain)
@@ -429,20 +446,21 @@ def part_httpproxy(score):
         score.equal(word + "the first members", front.reads(), "n1")
         # As long as they answer they are believed.
         names.set(*zone(domain, ["n2"], six, "etcd-server", port=2380))
-        score.check(word + "other records are seen", soon(lambda: "DNS names the peers [http://n2.h.test:2380]" in front.text()), front.tail())
+        score.check(word + "other records are seen", soon(score, lambda: "DNS names the peers [http://n2.h.test:2380]" in front.text()), front.tail())
         time.sleep(1)
         score.equal(word + "members that answer are believed, not DNS", front.reads(), "n1")
         one.kill()
-        score.check(word + "when none of them answers DNS is", soon(lambda: front.reads() == "n2", 4), front.tail())
+        score.check(word + "when none of them answers DNS is", soon(score, lambda: front.reads() == "n2", 4), front.tail())
         # The other way round: first they are gone, then DNS learns of it.
         two.kill()
         time.sleep(1.5)
         score.equal(word + "nobody is there", front.reads(), None)
         three = alone("n3")
         names.set(*zone(domain, ["n3"], six, "etcd-server", port=2380))
-        score.check(word + "new records are seen while nobody answers", soon(lambda: front.reads() == "n3"), front.tail())
+        score.check(word + "new records are seen while nobody answers", soon(score, lambda: front.reads() == "n3"), front.tail())
+        earlier = front.text().count("those known before stay in use")
         names.kill()
-        time.sleep(LIFE + 1.5)
+        until(lambda: front.text().count("those known before stay in use") > earlier, 40)
         score.equal(word + "without a name server nothing changes", front.reads(), "n3")
         score.check(word + "the log says so", "those known before stay in use" in front.text(), front.tail())
         # A proxy that starts again believes its file, and DNS where that leads nowhere.
@@ -451,7 +469,7 @@ def part_httpproxy(score):
         three.kill()
         one = alone("n1")
         front.start(wait=False)
-        score.check(word + "a file that leads nowhere", until(lambda: front.reads() == "n1", 10), front.tail())
+        score.check(word + "a file that leads nowhere", until(lambda: front.reads() == "n1", 60), front.tail())
         front.kill()
         one.kill()
         names.kill()

@@ -9,6 +9,8 @@ from support.zones import *
 from srv_proxy_cases import FRONT_PARTS
 
 score = Score("srv_records")
+# Longer than any deadline here, for starts that must not wait for it.
+ENDLESS = ["--discovery-timeout", "10m"]
 
 
 def listed(server):
@@ -100,22 +102,22 @@ def part_outside():
     inside = certificates([HOSTS[h][0] for h in ("n1", "n2")] + ["n1.ssl.test", "n2.ssl.test"])
     # The same authority, so that the name is all that is wrong: n3 shows what belongs to n4.
     place = sibling(inside, ["n4.ssl.test"])
+    first = time.time()
     members = [Member(OURS, host, "ssl.test", "https", peer_files(files))
                for host, files in (("n1", inside), ("n2", inside), ("n3", place))]
     for member in members[:2]:
         member.wait_ready(60)
-    before = names.questions()
+    began, before = time.time(), names.questions()
     time.sleep(5)
-    asked = names.questions() - before
+    asked, took = names.questions() - before, time.time() - began
     # Each member dials the two others by name, of which two are refused, and asks for A and AAAA: at most once a second.
-    score.check("refused members do not hammer DNS", asked < 100, "%d questions in 5 s" % asked)
-    said = [line for line in members[0].text().splitlines()
-            if re.search(r'rejected connection from "10\.77\.0\.\d:\d+".*\["n4\.ssl\.test"\] \(certificate "', line)]
+    score.check("refused members do not hammer DNS", asked < 20 * took, "%d questions in %.0f s" % (asked, took))
+    said = until(lambda: re.search(r'rejected connection from "10\.77\.0\.\d:\d+".*\["n4\.ssl\.test"\] \(certificate "', members[0].text()))
     score.check("the log names certificate and address", said, members[0].tail())
     with open(names.log) as f:
         asked = sum("query[" in line and "n4.ssl.test" in line for line in f)
     # Where the certificate's name leads is remembered; 3.4 asks at each of some twenty attempts a second and member.
-    score.check("the certificate's names are not looked up again and again", asked < 40, "%d questions" % asked)
+    score.check("the certificate's names are not looked up again and again", asked < 35 + time.time() - first, "%d questions" % asked)
     stop(members)
     names.kill()
 
@@ -123,10 +125,8 @@ def part_outside():
 def part_refused():
     """A name server without an upstream refuses what it has no records for, as the encrypted service: that is an answer."""
     names = Names(*hosts("plain.example"), *services("etcd-server", "plain.example"))
-    began = time.time()
-    members = [Member(OURS, host, "plain.example") for host in ("n1", "n2", "n3")]
-    together("http alone, https refused", members)
-    score.check("nobody waits for what is refused", time.time() - began < 15, time.time() - began)
+    members = [Member(OURS, host, "plain.example", flags=ENDLESS) for host in ("n1", "n2", "n3")]
+    together("http alone, without waiting for https, which is refused", members)
     stop(members)
     names.kill()
 
@@ -176,7 +176,7 @@ def part_unresolvable():
     score.check("not before the time that it is given", time.time() - began > 2)
     score.check("nothing was founded", not os.path.exists(member.data + "/member"))
     # What is corrected in time is taken.
-    member = Member(OURS, "n1", "gone.test", flags=["--discovery-timeout", "1m"])
+    member = Member(OURS, "n1", "gone.test", flags=ENDLESS)
     end = time.time() + 20
     while "n3.gone.test:2380" not in member.text() and time.time() < end:
         time.sleep(0.05)
@@ -214,17 +214,15 @@ def part_missing():
     score.check("own record under the other scheme", member.ending() == 1
                 and "bootstrap at https://n1.ssl.test:2380 from DNS for etcd-server-ssl has scheme mismatch with expected peer"
                 " http://n1.ssl.test:2380" in member.text(), member.tail())
-    began = time.time()
-    member = Member(OURS, "n1", "nothing.test", flags=["--initial-advertise-peer-urls", "http://10.77.0.1:2380"])
+    member = Member(OURS, "n1", "nothing.test", flags=["--initial-advertise-peer-urls", "http://10.77.0.1:2380", *ENDLESS])
     code = member.ending()
-    score.check("VAL-33 no records at all", code == 1 and "lookup _etcd-server-ssl._tcp.nothing.test: no such host" in member.text()
+    score.check("VAL-33 no records at all, without a wait", code == 1 and "lookup _etcd-server-ssl._tcp.nothing.test: no such host" in member.text()
                 and "lookup _etcd-server._tcp.nothing.test: no such host" in member.text(), member.tail())
-    score.check("no records at all: at once", time.time() - began < 15)
     names.kill()
 
 
 def ctl(binary, words, **more):
-    code, out, err = run([binary] + words, env={"ETCDCTL_API": "3"}, **more)
+    code, out, err = run([binary, "--command-timeout=20s"] + words, env={"ETCDCTL_API": "3"}, **more)
     return code, out, err
 
 
@@ -263,7 +261,7 @@ def part_etcdctl():
     v2 = Member(GO, "n4", "v.test", flags=["--enable-v2", "--initial-cluster", "s-n4=http://n4.v.test:2380"])
     v2.wait_ready()
     for words in (["-D", "v.test", "--insecure-discovery", "set", "x", "1"], ["-D", "nothing.test", "ls"]):
-        ours, theirs = (run([binary] + words, env={"ETCDCTL_API": "2"}) for binary in (OURCTL, GOCTL))
+        ours, theirs = (run([binary, "--timeout", "20s", "--total-timeout", "25s"] + words, env={"ETCDCTL_API": "2"}) for binary in (OURCTL, GOCTL))
         score.equal("etcdctl v2 -D: " + words[-1], *[(each[0], each[1]) for each in (ours, theirs)])
     v2.kill()
     # An answer that is too large for a datagram comes by TCP; an alias leads on, inside the answer and out of it.

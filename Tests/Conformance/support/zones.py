@@ -3,6 +3,7 @@
 A script of these starts itself again inside of a network namespace that it makes (`within`), where /etc/resolv.conf names
 Debian's dnsmasq; without the right to make one everything is skipped.
 """
+from support.clusters import STEADY
 from support.lib import *
 from support.lib import _running
 
@@ -25,10 +26,11 @@ class Names:
             f.write("\n".join(["no-resolv", "no-hosts", "local=/test/", "bind-interfaces", "listen-address=127.0.0.1",
                                "user=root", "pid-file=", "log-queries", "log-facility=" + path + ".log"] + list(lines)) + "\n")
         self.log = path + ".log"
+        open(self.log, "w").close()
         self.process = subprocess.Popen([DNSMASQ, "--keep-in-foreground", "--conf-file=" + path],
                                         stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         started(self)
-        end = time.time() + 10
+        end = time.time() + 60
         while time.time() < end:
             with socket.socket() as probe:
                 if probe.connect_ex(("127.0.0.1", 53)) == 0:
@@ -78,13 +80,13 @@ class Member(Server):
         words = [self.binary, "--name", self.name, "--data-dir", self.data, "--listen-client-urls", self.url,
                  "--advertise-client-urls", self.url, "--listen-peer-urls", "%s://%s:2380" % (self.scheme, self.address),
                  "--initial-advertise-peer-urls", self.advertise] + self.flags
-        return words if "--initial-cluster" in words else words + ["--discovery-srv", self.domain]
+        return words if "--initial-cluster" in words else words + ["--discovery-srv", self.domain, *STEADY]
 
     def text(self):
         with open(self.log, "rb") as f:
             return f.read().decode("utf-8", "replace")
 
-    def ending(self, seconds=40):
+    def ending(self, seconds=90):
         try:
             code = self.process.wait(seconds)
         except subprocess.TimeoutExpired:
@@ -141,7 +143,7 @@ def within():
     try:
         os.makedirs(place)
         with open(os.path.join(place, "resolv.conf"), "w") as f:
-            f.write("nameserver 127.0.0.1\noptions timeout:1 attempts:2\n")
+            f.write("nameserver 127.0.0.1\noptions timeout:1 attempts:5\n")
         code, _, err = run(["ip", "netns", "exec", name, "true"])
         if code != 0:
             print("SKIPPED: network namespaces cannot be entered here (%s)" % err.strip())
