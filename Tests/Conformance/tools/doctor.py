@@ -3,7 +3,6 @@
 What a remedy does on a member's machine goes to stand-ins of `systemctl` and `timedatectl`: they do to the member of this test what the real
 ones do to a service.
 """
-import concurrent.futures
 import fcntl, pty, select, termios
 from support import damage
 from support.pki import make, root
@@ -17,6 +16,10 @@ need(OURS, "our etcd")
 need(OURCTL, "our etcdctl")
 # A busy disk of this machine is no fault of the members.
 CALM = ["--unsafe-no-fsync"]
+# Nor must a stalled member cause an election. The variable also reaches members that are started by a printed command.
+os.environ["ETCD_ELECTION_TIMEOUT"] = STEADY[1]
+# The doctor waits three seconds to authenticate.
+WITH_USERS = CALM + ["--bcrypt-cost", "4"]
 
 
 class Doctor:
@@ -50,8 +53,8 @@ class Doctor:
 
     def finds(self, name, subject, member, *words):
         """The finding that the doctor must report, with these words in its text."""
-        found = until(lambda: [f for f in self.findings(subject) if f["member"] == member and all(word in f["text"] for word in words)])
-        self.score.check(name + ": it is named", found, self.run()[1])
+        found = until(lambda: [f for f in self.findings(subject) if f["member"] == member and all(word in f["text"] for word in words)], 60)
+        self.score.check(name + ": it is named", found, found or self.run()[1])
         return found[0] if found else {"remedy": []}
 
     def follow(self, name, finding, number=0):
@@ -72,7 +75,14 @@ class Doctor:
             self.score.check(name + ": the remedy runs as printed", run.ends() == 0, run.said + member.tail())
 
     def is_mended(self, name, subject):
-        self.score.check(name + ": it is mended", until(lambda: not self.findings(subject), 30), self.run()[1])
+        is_mended = until(lambda: not self.findings(subject), 60)
+        self.score.check(name + ": it is mended", is_mended, is_mended or self.run()[1])
+
+    def wait_settled(self):
+        """Waits until a new cluster has agreed on its version, and every member has applied that."""
+        assert until(lambda: not any(re.search('not_decided|"3.0.0"', member.get("/version")) for member in self.cluster.members), 60)
+        self.cluster.await_links()
+        self.cluster.catch_up()
 
 
 def words_of(finding):
@@ -83,6 +93,7 @@ def members(score):
     """Members that are down, cut off, new, or differently set."""
     cluster = Cluster([OURS] * 3, flags=CALM)
     doctor = Doctor(score, cluster)
+    doctor.wait_settled()
     leader = cluster.leader()
     code, out, err = doctor.run()
     score.check("a healthy cluster gets one line", (code, out.count("\n"), err) == (0, 1, "") and
@@ -121,7 +132,7 @@ def members(score):
     doctor.is_mended("both", None)
 
     cluster.retry("Cluster/MemberAdd", message("MemberAddRequest")(peerURLs=["http://127.0.0.1:2"]))
-    added = next(m.ID for m in cluster.members[0].call("Cluster/MemberList").members if not m.name)
+    added = next(m.ID for m in cluster.members[0].call("Cluster/MemberList", linearizable=True).members if not m.name)
     doctor.follow("a member never started", doctor.finds("a member never started", "reachability", "%x" % added, "has never started"))
     doctor.is_mended("a member never started", None)
 
@@ -147,7 +158,7 @@ def stores(score):
             doctor.finds("the quota is near", "quota", cluster.members[0].name, "of the quota of 17 MB")
     while client.attempt("KV/Put", key=b"same", value=os.urandom(250000))[0] == "ok":
         pass
-    finding = doctor.findings("alarm")
+    finding = until(lambda: doctor.findings("alarm"))
     score.check("the quota is reached: it is named", finding and "NOSPACE" in finding[0]["text"], finding)
     doctor.follow("the quota is reached", finding[0])
     doctor.is_mended("the quota is reached", None)
@@ -197,10 +208,9 @@ def changes(score):
     doctor.is_mended("versions differ", "version")
 
     writer = next(m for m in cluster.members if m is not odd)
+    cluster.lead(writer)
     odd.process.send_signal(signal.SIGSTOP)
-    client, put = Client(writer.endpoint), message("PutRequest")(key=b"a", value=b"b")
-    with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        list(pool.map(lambda _: client.call("KV/Put", put), range(6000)))
+    put_many(writer, 6000)
     faults.set("sync", 8000)
     odd.process.send_signal(signal.SIGCONT)
     doctor.finds("a member is behind", "lag", odd.name, "entries behind")
@@ -209,7 +219,7 @@ def changes(score):
 
     for _ in range(7):
         leader = cluster.leader()
-        leader.call("Maintenance/MoveLeader", targetID=next(m for m in cluster.members if m is not leader).member_id)
+        cluster.lead(next(m for m in cluster.members if m is not leader))
     finding = doctor.finds("the leader changes often", "leader", "", "times in the last hour")
     score.check("the leader changes often: it is said what to look at", "network" in words_of(finding) or "disk" in words_of(finding), finding)
 
@@ -309,10 +319,10 @@ def cut_off(score):
     for member in cluster.members[:2]:
         member.stop()
         member.start(wait=False)
-    finding = doctor.finds("a member is cut off", "leader", "m2", "has no leader")
+    finding = doctor.finds("a member is cut off", "leader", "m2", "has no leader", "x509: ")
     score.check("a member is cut off: the addresses to reach are named", all(m.peer_url in words_of(finding) for m in cluster.members[:2]), finding)
     score.check("a member is cut off: the others tell why", "x509: " in finding["text"], finding)
-    own = until(lambda: [page for page in [odd.get("/diagnosis/cluster")] if str(json.loads(page)["findings"]).count("connections to it fail") == 2])
+    own = until(lambda: [page for page in [odd.get("/diagnosis/cluster")] if str(json.loads(page)["findings"]).count("connections to it fail") == 2], 60)
     score.check("a member is cut off: it does not take the others for stopped", own and "start m" not in own[0] and "--force" not in own[0], own)
     odd.stop()
     odd.start(wait=False)
@@ -324,7 +334,7 @@ def cut_off(score):
 
 def users(score):
     """With authentication on, a user without the role root learns less, and is told so. Passwords are not printed."""
-    cluster = Cluster([OURS], flags=CALM)
+    cluster = Cluster([OURS], flags=WITH_USERS)
     client = Client(cluster.members[0].endpoint)
     client.call("Auth/UserAdd", name="root", password="secret")
     client.call("Auth/UserGrantRole", user="root", role="root")
@@ -348,22 +358,27 @@ def users(score):
 
 def users_without_quorum(score):
     """Nobody can sign in, and the member that is left answers no call of a stranger."""
-    cluster = Cluster([OURS] * 3, flags=CALM)
+    cluster = Cluster([OURS] * 3, flags=WITH_USERS)
     client = Client(cluster.members[0].endpoint)
     client.call("Auth/UserAdd", name="root", password="secret")
     client.call("Auth/UserGrantRole", user="root", role="root")
     client.call("Auth/AuthEnable", message("AuthEnableRequest")())
     for member in cluster.members[1:]:
         member.kill()
-    code, out, err = Doctor(score, cluster, ["--user", "root:secret", "--command-timeout", "1s"]).run()
+    doctor = Doctor(score, cluster, ["--user", "root:secret", "--command-timeout", "1s"])
+    err = doctor.run()[2]
+    score.check("root is not told to name a user before the member has noticed", "name a user" not in err, err)
+    assert until(lambda: cluster.members[0].metric("etcd_server_has_leader") == 0, 60)
+    code, out, err = doctor.run()
     score.check("root learns that the quorum is lost", "no quorum: 1 of 3 members reply" in out and "m1 and m2: does not reply" in out, (out, err))
 
 
 def originals_members(score):
     """Members of Go etcd say less; what they say is used."""
     need(GO, "Debian's etcd-server")
-    cluster = Cluster([GO] * 3)
+    cluster = Cluster([GO] * 3, flags=CALM)
     doctor = Doctor(score, cluster)
+    doctor.wait_settled()
     code, out, err = doctor.run()
     score.check("healthy Go members", code == 0 and out.startswith("healthy: 3 members, leader "), (code, out, err))
     score.check("what they do not tell is named", "not checked: disks, clocks" in out, out)
@@ -379,6 +394,7 @@ def originals_members(score):
 def proxies(score):
     """A gRPC proxy lists itself as the only member."""
     cluster = Cluster([OURS] * 3, flags=CALM)
+    Doctor(score, cluster).wait_settled()
     front = proxy(OURS, cluster.endpoints, "--mirror", "all", "--data-dir", scratch("proxy"))
     words = [OURCTL, "--endpoints", front.endpoint, "doctor"]
     code, out, err = run(words)
@@ -397,7 +413,7 @@ def tokens(score):
     odd.data, odd.flags = scratch("data"), ["--initial-cluster-token", "another"]
     odd.start(wait=False)
     Doctor(score, cluster).finds("another token", "reachability", "m2", "--initial-cluster-token")
-    score.check("its own log names it with the lost quorum", until(lambda: re.search("Missing: m0 .*--initial-cluster-token", odd.tail(99))))
+    score.check("its own log names it with the lost quorum", until(lambda: re.search("Missing: m0 .*--initial-cluster-token", odd.tail(99)), 60))
 
 
 class Watching:
@@ -420,12 +436,12 @@ class Watching:
         """The newest report, as soon as one of its findings has these words; with None, as soon as it has none."""
         def fits(report):
             return any(words in finding["text"] for finding in report["findings"]) if words else not report["findings"]
-        return until(lambda: next(filter(fits, self.reports()[-1:]), None), 30)
+        return until(lambda: next(filter(fits, self.reports()[-1:]), None), 60)
 
 
 def watching(score):
     """With users, from one endpoint and through a proxy, across the loss of all members."""
-    cluster = Cluster([OURS] * 3, flags=CALM)
+    cluster = Cluster([OURS] * 3, flags=WITH_USERS)
     first = cluster.members[0]
     client = Client(first.endpoint)
     client.call("Auth/UserAdd", name="root", password="secret")
@@ -442,7 +458,7 @@ def watching(score):
 
     def rounds(count):
         goal = calls("Status") + 3 * count
-        assert until(lambda: calls("Status") >= goal)
+        assert until(lambda: calls("Status") >= goal, 60)
     # The events of the start reach all members within some seconds.
     until(lambda: len({json.dumps(json.loads(run([OURCTL, "--endpoints", m.endpoint, "--user", "root:secret", "events", "-w", "json"])[1]))
                        for m in cluster.members}) == 1)
@@ -479,7 +495,7 @@ def screen(score):
             while select.select([ours], [], [], 0)[0]:
                 seen.extend(os.read(ours, 65536))
             return words in seen
-        return until(read)
+        return until(read, 60)
     resize(24, 100)
     process = subprocess.Popen([OURCTL, "--endpoints", cluster.endpoints, "doctor", "--watch"], stdin=theirs, stdout=theirs, stderr=theirs,
                                env={**os.environ, "TERM": "xterm"})

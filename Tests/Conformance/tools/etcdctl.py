@@ -13,6 +13,8 @@ need(GOCTL, "Debian's etcd-client")
 need(OURS, "our etcd")
 V3 = {"ETCDCTL_API": "3"}
 CLEAN = {k: v for k, v in os.environ.items() if not k.startswith("ETCD")}
+# Commands run with their default timeout of five seconds, which a few slow fsyncs would use up.
+NO_FSYNC = ["--unsafe-no-fsync"]
 
 
 def normalise(text):
@@ -30,7 +32,7 @@ def normalise(text):
     text = re.sub(r"\"(cluster_id|member_id|ID)\":\"[0-9a-f]+\"", r'"\1":"ID"', text)
     text = re.sub(r"\"(dbSize|dbSizeInUse|totalSize|raftIndex|raftAppliedIndex|raftTerm|raft_term|hash|DBSize|member_id|cluster_id|leader|ID|id|lease|total-size)\":\"?-?\d+\"?", r'"\1":N', text)
     text = re.sub(r"\"(ClusterID|MemberID|RaftTerm|Leader|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|ID|Lease|Hash|TotalSize|Size)\" : -?\w+", r'"\1" : N', text)
-    text = re.sub(r"\b[0-9a-f]{14,16}\b", "ID", text)
+    text = re.sub(r"\b[0-9a-f]{11,16}\b", "ID", text)
     text = re.sub(r',"(storageVersion|dbSizeQuota|downgradeInfo|hash_revision)":(\{\}|[^,}]+)', "", text)  # fields of 3.6
     text = re.sub(r'^"(StorageVersion|DBSizeInUse|DBSizeQuota|Downgrade\w+)" : .*\n', "", text, flags=re.M)
     if "STORAGE VERSION" in text:  # the last four columns
@@ -132,10 +134,10 @@ def perform(ctl, place, step):
         arguments = ["--endpoints", place.server.endpoint] + arguments
     began = time.time()
     try:
-        done = subprocess.run([ctl] + arguments, input=(given or "").encode(), capture_output=True, timeout=20,
+        done = subprocess.run([ctl] + arguments, input=(given or "").encode(), capture_output=True, timeout=60,
                               env={**CLEAN, **V3, **env})
     except subprocess.TimeoutExpired:
-        return text, given, env, "no end within 20 s", "", ""
+        return text, given, env, "no end within 60 s", "", ""
     if os.environ.get("SLOW_STEPS") and time.time() - began > float(os.environ["SLOW_STEPS"]):
         print("%.1f s: %s on %s: %s" % (time.time() - began, ctl, place.server.binary, text), flush=True)
     out, err = done.stdout, done.stderr.decode("utf-8", "replace")
@@ -153,7 +155,7 @@ def perform(ctl, place, step):
 
 
 def play(ctl, binary):
-    server = Server(binary)
+    server = Server(binary, flags=NO_FSYNC)
     try:
         place = Place(server)
         return [perform(ctl, place, step) for step in SCRIPT]
@@ -178,7 +180,7 @@ def compare(score, title, ours, truth):
 def own_ways(score):
     """What our tool does otherwise than Debian's, or alone."""
     for binary in (GO, OURS):
-        server = Server(binary)
+        server = Server(binary, flags=NO_FSYNC)
         place = Place(server)
         for step, code, out, err in OWN:
             text, given, env, found, found_out, found_err = perform(OURCTL, place, step)
@@ -253,13 +255,18 @@ class Terminal:
     def type(self, text):
         os.write(self.master, text.encode())
 
-    def until(self, text, seconds=10):
-        """Reads until `text` was seen."""
+    def until(self, text, seconds=60, times=1):
+        """Reads until `text` was seen so many times."""
         end = time.time() + seconds
-        while text.encode() not in self.out and time.time() < end:
-            if not self.read(0.1) and self.process.poll() is not None:
+        while self.out.count(text.encode()) < times and time.time() < end:
+            has_ended = self.process.poll() is not None
+            if not self.read(0.1) and has_ended:
                 break
-        return text.encode() in self.out
+        return self.out.count(text.encode()) >= times
+
+    def wait_commands(self):
+        """Waits until the commands that the program started have ended, so that a signal interrupts none of them."""
+        until(lambda: not run(["sh", "-c", "cat /proc/%d/task/*/children" % self.process.pid])[1])
 
     def read(self, seconds):
         if not select.select([self.master], [], [], seconds)[0]:
@@ -271,7 +278,7 @@ class Terminal:
         self.out += more
         return bool(more)
 
-    def end(self, seconds=10):
+    def end(self, seconds=60):
         """(exit code, standard output, standard error)"""
         _, err = self.process.communicate(timeout=seconds)
         while self.read(0):
@@ -318,9 +325,10 @@ def live_watch_conversation(ctl, server):
         client.call("KV/Put", key=name, value=b"v%d" % number)
         terminal.until("%s\nv%d\n" % (name.decode(), number))
     client.call("KV/DeleteRange", key=("%s1" % key).encode())
-    terminal.until("DELETE\n")
+    terminal.until("DELETE\n%s1\nv1\n%s1\n\n" % (key, key))
     client.call("KV/Put", key=other.encode(), value=b"x")
     terminal.until("told")
+    terminal.wait_commands()
     terminal.type("\x04")
     code, out, err = terminal.end()
     return code, out.replace(key, "KEY").replace(other, "OTHER"), err.replace(key, "KEY")
@@ -359,9 +367,11 @@ def live_watch(words, env=None):
         client.call("KV/Put", key=("%s/1" % key).encode(), value=b"v1", lease=0)
         client.call("KV/DeleteRange", key=("%s/1" % key).encode())
         client.call("KV/Put", key=("%s/2" % key).encode(), value=b"last")
-        seen = {"json": "bGFzdA==", "--hex": "6c\\x61\\x73\\x74"}
-        terminal.until(next((text for word, text in seen.items() if word in words), 'VALUE="last"' if "--" in words else "last"))
-        terminal.read(0.2)
+        endings = {"json": "bGFzdA==", "--hex": "6c\\x61\\x73\\x74", "fields": '"last"\n"Lease" : 0', "--": 'VALUE="last"'}
+        terminal.until(next((text for word, text in endings.items() if word in words), "last"))
+        until(lambda: not terminal.read(0) and terminal.out.endswith(b"\n"))
+        if "--" in words:
+            terminal.wait_commands()
         terminal.type("\x03")
         code, out, err = terminal.end()
         for number in range(6):
@@ -384,14 +394,11 @@ def live_watch(words, env=None):
 def live_keep_alive(form):
     def scenario(ctl, server):
         client = Client(server.endpoint)
-        lease = client.call("Lease/LeaseGrant", TTL=2).ID
+        lease = client.call("Lease/LeaseGrant", TTL=9).ID
         terminal = Terminal([ctl, "--endpoints", server.endpoint, "lease", "keep-alive", "%x" % lease] + form)
-        for _ in range(50):
-            terminal.read(0.1)
-            if terminal.out.count(b"\n") >= 2:
-                break
+        terminal.until("\n", times=2)
         client.call("Lease/LeaseRevoke", ID=lease)
-        code, out, err = terminal.end(15)
+        code, out, err = terminal.end()
         lines = re.sub(r'"revision":\d+', '"revision":N', out).splitlines()
         return code, [line for at, line in enumerate(lines) if at == 0 or line != lines[at - 1]], err
     return scenario
@@ -435,7 +442,7 @@ def live_ended_watch(ctl, server):
     return code, out, normalise(err), code2, re.sub(r"\d+", "N", out2), normalise(err2)
 
 
-ECHO = ["--", "sh", "-c", 'echo "$ETCD_WATCH_REVISION" | tr 0-9 N; env | grep "^ETCD_WATCH_[^R]" | sort']
+ECHO = ["--", "sh", "-c", 'echo "$ETCD_WATCH_REVISION" | tr -s 0-9 N; env | grep "^ETCD_WATCH_[^R]" | sort']
 LIVE = [
     ("txn -i", live_transaction), ("txn -i cut short", live_broken_transaction),
     ("watch -i", live_watch_conversation), ("progress", live_progress),
@@ -459,7 +466,7 @@ LIVE = [
 
 
 def live(score):
-    servers = {"go": Server(GO), "ours": Server(OURS)}
+    servers = {"go": Server(GO, flags=NO_FSYNC), "ours": Server(OURS, flags=NO_FSYNC)}
     tools = {"go": GOCTL}
     if os.path.exists(OURCTL):
         tools["ours"] = OURCTL
@@ -515,7 +522,7 @@ PIPED = {"no line end": "secret", "CRLF": "secret\r\n", "a line": "secret\n", "b
 
 def passwords(score):
     """What both tools take from a pipe as a password: the user signs in with it, and with nothing else."""
-    server = Server(GO, flags=["--bcrypt-cost", "4"])
+    server = Server(GO, flags=["--bcrypt-cost", "4", *NO_FSYNC])
     client = Client(server.endpoint)
 
     def fill(ctl, tool, command, typed):

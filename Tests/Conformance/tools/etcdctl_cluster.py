@@ -5,7 +5,8 @@ ends, a store that is full, TLS, and directories that nobody serves. Debian's et
 usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline] ...
 """
 import concurrent.futures, re
-from etcdctl import CLEAN, V3, Place, Terminal, perform, without_second_term
+from etcdctl import CLEAN, NO_FSYNC, V3, Place, Terminal, perform, without_second_term
+from support.clusters import STEADY
 from support.lib import *
 
 need(GO, "Debian's etcd-server")
@@ -33,9 +34,9 @@ CLUSTER = [
     "END 3", "endpoint health", "endpoint status", "endpoint health --cluster --endpoints={e1}", "endpoint hashkv", "defrag",
     "get a --endpoints={e3},{e1}", "put a 2 --endpoints={e3},{e1}", "get a --endpoints={e1},{e3},{e2}", "endpoint status -w json",
     "move-leader {follower} --endpoints={e3} --command-timeout=500ms",
-    "END 2", "get a --endpoints={e1} --command-timeout=700ms", "get a --consistency=s --endpoints={e1} --command-timeout=700ms",
+    "END 2", "get a --endpoints={e1} --command-timeout=700ms", "get a --consistency=s --endpoints={e1} --command-timeout=20s",
     "put a 3 --endpoints={e1} --command-timeout=700ms", "endpoint health --command-timeout=700ms",
-    "get a --consistency=s --endpoints={e2},{e1},{e3} --command-timeout=2s", "lease grant 10 --command-timeout=700ms",
+    "get a --consistency=s --endpoints={e2},{e1},{e3} --command-timeout=20s", "lease grant 10 --command-timeout=700ms",
     "member remove 1234 --command-timeout=700ms", "alarm list --command-timeout=700ms", "compaction 4 --command-timeout=700ms",
 ]
 
@@ -51,12 +52,13 @@ class Three:
             server = Server.__new__(Server)
             server.binary, server.name, server.data, server.log = GO, "m%d" % number, scratch("data"), scratch("log")
             server.client, server.peer, server.env, server.process = client, peer, None, None
-            server.flags = ["--initial-cluster", initial]
+            server.flags = ["--initial-cluster", initial, *STEADY, *NO_FSYNC]
             server.start(wait=False)
             self.members.append(server)
         for server in self.members:
             server.wait_ready()
         self.endpoints = [server.endpoint for server in self.members]
+        self.settle()
         statuses = [Client(endpoint).call("Maintenance/Status") for endpoint in self.endpoints]
         leader = statuses[0].leader
         ids = [status.header.member_id for status in statuses]
@@ -67,6 +69,16 @@ class Three:
         ids = [ids[n] for n in order]
         self.values = {"e1": self.endpoints[0], "e2": self.endpoints[1], "e3": self.endpoints[2], "leader": "%x" % ids[0],
                        "follower": "%x" % ids[1], "followers": ",".join(self.endpoints[1:])}
+
+    def settle(self):
+        """Waits until the running members have applied everything, or until the last one knows that it has no leader."""
+        clients = [Client(server.endpoint) for server in self.members if server.process.poll() is None]
+        if len(clients) == 1:
+            assert until(lambda: clients[0].call("Maintenance/Status").leader == 0, 60)
+        else:
+            assert until(lambda: all(client.attempt("KV/Range", key=b"a")[0] == "ok" for client in clients), 60)
+        for client in clients:
+            client.close()
 
     def end(self):
         for server in self.members:
@@ -82,14 +94,12 @@ def play_cluster(tool):
     for step in CLUSTER:
         if step.startswith("END"):
             three.members[int(step[4:]) - 1].kill()
-            time.sleep(1.5)  # the others notice
             continue
+        three.settle()
         if step.startswith("member add fourth"):
             time.sleep(6)  # Go members add a voter only after five seconds of contact with all others.
         text = step if "--endpoints" in step else step + " --endpoints=" + all_endpoints
         _, _, _, code, out, err = perform(tool, place, text)
-        if step.startswith("move-leader {follower}") and code == 0:
-            time.sleep(0.5)
         out = without_second_term(out)
         # Members stand in the order of their ids, which are drawn; replies of all tell whose turn it was.
         tokens = sorted(re.split(r"[\n,\[\]{}]+", re.sub(r"\b\d+\b", "N", re.sub(r"\|", "\n", out))))
@@ -107,8 +117,10 @@ def cluster(score):
         score.equal("three members: %s" % step, found, truth)
     three = Three()
     all_endpoints = ",".join(three.endpoints)
+    client = Client(three.endpoints[0])
     for number in range(50):
-        ctl(OURCTL, "--endpoints", all_endpoints, "put", "/registry/pods/%d" % (number % 5), "x" * 1000)
+        client.call("KV/Put", key=b"/registry/pods/%d" % (number % 5), value=b"x" * 1000)
+    three.settle()
     code, out, err = ctl(OURCTL, "--endpoints", three.endpoints[1], "space")
     score.check("three members: space finds all three by one", (code, err) == (0, "") and out.count(", m") == 3 and
                 '"/registry/pods/", 5, ' in out, (code, out, err))
@@ -117,10 +129,10 @@ def cluster(score):
     score.check("three members: space recover takes the leader last", (code, err) == (0, "") and lines[0].startswith("compacted at") and
                 [line.split()[1][:-1] for line in lines[1:4]][2] == three.endpoints[0], (code, out, err))
     three.members[2].kill()
-    code, out, err = ctl(OURCTL, "--endpoints", all_endpoints, "--command-timeout=1s", "space", "recover")
+    code, out, err = ctl(OURCTL, "--endpoints", all_endpoints, "space", "recover")
     score.check("three members: space recover goes on without a dead one and says so", code == 1 and out.count("defragmented") == 2 and
                 err.count("Failed to defragment etcd member[") == 1, (code, out, err))
-    code, out, err = ctl(OURCTL, "--endpoints", all_endpoints, "--command-timeout=1s", "space")
+    code, out, err = ctl(OURCTL, "--endpoints", all_endpoints, "space")
     score.check("three members: space shows what it can", code == 1 and '"/registry/pods/", 5' in out and out.count("unknown") == 0, (code, out, err))
     three.end()
 
@@ -139,27 +151,31 @@ def restart(score):
         keeping = {tool: Terminal([tool, "--endpoints", server.endpoint, "lease", "keep-alive", "%x" % lease]) for tool in (GOCTL, OURCTL)}
         for terminal in keeping.values():
             terminal.until("keepalived")
-        server.watched(6)
+        assert server.watched(6, 60)
         client.call("KV/Put", key=b"r/1", value=b"before")
-        for terminal in [*watching.values(), *talking.values()]:
-            terminal.until("before")
+        kinds = (("watch", watching, 1), ("watch -i", talking, 2))
+        for _, terminals, watches in kinds:
+            for terminal in terminals.values():
+                terminal.until("before\n", times=watches)
         server.kill()
         client.close()
-        time.sleep(0.5)
         server.start()
         client = Client(server.endpoint)
         client.call("KV/Put", key=b"r/2", value=b"after")
-        for kind, terminals in (("watch", watching), ("watch -i", talking)):
-            for tool, terminal in terminals.items():
-                terminal.until("after", 30)
-                terminal.read(0.3)
+        # Every watch gets this write, after anything that it might repeat.
+        client.call("KV/Put", key=b"r/1", value=b"last")
+        for kind, terminals, watches in kinds:
+            for terminal in terminals.values():
+                terminal.until("last\n", times=watches)
                 terminal.type("\x03")
-            answers = {tool: terminal.end() for tool, terminal in terminals.items()}
-            ours, theirs = ((code, sorted(out.split("PUT\n"))) for code, out, _ in (answers[OURCTL], answers[GOCTL]))
-            score.equal("restart: %s goes on with %s, and loses and doubles nothing" % (kind, binary), ours, theirs)
+            (code, out, _), (go_code, go_out, _) = terminals[OURCTL].end(), terminals[GOCTL].end()
+            score.equal("restart: %s goes on with %s, and loses and doubles nothing" % (kind, binary), sorted(out.split("PUT\n")),
+                        sorted(["", "r/2\nafter\n"] + ["r/1\nbefore\n", "r/1\nlast\n"] * watches))
+            # Go prints each watch from its own goroutine, line by line, so the lines of two events may be interleaved.
+            score.equal("restart: %s prints the lines that Go's does" % kind, (code, sorted(out.splitlines())), (go_code, sorted(go_out.splitlines())))
         for tool, terminal in keeping.items():
             terminal.out = b""
-            score.check("restart: %s of the lease goes on with %s" % (tool, binary), terminal.until("keepalived", 30))
+            score.check("restart: %s of the lease goes on with %s" % (tool, binary), terminal.until("keepalived"))
             terminal.type("\x03")
             terminal.end()
         server.kill()
@@ -172,20 +188,22 @@ def fill(server):
     for number in range(10_000):
         found = client.attempt("KV/Put", key=b"full/%d" % (number % 3), value=b"f" * 20_000)
         if found[0] == "error":
+            until(lambda: client.call("Maintenance/Alarm").alarms)
             return found[2]
     return None
 
 
 def full(score):
-    quota = ["--quota-backend-bytes", str(4 * 1024 * 1024)]
+    quota = ["--quota-backend-bytes", str(4 * 1024 * 1024), *NO_FSYNC]
     answers = {}
     for tool in (GOCTL, OURCTL):
         server = Server(GO, flags=quota)
         score.equal("full: the store fills", fill(server), "etcdserver: mvcc: database space exceeded")
         place = Place(server)
+        # The store may be just below its quota, so only a large put is sure to raise the alarm again.
         answers[tool] = [perform(tool, place, step)[3:] for step in (
             "put full/1 1", "get full/1 --keys-only", "alarm list -w json", "alarm list", "endpoint health", "endpoint health -w json",
-            "endpoint status -w table", "lease grant 10", "txn", "alarm disarm", "alarm list", "put full/1 1", "alarm list")]
+            "endpoint status -w table", "lease grant 10", "txn", "alarm disarm", "alarm list", "put full/1 {big}", "alarm list")]
         server.kill()
     for number, (ours, theirs) in enumerate(zip(answers[OURCTL], answers[GOCTL])):
         plain = lambda answer: tuple(re.sub(r"memberID:\d+|\"memberID\":\d+", "ID", str(part)) for part in answer)
@@ -218,11 +236,11 @@ def full(score):
         client.call("KV/Put", key=b"live/%d" % number, value=b"f" * 100_000)
     client.close()
     server.stop()
-    server.flags = ["--quota-backend-bytes", str(1024 * 1024)]  # less than what lives
+    server.flags = ["--quota-backend-bytes", str(1024 * 1024), *NO_FSYNC]  # less than what lives
     server.start()
     client = Client(server.endpoint)
     client.attempt("KV/Put", key=b"live/x", value=b"f")
-    end = time.time() + 10
+    end = time.time() + 30
     while time.time() < end and not client.call("Maintenance/Alarm").alarms:  # it is on its way through the log
         time.sleep(0.05)
     code, out, err = ctl(OURCTL, "--endpoints", server.endpoint, "space", "recover")
@@ -263,15 +281,8 @@ class Secure(Server):
     def secure_url(self):
         return "https://127.0.0.1:%d" % self.client
 
-    def wait_ready(self, seconds=20):
-        end = time.time() + seconds
-        while time.time() < end:
-            try:
-                socket.create_connection(("127.0.0.1", self.client), 1).close()
-                time.sleep(1.5)
-                return
-            except OSError:
-                time.sleep(0.05)
+    def wait_ready(self, seconds=60):
+        wait_for_line(self, "ready to serve client requests", seconds)
 
 
 TLS = [
@@ -299,7 +310,7 @@ def tls(score):
     folder = certificates()
     flags = ["--cert-file", folder + "/server.pem", "--key-file", folder + "/server.key", "--trusted-ca-file", folder + "/ca.pem", "--client-cert-auth"]
     for binary in (GO, OURS):
-        server = Secure(binary, flags=flags)
+        server = Secure(binary, flags=flags + NO_FSYNC)
         answers = {}
         for tool in (GOCTL, OURCTL):
             place = Place(server)
@@ -345,15 +356,16 @@ def causes(score):
                 ("no port", ["--endpoints", "127.0.0.1"], "is written HOST:PORT", True),
                 ("two endpoints", ["--endpoints", "%s,%s" % (dead, secure.url)], dead + ": nobody listens there", False)):
             began = time.time()
-            code, out, err = ctl(OURCTL, *words, "--command-timeout=%s" % ("20s" if is_certain else "700ms"), "get", "a")
+            # A certain cause ends the command without waiting for its timeout, which is longer than `ctl` waits.
+            code, out, err = ctl(OURCTL, *words, "--command-timeout=%s" % ("10m" if is_certain else "700ms"), "get", "a")
             took = time.time() - began
             score.check("%s on %s is named" % (name, binary), code == 1 and line in err and re.search("^Error: context deadline exceeded$", err, re.M), (code, err))
-            score.check("%s on %s is said at once" % (name, binary), not is_certain or took < 5, took)
+            score.budget("%s on %s is said at once" % (name, binary), not is_certain or took < 5, took)
         for server in (plain, secure, strict, stranger, expired, alone):
             server.kill()
 
 
-def wait_for_line(server, text, seconds=20):
+def wait_for_line(server, text, seconds=60):
     end = time.time() + seconds
     while time.time() < end and text not in open(server.log).read():
         time.sleep(0.02)

@@ -13,6 +13,8 @@ need(OURS, "our etcd")
 need(OURCTL, "our etcdctl")
 V3 = dict(os.environ, ETCDCTL_API="3")
 CASES = []
+# Commands run with their default timeout of five seconds, which a few slow fsyncs would use up.
+NO_FSYNC = ["--unsafe-no-fsync"]
 
 
 def case(name):
@@ -31,7 +33,7 @@ class Tool:
     def command(self, words):
         return [self.ctl, "--endpoints", self.server.endpoint] + words
 
-    def run(self, *words, timeout=20, env=None):
+    def run(self, *words, timeout=60, env=None):
         done = subprocess.run(self.command(list(words)), capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL,
                               env=dict(V3, **(env or {})))
         code, error = done.returncode, re.sub(r"with '(etcdctl del [^']*)'", r"with \1", plain(done.stderr))
@@ -72,12 +74,12 @@ class Running:
                 self.lines.append(plain(line.decode("utf-8", "replace").rstrip("\n")))
                 self.changed.notify_all()
 
-    def wait_lines(self, count, seconds=10):
+    def wait_lines(self, count, seconds=60):
         with self.changed:
             self.changed.wait_for(lambda: len(self.lines) >= count, seconds)
             return list(self.lines)
 
-    def end(self, number=signal.SIGTERM, seconds=10):
+    def end(self, number=signal.SIGTERM, seconds=60):
         """(exit code, lines, standard error) after a signal."""
         if number:
             self.process.send_signal(number)
@@ -121,7 +123,7 @@ def _(t):
     for number in (signal.SIGINT, signal.SIGTERM):
         for form in ("simple", "json", "fields"):
             held = t.start("lock", "n", "-w", form)
-            held.wait_lines(9 if form == "fields" else 1 if form == "json" else 2)
+            held.wait_lines(12 if form == "fields" else 1 if form == "json" else 2)
             out += [len(t.run("get", "n/", "--prefix", "--keys-only")[1].split()), held.end(number), t.keys("n/")]
     return out + [t.run("lock", "n", "-w", "table"), t.run("lock"), t.run("lock", "n", "--ttl", "x")]
 
@@ -140,7 +142,7 @@ def _(t):
 
 @case("CTL-35 the session's TTL, and its end")
 def _(t):
-    held = t.start("lock", "p", "--ttl", "7")
+    held = t.start("lock", "p", "--ttl", "13")
     held.wait_lines(2)
     lease = json.loads(run(t.command(["get", "p/", "--prefix", "-w", "json"]), env=V3)[1])["kvs"][0]["lease"]
     granted = re.search(r"granted with TTL\((\d+)s\)", run(t.command(["lease", "timetolive", "%x" % lease]), env=V3)[1]).group(1)
@@ -164,9 +166,9 @@ def _(t):
 @case("CTL-36 elect: candidates one after the other, and an observer")
 def _(t):
     observer = t.start("elect", "-l", "e")
-    time.sleep(0.3)
     one = t.start("elect", "e", "one")
     out = [one.wait_lines(2)]
+    observer.wait_lines(2)
     two = t.start("elect", "e", "two", "-w", "json")
     out += [t.wait_keys("e/", 2), len(two.lines), one.end(), two.wait_lines(1)]
     out += [observer.wait_lines(4), two.end(signal.SIGINT), t.keys("e/"), observer.end()]
@@ -198,7 +200,7 @@ def _(t):
 
 def mirrored(t, *flags, fill=(), then=(), prefix="", count=0, tls=False):
     """What the destination holds once it holds `count` keys, after a first copy and after changes."""
-    target = Server(GO, flags=tls) if tls else Server(GO)
+    target = Server(GO, flags=tls) if tls else Server(GO, flags=NO_FSYNC)
     destination = "127.0.0.1:%d" % target.client
     at = Tool(GOCTL, target)
     for words in fill:
@@ -238,8 +240,8 @@ def _(t):
 def _(t):
     t.run("del", "", "--from-key")
     client = Client(t.server.endpoint)
-    for i in range(2300):
-        client.call("KV/Put", key=b"page/%05d" % i, value=b"%d" % i)
+    for first in range(0, 2300, 100):
+        client.call("KV/Txn", success=[{"request_put": {"key": b"page/%05d" % i, "value": b"%d" % i}} for i in range(first, first + 100)])
     client.close()
     result = mirrored(t, "--dest-prefix", "all/", count=2300, prefix="page/", then=[["del", "page/00001", "page/00100"]])
     return result
@@ -249,11 +251,12 @@ def _(t):
 def _(t):
     target = Server(GO)
     at = Tool(GOCTL, target)
+    t.run("put", "tx/first", "0")
     mirror = t.start("make-mirror", "--prefix", "tx/", target.endpoint)
-    time.sleep(0.3)
+    at.wait_keys("tx/", 1)  # the first copy is done, so the transaction arrives through the watch
     subprocess.run(t.command(["txn"]), input=b"\nput tx/a 1\nput tx/b 2\n\n\n", stdout=subprocess.DEVNULL, env=V3)
-    both = at.wait_keys("tx/", 2)
-    revisions = {kv["mod_revision"] for kv in json.loads(run(at.command(["get", "tx/", "--prefix", "-w", "json"]), env=V3)[1])["kvs"]}
+    both = at.wait_keys("tx/", 3)
+    revisions = {kv["mod_revision"] for kv in json.loads(run(at.command(["get", "tx/a", "tx/c", "-w", "json"]), env=V3)[1])["kvs"]}
     mirror.end(signal.SIGKILL)
     t.run("del", "tx/", "--prefix")
     out = [both, len(revisions), t.run("make-mirror"), t.run("make-mirror", "a", "b"),
@@ -287,7 +290,7 @@ class Secure(Server):
                                         "--trusted-ca-file", path("ca.pem"), "--client-cert-auth"], wait=False)
         with_tls = ["--cacert", path("ca.pem"), "--cert", path("cert.pem"), "--key", path("key.pem")]
         self.ctl = [GOCTL, "--endpoints", self.url] + with_tls
-        end = time.time() + 20
+        end = time.time() + 60
         while time.time() < end and run(self.ctl + ["get", "x"], env=V3)[0] != 0:
             time.sleep(0.1)
 
@@ -303,11 +306,9 @@ def _(t):
     t.run("put", "tls/1", "1")
     tls = ["--dest-cacert", path("ca.pem"), "--dest-cert", path("cert.pem"), "--dest-key", path("key.pem")]
     mirror = t.start("make-mirror", "--prefix", "tls/", *tls, target.url)
-    end = time.time() + 10
-    while time.time() < end and "tls/1" not in run(target.ctl + ["get", "tls/", "--prefix"], env=V3)[1]:
-        time.sleep(0.05)
+    until(lambda: "tls/1" in run(target.ctl + ["get", "tls/", "--prefix"], env=V3)[1], 60)
     t.run("put", "tls/2", "2")
-    time.sleep(0.2)
+    until(lambda: "tls/2" in run(target.ctl + ["get", "tls/", "--prefix"], env=V3)[1], 60)
     out = [run(target.ctl + ["get", "tls/", "--prefix"], env=V3)[1], mirror.process.poll()]
     mirror.end(signal.SIGKILL)
     t.run("del", "tls/", "--prefix")
@@ -332,13 +333,13 @@ def _(t):
 
 def counts_every_half_minute(ctl, server):
     """What make-mirror says of its progress."""
-    target = Server(GO)
+    target = Server(GO, flags=NO_FSYNC)
     t = Tool(ctl, server)
     prefix = "count %s/" % ctl
     for i in range(7):
         t.run("put", prefix + "%d" % i, "x")
     mirror = t.start("make-mirror", "--prefix", prefix, target.endpoint)
-    lines = mirror.wait_lines(1, 40)
+    lines = mirror.wait_lines(1, 90)
     mirror.end(signal.SIGKILL)
     target.kill()
     return lines
@@ -384,7 +385,7 @@ def check_perf(ctl, server):
 
 def check_datascale(ctl, server):
     tool = Tool(ctl, server)
-    done = subprocess.run(tool.command(["check", "datascale", "--auto-compact", "--auto-defrag"]), capture_output=True, timeout=120, env=V3)
+    done = subprocess.run(tool.command(["check", "datascale", "--auto-compact", "--auto-defrag"]), capture_output=True, timeout=300, env=V3)
     text = re.sub(r"\r[^\r\n]*", "", done.stdout.decode())
     text = re.sub(r"-?\d+\.\d\d MB", "N MB", re.sub(r"revision \d+", "revision N", plain(text)))
     return done.returncode, [line for line in text.split("\n") if line], plain(done.stderr.decode()), tool.keys("/etcdctl-check-datascale/")
@@ -403,7 +404,7 @@ def play(ctl, server):
 
 def tools(score, wants_perf=False):
     pairs = [(GOCTL, GO), (GOCTL, OURS), (OURCTL, GO), (OURCTL, OURS)]
-    servers = [Server(binary) for _, binary in pairs]
+    servers = [Server(binary, flags=NO_FSYNC) for _, binary in pairs]
     names = ["", "Debian's etcdctl on our member", "our etcdctl on Go's member", "our etcdctl on our member"]
     with concurrent.futures.ThreadPoolExecutor(9) as pool:
         spare = Server(OURS)

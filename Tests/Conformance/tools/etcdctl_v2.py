@@ -10,25 +10,27 @@ need(GO, "Debian's etcd-server")
 need(GOCTL, "Debian's etcd-client")
 CLEAN = {k: v for k, v in os.environ.items() if not k.startswith("ETCD")}
 V2 = {**CLEAN, "ETCDCTL_API": "2"}
+# By default the tool waits two seconds for a reply.
+PATIENT = ["--timeout", "40s", "--total-timeout", "50s"]
 
 # In order, on one fresh member. `{e}` its address, `{dead}` one where nobody listens, `{me}` the member's id.
 SCRIPT = [
     "set a b", "get a", "get nosuch", "get", "ls", "ls /", "ls a", "-o extended get a", "-o json get a", "-o foo get a",
     "-o json get nosuch", "--output=json set a c", "--output extended set a d", ("set piped", "from input"), ("set empty", ""),
-    "set", "set --ttl 100 t v", "-o extended get t", "-o json get t", "set a b --ttl x", "set a b --ttl 5 ", "set -- dash -value", "get dash",
+    "set", "set --ttl 1000 t v", "-o extended get t", "-o json get t", "set a b --ttl x", "set a b --ttl 5000 ", "set -- dash -value", "get dash",
     "set --swap-with-value b a c", "set --swap-with-value zz a d", "set --swap-with-index 1 a d", "set a c --swap-with-value c", "set nosuch/ x",
     "set --swap-with-value b nosuch x", "set 'a b' 'c d'", "get 'a b'", "set 'ü/%41?x=y&z' 'v ü%26&='", "get 'ü/%41?x=y&z'", "ls ü", "ls -r -p",
-    "mk a b", "mk new v", "mk new v", "mk", "mk --in-order queue one", "mk --in-order queue two", "mk --ttl 100 tm v", "mk --in-order --ttl 900 queue x",
-    "mkdir", "mkdir d", "mkdir d", "mkdir d/e --ttl 100", "mkdir a", "setdir d", "setdir d2", "setdir --ttl 100 d2", "setdir a", "setdir a/b",
-    "updatedir d2 --ttl 50", "updatedir nosuch", "updatedir a", "-o json updatedir d2", "-o extended mkdir d3", "get d", "-o json get d",
-    "update a e", "update nosuch x", "update", ("update a", "from input"), "update d x", "-o json update a f --ttl 77", "update a g --ttl 0",
+    "mk a b", "mk new v", "mk new v", "mk", "mk --in-order queue one", "mk --in-order queue two", "mk --ttl 1000 tm v", "mk --in-order --ttl 900 queue x",
+    "mkdir", "mkdir d", "mkdir d", "mkdir d/e --ttl 1000", "mkdir a", "setdir d", "setdir d2", "setdir --ttl 1000 d2", "setdir a", "setdir a/b",
+    "updatedir d2 --ttl 950", "updatedir nosuch", "updatedir a", "-o json updatedir d2", "-o extended mkdir d3", "get d", "-o json get d",
+    "update a e", "update nosuch x", "update", ("update a", "from input"), "update d x", "-o json update a f --ttl 777", "update a g --ttl 0",
     "set d/x 1", "set d/y 2", "set d/e/z 3", "ls d", "ls --sort d", "ls -r d", "ls --recursive --sort -p d", "ls -p", "ls --quorum d", "-o json ls -r --sort d",
     "-o extended ls d", "ls nosuch", "ls -rp", "get --sort d", "get -q a", "get --quorum=false a", "get --sort=maybe a", "get a --sort", "get a extra words",
     "rm", "rm a", "rm a", "rm d", "rm --dir d", "rm -r d/e", "rm d/x", "-o json rm d/y", "rm --dir d", "-o json rm --dir d", "set v 1", "rm v --with-value 2",
     "rm v --with-value 1", "set v 1", "rm --with-index 1 v", "rm --dir v", "mkdir rd", "rmdir rd", "rmdir rd", "rmdir", "set rd/x 1", "rmdir rd", "set fi le", "rmdir fi",
     "-o extended rm queue --recursive", "-o json rm -r rd", "rm -r /", "rm /", "set / x", "set /_hidden/x y", "ls", "ls _hidden", "get /_hidden/x",
     "get --bogus a", "get a --bogus", "--bogus get a", "--timeout x get a", "--timeout", "--endpoints", "set --ttl", "foo", "help nosuch", "-v", "--version", "",
-    "--no-sync get dash", "--debug set dash x", "--debug --no-sync get dash", "--debug mk --in-order queue x", "--debug rm dash", "--debug ls", "--total-timeout 3s get dash",
+    "--no-sync get dash", "--debug set dash x", "--debug --no-sync get dash", "--debug mk --in-order queue x", "--debug rm dash", "--debug ls", "--timeout 10s --total-timeout 13s get dash",
     "member", "member list", "member list x", "member add", "member add x", "member add x y", "member remove", "member remove 12", "member remove default", "member update",
     "member update {me}", "member update 12 http://127.0.0.1:1", "member update {me} nonsense", "member nosuch", "cluster-health", "cluster-health x",
     "user list", "role list", "auth enable", "auth enable x", "auth nosuch", "user add", "user add root:rpw", "user add root:again", "user add u:p", "user get u", "user get nosuch",
@@ -56,7 +58,7 @@ HELP = ["", "-h", "--help", "help", "h", "help get", "get -h", "get --help", "se
 
 def normalise(text):
     text = re.sub(r"127\.0\.0\.1:\d+", "ADDRESS", text)
-    text = re.sub(r"\b[0-9a-f]{14,16}\b", "ID", text)
+    text = re.sub(r"\b[0-9a-f]{11,16}\b", "ID", text)
     text = re.sub(r"\b3\.[457]\.\d+", "3.V.V", text)
     text = re.sub(r"\d{4}-\d\d-\d\dT[0-9:.]+Z", "TIME", text)
     text = re.sub(r"Roles: +", "Roles: ", text)  # the original has one blank more for each role
@@ -86,20 +88,19 @@ def perform(ctl, server, dead, step):
     env = {k: fill(v) for k, v in (env or {}).items()}
     if not env.keys() & {"ETCDCTL_ENDPOINTS", "ETCDCTL_ENDPOINT", "ETCDCTL_PEERS"} and not re.search(r"--endpoints?|--peers|-C ", text):
         arguments = ["--endpoints", server.url] + arguments
-    if not re.search(r"timeout|\{dead\}", text):
-        # Passwords take Go's member longer than the two seconds of the tool when the machine is busy.
-        arguments = ["--timeout", "15s", "--total-timeout", "18s"] + arguments
+    if not re.search(r"timeout|\{dead\} ", text):
+        arguments = PATIENT + arguments
     try:
-        done = subprocess.run([ctl] + arguments, input=(given or "").encode(), capture_output=True, timeout=20, env={**V2, **env})
+        done = subprocess.run([ctl] + arguments, input=(given or "").encode(), capture_output=True, timeout=60, env={**V2, **env})
     except subprocess.TimeoutExpired:
-        return text, env, "no end within 20 s", "", ""
+        return text, env, "no end within 60 s", "", ""
     return text, env, done.returncode, sorted_where_unordered(text, normalise(done.stdout.decode("utf-8", "replace"))), normalise(done.stderr.decode("utf-8", "replace"))
 
 
 def play(ctl, binary):
     server = Server(binary, flags=["--enable-v2"])
     try:
-        server.me = subprocess.run([GOCTL, "--endpoints", server.url, "member", "list"], capture_output=True, text=True, env=V2).stdout[:16].split(":")[0]
+        server.me = subprocess.run([GOCTL, *PATIENT, "--endpoints", server.url, "member", "list"], capture_output=True, text=True, env=V2).stdout[:16].split(":")[0]
         dead = free_port()
         return [perform(ctl, server, dead, step) for step in SCRIPT]
     finally:
@@ -152,32 +153,34 @@ def help_pages(score):
 def live(score, binary):
     """Watches that end, go on, start commands, and are interrupted."""
     server = Server(binary, flags=["--enable-v2"])
-    run = lambda *words: subprocess.run([OURCTL, "--endpoints", server.url, *words], capture_output=True, text=True, env=V2, timeout=20)
-    begin = lambda *words: subprocess.Popen([OURCTL, "--endpoints", server.url, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=V2)
+    run = lambda *words: subprocess.run([OURCTL, *PATIENT, "--endpoints", server.url, *words], capture_output=True, text=True, env=V2, timeout=60)
+    begin = lambda *words: subprocess.Popen([OURCTL, *PATIENT, "--endpoints", server.url, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=V2)
     title = "on Go's member: " if binary == GO else "on our member: "
-    watched = lambda: until(lambda: json.loads(server.get("/v2/stats/store"))["watchers"] == 1)
+    watched = lambda count=1: until(lambda: json.loads(server.get("/v2/stats/store"))["watchers"] == count, 60)
     once = begin("watch", "k")
     watched()
     run("set", "k", "one")
-    score.equal(title + "watch ends with the first change", once.communicate(timeout=10), ("one\n", ""))
+    score.equal(title + "watch ends with the first change", once.communicate(timeout=60), ("one\n", ""))
+    watched(0)
     many = begin("watch", "-f", "-r", "dir")
     watched()
     run("set", "dir/a", "1"), run("mkdir", "dir/d"), run("rm", "dir/a")
     line = [many.stdout.readline() for _ in range(4)]
     score.equal(title + "watch -f goes on, directories left out", line, ["[set] /dir/a\n", "1\n", "[delete] /dir/a\n", "PrevNode.Value: 1\n"])
+    watched()
     many.send_signal(signal.SIGINT)
-    score.equal(title + "and ends well when interrupted", many.wait(5), 0)
+    score.equal(title + "and ends well when interrupted", many.wait(30), 0)
+    # A member may keep the watcher of a client that has gone until its next event.
+    run("set", "dir/a", "2")
+    watched(0)
     out = scratch("out")
     runs = begin("exec-watch", "--recursive", "ex", "--", "sh", "-c", "echo $ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE $ETCD_WATCH_MODIFIED_INDEX >> " + out)
     watched()
     index = json.loads(run("-o", "json", "set", "ex/k", "v").stdout)["node"]["modifiedIndex"]
-    for _ in range(100):
-        if os.path.exists(out) and open(out).read():
-            break
-        time.sleep(0.05)
+    until(lambda: os.path.exists(out) and open(out).read(), 60)
     score.equal(title + "exec-watch runs its command", open(out).read(), "set /ex/k v %d\n" % index)
     runs.send_signal(signal.SIGINT)
-    score.equal(title + "and ends when interrupted", runs.wait(5), 0)
+    score.equal(title + "and ends when interrupted", runs.wait(30), 0)
     server.kill()
 
 
@@ -195,17 +198,20 @@ def backups_of(score, source, members):
     """With three members there is no raft snapshot yet, so that the changes of members stand in the log."""
     # Go etcd 3.4 starts from no log of a cluster at 3.5.
     held = ["--initial-cluster-version", "3.4"] if source == OURS != GO else []
-    cluster = Cluster([source] * members, flags=["--enable-v2"] + held + (["--snapshot-count", "20"] if members == 1 else []))
+    cluster = Cluster([source] * members, flags=["--enable-v2"] + held + (["--snapshot-count", "20"] if members == 1 else STEADY))
     server = cluster.members[0]
+    cluster.lead(server)
     for n in range(30):
-        subprocess.run([GOCTL, "--endpoints", server.url, "set", "k%d" % n, "v%d" % n], capture_output=True, env=V2, check=True)
+        subprocess.run([GOCTL, *PATIENT, "--endpoints", server.url, "set", "k%d" % n, "v%d" % n], capture_output=True, env=V2, check=True)
         if n % 3 == 0:
             server.call("KV/Put", key=b"k%d" % n, value=b"three")
     if members == 3:
         gone = cluster.members[2]
         cluster.remove(gone)
         gone.kill()
-    time.sleep(0.3)  # what was agreed on reaches all disks with the next heartbeat
+    # A further entry takes the commit index of the earlier ones into the WAL, and a defragmentation commits the store.
+    subprocess.run([GOCTL, *PATIENT, "--endpoints", server.url, "set", "k29", "v29"], capture_output=True, env=V2, check=True)
+    server.call("Maintenance/Defragment", timeout=60)
     cluster.kill()
     for words in ([], ["--with-v3"]):
         # Debian's reads no store of ours.
@@ -226,8 +232,8 @@ def backups_of(score, source, members):
 
 def started_backup(score, name, binary, data, has_v3):
     again = Server(binary, data=data, flags=["--enable-v2", "--force-new-cluster"])
-    keys = subprocess.run([GOCTL, "--endpoints", again.url, "ls", "--sort"], capture_output=True, text=True, env=V2).stdout
-    value = subprocess.run([GOCTL, "--endpoints", again.url, "get", "k29"], capture_output=True, text=True, env=V2).stdout
+    keys = subprocess.run([GOCTL, *PATIENT, "--endpoints", again.url, "ls", "--sort"], capture_output=True, text=True, env=V2).stdout
+    value = subprocess.run([GOCTL, *PATIENT, "--endpoints", again.url, "get", "k29"], capture_output=True, text=True, env=V2).stdout
     client = Client(again.endpoint)
     three = client.call("KV/Range", key=b"k", range_end=b"l").count
     score.check(name + ": holds the keys", keys.count("\n") == 30 and value == "v29\n" and three == (10 if has_v3 else 0), (keys, value, three))

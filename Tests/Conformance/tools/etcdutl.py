@@ -146,8 +146,8 @@ def back_to_34(score):
         client = Client(server.endpoint)
         client.call("KV/Put", key=b"last", value=b"1")
         before = state(client)
-        # Until then, not all is in the store.
-        time.sleep(0.3)
+        # This commits the store.
+        client.call("Maintenance/Defragment", timeout=60)
         getattr(server, how)()
         migrated(score, server, "3.4")
         same(score, "back at 3.4 after a " + how, before, state(Client(handed(server, GO).endpoint)))
@@ -155,23 +155,22 @@ def back_to_34(score):
 
 def cluster_to_34(score):
     """Several members must agree first. Then they go one after the other."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     fill(Client(cluster.leader().endpoint))
     member = cluster.members[0]
     score.check("the cluster is at 3.5", until(lambda: '"etcdcluster":"3.5.0"' in member.get("/version")))
-    member.stop()
+    member.stop(60)
     code, out, err = run([OURUTL, "migrate", "--data-dir", member.data, "--target-version", "3.4"])
     score.check("3.4 does not start in a cluster of 3.5", code == 1 and "etcdctl downgrade enable 3.4" in err, err)
     member.start()
     cluster.hold()
+    assert until(lambda: all('"etcdcluster":"3.4.0"' in each.get("/version") for each in cluster.members), 60)
     for member in cluster.members:
-        member.stop()
+        member.stop(60)
         migrated(score, member, "3.4")
         member.binary = GO
         member.start()
     score.check("all hold the same at 3.4", cluster.is_equal(), cluster.hashes())
-    for member in cluster.members:
-        member.stop()
 
 
 def users(score):
@@ -201,12 +200,12 @@ def users(score):
 
 def in_a_cluster(score):
     """Each member of a cluster is replaced in its place, while the others serve, and given back."""
-    cluster = Cluster([NEWER] * 3)
+    cluster = Cluster([NEWER] * 3, STEADY)
     client = lambda: Client(cluster.leader().endpoint)
     fill(client())
     for binary in (OURS, NEWER):
         for member in cluster.members:
-            member.stop()
+            member.stop(60)
             if binary == NEWER:
                 migrated(score, member)
             member.binary = binary
@@ -216,18 +215,17 @@ def in_a_cluster(score):
             score.check("%s by %s: HashKV" % (member.name, binary), until(lambda: hashes(Client(member.endpoint)) == newest, 20))
         listed = cluster.members[0].call("Cluster/MemberList").members
         score.equal("client URLs of all", sorted(u for m in listed for u in m.clientURLs), sorted(m.url for m in cluster.members))
-    for member in cluster.members:
-        member.stop()
 
 
 def directory_of_36(score):
     """Members of 3.6 tell their names and URLs by requests of their own. Ours take over the directories of a whole cluster."""
-    cluster = Cluster([NEWER] * 3)
+    cluster = Cluster([NEWER] * 3, STEADY)
     fill(Client(cluster.leader().endpoint))
     before = state(Client(cluster.leader().endpoint))
     until(lambda: all(len(m.call("Cluster/MemberList").members[i].clientURLs) for m in cluster.members for i in range(3)))
+    assert until(lambda: all('"etcdcluster":"3.5.0"' in m.get("/version") for m in cluster.members), 60)
     for member in cluster.members:
-        member.stop()
+        member.stop(60)
     for member in cluster.members:
         rewrite(member.data, request_of_36)
         migrated(score, member, "3.6")
@@ -238,14 +236,13 @@ def directory_of_36(score):
         listed = member.call("Cluster/MemberList").members
         score.equal("3.6: members at " + member.name, sorted((m.name, *m.clientURLs) for m in listed), sorted((m.name, m.url) for m in cluster.members))
         score.equal("3.6: HashKV", hashes(Client(member.endpoint), before[0][2])[0], before[0][0])
-    for member in cluster.members:
-        member.stop()
 
 
 def later_cluster(score):
     """A cluster's version that we do not know: the member refuses the directory, and Go's store stays."""
     server = Server(NEWER)
     Client(server.endpoint).call("KV/Put", key=b"a", value=b"1")
+    assert until(lambda: '"etcdcluster":"3.5.0"' in server.get("/version"))
     server.stop()
     store = os.path.join(server.data, "member", "snap", "db")
     with open(store, "rb") as f:

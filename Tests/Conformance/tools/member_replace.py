@@ -26,10 +26,10 @@ class Replacement:
     def said(self):
         return open(self.out).read()
 
-    def says(self, words, seconds=30):
+    def says(self, words, seconds=90):
         return until(lambda: words in self.said or self.process.poll() is not None, seconds) and words in self.said
 
-    def ends(self, seconds=60):
+    def ends(self, seconds=120):
         try:
             return self.process.wait(seconds)
         except subprocess.TimeoutExpired:
@@ -38,11 +38,11 @@ class Replacement:
 
     def start(self, member):
         """Starts the new member by the printed command, as it is."""
-        self.says("waiting for", 30)
+        self.says("waiting for")
         command = re.search(r"^etcd \\\n(?:  .*\\\n)*  .*$", self.said, re.M)
         assert command, self.said
         # A member that was removed while it ran ends by itself, and has its ports until then.
-        until(lambda: not member.is_up(), 10)
+        until(lambda: not member.is_up(), 60)
         place, programs = scratch("place"), scratch("programs")
         for folder in (place, programs):
             os.mkdir(folder)
@@ -55,6 +55,7 @@ class Replacement:
 
 
 def check_whole(cluster, title):
+    cluster.catch_up()
     members = cluster.up()[0].call("Cluster/MemberList").members
     score.check(title + ": three members vote", len(members) == 3 and not any(m.isLearner for m in members), members)
     score.check(title + ": HashKV is equal", cluster.is_equal(), cluster.hashes())
@@ -86,6 +87,7 @@ def dead():
 def damaged():
     """Where it cannot repair itself, the member's own log names the command, with the addresses of the others."""
     cluster, member = settled([OURS] * 3)
+    assert until(lambda: os.path.exists(member.data + "/member/peers"))
     member.stop()
     wal = os.path.join(member.data, "member", "wal")
     path = os.path.join(wal, sorted(name for name in os.listdir(wal) if name.endswith(".wal"))[-1])
@@ -97,14 +99,14 @@ def damaged():
     # As beside members of Go's or of an earlier release: it knows no peer that would send its state.
     os.remove(os.path.join(member.data, "member", "peers"))
     member.start(wait=False)
-    score.equal("a damaged log: the member ends", member.process.wait(20), 1)
+    score.equal("a damaged log: the member ends", member.process.wait(60), 1)
     command = re.search(r"`etcdctl --endpoints=(\S+) member replace %s`" % member.name, member.tail(5))
     score.check("a damaged log: it names the command", command, member.tail(5))
     others = {m.url for m in cluster.members if m is not member}
     score.equal("a damaged log: and whom to ask", set(command[1].split(",")) if command else None, others)
     shutil.rmtree(member.data)
     member.start(wait=False)
-    score.equal("lost data: the member ends", member.process.wait(20), 1)
+    score.equal("lost data: the member ends", member.process.wait(60), 1)
     score.check("lost data: it names the command", "has already been bootstrapped" in member.tail(5) and command and command[0] in member.tail(5), member.tail(5))
     replace(cluster, member, "a damaged member")
 
@@ -181,7 +183,7 @@ def forced():
     until(lambda: load.count > 20)
     leader = cluster.leader()
     run = Replacement(cluster, leader.name, "--force")
-    score.check("a healthy leader: it is removed, and ends", run.says("added") and leader.process.wait(20) is not None, run.said)
+    score.check("a healthy leader: it is removed, and ends", run.says("added") and leader.process.wait(60) is not None, run.said)
     run.start(leader)
     score.equal("a healthy leader: the command ends well", run.ends(), 0)
     load.stop()
@@ -191,23 +193,26 @@ def forced():
 
 def silent():
     """A member whose peers are gone says so once, and little more."""
-    cluster, _ = settled([OURS] * 3)
+    cluster = Cluster([OURS] * 3)
+    until(lambda: all('"not_decided"' not in m.get("/version") for m in cluster.up()), 60)
     last, first, second = cluster.members
     first.kill()
     count = lambda: len(open(last.log).readlines())
-    score.check("one peer is gone: the member says so", until(lambda: "failed to dial" in last.tail(20), 20), last.tail(20))
+    score.check("one peer is gone: the member says so", until(lambda: "failed to dial" in last.tail(20), 60), last.tail(20))
     second.kill()
     words = "the quorum is lost: this member reaches 1 of 3 voting members"
-    score.check("the lost quorum names who is missing", until(lambda: words in last.tail(60), 20), last.tail(60))
+    score.check("the lost quorum names who is missing", until(lambda: words in last.tail(60), 60), last.tail(60))
     line = next((line for line in last.tail(80).splitlines() if words in line), "")
     score.check("by name and time", all(re.search(r"%s \(since 20\d\d-\d\d-\d\dT" % m.name, line) for m in (first, second)), line)
+    # Only the first three campaigns are logged.
+    until(lambda: open(last.log).read().rsplit("elected leader", 1)[-1].count("became pre-candidate") >= 3, 60)
     time.sleep(8)
     before = count()
     time.sleep(20)
     score.check("then it is silent", count() - before <= 3, last.tail(count() - before))
     for member in (first, second):
         member.start(wait=False)
-    score.check("the end says how long it took", until(lambda: re.search(r"there is a leader again, after [3-9]\ds without one", last.tail(200)), 30), last.tail(30))
+    score.check("the end says how long it took", until(lambda: re.search(r"there is a leader again, after ([3-9]\d|\d+m\d+)s without one", last.tail(200)), 60), last.tail(30))
 
 
 def expiring():
@@ -230,11 +235,11 @@ def expiring():
     first, second = cluster.members
     other = "%x" % second.member_id
 
-    def warned(member, words, seconds=5):
+    def warned(member, words, seconds=60):
         return until(lambda: re.search(words, open(member.log).read()), seconds)
     score.check("its own certificate", warned(second, r"the peer certificate O=member expires in [45] days, .*%s/short\.crt" % place), second.tail(40))
     score.check("the authority's", warned(first, r"the peer CA certificate CN=authority expires in (19|20) days, .*%s/ca\.crt" % place), first.tail(40))
-    score.check("the other member's, by name", warned(first, r"member m1: the peer certificate O=member expires in [45] days", 30), first.tail(40))
+    score.check("the other member's, by name", warned(first, r"member m1: the peer certificate O=member expires in [45] days"), first.tail(40))
     score.check("a certificate with time left is not mentioned", not warned(first, r"long\.crt, and", 0), first.tail(40))
     page = first.get("/metrics")
     ends = {labels: float(end) - time.time() for labels, end in re.findall(r"^etcd_server_certificate_expiry_timestamp_seconds\{(.*)\} (\S+)$", page, re.M)}
@@ -247,4 +252,6 @@ PARTS = {"dead": dead, "damaged": damaged, "secure": secure, "interrupted": inte
          "silent": silent, "expiring": expiring}
 
 if __name__ == "__main__":
+    # A stalled member must not cause an election. The variable also reaches members that are started by a printed command.
+    os.environ["ETCD_ELECTION_TIMEOUT"] = STEADY[1]
     score.run(PARTS)

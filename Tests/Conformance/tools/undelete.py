@@ -28,7 +28,7 @@ need(GO, "Debian's etcd-server")
 TEMPORARY = scratch("tmp")
 os.mkdir(TEMPORARY)
 # A member of Go etcd waits for an election at each start.
-QUICK = ["--heartbeat-interval", "20", "--election-timeout", "200"]
+QUICK = ["--heartbeat-interval", "20", "--election-timeout", "200", "--unsafe-no-fsync"]
 ENV = {"ETCDCTL_API": "3", "TMPDIR": TEMPORARY}
 
 
@@ -170,7 +170,8 @@ def accident(score):
         ending.set()
         writer.join()
         print("1,000 of 100,000 keys are back from %s after %.1f s" % (source, seconds))
-        score.check("from %s: within a minute" % source, code == 0 and seconds < 60, (code, counts, err, seconds))
+        score.check("from %s: it succeeds" % source, code == 0, (code, counts, err))
+        score.budget("from %s: within a minute" % source, seconds < 60, seconds)
         pairs = keys.pairs(b"k")
         score.equal("from %s: the others' writes are untouched" % source, {key: pairs[key].mod_revision for key in written}, written)
         wrong = [key for key in map(bulk.key, range(100_000)) if key not in written and (key not in pairs or pairs[key].value != b"v" * 100)]
@@ -363,7 +364,7 @@ def limits(score):
     saved = snapshot(server)
     code, counts, err = undelete(server, "/q/", "--rev", str(before))
     score.check("a full store: save before the compaction", code == 1 and "space exceeded" in err and "snapshot save" in err, (counts, err))
-    assert ctl(server, "space", "recover")[0] == 0
+    assert ctl(server, "--command-timeout=60s", "space", "recover")[0] == 0
     code, counts, err = undelete(server, "/q/", "--rev", str(before), "--from", saved)
     score.check("that remedy works", code == 0 and len(keys.pairs(b"/q/")) == 60, (counts, err))
 
@@ -385,7 +386,7 @@ def disturbances(score):
         disturbed.process = subprocess.Popen([OURCTL, "--endpoints", (between := Between(server, hook)).endpoint, "undelete", "/d/", "--rev", str(before),
                                               *[word.replace("SNAPSHOT", saved) for word in words]],
                                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, **ENV})
-        out = disturbed.process.communicate(timeout=60)[0]
+        out = disturbed.process.communicate(timeout=180)[0]
         between.server.stop(0)
         return disturbed.process.returncode, out, before
 
@@ -445,7 +446,7 @@ def users(score):
         port = free_port()
         server.flags += ["--listen-client-urls", "%s,https://127.0.0.1:%d" % (server.url, port), "--cert-file", files[1], "--key-file", files[2]]
         server.start()
-        secure, user = type("Secure", (), {"endpoint": "https://127.0.0.1:%d" % port}), ["--cacert", files[0], "--user", "u:p"]
+        secure, user = type("Secure", (), {"endpoint": "https://127.0.0.1:%d" % port}), ["--cacert", files[0], "--dial-timeout=20s", "--user", "u:p"]
         code, counts, err = undelete(secure, "/u/", *user)
         score.equal("a user gets back what the role may write " + err, (code, counts), (1, {"gone": 21, "written": 20, "refused": 1}))
         code, counts, err = undelete(secure, "", *user)

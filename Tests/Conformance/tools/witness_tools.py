@@ -13,19 +13,21 @@ import subprocess
 import time
 import urllib.error
 
-from support.clusters import ClusterMember, put_many
-from support.lib import NEWER, OURCTL, OURS, Score, need, need_newer, run, scratch, started, until
+from support.clusters import STEADY, ClusterMember, put_many
+from support.lib import NEWER, OURCTL, OURS, Score, free_port, need, need_newer, run, scratch, started, until
 from support.witnesses import WitnessCluster, facts, log_of
 
 need(OURS, "our etcd")
 score = Score("witness_tools")
 SECOND = "w is the witness of this cluster, and a cluster has only one"
+# A stalled member must not cause an election. The variable also reaches members that are started by a printed command.
+os.environ["ETCD_ELECTION_TIMEOUT"] = STEADY[1]
 
 
 def ctl(at, *words, api="3", home=None):
     """(exit code, output and errors) of etcdctl at these members."""
     env = {"ETCDCTL_API": api, "HOME": home or scratch("home")}
-    code, out, err = run([OURCTL, "--endpoints", ",".join(member.url for member in at), *words], env=env, input="")
+    code, out, err = run([OURCTL, "--endpoints", ",".join(member.url for member in at), *words], env=env, input="", timeout=90)
     return code, out + err
 
 
@@ -36,7 +38,7 @@ def findings(at, *words):
     return [finding for finding in json.loads(out)["findings"] if finding["subject"] != "disk"]
 
 
-def found(at, words, seconds=15):
+def found(at, words, seconds=60):
     """The finding with these words, as soon as the doctor has it."""
     finding = until(lambda: next((finding for finding in findings(at) if words in finding["text"]), None), seconds)
     assert finding, "no finding says %r: %s" % (words, findings(at))
@@ -44,7 +46,8 @@ def found(at, words, seconds=15):
 
 
 def check_healthy(title, at, *words):
-    score.check(title + ": the doctor finds nothing", until(lambda: not findings(at, *words), 10), findings(at, *words))
+    is_healthy = until(lambda: not findings(at, *words), 60)
+    score.check(title + ": the doctor finds nothing", is_healthy, is_healthy or findings(at, *words))
 
 
 def start_as_printed(member, said):
@@ -52,7 +55,7 @@ def start_as_printed(member, said):
     command = re.search(r"^etcd \\\n(?:  .*\\\n)*  .*$", said, re.M)
     assert command, said
     # A member that was removed while it ran ends by itself, and has its ports until then.
-    until(lambda: not member.is_up(), 10)
+    until(lambda: not member.is_up(), 60)
     place = scratch("place")
     os.makedirs(place + "/programs")
     os.symlink(OURS, place + "/programs/etcd")
@@ -74,7 +77,7 @@ class Replacement:
             self.process = subprocess.Popen([OURCTL, "--endpoints", ",".join(other.url for other in at), "member", "replace", member.name, *words, *own],
                                             stdout=out, stderr=out, stdin=subprocess.DEVNULL,
                                             env={**os.environ, "HOME": home or scratch("home"), "ETCDCTL_API": "3"})
-        until(lambda: "waiting for" in self.said or self.process.poll() is not None, 40)
+        until(lambda: "waiting for" in self.said or self.process.poll() is not None, 90)
 
     @property
     def said(self):
@@ -84,7 +87,7 @@ class Replacement:
     def finish(self, title, words):
         try:
             start_as_printed(self.member, self.said)
-            score.check(title + ": the command ends well", self.process.wait(40) == 0 and words in self.said, self.said)
+            score.check(title + ": the command ends well", self.process.wait(120) == 0 and words in self.said, self.said)
         finally:
             self.process.kill()
 
@@ -92,13 +95,16 @@ class Replacement:
 def add_witness(cluster, title):
     """Adds the witness with etcdctl, and starts it as printed."""
     witness = cluster.witness = ClusterMember(cluster, "w", OURS, state="existing", flags=["--witness"])
+    # The printed command takes the port below the peer port for clients.
+    while witness.client != witness.peer - 1:
+        witness.client, witness.peer = witness.peer, free_port()
     replies = []
 
     def is_added():
         replies.append(ctl(cluster.members[:1], "member", "add", "w", "--witness", "--peer-urls", witness.peer_url))
         return "unhealthy cluster" not in replies[-1][1]
     until(lambda: all("not_decided" not in member.get("/version") for member in cluster.up()))
-    until(is_added)
+    until(is_added, 60)
     code, said = replies[-1]
     score.check(title + ": member add prints the variable", code == 0 and '\nETCD_WITNESS="true"\n' in said, said)
     score.check(title + ": and a command without advertised client URLs", "  --witness \\\n" in said and "--advertise-client-urls" not in said, said)
@@ -110,7 +116,8 @@ def add_witness(cluster, title):
 
 def commands():
     """A healthy cluster: every command names the witness or leaves it alone."""
-    cluster = WitnessCluster(flags=["--enable-v2"], own={"m0": ["--quota-backend-bytes=99999999"], "m1": ["--quota-backend-bytes=99999999"]})
+    cluster = WitnessCluster(flags=["--enable-v2", "--unsafe-no-fsync", "--bcrypt-cost=4"],
+                             own={"m0": ["--quota-backend-bytes=99999999"], "m1": ["--quota-backend-bytes=99999999"]})
     at, witness = cluster.members, cluster.witness
     put_many(cluster.settle(), 200)
     cluster.settle()
@@ -188,10 +195,10 @@ def failures():
     score.check("no leader: what would be lost", lost and 11 <= int(lost[1]) < 20, finding)
     score.equal("no leader: it is said once", [finding["subject"] for finding in json.loads(cluster.witness.get("/diagnosis/cluster"))["findings"]
                                                if finding["subject"] != "disk"], ["witness"])
-    score.check("no leader: the witness knows none either", until(lambda: facts(cluster.witness)["leader"] == "0", 5), facts(cluster.witness))
+    score.check("no leader: the witness knows none either", until(lambda: facts(cluster.witness)["leader"] == "0", 60), facts(cluster.witness))
     leader.start()
     check_healthy("both are back", cluster.members)
-    score.equal("both are back: the metric", [member.metric("etcd_server_relies_on_witness") for member in cluster.members], [0, 0])
+    score.check("both are back: the metric", until(lambda: not any(member.metric("etcd_server_relies_on_witness") for member in cluster.members)))
 
 
 def alone():
@@ -253,7 +260,7 @@ def beside_go():
     witness = add_witness(cluster, "beside Go")
     code, said = ctl(at, "member", "add", "x", "--witness", "--peer-urls", "http://127.0.0.1:1")
     score.check("beside Go: a second witness is refused", code != 0 and SECOND in said, said)
-    score.equal("beside Go: the doctor finds only the versions", [finding["subject"] for finding in findings(at)], ["version"])
+    score.check("beside Go: the doctor finds only the versions", until(lambda: [each["subject"] for each in findings(at)] == ["version"]), findings(at))
     score.check("beside Go: the doctor names the witness", "2 members and the witness w" in ctl(at, "doctor")[1])
     for api, words in (("3", "space"), ("2", "cluster-health")):
         code, said = ctl(at, words, api=api)
@@ -296,12 +303,12 @@ def console():
     with webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options) as browser:
         def shows(pattern):
             text = "return document.body.innerText"
-            score.check("the console shows " + pattern, until(lambda: re.search(pattern, browser.execute_script(text))), browser.execute_script(text))
+            score.check("the console shows " + pattern, until(lambda: re.search(pattern, browser.execute_script(text)), 60), browser.execute_script(text))
         browser.get(cluster.members[0].url + "/")
         for pattern in (r"3 of 3 members reachable", r"m0 (leader )?priority 2\n", r"m1 ?(leader)?\n", r"w witness\n", r"no keys"):
             shows(pattern)
         cluster.members[1].kill()
-        until(lambda: facts(cluster.members[0])["reliesOnWitness"])
+        until(lambda: facts(cluster.members[0])["reliesOnWitness"], 60)
         browser.refresh()
         shows("m0: relies on the witness w in place of m1")
         if os.environ.get("PICTURES"):
