@@ -2,6 +2,7 @@
 pause, go away or come back while keys change and the history is compacted.
 """
 import random, struct, threading
+from support.clusters import STEADY
 from support.lib import *
 from support.wire import *
 
@@ -48,7 +49,7 @@ def questions():
 
 
 def compare(score):
-    ours, theirs = Server(OURS), Server(GO)
+    ours, theirs = Server(OURS, flags=STEADY), Server(GO)
     a, b = Client(ours.endpoint), Client(theirs.endpoint)
     fill(a)
     fill(b)
@@ -95,7 +96,7 @@ def transactions(score, ours, theirs):
         score.check("a transaction that reads %s" % name, mine == other, (mine.ByteSize(), other.ByteSize()))
     ours.call("KV/Put", key=b"wide", value=b"v" * 1500000)
     wide = op(request_range=get(key=b"wide"))
-    code, text = ours.attempt("KV/Txn", txn(success=[nested(*[wide] * 55) for _ in range(53)]))[1:]
+    code, text = ours.attempt("KV/Txn", txn(success=[nested(*[wide] * 55) for _ in range(53)]), timeout=60)[1:]
     score.check("a reply of more than 4 GiB is refused", code == 8 and "trying to send message larger than max" in text, (code, text))
     write = op(request_put=message("PutRequest")(key=b"never"))
     score.equal("so is one of 90 MB to a transaction that writes", ours.attempt("KV/Txn", txn(success=[write] + [wide] * 60))[1], 8)
@@ -147,7 +148,7 @@ def meanwhile(score, server, client):
         if n % 10 == 0:
             client.call("KV/DeleteRange", key=b"k%05d" % (n * 7 % KEYS))
     for reader in readers:
-        reader.join(60)
+        reader.join()
     score.equal("readers during writes: no failure", failures, [])
     score.check("readers during writes see one revision", all(list(r.kvs) == list(before.kvs) for r in replies), len(replies))
 

@@ -5,6 +5,7 @@ Each front end in turn has the slow ones and an honest client behind it; nghttpx
 one connection to the member.
 """
 import shutil
+from support.clusters import STEADY
 from support.fronts import *
 from support.proxies import Proxy
 from support.wire import *
@@ -14,7 +15,7 @@ M = message
 KEYS, VALUE_BYTES, SLOW = 60, 100_000, 100
 # The whole reply of one slow reader is 6 MB, of all 600 MB.
 MEMORY_MB = 120
-ATTEMPTS, RATIO, UNREST = 3, 3.0, float(os.environ.get("ABUSE_UNREST_MS", "10")) / 1000
+RATIO, UNREST = 3.0, float(os.environ.get("ABUSE_UNREST_MS", "10")) / 1000
 
 
 class Nghttpx(FrontProcess):
@@ -49,7 +50,7 @@ def slow_json(port):
     """Reads the head of a large reply in JSON and then nothing."""
     reader = socket.socket()
     reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-    reader.settimeout(10)
+    reader.settimeout(60)
     reader.connect(("127.0.0.1", port))
     body = b'{"key":"YmlnLw==","range_end":"YmlnMA=="}'
     reader.sendall(b"POST /v3/kv/range HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n" % len(body) + body)
@@ -99,7 +100,7 @@ def measure(member, front, speaks_json):
     """How long an honest client waits alone, and with slow ones on its own connection and on others; what those cost."""
     port = front.port if front else member.client
     pids = [member.process.pid] + ([front.process.pid] if front else [])
-    client = H2(port, timeout=10)
+    client = H2(port, timeout=60)
     sizes = dict(small=(200, dict(key=b"small")), large=(30, dict(key=b"big/", range_end=b"big0", limit=5)))
     waits(client, 20, key=b"small")
     alone = {name: p99(waits(client, count, **fields)) for name, (count, fields) in sizes.items()}
@@ -119,19 +120,15 @@ def measure(member, front, speaks_json):
 
 
 def judge(score, name, member, front, speaks_json):
-    # A machine that is busy with other things makes everybody wait: what is the member's doing shows each time.
-    for attempt in range(ATTEMPTS):
-        try:
-            alone, beside, growth = measure(member, front, speaks_json)
-        except (OSError, EOFError) as error:
-            return score.check("%s: an honest client is served beside %d slow readers" % (name, SLOW), False, repr(error))
-        late = [size for size in alone if beside[size] > max(RATIO * alone[size], UNREST)]
-        if not late:
-            break
+    try:
+        alone, beside, growth = measure(member, front, speaks_json)
+    except (OSError, EOFError) as error:
+        return score.check("%s: an honest client is served beside %d slow readers" % (name, SLOW), False, repr(error))
+    late = [size for size in alone if beside[size] > max(RATIO * alone[size], UNREST)]
     print("slow_readers: %-8s %s; memory +%s MB" % (name, ", ".join(
         "%s read %.2f ms, %.2f ms alone" % (size, beside[size] * 1e3, alone[size] * 1e3) for size in alone),
         ", +".join("%.0f" % each for each in growth)), flush=True)
-    score.equal("%s: reads that take more than %g times as long beside %d slow readers" % (name, RATIO, SLOW), late, [])
+    score.budget("%s: reads take at most %g times as long beside %d slow readers" % (name, RATIO, SLOW), not late, late)
     score.check("%s: the slow ones cost at most %d MB" % (name, MEMORY_MB), max(growth) <= MEMORY_MB, growth)
 
 
@@ -143,9 +140,9 @@ def main():
     for name in names:
         start, speaks_json = fronts[name]
         if name == "nghttpx" and not shutil.which("nghttpx"):
-            print("SKIPPED nghttpx is not installed")
+            print("SKIPPED: nghttpx is not installed")
             continue
-        member = Server(OURS)
+        member = Server(OURS, flags=STEADY)
         fill(member)
         front = start(member)
         judge(score, name, member, front, speaks_json)

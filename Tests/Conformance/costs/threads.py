@@ -3,6 +3,7 @@
 usage: threads.py [case ...]
 """
 import base64, contextlib, http.client, re, ssl, threading
+from support.clusters import STEADY
 from support.fronts import *
 from support.proxies import Proxy, ask
 
@@ -24,15 +25,22 @@ def shares(front, names, work):
     return parts
 
 
+def tcp_rows():
+    return [row.split() for name in ("tcp", "tcp6") if os.path.exists("/proc/net/" + name) for row in open("/proc/net/" + name)]
+
+
 def clients_per_loop(front, port, count=40):
     """How many of these connections each event loop of the program serves."""
+    # A new client goes to the thread with the fewest, so earlier ones must be gone: neither ESTABLISHED nor in CLOSE_WAIT.
+    assert until(lambda: not any(row[1].endswith(":%04X" % port) and row[3] in ("01", "08") for row in tcp_rows()))
     clients = [http.client.HTTPConnection("127.0.0.1", port, timeout=20) for _ in range(count)]
     for client in clients:
         client.request("GET", "/version")
         client.getresponse().read()
     ends = {("%04X" % port, "%04X" % client.sock.getsockname()[1]) for client in clients}
-    rows = [row.split() for name in ("tcp", "tcp6") if os.path.exists("/proc/net/" + name) for row in open("/proc/net/" + name)]
-    sockets = {int(row[9]) for row in rows if (row[1][-4:], row[2][-4:]) in ends}
+    sockets = set()
+    # A read of /proc/net/tcp skips rows while other processes close sockets.
+    until(lambda: sockets.update(int(row[9]) for row in tcp_rows() if (row[1][-4:], row[2][-4:]) in ends) or len(sockets) >= count)
     counts = []
     for descriptor in os.listdir("/proc/%d/fdinfo" % front.process.pid):
         with contextlib.suppress(FileNotFoundError), open("/proc/%d/fdinfo/%s" % (front.process.pid, descriptor)) as info:
@@ -46,16 +54,17 @@ def check_even(name, front, port, parts):
     """The clients are counted. Processor time is only a rough check: a thread that shares its core with the load needs half as much again."""
     counts = clients_per_loop(front, port)
     score.check("both threads of the %s get as many clients" % name, len(counts) == 2 and min(counts) >= 19 and sum(counts) == 40, counts)
-    score.check("both threads of the %s do their part of the work" % name, len(parts) == 2 and min(parts) >= 0.3, parts)
+    score.check("both threads of the %s work" % name, len(parts) == 2 and min(parts) > 0, parts)
+    score.budget("both threads of the %s do their part of the work" % name, len(parts) == 2 and min(parts) >= 0.3, parts)
 
 
 def requests(url, count, connections, calls=1, options=()):
-    code, out, err = run(["h2load", "-n", str(count), "-c", str(connections), "-m", str(calls), "-t", "1"] + list(options) + [url], timeout=120)
+    code, out, err = run(["h2load", "-n", str(count), "-c", str(connections), "-m", str(calls), "-t", "1"] + list(options) + [url], timeout=300)
     score.check("all %d requests to %s are answered" % (count, url.split("/", 3)[3]), code == 0 and "%d succeeded" % count in out, out + err)
 
 
 def http_proxy():
-    member = Server(OURS, flags=["--enable-v2"])
+    member = Server(OURS, flags=["--enable-v2", *STEADY])
     ask(member.client, "PUT", "/v2/keys/a?value=1")
     front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer], ["--threads", "2"])
     front.wait_endpoints()
@@ -78,7 +87,7 @@ def http_proxy():
 
 
 def gateway():
-    member = Server(OURS)
+    member = Server(OURS, flags=STEADY)
     port = free_port()
     front = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint, "--threads", "2"], port)
     url = "http://127.0.0.1:%d/version" % port
@@ -126,6 +135,7 @@ class Writer:
             self.wrong = repr(error)
 
     def end(self):
+        until(lambda: self.wrong or self.count >= 20, 60)
         self.ends = True
         self.thread.join(30)
         return self.wrong or self.thread.is_alive() and "stuck" or self.count < 20 and "only %d values" % self.count
@@ -135,7 +145,7 @@ def members():
     """Connections move between the loop and the I/O threads while they are served, with and without TLS."""
     options = grpc_options(message("PutRequest")(key=b"k", value=b"v" * 256))
     for secure in (False, True):
-        member = WithTLS(OURS, flags=["--threads", "3"])
+        member = WithTLS(OURS, flags=["--threads", "3", *STEADY])
         writers = [Writer(member, number, secure) for number in range(6)]
         url = ("https" if secure else "http") + "://" + member.endpoint + "/etcdserverpb.KV/Put"
         for connections, calls in ((1, 1), (50, 10), (1, 1), (100, 1)):

@@ -4,6 +4,7 @@ import shutil
 import time
 
 from support import bulk
+from support.clusters import STEADY
 from support.lib import OURS, Client, Server, message, until
 
 MIB = 1 << 20
@@ -70,7 +71,8 @@ def leases(server, count):
         client, operation, put = Client(server.endpoint), message("RequestOp"), message("PutRequest")
         granted = client.call("Lease/LeaseLeases", timeout=600).leases
         for first in range(0, count, 1000):
-            client.call("KV/Txn", success=[operation(request_put=put(key=bulk.key(n), lease=granted[n].ID)) for n in range(first, first + 1000)])
+            client.call("KV/Txn", success=[operation(request_put=put(key=bulk.key(n), lease=granted[n].ID)) for n in range(first, first + 1000)],
+                        timeout=120)
 
     yield "put a key for each", *timed(server, attach), IDLE_BYTES + count * (LEASE_WITH_KEYS_BYTES + KEY_BYTES)
 
@@ -92,7 +94,7 @@ def large_values(server, count):
 
 
 def measure(kind, count):
-    server = Server(OURS, flags=bulk.FLAGS)
+    server = Server(OURS, flags=bulk.FLAGS + STEADY)
     yield from kind(server, count)
     server.kill()
     shutil.rmtree(server.data)
