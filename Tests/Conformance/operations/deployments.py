@@ -13,7 +13,7 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from support.clusters import Cluster, ClusterMember
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, ClusterMember
 from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, free_port, message, need, run, scratch, until
 
 need(OURS, "our etcd")
@@ -27,7 +27,7 @@ def logs(server: Server, text: str) -> bool:
 
 def post(server: Server, path: str, body: str) -> tuple[int, dict]:
     try:
-        with urllib.request.urlopen(server.url + path, body.encode(), timeout=10) as reply:
+        with urllib.request.urlopen(server.url + path, body.encode(), timeout=30) as reply:
             return reply.status, json.load(reply)
     except urllib.error.HTTPError as error:
         return error.code, json.load(error)
@@ -50,6 +50,7 @@ def log_outputs(score: Score) -> None:
     first, second = scratch("log"), scratch("log")
     Server(OURS, flags=["--log-outputs", f"{first},{second}"])
     for path in (first, second):
+        until(lambda: Path(path).read_text().count("\n") >= 3)
         score.check("a file gets JSON lines", all("level" in json.loads(line) for line in Path(path).read_text().splitlines()[:3] or ["{}"]))
     for outputs, logger in (([first], "zap"), (["systemd/journal"], "zap"), (["stdout", "stderr"], "zap"), (["stdout"], "capnslog")):
         text = ",".join(outputs)
@@ -74,7 +75,7 @@ def settings(score: Score) -> None:
 def start_script(score: Score) -> None:
     """Bitnami's script starts the member and follows its log, without a timeout, until one of these texts appears."""
     for logger in ("capnslog", "zap"):
-        cluster = Cluster([OURS] * 2, flags=["--logger", logger, "--warning-apply-duration", "1ns"])
+        cluster = Cluster([OURS] * 2, flags=["--logger", logger, "--warning-apply-duration", "1ns", *STEADY])
         first, second = cluster.members
         score.check(f"{logger}: a healthy member", logs(first, "established TCP streaming connection with remote peer"), first.tail())
         if logger == "capnslog":
@@ -86,9 +87,10 @@ def start_script(score: Score) -> None:
             "X-Server-Version": "3.7.0", "X-Etcd-Cluster-ID": f"{header.cluster_id:x}", "X-Raft-To": "1234"})
         for _ in range(3):
             try:
-                urllib.request.urlopen(stream, timeout=10).close()
+                urllib.request.urlopen(stream, timeout=30).close()
             except urllib.error.HTTPError as error:
                 score.equal("a stream for another member is refused", error.code, 412)
+        logs(first, "ignored streaming request; ID mismatch")
         score.equal(f"{logger}: another member ID, once", Path(first.log).read_text().count("ignored streaming request; ID mismatch"), 1)
         second.kill()
         stranger = ClusterMember(cluster, second.name, OURS, flags=["--initial-cluster-token", "other"])
@@ -131,13 +133,13 @@ def json_forms(score: Score) -> None:
 
 def forced_twice(score: Score) -> None:
     """A start without --force-new-cluster makes the flag work again. A second process that is refused does not."""
-    cluster = Cluster([OURS] * 2)
+    cluster = Cluster([OURS] * 2, STEADY)
     survivor = cluster.members[0]
     for attempt in (1, 2):
         survivor.call("KV/Put", key=b"%d" % attempt)
         cluster.kill()
         cluster.members, survivor.flags = [survivor], ["--force-new-cluster"]
-        survivor.start(wait=False).wait_ready(30)
+        survivor.start(wait=False).wait_ready()
         score.equal(f"use {attempt} leaves one member", len(survivor.call("Cluster/MemberList").members), 1)
         score.equal("with all keys", survivor.call("KV/Range", key=b"0", range_end=b"9").count, attempt)
         survivor.flags = []
@@ -146,7 +148,7 @@ def forced_twice(score: Score) -> None:
         if attempt == 1:
             survivor.stop()
             survivor.start()
-            cluster.add(OURS).wait_ready(30)
+            cluster.add(OURS).wait_ready()
 
 
 def downgrade_replies(score: Score) -> None:
@@ -186,7 +188,7 @@ def without_proc(score: Score) -> None:
     if run(WITHOUT_PROC + ["true"])[0] != 0:
         return print("SKIPPED: hiding /proc needs the permission to create a mount namespace")
     server, saved = ServerWithoutProc(OURS, flags=["--enable-pprof"]), scratch("snapshot")
-    ctl = WITHOUT_PROC + [OURCTL, "--endpoints", server.endpoint]
+    ctl = WITHOUT_PROC + [OURCTL, "--endpoints", server.endpoint, "--dial-timeout=20s", "--command-timeout=20s"]
     score.equal("etcdctl writes", run(ctl + ["put", "a", ""])[:2], (0, "OK\n"))
     score.equal("etcdctl saves a snapshot", (run(ctl + ["snapshot", "save", saved])[0], os.path.exists(saved)), (0, True))
     score.check("etcdutl reads it", "totalKey" in run(WITHOUT_PROC + [OURUTL, "snapshot", "status", saved, "-w", "json"])[1])
@@ -203,11 +205,12 @@ def without_proc(score: Score) -> None:
         rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
         return {row[9] for row in rows if row[1].endswith(f":{server.client:04X}") and row[3] == "0A"}
 
-    before = sockets()
+    # A read of /proc/net/tcp skips rows while other processes close sockets.
+    before = until(sockets)
     server.process.send_signal(signal.SIGUSR2)
     score.check("SIGUSR2 starts the program again", logs(server, "restarting member"), server.tail())
     server.wait_ready()
-    score.equal("and keeps the listening socket", sockets(), before)
+    score.equal("and keeps the listening socket", until(sockets), before)
 
 
 def local_cluster(score: Score) -> None:
@@ -227,7 +230,7 @@ def local_cluster(score: Score) -> None:
           bash -e -c "$commands" > /dev/null && bin/etcdctl --user root:secret get greeting --print-value-only
           kill $! && wait
         done"""
-    _, out, err = run(["unshare", "--net", "bash", "-c", script, "-", str(directory), ROOT, "\n".join(writes)], timeout=200)
+    _, out, err = run(["unshare", "--net", "bash", "-c", script, "-", str(directory), ROOT, "\n".join(writes)], timeout=200, env=PATIENT_ETCDCTL)
     score.check("both starts finish, and root reads through the readonly proxy", out.split() == ["started", "hello"] * 2, out + err)
 
 

@@ -4,6 +4,7 @@ usage: events.py [case ...]
 """
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -11,7 +12,7 @@ import time
 import urllib.error
 import urllib.request
 
-from support.clusters import Cluster, ClusterMember, put_many
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, ClusterMember, put_many
 from support.fronts import proxy
 from support.lib import NEWER, OURCTL, OURS, OURUTL, Client, Score, Server, message, need, need_newer, run, scratch, until
 from support.proxies import Proxy, ask
@@ -22,7 +23,7 @@ score = Score("events")
 
 def ctl(at, *words):
     """(exit code, output and errors) of etcdctl."""
-    code, out, err = run([OURCTL, "--endpoints", getattr(at, "endpoint", at), *words], env={"ETCDCTL_API": "3"}, input="")
+    code, out, err = run([OURCTL, "--endpoints", getattr(at, "endpoint", at), *words], env={"ETCDCTL_API": "3", **PATIENT_ETCDCTL}, input="")
     return code, out + err
 
 
@@ -53,7 +54,17 @@ def told(name, at, pattern, *words, count=1):
     """Checks that so many events match."""
     def matching():
         return [text for text in texts(at, *words) if re.search(pattern, text)]
-    score.check(name, until(lambda: len(matching()) == count, 15), texts(at, *words))
+    score.check(name, until(lambda: len(matching()) == count, 30), texts(at, *words))
+
+
+def wait_for_journal(member):
+    """A background thread writes the events, and postpones them while the disk is slow."""
+    wanted = {event["id"] for event in events(member)}
+
+    def is_saved():
+        path = pathlib.Path(member.data, "member/snap/journal.events")
+        return path.exists() and wanted <= set(re.findall(r'"id":"([^"]*)"', path.read_text(errors="replace")))
+    assert until(is_saved, 30), "events are missing from the journal"
 
 
 def deletions():
@@ -65,7 +76,7 @@ def deletions():
     found = events(member, "--kind", "deletion")
     score.check("101 keys are an event, 100 are none", len(found) == 1 and re.fullmatch(
         r'101 keys with the prefix "many/" were deleted at revision 206 by a client at 127.0.0.1:\d+', found[0]["text"]), found)
-    score.check("the log has the command that brings them back", "undelete many/ --deletion 206" in member.tail(), member.tail())
+    score.check("the log has the command that brings them back", until(lambda: "undelete many/ --deletion 206" in member.tail()), member.tail())
 
     client = Client(member.endpoint)
     odd = b"-\xff\x1b[2J'"
@@ -83,7 +94,7 @@ def deletions():
         remove()
         text, command = must(member, "events", "--kind=deletion").splitlines()[-2:]
         score.check(name + ": counted, and no control character is printed", "  %d keys" % count in text and (text + command).isprintable(), text)
-        code, out, err = run(["bash", "-c", command], env={"ETCDCTL_API": "3"}, input="")
+        code, out, err = run(["bash", "-c", command], env={"ETCDCTL_API": "3", **PATIENT_ETCDCTL}, input="")
         back = client.call("KV/Range", key=prefix, range_end=prefix + b"\xff", count_only=True).count
         score.check(name + ": the printed command brings the keys back", (code, back) == (0, count), (command, out, err, back))
 
@@ -107,6 +118,7 @@ def v2():
     expected = ['101 v2 keys below "/many" were deleted', "users/root of the v2 API was written", "authentication of the v2 API was set to true"]
     for name in ("deletions and users of the v2 API", "a replay of the log repeats none"):
         score.equal(name, [text for text in texts(member, "--kind=deletion,users") if "guest" not in text], expected)
+        wait_for_journal(member)
         member.kill()
         member.start()
 
@@ -135,6 +147,7 @@ def users_and_alarms():
     told("authentication was enabled", member, "^authentication was enabled", root)
     code, said = ctl(member, "events")
     score.check("only root sees events", code == 1 and "--user root" in said, said)
+    assert until(lambda: b"alice" in open(member.data + "/member/snap/journal.events", "rb").read())
     score.check("no password is kept", b"secret" not in open(member.data + "/member/snap/journal.events", "rb").read())
 
 
@@ -142,6 +155,7 @@ def restarts():
     member = Server(OURS)
     put_many(member, 200, b"a/", 200)
     must(member, "del", "--prefix", "a/")
+    wait_for_journal(member)
     member.kill()
     member.start()
     told("an event survives a kill, once", member, "^200 keys")
@@ -169,12 +183,13 @@ def restarts():
         mark.write(stopped.split("\n")[0] + "\nanother boot\n")
     member.start()
     told("a start after the machine went down says so", member, "^default started after its machine went down")
-    score.check("and so does the log", "after its machine went down" in member.tail(100), member.tail(100))
+    score.check("and so does the log", until(lambda: "after its machine went down" in member.tail(100)), member.tail(100))
 
     client = Client(member.endpoint)
     for number in range(1150):
         client.call("Auth/RoleAdd", name="r%d" % number)
         client.call("Auth/RoleDelete", role="r%d" % number)
+    wait_for_journal(member)
     member.stop()
     member.start()
     kept = texts(member)
@@ -198,8 +213,8 @@ def restarts():
 
 
 def cluster():
-    three = Cluster([OURS] * 3)
-    old = three.leader()
+    three = Cluster([OURS] * 3, STEADY)
+    old = three.leader(60)
     first, second = [member for member in three.members if member is not old]
     put_many(first, 200, b"a/", 200)
     must(first, "del", "--prefix", "a/")
@@ -207,7 +222,7 @@ def cluster():
         told("%s knows the client, which only one has seen" % member.name, member, "^200 keys .* by a client at 127.0.0.1")
     gone = old.name
     old.kill()
-    three.leader()
+    three.leader(60)
     told("the new leader", first, r"^m\d became leader in place of %s, in term" % gone, "--kind=leader")
     three.remove(old)
     new = ClusterMember(three, gone, OURS, state="existing")
@@ -217,7 +232,8 @@ def cluster():
     told("a replacement is named as one", second, "^member %s was replaced: its new ID is %x" % (gone, new.member_id))
     told("the removal names the member", second, "^member %s was removed" % gone)
     score.check("the new member has the events of the others", until(lambda: events(new) == events(first)), (texts(new), texts(first)))
-    score.equal("/diagnosis/cluster has them", page(new.url + "/diagnosis/cluster")["events"][-1], events(new)[-1])
+    # The members may record or exchange an event between the two requests.
+    score.check("/diagnosis/cluster has them", until(lambda: page(new.url + "/diagnosis/cluster")["events"][-1] == events(new)[-1]), texts(new))
 
     readonly = Proxy(OURS, "readonly", [first.peer_url])
     readonly.wait_endpoints(3)
@@ -239,18 +255,22 @@ def cluster():
 
 
 def revisions():
-    three = Cluster([OURS] * 3)
-    leader = three.leader()
+    three = Cluster([OURS] * 3, STEADY)
+    leader = three.leader(60)
     away = next(member for member in three.members if member is not leader)
 
     def write_in_next_second():
-        """(second, revision). The write is far from the second's ends, so that all members see it in that second."""
-        while True:
+        """(second, revision). All running members apply the write in that second."""
+        for _ in range(60):
             time.sleep(1.1 - time.time() % 1)
             second = int(time.time())
             revision = leader.call("KV/Put", key=b"k", value=b"v").header.revision
-            if time.time() < second + 0.5:
+            for member in three.up():
+                member.call("KV/Range", key=b"k")
+            if time.time() < second + 0.9:
                 return second, revision
+            print("REPEATED: a write, because the members did not apply it within the same second", flush=True)
+        raise AssertionError("no write was applied within a second")
 
     writes = [write_in_next_second()]
     away.stop()
@@ -269,8 +289,8 @@ def revisions():
 
 
 def standstill():
-    three = Cluster([OURS] * 3)
-    leader = three.leader()
+    three = Cluster([OURS] * 3, STEADY)
+    leader = three.leader(60)
     stopped, other = [member for member in three.members if member is not leader]
     stopped.process.send_signal(signal.SIGSTOP)
     good = leader.call("KV/Put", key=b"k", value=b"good").header.revision
@@ -286,9 +306,9 @@ def standstill():
 
 def beside_go():
     need_newer()
-    three = Cluster([OURS, NEWER, NEWER])
+    three = Cluster([OURS, NEWER, NEWER], STEADY)
     ours, go = three.members[:2]
-    three.leader()
+    three.leader(60)
     put_many(go, 200, b"a/", 200)
     must(go, "del", "--prefix", "a/")
     told("a deletion through a member of Go etcd", ours, r'^200 keys with the prefix "a/" were deleted at revision \d+$')

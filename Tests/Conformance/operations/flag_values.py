@@ -8,13 +8,13 @@ import socket
 import subprocess
 
 from support.pki import make, root
-from support.clusters import Cluster
+from support.clusters import PATIENT_ETCDCTL, Cluster
 from support.fronts import FrontProcess, fetch, proxy
-from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, run, scratch
+from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, run, scratch, until
 
 
 def reaches(endpoint):
-    return run([OURCTL, "--endpoints", endpoint, "put", "a", "b"])[:2] == (0, "OK\n")
+    return run([OURCTL, "--endpoints", endpoint, "put", "a", "b"], env=PATIENT_ETCDCTL)[:2] == (0, "OK\n")
 
 
 def ipv6(score):
@@ -38,8 +38,8 @@ def words(score):
     score.equal("a size with a unit", member.metric("etcd_server_quota_backend_bytes"), 8e9)
     for form in ('"{0}"', '"{0},{0}"', '"{0}","http://{0}"'):
         score.check("endpoints as " + form, reaches(form.format(proxy(OURS, form.format(member.endpoint)).endpoint)))
-    with socket.create_connection(("127.0.0.1", member.client), 5) as connection:
-        connection.sendall(b"GET /health HTTP/1.0\n\n\n")
+    with socket.create_connection(("127.0.0.1", member.client), 30) as connection:
+        connection.sendall(b"GET /version HTTP/1.0\n\n\n")
         score.check("bare line feeds", b" 200 " in connection.recv(100))
     path = scratch("socket")
     Server(OURS, flags=["--listen-client-urls", "unix://" + path], wait=False)
@@ -82,7 +82,9 @@ def passwords(score):
     for path in ("/debug/vars", "/debug/pprof/cmdline"):
         shown = fetch(member.url + path)[1]
         score.check(path + " redacts passwords", "alice:***" in shown and "bob:***" in shown and "sesame" not in shown, shown)
-    log = Server(OURS, env=dict(os.environ, ETCD_DISCOVERY_PASSWORD="sesame")).tail(200)
+    member = Server(OURS, env=dict(os.environ, ETCD_DISCOVERY_PASSWORD="sesame"))
+    until(lambda: "ready to serve" in member.tail(200))
+    log = member.tail(200)
     score.check("so does the log", "ETCD_DISCOVERY_PASSWORD=***" in log and "sesame" not in log, log)
 
 

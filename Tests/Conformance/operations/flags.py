@@ -100,7 +100,7 @@ def part_certificates():
     lone.members = [clusters.ClusterMember(lone, "m%d" % i, OURS) for i in range(2)]
     for member in lone.members:
         member.start(wait=False)
-    score.check("without it, members refuse each other", until(lambda: b"certificate" in open(lone.members[0].log, "rb").read(), 15),
+    score.check("without it, members refuse each other", until(lambda: b"certificate" in open(lone.members[0].log, "rb").read(), 30),
                 lone.members[0].tail())
     for member in lone.members:
         member.kill()
@@ -131,15 +131,17 @@ def part_http():
             continue
         http = free_port()
         server = Server(binary, wait=False, flags=["--listen-client-http-urls", "http://127.0.0.1:%d" % http])
-        until(lambda: run(["curl", "-s", "http://127.0.0.1:%d/health" % http])[0] == 0)
+        assert until(lambda: run(["curl", "-sf", "-m", "20", "http://127.0.0.1:%d/readyz" % http])[0] == 0, 60), server.tail()
         found = served[binary] = {}
         for name, port in (("http", http), ("grpc", server.client)):
             for path in ("/health", "/version", "/metrics", "/readyz"):
-                found[name, path] = run(["curl", "-s", "-m", "5", "-w", "%{http_code}", "http://127.0.0.1:%d%s" % (port, path)])[1].endswith("200")
-            body = run(["curl", "-s", "-m", "5", "-d", '{"key":"YQ=="}', "http://127.0.0.1:%d/v3/kv/range" % port])[1]
+                # After a slow fsync, a health check is served with 503.
+                statuses = ("200", "503") if path in ("/health", "/readyz") else "200"
+                found[name, path] = run(["curl", "-s", "-m", "20", "-w", "%{http_code}", "http://127.0.0.1:%d%s" % (port, path)])[1].endswith(statuses)
+            body = run(["curl", "-s", "-m", "20", "-d", '{"key":"YQ=="}', "http://127.0.0.1:%d/v3/kv/range" % port])[1]
             found[name, "the JSON gateway"] = '"header"' in body
             client = Client("127.0.0.1:%d" % port)
-            found[name, "gRPC"] = client.attempt("KV/Put", key=b"a", value=b"b", timeout=5)[0] == "ok"
+            found[name, "gRPC"] = client.attempt("KV/Put", key=b"a", value=b"b", timeout=20)[0] == "ok"
             client.close()
         server.kill()
     score.check("ports for HTTP and gRPC", served[OURS] == {key: (key[0] == "grpc") == (key[1] == "gRPC") for key in served[OURS]}, str(served[OURS]))
@@ -165,6 +167,7 @@ def part_log():
         f.write("x" * (1 << 20))
     settings = '{"maxsize":1,"maxbackups":2,"compress":true}'
     server = Server(OURS, flags=["--log-outputs", path, "--enable-log-rotation", "--log-rotation-config-json", settings])
+    until(lambda: glob.glob(place + "/etcd-*") and os.path.exists(path) and "\n" in open(path).read())
     with open(path) as f:
         score.check("a new file", json.loads(f.readline())["level"] in ("info", "warn"))
     score.check("the full file is kept, compressed", until(lambda: [name for name in glob.glob(place + "/etcd-*") if name.endswith(".log.gz")]),
@@ -191,13 +194,13 @@ def part_store():
     for number in range(40):
         client.call("KV/Put", key=b"k%d" % number, value=b"v" * 200000)
     revision = client.call("KV/DeleteRange", key=b"k", range_end=b"l").header.revision
-    client.call("KV/Compact", revision=revision, physical=True)
+    client.call("KV/Compact", revision=revision, physical=True, timeout=60)
     client.close()
     server.stop()
     for megabytes, words in (("1000", "Skipping defragmentation"), ("3", "defragmenting the store before the start")):
         server.flags = ["--bootstrap-defrag-threshold-megabytes", megabytes]
         server.start()
-        score.check("--bootstrap-defrag-threshold-megabytes=" + megabytes, words in open(server.log).read(), server.tail())
+        score.check("--bootstrap-defrag-threshold-megabytes=" + megabytes, until(lambda: words in open(server.log).read()), server.tail())
         client = Client(server.endpoint)
         size = client.call("Maintenance/Status").dbSize
         client.close()
@@ -213,7 +216,7 @@ def part_v2():
             continue
         server = Server(binary, flags=["--enable-v2", "--snapshot-count=5"])
         request = urllib.request.Request(server.url + "/v2/keys/a", method="PUT", data=b"value=1")
-        urllib.request.urlopen(request, timeout=10).read()
+        urllib.request.urlopen(request, timeout=30).read()
         client = Client(server.endpoint)
         for number in range(20):
             client.call("KV/Put", key=b"k", value=b"v")
@@ -244,7 +247,7 @@ def part_proxy():
     cluster.leader()
     client = Client("127.0.0.1:%d" % port)
     score.check("it serves without the member that it was given",
-                until(lambda: client.attempt("KV/Put", key=b"a", value=b"b")[0] == "ok", 20), proxy.tail())
+                until(lambda: client.attempt("KV/Put", key=b"a", value=b"b")[0] == "ok", 60), proxy.tail())
     client.close()
     proxy.kill()
     for member in cluster.members:

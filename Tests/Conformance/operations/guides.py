@@ -5,7 +5,7 @@ usage: guides.py [case ...]
 """
 import contextlib, re, shlex
 import yaml
-from support.clusters import Cluster
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.controlplane import ControlPlane
 from support.history import judge
 from support.zones import *
@@ -26,7 +26,7 @@ class Reader:
         # Folders and names of the guide's hosts that are others here.
         for word, other in {"/etc/kubernetes": self.etc, **words}.items():
             self.commands = self.commands.replace(word, other)
-        self.env = env
+        self.env = {"ETCD_ELECTION_TIMEOUT": STEADY[1], **env}
         for place in (self.work, self.bin):
             os.mkdir(place)
         for name, path in {"etcd": OURS, "etcdctl": OURCTL, **programs}.items():
@@ -37,7 +37,7 @@ class Reader:
         self.shell = subprocess.Popen(["bash", "-eu", "-c", self.commands + "\ntouch %s/done\n" % self.work], cwd=self.work, env=environment,
                                       stdout=open(self.work + "/out", "w"), stderr=subprocess.STDOUT, start_new_session=True)
         with contextlib.suppress(subprocess.TimeoutExpired):
-            self.shell.wait(90)
+            self.shell.wait(240)
         return self
 
     def __exit__(self, *_):
@@ -58,7 +58,13 @@ class Reader:
 def part_tutorial():
     """Each block prints what the `text` block after it shows, or nothing if there is none. `…` matches any text."""
     separator = "--- end of block ---"
-    reader = Reader("tutorial.md", "tutorial", env={"HOME": scratch("home")}, between="echo '%s'\n" % separator)
+    # A reader waits until the output appears, however long the pauses in the text are.
+    waits = {"/dev/null\nsleep 2;": "/dev/null\nuntil grep -A1 ^DELETE out | grep -q size; do sleep 0.1; done;",
+             "&\nsleep 2;": "&\nuntil grep -q '\"events\"' out; do sleep 0.1; done;",
+             "sleep 7\n": "sleep 5; until etcdctl lease timetolive $lease | grep -q expired && [ -z \"$(etcdctl get /services/web)\" ]; do sleep 0.5; done\n"}
+    # A longer election timeout would raise the TTL of the tutorial's lease.
+    reader = Reader("tutorial.md", "tutorial", words=waits, env={"HOME": scratch("home"), "ETCD_ELECTION_TIMEOUT": "3000"}, between="echo '%s'\n" % separator)
+    assert all(pause in reader.text for pause in waits), "the pauses of the tutorial have changed"
     steps = re.findall(r"```sh\n(.*?)```\n(?:\n```text\n(.*?)```)?", reader.text, re.S)
     with reader:
         reader.check()
@@ -109,6 +115,7 @@ class Node:
         flags = {"name": self.name, "feature-gates": "InitialCorruptCheck=true", "listen-client-urls": "https://%s:2379,%s" % (self.local, urls),
                  "advertise-client-urls": urls, "listen-peer-urls": self.peer, "initial-advertise-peer-urls": self.peer,
                  "data-dir": "/var/lib/etcd", "client-cert-auth": "true", "peer-client-cert-auth": "true", "snapshot-count": "10000",
+                 "election-timeout": STEADY[1],
                  "listen-metrics-urls": "http://%s:2381" % self.local, "watch-progress-notify-interval": "5s",
                  "initial-cluster": members or "%s=%s" % (self.name, self.peer)}
         if members:
@@ -221,12 +228,14 @@ def part_moving():
     places = [scratch("program") for _ in range(3)]
     for place in places:
         shutil.copy(NEWER, place)
-    cluster = Cluster(places, flags=["--experimental-watch-progress-notify-interval=5s"])
+    cluster = Cluster(places, flags=["--experimental-watch-progress-notify-interval=5s", *STEADY])
     plane = ControlPlane(cluster, objects=300, rate=20, compaction=1e9)
 
     def follow(section, member):
         member.systemd = getattr(member, "systemd", None) or Systemd(member)
         words = {"/usr/local/bin/etcd": member.binary, "/var/lib/etcd": member.data, "go/etcd": NEWER, "--target-version 3.6": "--target-version 3.5"}
+        # A health check is a linearizable read, so every member has the revision afterwards.
+        words["\nsleep 1\n"] = "\nuntil etcdctl endpoint health --cluster; do sleep 1; done\n"
         programs = {"systemctl": member.systemd.script, "etcdutl": OURUTL}
         reader = Reader("kubernetes.md", section, programs, words, {"ETCDCTL_ENDPOINTS": cluster.endpoints, "ETCDCTL_API": "3"})
         os.symlink(OURS, reader.work + "/etcd")
@@ -253,4 +262,5 @@ PARTS = {"tutorial": part_tutorial, "bootstrap": part_bootstrap, "replace": part
 if __name__ == "__main__":
     if not os.environ.get("INSIDE") and "--list" not in sys.argv:
         sys.exit(within())
+    os.environ.update(PATIENT_ETCDCTL)
     score.run(PARTS)

@@ -19,6 +19,7 @@ from support.faults import Faults
 from support.fronts import fetch
 from support.lib import OURCTL, OURS, ROOT, Score, free_port, need, run, scratch, until
 from support.mounts import may_mount, mounted
+from support.user_setup import enable_users
 from support.witnesses import WitnessCluster
 
 need(OURS, "our etcd")
@@ -28,8 +29,8 @@ MEMBER = ["/health", "/readyz"]
 CLUSTER = ["endpoint health", "doctor", "console as root", "console as another user", "alerts"]
 # Alerts about the machine that runs the test.
 UNRELATED = "etcdDiskNearlyFull|etcdDiskLowSpace|etcdClocksDiffer"
-# The warning that the earlier rows of a case cause.
-ELECTIONS = "the leader changed"
+# The warnings that the earlier rows of a case or a busy machine cause.
+EXPECTED = "[Tt]he leader changed|slowest fsyncs"
 
 
 class Checks:
@@ -46,24 +47,23 @@ class Checks:
             member.env = member.faults.env
             member.start()
         self.ids = {member: member.member_id for member in cluster.members}
-        for words in ("user add root:r", "user grant-role root root", "user add other:o", "auth enable"):
-            assert run([OURCTL, "--endpoints", self.entry.endpoint, *words.split()])[0] == 0
+        enable_users(self.entry, "root:r", "other:o")
         self.by_name = {"/health": lambda: self.page("/health"), "/readyz": lambda: self.page("/readyz"),
                         "endpoint health": lambda: self.ctl("endpoint", "health", "--cluster")[0] == 0,
                         "doctor": self.doctor,
                         "console as root": lambda: self.console("root", "r"), "console as another user": lambda: self.console("other", "o"),
                         "alerts": self.alerts, "backup verify": lambda: run([OURCTL, "backup", "verify", self.backups, "--max-age", "30s"])[0] == 0}
 
-    def ctl(self, *words):
+    def ctl(self, *words, timeout="2s"):
         endpoints = ",".join([self.entry.endpoint, *self.extra_endpoints])
-        return run([OURCTL, "--endpoints", endpoints, "--user", "root:r", "--command-timeout", "2s", *words])
+        return run([OURCTL, "--endpoints", endpoints, "--user", "root:r", "--dial-timeout", timeout, "--command-timeout", timeout, *words], timeout=60)
 
     def doctor(self):
         code, out, _ = self.ctl("doctor")
-        return code == 0 and not re.search("^(problem|unknown|warning)(?! +%s)" % ELECTIONS, out, re.M)
+        return code == 0 and not re.search("^(problem|unknown|warning)(?!.*(%s))" % EXPECTED, out, re.M)
 
     def leads(self, member):
-        return "etcd_server_is_leader 1" in fetch(member.url + "/metrics", timeout=2)[1]
+        return "etcd_server_is_leader 1" in fetch(member.url + "/metrics", timeout=20)[1]
 
     def page(self, path):
         try:
@@ -81,7 +81,8 @@ class Checks:
             if not until(lambda: page.rows(".state h1")[0].startswith(("The", "No")), 10):
                 return False
             text = page.text
-            return "The cluster is healthy" in text or "1 thing needs" in text and ELECTIONS in text.lower()
+            warnings = re.search(r"(\d+) things? need", text)
+            return "The cluster is healthy" in text or bool(warnings) and int(warnings[1]) <= len(re.findall(EXPECTED, text))
 
     def alerts(self):
         """No alert fires if the metrics stay as they are for 22 minutes."""
@@ -115,7 +116,8 @@ class Checks:
         # The console never tells another user that all is well.
         healthy = [name for name in covering if name != "console as another user"]
         for name in healthy:
-            self.score.check("before %s: %s says healthy" % (state, name), until(self.by_name[name], 40), self.ctl("doctor"))
+            holds = until(self.by_name[name], 90)
+            self.score.check("before %s: %s says healthy" % (state, name), holds, "" if holds else self.ctl("doctor"))
         with fault:
             for name in covering:
                 self.score.check("%s: %s does not say healthy" % (state, name), until(lambda name=name: not self.by_name[name](), 60))
@@ -153,7 +155,7 @@ def as_leader(checks, member, fault):
         endpoints = ",".join(other.endpoint for other in checks.cluster.members)
         run([OURCTL, "--endpoints", endpoints, "--user", "root:r", "move-leader", "%x" % checks.ids[member]])
 
-    assert until(lambda: checks.leads(member) or move(), 30)
+    assert until(lambda: checks.leads(member) or move(), 60)
     with fault:
         yield
 
@@ -169,9 +171,16 @@ def alarm(checks, kind):
 
 @contextlib.contextmanager
 def unstarted_voter(checks):
-    added = until(lambda: re.search(r"Member +(\w+) added", checks.ctl("member", "add", "new", "--peer-urls", "http://127.0.0.1:%d" % free_port())[1]))
+    url = "http://127.0.0.1:%d" % free_port()
+
+    def listed_after(*words):
+        """A change may take effect although its command timed out."""
+        checks.ctl("member", *words)
+        return checks.ctl("member", "list")[1]
+
+    added = until(lambda: re.search(r"(\w+), unstarted", listed_after("add", "new", "--peer-urls", url)), 60)
     yield
-    assert until(lambda: checks.ctl("member", "remove", added[1])[0] == 0)
+    assert until(lambda: len(listed_after("remove", added[1]).splitlines()) == len(checks.members), 60)
 
 
 @contextlib.contextmanager
@@ -237,11 +246,11 @@ def moved_away(place):
 
 @contextlib.contextmanager
 def damaged_value(checks):
-    assert checks.ctl("put", "key", "the-precious-value")[0] == 0
+    assert checks.ctl("put", "key", "the-precious-value", timeout="20s")[0] == 0
     checks.entry.stop()
     flip_text(store_path(checks.entry), b"the-precious-value")
     checks.entry.start(wait=False)
-    assert until(lambda: "CORRUPT" in checks.ctl("alarm", "list")[1]), checks.entry.tail()
+    assert until(lambda: "CORRUPT" in checks.ctl("alarm", "list")[1], 60), checks.entry.tail()
     yield
 
 

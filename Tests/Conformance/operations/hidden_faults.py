@@ -4,30 +4,39 @@ usage: hidden_faults.py [case ...]
 """
 import glob
 import os
+import re
 import shutil
 
-from support.clusters import Cluster, Load
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, Load
 from support.damage import store_path
 from support.faults import Faults
 from support.fronts import FrontProcess, fetch, proxy
 from support.lib import GO, OURCTL, OURS, Score, free_port, need, run, scratch, until
 from support.mounts import may_mount, mounted
+from support.user_setup import enable_users
 from support.witnesses import WitnessCluster
 
 need(OURS, "our etcd")
 
 
-def ctl(server, words):
-    code, out, err = run([OURCTL, "--endpoints", server.endpoint, *words.split()])
+def ctl(server, words, env=None):
+    code, out, err = run([OURCTL, "--endpoints", server.endpoint, *words.split()], timeout=60, env=env)
     return code, out + err
 
 
 def health(server, query=""):
-    return fetch("http://%s/health%s" % (server.endpoint, query))[1]
+    return fetch("http://%s/health%s" % (server.endpoint, query), timeout=30)[1]
 
 
-def expect(score, title, server, text):
-    score.check(title, until(lambda: text in health(server), 10), health(server))
+def expect(score, title, server, text, query=""):
+    score.check(title, until(lambda: text in health(server, query), 30), health(server, query))
+
+
+def doctor(server, user, finding):
+    """The first report with this finding. During an election nobody can authenticate, and a stalled member is reported as unreachable."""
+    reports = []
+    until(lambda: reports.append(ctl(server, "doctor --user " + user)) or finding in reports[-1][1], 60)
+    return reports[-1]
 
 
 def fill(place):
@@ -37,7 +46,7 @@ def fill(place):
 def files(score):
     cluster = Cluster([OURS])
     member = cluster.members[0]
-    assert ctl(member, "defrag")[0] == 0
+    assert ctl(member, "defrag", PATIENT_ETCDCTL)[0] == 0
     load = Load(cluster, 1)
     for title, path in ("the store", store_path(member)), ("the WAL", glob.glob(member.data + "/member/wal/*.wal")[0]):
         away = scratch("away")
@@ -54,12 +63,12 @@ def files(score):
 def unreported_members(score):
     port = free_port()
     front = proxy(OURS, [Cluster([GO]).members[0].endpoint], "--advertise-client-url", "127.0.0.1:%d" % port, port=port)
-    code, said = ctl(front, "endpoint health --cluster")
+    code, said = ctl(front, "endpoint health --cluster", PATIENT_ETCDCTL)
     score.check("a proxy in front of Go etcd passes, with a warning", code == 0 and "only the proxy was checked" in said, said)
 
 
 def proxies(score):
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     endpoints = [member.endpoint for member in cluster.members]
     port = free_port()
     plain = proxy(OURS, endpoints, "--advertise-client-url", "127.0.0.1:%d" % port, port=port)
@@ -72,10 +81,10 @@ def proxies(score):
                                         "--endpoints", ",".join(endpoints[:count]), "--metrics-addr", "127.0.0.1:%d" % port], port)
         expect(score, "a gateway to %d is healthy" % count, gateways[count], "true")
     for name, front in fronts.items():
-        score.equal(name + " is healthy", ctl(front, "endpoint health")[0], 0)
+        score.check(name + " becomes healthy", until(lambda front=front: ctl(front, "endpoint health")[0] == 0, 30), front.tail())
     score.check("--cluster passes", until(lambda: ctl(plain, "endpoint health --cluster")[0] == 0), ctl(plain, "endpoint health --cluster"))
     cluster.members[2].kill()
-    score.check("--cluster names a dead member", until(lambda: endpoints[2] + " is unhealthy" in ctl(plain, "endpoint health --cluster")[1]))
+    score.check("--cluster names a dead member", until(lambda: endpoints[2] + " is unhealthy" in ctl(plain, "endpoint health --cluster")[1], 60))
     cluster.kill()
     for name, front in fronts.items():
         score.equal(name + " without members", ctl(front, "endpoint health")[0], 1)
@@ -85,15 +94,15 @@ def proxies(score):
 
 
 def http_mirror(score):
-    cluster, port = Cluster([OURS]), free_port()
+    cluster, port = Cluster([OURS], STEADY), free_port()
     member = cluster.members[0]
     front = FrontProcess([OURS, "--proxy", "on", "--proxy-mirror", "all", "--listen-client-urls", "http://127.0.0.1:%d" % port,
                           "--initial-cluster", cluster.initial, "--data-dir", scratch("proxy")], port)
     expect(score, "healthy", front, "true")
     member.call("Maintenance/Alarm", action=1, memberID=1, alarm=1)
     expect(score, "an alarm", front, "ALARM NOSPACE")
-    score.check("an excluded alarm", "true" in health(front, "?exclude=NOSPACE"))
-    score.check("an alarm behind a gRPC proxy", "NOSPACE" in ctl(proxy(OURS, member.endpoint), "endpoint health")[1])
+    expect(score, "an excluded alarm", front, "true", "?exclude=NOSPACE")
+    score.check("an alarm behind a gRPC proxy", "NOSPACE" in ctl(proxy(OURS, member.endpoint), "endpoint health", PATIENT_ETCDCTL)[1])
     member.kill()
     score.check("the log names the saved peers", until(lambda: "overrides --initial-cluster" in front.tail()), front.tail())
 
@@ -118,19 +127,18 @@ def users(score):
         member.stop()
         member.env = faults.env
         member.start()
-        for words in "user add root:r", "user grant-role root root", "user add u:p", "auth enable":
-            assert ctl(entry, words)[0] == 0
+        enable_users(entry, "root:r", "u:p")
         faults.set("hang", 1)
         expect(score, "the disk hangs", member, "WAL HANGS")
         for user in "root:r", "u:p":
-            text = ctl(entry, "doctor --user " + user)[1]
-            score.check(user + " is told of the disk, not of the port", "m2 cannot serve" in text and "does not reply" not in text, text)
+            text = doctor(entry, user, "m2 cannot serve")[1]
+            score.check(user + " is told of the disk, not of the port", "m2 cannot serve" in text and not re.search("m2.* does not reply", text), text)
         faults.end("hang")
         assert until(lambda: fill(place) or "LOW SPACE" in health(member))
-        code, text = ctl(entry, "doctor --user u:p")
+        code, text = doctor(entry, "u:p", "m2 is unfit")
         score.check("a user is told of a full disk", code == 1 and "m2 is unfit" in text, text)
         member.kill()
-        text = ctl(entry, "doctor --user u:p")[1]
+        text = doctor(entry, "u:p", "member replace")[1]
         score.check("remedies run as root", "--user=root member replace" in text, text)
 
 

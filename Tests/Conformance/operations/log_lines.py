@@ -33,7 +33,7 @@ CHANGES = {
 }
 
 
-def wait_for(logs, patterns, seconds=15):
+def wait_for(logs, patterns, seconds=40):
     """The patterns that a log still lacks after this time."""
     end = time.time() + seconds
     while True:
@@ -53,7 +53,7 @@ def fresh(member):
 def play(binary, form):
     """(name, patterns that are missing) for each part of a cluster's life."""
     found = []
-    cluster = Cluster([binary] * 3, flags=["--logger", form] + (["--log-outputs", "stderr"] if form == "zap" else []))
+    cluster = Cluster([binary] * 3, flags=["--logger", form, *STEADY] + (["--log-outputs", "stderr"] if form == "zap" else []))
     try:
         found += [("a new cluster, member %s" % m.name, wait_for([m.log], EACH_START[form])) for m in cluster.members]
         first = cluster.members[0]
@@ -92,6 +92,7 @@ def quota(score):
     """What a start says of its quota: the same lines with the same fields."""
     def said(binary, form, quota):
         member = Server(binary, flags=["--logger", form, "--quota-backend-bytes", quota] + (["--log-outputs", "stderr"] if form == "zap" else []))
+        wait_for([member.log], ["published"])
         lines = [line for line in open(member.log) if re.search(r"backend quota|quota exceeds", line)]
         member.kill()
         # Without the time, and the place in the source.
@@ -135,6 +136,8 @@ def newer(score):
             third.stop()
             for number in range(30):
                 cluster.retry("KV/Put", message("PutRequest")(key=b"a", value=b"%d" % number))
+            for member in first, second:
+                wait_for([member.log], ['"saved snapshot"'])
             third.start()
             for (name, lines), logs in zip(NEWER_LINES.items(), ([first.log, second.log], [third.log])):
                 score.equal("%s, %s" % (name, binary), wait_for(logs, lines), [])

@@ -64,7 +64,7 @@ FILL = "export ETCDCTL_API=3; for n in $(seq 100); do etcdctl put key$n value$n;
 def holds(machine, title, version):
     """Whether a member of that version serves what `FILL` wrote."""
     ctl = "ETCDCTL_API=3 etcdctl "
-    ready = until(lambda: machine.run(ctl + "endpoint health")[0] == 0, 30)
+    ready = until(lambda: machine.run(ctl + "endpoint health")[0] == 0, 60)
     found = machine.run("etcd --version | head -1; %s get key --prefix --keys-only | grep -c key; %s get key100 --print-value-only" % (ctl, ctl))[1].split("\n")[:3]
     log = "" if ready else machine.run("journalctl -u etcd -n 20 --no-pager")[1]
     score.check(title, found == ["etcd Version: " + version, "100", "value100"], "%s\n%s" % (found, log))
@@ -184,7 +184,7 @@ def alone(root, title, words, env={}):
     process = Alone(root, words, env)
 
     def ctl(*more):
-        return run(Alone.command(root, [os.path.join(os.path.dirname(words[0]), "etcdctl"), *more]))
+        return run(Alone.command(root, [os.path.join(os.path.dirname(words[0]), "etcdctl"), *more]), env=PATIENT_ETCDCTL)
     score.check("a member %s is healthy" % title, until(lambda: ctl("endpoint", "health")[0] == 0), process.said[-2000:])
     score.equal("and serves", ctl("put", "a", "1")[:2] + ctl("get", "a")[:2], (0, "OK\n", 0, "a\n1\n"))
     return process
@@ -208,7 +208,7 @@ def part_containers():
     workstation = Workstation(score, [machine])
     workstation.follow(["containers.md"])
     workstation.expect("OK")
-    score.check("the member is reached from elsewhere", run([OURCTL, "--endpoints", machine.address + ":2379", "get", "greeting"])[1] == "greeting\nhello\n")
+    score.check("the member is reached from elsewhere", run([OURCTL, "--endpoints", machine.address + ":2379", "get", "greeting"], env=PATIENT_ETCDCTL)[1] == "greeting\nhello\n")
 
 
 def part_licences():

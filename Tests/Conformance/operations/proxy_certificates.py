@@ -6,10 +6,12 @@ import json
 import os
 import subprocess
 
+from support.clusters import PATIENT_ETCDCTL, STEADY
 from support.fronts import FrontProcess
 from support.lib import GO, OURCTL, OURS, ROOT, Score, Server, free_port, need, run, scratch, until
 
 need("/usr/bin/cfssl", "Debian's golang-cfssl")
+os.environ.update(PATIENT_ETCDCTL)
 
 
 def certificates(folder: str, host: str) -> str:
@@ -43,8 +45,9 @@ class Member(Server):
     """As in docs/deploy-cluster.md."""
 
     def __init__(self, binary: str) -> None:
-        super().__init__(binary, flags=files("server") + files("peer", "--peer-") + ["--client-cert-auth", "--peer-client-cert-auth"], wait=False)
-        assert until(lambda: ctl(self.client, "put", "a", "1")[0] == 0), self.tail()
+        flags: list[str] = files("server") + files("peer", "--peer-") + ["--client-cert-auth", "--peer-client-cert-auth"]
+        super().__init__(binary, flags=flags + (STEADY if binary == OURS else []), wait=False)
+        assert until(lambda: ctl(self.client, "put", "a", "1")[0] == 0, 60), self.tail()
 
     def arguments(self) -> list[str]:
         return [word.replace("http://", "https://") for word in super().arguments()]
@@ -166,7 +169,7 @@ def without_accept(score: Score) -> None:
         reply: str = run(["curl", "-sm20", f"https://{front.endpoint}/v3/kv/range", "-d", '{"key":"YQ=="}', "-H", "Accept:",
                           "--cacert", f"{HERE}/ca.pem", "--cert", f"{HERE}/client.pem", "--key", f"{HERE}/client-key.pem"])[1]
         return reply if "etcdserver" in reply or '"kvs"' in reply else ""
-    reply: str = until(read)
+    reply: str = until(read, 60)
     score.check("the proxy's client does not become that user", "user name is empty" in reply, reply)
 
 

@@ -4,6 +4,7 @@ A script of these calls `within` first. It starts the script again in namespaces
 network. Root only.
 """
 import glob, shlex
+from support.clusters import PATIENT_ETCDCTL, STEADY
 from support.lib import *
 from support.lib import _running
 
@@ -84,6 +85,8 @@ def network():
 def connect(name, address):
     """A machine of the same name may have been there before."""
     network()
+    # The kernel removes the links of a deleted namespace only later.
+    run(["ip", "link", "del", name])
     run(["ip", "netns", "del", name])
     command(["ip", "netns", "add", name])
     for words in ("link add %s type veth peer name eth0 netns %s" % (name, name), "link set %s master switch up" % name):
@@ -135,6 +138,8 @@ class Machine:
             f.write(self.name + "\n")
         with open(self.root + "/etc/hosts", "w") as f:
             f.write("127.0.0.1 localhost\n" + "".join("%s%d m%d\n" % (NETWORK, n, n) for n in range(1, 10)))
+        with open(self.root + "/etc/systemd/system.conf", "a") as f:
+            f.write("DefaultEnvironment=ETCD_ELECTION_TIMEOUT=%s\n" % STEADY[1])
         connect(self.name, self.address)
         self.start()
 
@@ -152,7 +157,7 @@ class Machine:
         """(exit code, standard output, standard error) of a shell script on the machine, as root."""
         return run(["nsenter", "--target", self.first, "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--root", "env", "-i",
                     "PATH=" + PATH, "HOME=" + HOME, "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"]
-                   + ["%s=%s" % pair for pair in variables.items()] + ["bash", "-c", "cd; " + script], timeout=timeout, input=input or "")
+                   + ["%s=%s" % pair for pair in {**PATIENT_ETCDCTL, **variables}.items()] + ["bash", "-c", "cd; " + script], timeout=timeout, input=input or "")
 
     def must(self, script, **more):
         """Standard output of a script that succeeds."""

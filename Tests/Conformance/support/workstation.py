@@ -34,7 +34,8 @@ class Workstation:
 
     def here(self, block):
         """What a block exports stays for later ones."""
-        return run(["timeout", "-k", "5", "120", "bash", "-euc", ". %s\ncd %s\n%s\nexport -p > %s" % (self.state, self.work, block, self.state)], timeout=150)
+        return run(["timeout", "-k", "5", "120", "bash", "-euc", ". %s\ncd %s\n%s\nexport -p > %s" % (self.state, self.work, block, self.state)], timeout=150,
+                   env=PATIENT_ETCDCTL)
 
     def everywhere(self, names, block):
         with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
