@@ -35,7 +35,7 @@ class Workstation:
     def here(self, block):
         """What a block exports stays for later ones."""
         return run(["timeout", "-k", "5", "120", "bash", "-euc", ". %s\ncd %s\n%s\nexport -p > %s" % (self.state, self.work, block, self.state)], timeout=150,
-                   env=PATIENT_ETCDCTL)
+                   env={"ETCDCTL_DIAL_TIMEOUT": "5s"})  # some commands wait this long for a lost machine, several times
 
     def everywhere(self, names, block):
         with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
