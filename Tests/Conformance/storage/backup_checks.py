@@ -180,6 +180,22 @@ def hanging(score):
     score.check("it goes on by itself", until(lambda: doctor(server)[0] == 0, 60), doctor(server))
 
 
+def slow_at_stop(score):
+    """A member that stops waits for a target that stalls for some seconds."""
+    store, delays = ObjectStore(), [2.5]
+    server = member("s3://backups", env=store.env)
+    put(server, "last")
+
+    def stall(request):
+        if request.method == "PUT" and request.key.endswith(".log") and delays:
+            time.sleep(delays.pop())
+        if server.process.returncode is not None and request.method == "PUT":
+            raise Refusal(400, "RequestTimeout")
+    store.before = stall
+    server.stop()
+    score.equal("the last write is restored", restored_value("s3://backups", env=store.env), "last")
+
+
 def stopped_history(place, *flags, env=None):
     """A stopped member with one snapshot, and three files of entries behind it."""
     server = member(place, *flags, env=env)
@@ -429,5 +445,5 @@ def real_store(score):
     score.equal("and filled again", restored_value(place, *given, env=store.env), "4")
 
 
-Score("backup_checks").run([never, losses, read_only, verify, busy, encrypted, rotation, aws_settings],
+Score("backup_checks").run([never, losses, read_only, slow_at_stop, verify, busy, encrypted, rotation, aws_settings],
                            also={"hanging": hanging, "slow_completion": slow_completion, "real_store": real_store})
