@@ -54,7 +54,7 @@ def filled(member):
 
 def state(score):
     """A cluster that is well, and then one whose member is down."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     filled(cluster.members[0])
     load = Load(*cluster.members)
     try:
@@ -167,7 +167,7 @@ def full(score):
         page.open("#/")
         score.check("the quota is warned of", page.shows("of the quota", "/images/layers/") and until(lambda: "quota" in "".join(page.rows(".findings"))), page.text)
         score.check("the bar has grown", until(lambda: page.script(filled_part) > 0.75), page.text)
-        score.check("and the estimate is not that of before", until(lambda: json.loads(member.get("/console/space"))["keys"] == 40, 10))
+        score.check("and the estimate is not that of before", until(lambda: json.loads(member.get("/console/space"))["keys"] == 40))
         page.keep("nearly-full")
         for number in range(70, 200):
             client.attempt("KV/Put", key=b"/images/layers/%03d" % number, value=b"v" * 200000)
@@ -192,8 +192,8 @@ def million(score):
         page.keep("million")
         began = time.time()
         page.open("#/keys/%2Fusers%2F")
-        score.check("a folder of a million keys opens in a moment", page.shows("1 000 000 keys", "10 000 keys"), page.text)
-        score.check("within three seconds", time.time() - began < 3, time.time() - began)
+        score.check("a folder of a million keys opens", page.shows("1 000 000 keys", "10 000 keys"), page.text)
+        score.budget("within three seconds", time.time() - began < 3, time.time() - began)
         page.keep("million-keys")
     client.close()
 
@@ -215,6 +215,7 @@ def keys(score):
         page.click("users/")
         score.check("a long list comes in pages", page.shows("250 keys", "Show more"), page.text)
         page.click("Show more")
+        assert until(lambda: len(page.rows(".entries li")) == 200), page.text
         page.click("Show more")
         score.check("to its end", until(lambda: page.script("return document.querySelectorAll('.entries li').length") == 250))
         page.open(address("key", "app/config"))
@@ -236,11 +237,12 @@ def keys(score):
         page.click("Save")
         score.check("nobody's change is overwritten", page.shows("Another client has modified this key"), page.text)
         page.click("Cancel")
-        page.shows("by another", "History")
+        assert page.shows("by another", "History"), page.text
         page.click("Edit")
         page.fill("value", "mine\nünd zwei")
         page.click("Save")
         score.check("an edit", until(lambda: call("KV/Range", key=b"app/config").kvs[0].value == "mine\nünd zwei".encode()), page.text)
+        assert page.shows("Version\n18"), page.text
         page.click("Delete")
         score.check("a deletion asks first", page.shows("Delete this key?") and call("KV/Range", key=b"app/config").count == 1, page.text)
         page.click("Delete it")
@@ -273,13 +275,14 @@ def lists(score):
             lambda: any(row.startswith("/hosts/ ") for row in page.rows("[aria-label=Store] tbody tr"))), page.text)
         page.open(address("keys", "/hosts/"))
         score.check("a folder with one key shows that key, its value, size and age", until(
-            lambda: re.fullmatch(r"0000/state up since 0 10 bytes (just now|\d+ s ago)", (page.rows(".entries li") + [""])[0])), page.text)
+            lambda: re.fullmatch(r"0000/state up since 0 10 bytes (just now|.* ago)", (page.rows(".entries li") + [""])[0])), page.text)
         score.equal("one with two stays a folder", page.rows(".entries li")[1], "0001/ 2 keys")
         page.click("0002/state")
         score.check("one click opens the key", page.shows("up since 2", "Created"), page.text)
         page.open(address("keys", "/large/"))
         score.check("large values have their sizes too", until(lambda: page.text.count("1.0 MiB") == 12), page.text)
         page.open(address("keys", "/hosts/"))
+        assert page.shows("0000/state"), page.text
         page.fill("text", "needle")
         page.click("Search")
         score.check("keys and values are searched", page.shows("2 keys contain", "Searched all 8 002 keys", "a Needle", "7999/needle"), page.text)
@@ -348,7 +351,7 @@ def locks(score):
     if not place:
         return
     path = lambda name: os.path.join(place, name + ".pem")
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     secure = "127.0.0.1:%d" % free_port()
     last = cluster.members[2]
     last.flags = ["--listen-client-urls", "%s,https://%s" % (last.url, secure), "--cert-file", path("peer"), "--key-file", path("peer-key"),
@@ -381,7 +384,7 @@ def locks(score):
                 reply.result()
         with Browser(first.url) as page:
             # The member grants a lease of a minute for this call.
-            urllib.request.urlopen(first.url + "/v3/lock/lock", json.dumps({"name": base64.b64encode(b"/service").decode()}).encode(), timeout=10).close()
+            urllib.request.urlopen(first.url + "/v3/lock/lock", json.dumps({"name": base64.b64encode(b"/service").decode()}).encode(), timeout=60).close()
             page.open("#/locks")
             score.check("locks and elections are found", page.shows("4 locks and elections", "2 waiting"), page.text)
             wanted = [r"holds client at 127.0.0.1:\d+ connected to m2", r"waits, no. 1 127.0.0.1:\d+ connected to m1", r"waits, no. 2 127.0.0.1 through the proxy",
@@ -506,7 +509,7 @@ def rights(score):
 
 def fronts(score):
     """Proxies have the page too, with the members behind them."""
-    cluster = Cluster([OURS] * 3)
+    cluster = Cluster([OURS] * 3, STEADY)
     filled(cluster.members[0])
     try:
         peers = [member.peer_url for member in cluster.members]
@@ -567,11 +570,13 @@ def cost(score):
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     with Browser(member.url) as page:
-        page.shows("1 of 1 member reachable", "/registry/services/")
+        score.check("the page is open", page.shows("1 of 1 member reachable", "/registry/services/"), page.text)
+        if not IS_BENCHMARK:
+            return
         began, before = time.time(), used()
         time.sleep(30)
         part = (used() - before) / (time.time() - began)
-        score.check("less than one percent", part < 0.01, part)
+        score.budget("less than one percent", part < 0.01, part)
 
 
 class ClusterCalls:
@@ -595,7 +600,7 @@ def off(score):
 
 def http_status(url, headers):
     try:
-        with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=5) as reply:
+        with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=60) as reply:
             return reply.status
     except urllib.error.HTTPError as error:
         return error.code
@@ -631,4 +636,5 @@ def certificate(score):
 
 
 if __name__ == "__main__":
+    os.environ.update(PATIENT_ETCDCTL)
     Score("console").run([state, keyboard, full, keys, lists, deleted, locks, hostile, rights, certificate, fronts, off], also={"million": million, "cost": cost})

@@ -7,6 +7,7 @@ support/kubernetes.py says where the programs come from. The last two cases run 
 import sys
 
 from support import originals
+from support.clusters import STEADY
 from support.fronts import FrontProcess
 from support.kubernetes import PATIENCE_SECONDS, Api, Etcd, Kubernetes, need_kubernetes, pem, read, revision
 from support.kubernetes_work import (WIDGETS, Watch, Writer, config_map, config_maps, custom_resources, deploy, eventually,
@@ -114,13 +115,13 @@ def whole_life(score: Score, etcd: Etcd, endpoints: str) -> None:
 
 
 def direct(score: Score) -> None:
-    etcd = Etcd(OURS)
+    etcd = Etcd(OURS, STEADY)
     whole_life(score, etcd, etcd.urls)
 
 
 def mirrored(score: Score) -> None:
     """The API server knows only the mirror, which runs from the first step to the last."""
-    etcd, port = Etcd(OURS), free_port()
+    etcd, port = Etcd(OURS, STEADY), free_port()
     mirror = FrontProcess([OURS, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", etcd.urls,
                            "--mirror", "all", "--data-dir", scratch("mirror"), "--cacert", pem("ca"), "--cert", pem("mirror"), "--key", pem("mirror-key"),
                            "--trusted-ca-file", pem("ca"), "--cert-file", pem("server"), "--key-file", pem("server-key")], port)
@@ -140,7 +141,7 @@ def there_and_back(score: Score, release: str) -> None:
         go = originals.programs(release)[0]
     except originals.Missing as missing:
         return print("SKIPPED: %s" % missing)
-    etcd = Etcd(go)
+    etcd = Etcd(go, STEADY)
     api = Kubernetes(etcd.urls).api
     prepare(api)
     fill(score, api, 2000)

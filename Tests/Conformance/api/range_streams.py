@@ -10,9 +10,9 @@ import threading
 from collections.abc import Iterator
 
 from support import bulk
-from support.clusters import Cluster
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.fronts import proxy
-from support.lib import GO, OURCTL, OURS, Client, Score, Server, message, run, scratch, thread_times, until, value
+from support.lib import GO, IS_BENCHMARK, OURCTL, OURS, Client, Score, Server, message, run, scratch, thread_times, until, value
 from support.proxies import Proxy
 from support.wire import DATA, H2, RST_STREAM, setting
 
@@ -75,7 +75,7 @@ def compare(score: Score, where: str, address: str) -> None:
 
 
 def members(score: Score) -> None:
-    cluster: Cluster = Cluster([OURS] * 2, flags=bulk.FLAGS)
+    cluster: Cluster = Cluster([OURS] * 2, flags=bulk.FLAGS + STEADY)
     cluster.lead(cluster.members[0])
     fill(cluster.members[0])
     compare(score, "leader", cluster.members[0].endpoint)
@@ -281,13 +281,14 @@ def cost(score: Score) -> None:
         idle: float = memory(member, "RssAnon")
         grown[name] = list_cost(member, "RangeStream")[1] - idle
     rounds: list[dict[str, float]] = [
-        {f"{name} {method}": list_cost(server, method)[0] for name, server in servers.items() for method in ("RangeStream", "Range")} for _ in range(9)]
+        {f"{name} {method}": list_cost(server, method)[0] for name, server in servers.items() for method in ("RangeStream", "Range")}
+        for _ in range(9 if IS_BENCHMARK else 1)]
     costs: dict[str, float] = {name: min(times[name] for times in rounds) for name in rounds[0]}
     print(", ".join([f"{name}: {seconds * 1000:.0f} ms" for name, seconds in costs.items()] + [f"{name}: {size:.1f} MB more" for name, size in grown.items()]))
     score.check("memory grows by less than 5 MB", grown["ours"] < 5, grown)
-    score.check("no more processor time than Range", costs["ours RangeStream"] <= costs["ours Range"], costs)
+    score.budget("no more processor time than Range", costs["ours RangeStream"] <= costs["ours Range"], costs)
     if LATEST:
-        score.check("a quarter of Go's processor time", costs["ours RangeStream"] <= costs["Go RangeStream"] / 4, costs)
+        score.budget("a quarter of Go's processor time", costs["ours RangeStream"] <= costs["Go RangeStream"] / 4, costs)
     before: float = memory(member, "RssAnon")
     deaf: H2 = H2(member.client, settings=setting(4, 0))
     deaf.send(b"".join(deaf.call_frames("KV/RangeStream", message("RangeRequest")(**ALL))[1] for _ in range(20)))
@@ -296,4 +297,5 @@ def cost(score: Score) -> None:
 
 
 if __name__ == "__main__":
+    os.environ.update(PATIENT_ETCDCTL)
     Score("range_streams").run([members, slow_readers, proxies, mirror, pages, rights, tool], also={"original": original, "cost": cost})

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 import grpc
 
-from support.clusters import Cluster
+from support.clusters import STEADY, Cluster
 from support.fronts import Watch
 from support.lib import OURCTL, OURS, Client, Score, Server, message, scratch, until
 from support.pki import Made, make, root
@@ -29,7 +29,7 @@ class Admin:
 
     def __init__(self, client: Client, enable: bool = True) -> None:
         self.client: Client = client
-        client.call("Auth/UserAdd", name="root", password="pw", wait=True)
+        client.call("Auth/UserAdd", name="root", password="pw", wait=True, timeout=60)
         client.call("Auth/UserGrantRole", user="root", role="root")
         for role in "ab":
             client.call("Auth/RoleAdd", name=role)
@@ -119,7 +119,8 @@ def etcdctl_watch(score: Score) -> None:
     member: Server = Server(OURS, flags=CHEAP)
     admin: Admin = Admin(Client(member.endpoint))
     admin.add("ann")
-    with subprocess.Popen([OURCTL, "--endpoints", member.endpoint, "--user", "ann:pw", "watch", "a"], stderr=subprocess.PIPE, text=True) as watch:
+    command: list[str] = [OURCTL, "--endpoints", member.endpoint, "--dial-timeout=20s", "--user", "ann:pw", "watch", "a"]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as watch:
         try:
             score.check("etcdctl watches", member.watched(1))
             admin.call("Auth/UserDelete", name="ann")
@@ -254,7 +255,7 @@ def v2(score: Score) -> None:
 
 def lagging_follower(score: Score) -> None:
     """A follower applies many changes at once, and holds back requests whose token it does not know yet."""
-    cluster: Cluster = Cluster([OURS] * 3, flags=CHEAP)
+    cluster: Cluster = Cluster([OURS] * 3, flags=CHEAP + STEADY)
     leader: Server = cluster.leader()
     follower: Server = next(member for member in cluster.members if member is not leader)
     admin: Admin = Admin(Client(leader.endpoint))

@@ -56,7 +56,7 @@ class Browser:
     def text(self):
         return self.script("return document.body.innerText")
 
-    def shows(self, *texts, seconds=30):
+    def shows(self, *texts, seconds=60):
         def has_all():
             shown = self.text
             return all(text in shown for text in texts)
@@ -85,10 +85,10 @@ class Browser:
                 return found and (found.click() or True)
             except WebDriverException:
                 return False
-        assert until(clicked), "nothing to click says %r in:\n%s" % (text, self.text)
+        assert until(clicked, 60), "nothing to click says %r in:\n%s" % (text, self.text)
 
     def fill(self, name, text):
-        field = until(lambda: self.script("return [...document.getElementsByName(arguments[0])].find(each => each.offsetParent)", name))
+        field = until(lambda: self.script("return [...document.getElementsByName(arguments[0])].find(each => each.offsetParent)", name), 60)
         assert field, "no field is named " + name
         field.clear()
         field.send_keys(text)

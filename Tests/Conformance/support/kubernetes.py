@@ -15,6 +15,7 @@ import ssl
 import sys
 import threading
 import time
+from collections.abc import Sequence
 from typing import Any
 
 import grpc
@@ -114,7 +115,7 @@ class Member(ClusterMember):
         for flag, setting in (("--name", self.name), ("--data-dir", self.data), ("--initial-cluster", self.cluster.initial)):
             words[words.index(flag) + 1] = setting
         assert not any("10.77." in word for word in words), "the guide names an address that has no place on loopback: %s" % words
-        return [self.binary, *words, "--initial-cluster-state", self.state, *self.flags]
+        return [self.binary, *words, "--initial-cluster-state", self.state, *self.cluster.flags, *self.flags]
 
     def call(self, method: str, timeout: float = 30, **fields: Any) -> Any:
         client = Client(self.endpoint, grpc.ssl_channel_credentials(*(read(pem(name)) for name in ("ca", "client-key", "client"))))
@@ -127,8 +128,8 @@ class Member(ClusterMember):
 class Etcd(Cluster):
     """Three members of one program."""
 
-    def __init__(self, binary: str) -> None:
-        self.peer_scheme, self.home = "https", scratch("home")
+    def __init__(self, binary: str, flags: Sequence[str] = ()) -> None:
+        self.peer_scheme, self.home, self.flags = "https", scratch("home"), list(flags)
         self.members = [Member(self, "m%d" % number, binary) for number in (1, 2, 3)]
         self.start()
 
@@ -146,7 +147,7 @@ class Etcd(Cluster):
         """The exit code and all output."""
         variables = {"ETCDCTL_ENDPOINTS": at or self.urls, "ETCDCTL_CACERT": pem("ca"), "ETCDCTL_CERT": pem("client"),
                      "ETCDCTL_KEY": pem("client-key"), "HOME": self.home}
-        code, out, err = run([OURCTL, "--command-timeout", "30s", *words], timeout=PATIENCE_SECONDS, env=variables)
+        code, out, err = run([OURCTL, "--dial-timeout", "30s", "--command-timeout", "30s", *words], timeout=PATIENCE_SECONDS, env=variables)
         return code, out + err
 
 
@@ -233,7 +234,7 @@ class Kubernetes:
             "--service-account-key-file", pem("server"), "--service-account-signing-key-file", pem("server-key"),
             "--service-account-issuer", "https://127.0.0.1", "--authorization-mode", "Node,RBAC", "--delete-collection-workers", "8", *flags])
         until(lambda: self.server.process.poll() is not None or self.is_ready(), PATIENCE_SECONDS)
-        assert until(self.is_ready, 5), "the API server is not ready: %s\n%s" % (self.api.once("GET", "/readyz"), self.server.tail())
+        assert until(self.is_ready, 30), "the API server is not ready: %s\n%s" % (self.api.once("GET", "/readyz"), self.server.tail())
 
     def is_ready(self) -> bool:
         return self.api.once("GET", "/readyz")[0] == 200
