@@ -1,4 +1,5 @@
 """The clients that run during the faults. Each is a thread that repeats its `step` and records what it sees."""
+import contextlib
 import itertools
 import random
 import threading
@@ -27,11 +28,12 @@ class Client(threading.Thread):
         self.random = random.Random("%s %s" % (cluster.plan.seed, self.name))
         self.connection, self.ending = Connection(endpoint, self.user, self.timeout), threading.Event()
         self.successes, self.last_error = 0, None
+        self.crowding = max(1, len(cluster.endpoints) / 5)
 
     def run(self):
         failures = 0
         try:
-            while not self.ending.wait(self.random.uniform(0, 2 * self.pause_seconds)):
+            while not self.ending.wait(self.random.uniform(0, 2 * self.pause_seconds * self.crowding)):
                 try:
                     self.step()
                     failures = 0
@@ -183,13 +185,14 @@ class Auditor(Client):
 
 class LeaseClient(Client):
     def grant(self, ttl):
-        """A new lease with one key."""
         sent = time.monotonic()
         response = self.connection.call("Lease/LeaseGrant", TTL=ttl)
         lease = Lease(response.ID, [(sent, response.TTL)])
         self.history.leases.append(lease)
-        self.perform(put("%sleases/%x" % (PREFIX, lease.id), lease.id))
         return lease
+
+    def attach_key(self, lease):
+        self.perform(put("%sleases/%x" % (PREFIX, lease.id), lease.id))
 
     def renew(self, lease):
         """Returns whether the lease still exists."""
@@ -214,7 +217,9 @@ class LeaseHolder(LeaseClient):
 
     def step(self):
         try:
-            self.lease = self.lease or self.grant(self.TTL)
+            if not self.lease:
+                self.lease = self.grant(self.TTL)
+                self.attach_key(self.lease)
             # A renewal counts as an attempt only at a member that responds promptly, which rules out an overloaded machine.
             began = time.monotonic()
             self.perform(Get(PREFIX + "probe"), is_serializable=True)
@@ -231,19 +236,28 @@ class LeaseHolder(LeaseClient):
 
 class Locker(LeaseClient):
     """Takes the lock that all endpoints compete for, and writes under it. It then revokes its short lease, or lets it expire."""
-    timeout, pause_seconds = 5, 2
+    timeout, pause_seconds = 10, 2
+    unfinished = None
 
     def step(self):
-        lease = self.grant(self.random.choice([2, 3, 6]))
+        # After a failure, the old lease must not block the lock, and the new one must be long enough for a slow machine.
+        if self.unfinished:
+            self.revoke(self.unfinished)
+        lease = self.unfinished = self.grant(15 if self.unfinished else self.random.choice([2, 3, 5]))
+        self.attach_key(lease)
         key = self.connection.call_lock("Lock", name=self.connection.key(PREFIX + "lock"), lease=lease.id).key
         write = self.perform(put(PREFIX + "guarded"), condition=Owns(self.connection.namespace + key.decode()))
         self.ending.wait(0.2)
         self.connection.call_lock("Unlock", key=key)
         self.ending.wait(self.random.random())
         if self.renew(lease) and write.succeeded:
-            self.successes += 1
+            self.successes, self.unfinished = self.successes + 1, None
         if self.random.random() < 0.5:
-            lease.revoked = time.monotonic()
+            self.revoke(lease)
+
+    def revoke(self, lease):
+        lease.revoked = min(lease.revoked, time.monotonic())
+        with contextlib.suppress(Failed):
             self.connection.call("Lease/LeaseRevoke", ID=lease.id)
 
 

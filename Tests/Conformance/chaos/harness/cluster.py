@@ -58,6 +58,7 @@ class Cluster:
     def note(self, text):
         """Adds a line to the timeline, with the clock of the logs and that of the history."""
         self.timeline.append("%s %.2f %s" % (time.strftime("%H:%M:%S"), time.monotonic(), text))
+        print(self.timeline[-1], flush=True)
 
     def supervise(self):
         for process in self.processes:
@@ -107,14 +108,19 @@ class Cluster:
             return status.leader == status.header.member_id
         return self.wait("a leader", lambda: next(filter(leads, self.data_members), None))
 
-    def probe(self, endpoint):
+    def probe(self, endpoint, key="probe"):
         """A recorded write, or a linearizable read at a readonly proxy. Returns its revision."""
-        step = Get(PREFIX + "probe") if endpoint.is_readonly else put(PREFIX + "probe")
+        step = Get(PREFIX + key) if endpoint.is_readonly else put(PREFIX + key)
         with Connection(endpoint, timeout=8) as connection:
             return connection.perform(self.history, Operation([step])).revision
 
-    def wait_serving(self, endpoint):
-        return self.wait("%s to serve" % endpoint, lambda: self.probe(endpoint))
+    def wait_serving(self, endpoint, key="probe"):
+        return self.wait("%s to serve" % endpoint, lambda: self.probe(endpoint, key))
+
+    def write_many(self, member, count, key="probe"):
+        with Connection(member, timeout=8) as connection:
+            for _ in range(count):
+                self.wait("a write at %s" % member, lambda: connection.perform(self.history, Operation([put(PREFIX + key)])))
 
     def tool(self, *arguments):
         code, out, err = run([str(argument) for argument in arguments], timeout=2 * PATIENCE_SECONDS, input="", env={"XDG_STATE_HOME": self.tool_state})

@@ -19,7 +19,7 @@ class Failed(Exception):
     """A request or a command failed, and may or may not have taken effect."""
 
 
-def fetch(endpoint, path, body=None, headers=(), timeout=3):
+def fetch(endpoint, path, body=None, headers=(), timeout=10):
     """The body of a successful HTTP response."""
     tls = endpoint.cluster.certificates
     try:

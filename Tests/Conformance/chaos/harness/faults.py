@@ -173,8 +173,7 @@ def storm(cluster, random):
 def blackout_without_fsync(cluster, random):
     """Outside of the fault model, to show that the checks notice a missing fsync."""
     with setting(cluster.members, "ignores_sync", True):
-        for _ in range(50):
-            cluster.wait_serving(cluster.members[0])
+        cluster.write_many(cluster.members[0], 200)
         with cluster.outage(), kill(cluster, random, cluster.members):
             for member in cluster.members:
                 member.machine.lose_power(lambda count: 0)

@@ -1,6 +1,7 @@
 """What an operator does to a cluster that keeps serving. Like an operator, these steps repeat a command until it has taken effect."""
 from harness import clients, liveness
-from harness.connection import Failed
+from harness.connection import Failed, fetch
+from harness.history import Violation
 
 
 def compact(cluster, random):
@@ -59,10 +60,13 @@ def upgrade(cluster, random):
 
 def restart(cluster, member):
     cluster.note("  restart of %s" % member)
+    committed = cluster.status(member).raftIndex
     with cluster.outage():
         member.stop()
         member.start()
-        cluster.wait("%s to be healthy" % member, lambda: liveness.is_healthy(member))
+        cluster.wait("%s to be healthy" % member, lambda: fetch(member, "/health"))
+    if not member.is_witness and (index := cluster.status(member).raftIndex) < committed:
+        raise Violation("copies", "%s had committed index %d, and is healthy at index %d after a restart" % (member, committed, index))
 
 
 def add_and_remove_member(cluster, random):
@@ -114,7 +118,7 @@ def start_empty(cluster, member):
     member.start()
     cluster.wait("the promotion of %s" % member,
                  lambda: not (entry := listed(cluster, member)).isLearner or change(cluster, member, "promote", "%x" % entry.ID))
-    cluster.wait("%s to be healthy" % member, lambda: liveness.is_healthy(member))
+    cluster.wait("%s to be healthy" % member, lambda: fetch(member, "/health"))
 
 
 def peers(cluster, member):

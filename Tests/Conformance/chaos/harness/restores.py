@@ -1,7 +1,7 @@
 """The recoveries that begin a new timeline. Restored keys are compared with the log of the old timeline."""
 import json
 
-from harness import backups, liveness, maintenance, workload
+from harness import backups, maintenance, workload
 from harness.history import Violation
 from support.lib import OURUTL, scratch
 
@@ -13,6 +13,8 @@ def restore_snapshot(cluster, random, bumps=True):
     revision = json.loads(cluster.tool(OURUTL, "snapshot", "status", path, "-w", "json"))["revision"]
     if revision < acknowledged:
         raise Violation("backups", "%s acknowledged revision %d, and then saved a snapshot of revision %d" % (source, acknowledged, revision))
+    cluster.wait_serving(source, key="undone")
+    cluster.hold(3)
     log = finish_timeline(cluster, random)
     restore(cluster, random, log, revision, [OURUTL, "snapshot", "restore", path, *(["--bump-revision", 10**6, "--mark-compacted"] if bumps else [])])
 
@@ -44,21 +46,19 @@ def restore(cluster, random, log, revision, command):
     if cluster.plan.witness:
         restore_witness(cluster, cluster.members[-1])
     # A stopped proxy then cannot recognize the restore by a revision that went backward.
-    for _ in range(log.revision + 5 - cluster.history.log.first_revision):
-        cluster.wait_serving(cluster.members[0])
+    cluster.write_many(cluster.members[0], log.revision + 5 - cluster.history.log.first_revision, key="restored")
     resume(cluster)
 
 
 def restore_witness(cluster, witness):
-    """The operator forgets to empty the witness, and does so only if it is unhealthy."""
-    witness.start()
-    witness.should_run = False
-    cluster.hold(3)
-    is_healthy = liveness.is_healthy(witness)
-    witness.kill()
-    if not is_healthy:
-        witness.machine.erase()
-    witness.state = "new"
+    """The operator first forgets to empty the witness. If the members still have their original IDs, it reaches them and must exit."""
+    if all(member.state == "new" for member in cluster.members):
+        witness.start()
+        witness.should_run = False
+        cluster.wait("the witness from before the restore to exit", lambda: not witness.is_up())
+    witness.machine.erase()
+    for member in cluster.members:
+        member.state = "new"
     witness.start()
 
 

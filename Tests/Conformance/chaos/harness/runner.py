@@ -22,7 +22,7 @@ class Trial:
 
     def __init__(self, plan):
         self.plan, self.folder = plan, pathlib.Path(tempfile.mkdtemp(prefix="etcd-chaos-%d-" % plan.seed))
-        with open(self.folder / "harness.log", "w") as log:
+        with open(self.folder / "timeline.txt", "w") as log:
             self.process = subprocess.Popen([sys.executable, "-B", "-m", "harness.trial", json.dumps(dataclasses.asdict(plan)), self.folder],
                                             stdout=log, stderr=log, env=trial_environment())
         started(self)
@@ -31,9 +31,10 @@ class Trial:
             result = json.loads((self.folder / "result.json").read_text())
         except (subprocess.TimeoutExpired, FileNotFoundError):
             self.kill()
-            result = dict(violations=[("harness", "no result, exit code %d" % self.process.returncode)], timeline=[], operations=0, seconds=0)
+            result = dict(violations=[("harness", "no result, exit code %d" % self.process.returncode)], operations=0, seconds=0)
         self.findings = ["%s: %s" % (check, text) for check, text in result["violations"]]
-        self.timeline, self.operations, self.seconds = result["timeline"], result["operations"], result["seconds"]
+        self.timeline = (self.folder / "timeline.txt").read_text(errors="replace").splitlines()
+        self.operations, self.seconds = result["operations"], result["seconds"]
 
     def kill(self):
         """SIGTERM lets the trial stop its own processes."""
@@ -41,7 +42,7 @@ class Trial:
         self.process.wait()
 
     def report(self, arguments):
-        lines = [finding[:2500] for finding in self.findings] + ["configuration: %s" % self.plan, "--- timeline", *self.timeline]
+        lines = [finding[:2500] for finding in self.findings or ["nothing was found"]] + ["configuration: %s" % self.plan, "--- timeline", *self.timeline]
         for log in sorted(self.folder.glob("*.log")):
             lines += ["--- end of %s" % log, *("| " + line[:300] for line in log.read_text(errors="replace").splitlines()[-LOG_LINES:])]
         return "".join("\n   " + line for line in [*lines, "repeat with: %s %s %s" % (sys.executable, sys.argv[0], arguments)])

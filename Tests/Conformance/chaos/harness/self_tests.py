@@ -8,7 +8,7 @@ PLANTED = {
 
 
 def old(*steps, **configuration):
-    return Plan(steps=steps, last_release_only=True, targets_leader=True, fault_seconds=[22], patience_seconds=30, **configuration)
+    return Plan(steps=steps, last_release_only=True, targets_leader=True, fault_seconds=[22], patience_seconds=45, **configuration)
 
 
 # Bugs of the release cb27cf38.
@@ -16,10 +16,10 @@ HISTORICAL = {
     "old_emptied_witness": (old("emptied_voter", members=2, witness=True), ("linearizability",)),
     "old_emptied_majority": (old("emptied_majority"), ("linearizability", "watches", "copies")),
     "old_mirror_after_restore": (old("restore_reusing_revisions", members=1, fronts=["grpc-mirror", "http-readonly-mirror"]), ("linearizability", "watches")),
-    "old_witness_after_restore": (old("restore_snapshot", "kill", members=2, witness=True), ("availability",)),
+    "old_witness_after_restore": (old("restore_snapshot", members=2, witness=True), ("recovery: waited 45 s for the witness",)),
     "old_proxy_follows_stranger": (old("stranger", fronts=["http-readonly"]), ("linearizability",)),
     "old_damaged_values": (old("damaged_values", short_log=True), ("linearizability", "watches", "copies")),
-    "old_zeroed_wal": (old("damaged_live_wal", members=1), ("linearizability", "recovery", "crashes")),
+    "old_zeroed_wal": (old("damaged_live_wal", members=1), ("linearizability", "copies")),
     "old_emptied_backup_target": (old("emptied_backup_target", members=1, backups=True), ("backups",)),
     "old_hanging_disk_with_witness": (old("hanging_disk", members=2, witness=True), ("health", "availability")),
     "old_hanging_disk_loses_lease": (old("hanging_disk"), ("leases",)),

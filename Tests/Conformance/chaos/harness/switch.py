@@ -3,86 +3,111 @@
 Each line of standard input is a JSON list: the name of a method of `Switch`, and its arguments. An empty line acknowledges it.
 As with TCP, the bytes on a cut link are delayed. When the link heals, they either arrive late or their connection breaks.
 """
-import asyncio
 import json
+import select
+import socket
 import sys
 
 
-class End(asyncio.Protocol):
-    """One socket of a relayed connection. `link` is (sender, receiver) for the bytes that are read from it."""
+class Flow:
+    """One direction of a relayed connection. `link` holds the addresses of the sender and the receiver."""
 
-    def __init__(self, switch, link=None, other=None):
-        self.switch, self.link, self.other = switch, link, other
-        self.transport, self.held, self.has_ended = None, bytearray(), False
-
-    def connection_made(self, transport):
-        self.transport = transport
-
-    def data_received(self, data):
-        self.held += data
-        self.forward()
-
-    def connection_lost(self, _):
-        self.has_ended = True
-        self.forward()
-
-    def forward(self):
-        if not self.other:
-            return
-        if self.link in self.switch.cut:
-            return self.switch.blocked.add(self)
-        if not self.other.transport.is_closing():
-            self.other.transport.write(bytes(self.held))
-        self.held.clear()
-        if self.has_ended:
-            self.other.transport.close()
-
-
-class AcceptedEnd(End):
-    def __init__(self, switch, address, target):
-        super().__init__(switch)
-        self.address, self.target = address, target
-
-    def connection_made(self, transport):
-        self.transport, self.link = transport, (transport.get_extra_info("peername")[0], self.address)
-        self.dialing = asyncio.create_task(self.dial())
-
-    async def dial(self):
-        try:
-            _, self.other = await asyncio.get_running_loop().create_connection(lambda: End(self.switch, self.link[::-1], self), "127.0.0.1", self.target)
-            self.forward()
-        except OSError:
-            self.transport.abort()
+    def __init__(self, source, sink, link):
+        self.source, self.sink, self.link = source, sink, link
+        self.held, self.has_ended, self.reverse = bytearray(), False, None
 
 
 class Switch:
     def __init__(self):
-        self.listeners, self.cut, self.blocked = {}, set(), set()
+        self.poll, self.handlers = select.epoll(), {}
+        self.listeners, self.cut = {}, set()
+        # Flows that have something to deliver.
+        self.pending = set()
 
-    async def route(self, port, address, target):
-        """Relays a port to the process with this address. Without a target port, connections are refused."""
-        if port in self.listeners:
-            self.listeners.pop(port).close()
-        if target:
-            self.listeners[port] = await asyncio.get_running_loop().create_server(lambda: AcceptedEnd(self, address, target), "127.0.0.1", port)
+    def run(self):
+        self.watch(sys.stdin, self.obey)
+        while True:
+            for descriptor, _ in self.poll.poll(0.05 if self.pending else None):
+                if descriptor in self.handlers:
+                    self.handlers[descriptor]()
+            for flow in [flow for flow in self.pending if flow.link not in self.cut]:
+                self.deliver(flow)
 
-    async def set_cut(self, links, delivers_late):
-        self.cut = set(map(tuple, links))
-        for end in [end for end in self.blocked if end.link not in self.cut]:
-            self.blocked.remove(end)
-            if not delivers_late:
-                end.transport.close()
-                end.other.transport.close()
-            end.forward()
+    def watch(self, file, handler):
+        self.handlers[file.fileno()] = handler
+        self.poll.register(file, select.EPOLLIN)
 
+    def unwatch(self, file):
+        if self.handlers.pop(file.fileno(), None):
+            self.poll.unregister(file)
 
-async def main():
-    switch = Switch()
-    while line := await asyncio.to_thread(sys.stdin.readline):
-        method, *arguments = json.loads(line)
-        await getattr(switch, method)(*arguments)
+    def obey(self):
+        method, *arguments = json.loads(sys.stdin.readline() or sys.exit())
+        getattr(self, method)(*arguments)
         print(flush=True)
+
+    def route(self, port, address, target):
+        """Relays a port to the process with this address. Without a target port, connections are refused."""
+        if old := self.listeners.pop(port, None):
+            self.unwatch(old)
+            old.close()
+        if target:
+            listener = self.listeners[port] = socket.create_server(("127.0.0.1", port))
+            listener.setblocking(False)
+            self.watch(listener, lambda: self.accept(listener, address, target))
+
+    def set_cut(self, links, delivers_late):
+        healed, self.cut = self.cut - set(map(tuple, links)), set(map(tuple, links))
+        for flow in [flow for flow in self.pending if flow.link in healed and not delivers_late]:
+            self.close(flow)
+
+    def accept(self, listener, address, target):
+        for _ in range(socket.SOMAXCONN):
+            try:
+                downstream, (sender, _) = listener.accept()
+            except BlockingIOError:
+                return
+            upstream = socket.socket()
+            request, response = Flow(downstream, upstream, (sender, address)), Flow(upstream, downstream, (address, sender))
+            request.reverse, response.reverse = response, request
+            for flow in (request, response):
+                flow.source.setblocking(False)
+                flow.source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.watch(flow.source, lambda flow=flow: self.receive(flow))
+            upstream.connect_ex(("127.0.0.1", target))
+
+    def receive(self, flow):
+        try:
+            piece = flow.source.recv(65536)
+        except BlockingIOError:
+            return
+        except OSError:
+            piece = b""
+        flow.held += piece
+        self.pending.add(flow)
+        if not piece:
+            flow.has_ended = True
+            self.unwatch(flow.source)
+
+    def deliver(self, flow):
+        try:
+            del flow.held[:flow.sink.send(flow.held)]
+        except BlockingIOError:
+            return
+        except OSError:
+            # The reverse flow delivers what the receiver had sent, and then closes the connection.
+            flow.held.clear()
+        if not flow.held:
+            self.pending.discard(flow)
+            if flow.has_ended:
+                self.close(flow)
+
+    def close(self, flow):
+        for each in (flow, flow.reverse):
+            self.pending.discard(each)
+            self.unwatch(each.source)
+            each.source.close()
 
 
 if __name__ == "__main__":
-    asyncio.run(main())
+    Switch().run()

@@ -1,6 +1,6 @@
 """Runs one plan. It is a process of its own, so that its ports, threads and files end with it.
 
-usage: python3 -m harness.trial PLAN FOLDER    PLAN is JSON. FOLDER receives result.json and, after a failure, the logs
+usage: python3 -m harness.trial PLAN FOLDER    PLAN is JSON. FOLDER receives result.json and the logs
 """
 import json
 import pathlib
@@ -33,6 +33,7 @@ def execute(cluster):
         step(cluster, random.Random("%d %d" % (plan.seed, number)))
         cluster.note("  recovery")
         liveness.settle(cluster)
+        workload.read_everywhere(cluster)
         cluster.hold(0.5)
     cluster.note("final checks")
     restores.finish_timeline(cluster, random.Random(plan.seed))
@@ -55,7 +56,7 @@ def main(plan, folder):
         cluster.violations.append(violation.args)
     except Failed as error:
         cluster.violations.append(("tools", str(error)))
-    except Exception:
+    except (Exception, SystemExit):
         cluster.violations.append(("harness", traceback.format_exc()))
     cluster.note("end")
     for process in cluster.processes:
@@ -63,9 +64,8 @@ def main(plan, folder):
     if cluster.history:
         workload.check_history(cluster)
     violations = cluster.violations + liveness.logged_crashes(cluster)
-    if violations:
-        save_evidence(cluster, folder)
-    result = dict(violations=violations, timeline=cluster.timeline, operations=cluster.operation_count, seconds=time.monotonic() - began)
+    save_evidence(cluster, folder)
+    result = dict(violations=violations, operations=cluster.operation_count, seconds=time.monotonic() - began)
     (folder / "result.json").write_text(json.dumps(result))
 
 

@@ -56,8 +56,7 @@ def damaged_live_wal(cluster, random):
     """A running member must rewrite its WAL after a scrub, even if it has no peer."""
     member = random.choice(cluster.data_members)
     member.was_damaged = True
-    for _ in range(30):
-        cluster.wait_serving(member)
+    cluster.write_many(member, 30)
     with damage.frozen(member):
         zero_wal_block(cluster, random, member)
     maintenance.compact(cluster, random)

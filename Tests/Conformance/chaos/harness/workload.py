@@ -14,6 +14,13 @@ def read_all(cluster, member):
         return response.header.revision, list(map(connection.pair, response.kvs))
 
 
+def read_everywhere(cluster):
+    for endpoint in cluster.endpoints:
+        if not endpoint.is_leasing:
+            with Connection(endpoint, timeout=10) as connection:
+                cluster.wait("a read at %s" % endpoint, lambda: connection.perform(cluster.history, Operation([Get(PREFIX)])))
+
+
 def begin_history(cluster):
     cluster.history = History(Log(*read_all(cluster, cluster.members[0])))
     cluster.auditor, = clients.start(cluster, cluster.members[0], [clients.Auditor])
@@ -23,6 +30,10 @@ def start_clients(cluster):
     for front in cluster.fronts:
         if not front.should_run:
             front.start()
+    # A mirror forwards its first reads, and new writes could make it notice an outdated copy.
+    for _ in range(4):
+        read_everywhere(cluster)
+        cluster.hold(0.2)
     liveness.settle(cluster)
     cluster.clients = clients.start(cluster, cluster.members[0], [clients.RoamingWatcher, clients.LeaseHolder])
     for endpoint in cluster.endpoints:
@@ -34,10 +45,7 @@ def finish(cluster):
     """Checks that everything has recovered, stops the clients, and checks their history. Returns its log."""
     liveness.check_clients(cluster, cluster.clients)
     clients.stop(cluster.clients)
-    for endpoint in cluster.endpoints:
-        if not endpoint.is_leasing:
-            with Connection(endpoint, timeout=10) as connection:
-                cluster.wait("a last read at %s" % endpoint, lambda: connection.perform(cluster.history, Operation([Get(PREFIX)])))
+    read_everywhere(cluster)
     liveness.check_copies(cluster)
     log, revision = cluster.history.log, cluster.wait_serving(cluster.members[0])
     cluster.wait("the events up to revision %d" % revision, lambda: log.revision >= revision or not cluster.auditor.is_alive(), "watches")
