@@ -4,8 +4,8 @@ import math
 from harness import linearizability
 from harness.history import Owns
 
-# A client that sent this many renewals within one TTL, failing over after each error, has done its part.
-ENOUGH_ATTEMPTS = 6
+# A client that sent this many renewals within one TTL to members that serve has done its part.
+ENOUGH_ATTEMPTS = 5
 
 
 def watches(history):

@@ -210,7 +210,7 @@ class LeaseClient(Client):
 
 
 class LeaseHolder(LeaseClient):
-    """Keeps one lease alive for the whole run, and fails over among the members."""
+    """Keeps one lease alive for the whole run, and fails over when its member stops serving reads."""
     timeout, pause_seconds, backoff_seconds = 1.5, 0.3, 0.2
     lease = None
     TTL = 15
@@ -220,18 +220,18 @@ class LeaseHolder(LeaseClient):
             if not self.lease:
                 self.lease = self.grant(self.TTL)
                 self.attach_key(self.lease)
-            # A renewal counts as an attempt only at a member that responds promptly, which rules out an overloaded machine.
             began = time.monotonic()
-            self.perform(Get(PREFIX + "probe"), is_serializable=True)
-            if time.monotonic() - began < 0.25:
-                self.lease.attempts.append(began)
-            if self.renew(self.lease):
-                self.successes += 1
-            else:
-                self.lease = None
+            self.perform(Get(PREFIX + "probe"))
         except Failed:
             self.move_on(self.cluster.data_members)
             raise
+        # A prompt linearizable read shows that the member has a quorum, and that the machine is not overloaded.
+        if time.monotonic() - began < 0.25:
+            self.lease.attempts.append(began)
+        if self.renew(self.lease):
+            self.successes += 1
+        else:
+            self.lease = None
 
 
 class Locker(LeaseClient):

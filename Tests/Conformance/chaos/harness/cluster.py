@@ -117,10 +117,10 @@ class Cluster:
     def wait_serving(self, endpoint, key="probe"):
         return self.wait("%s to serve" % endpoint, lambda: self.probe(endpoint, key))
 
-    def write_many(self, member, count, key="probe"):
+    def write_many(self, member, count):
         with Connection(member, timeout=8) as connection:
             for _ in range(count):
-                self.wait("a write at %s" % member, lambda: connection.perform(self.history, Operation([put(PREFIX + key)])))
+                self.wait("a write at %s" % member, lambda: connection.perform(self.history, Operation([put(PREFIX + "probe")])))
 
     def tool(self, *arguments):
         code, out, err = run([str(argument) for argument in arguments], timeout=2 * PATIENCE_SECONDS, input="", env={"XDG_STATE_HOME": self.tool_state})

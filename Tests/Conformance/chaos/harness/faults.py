@@ -173,7 +173,7 @@ def storm(cluster, random):
 def blackout_without_fsync(cluster, random):
     """Outside of the fault model, to show that the checks notice a missing fsync."""
     with setting(cluster.members, "ignores_sync", True):
-        cluster.write_many(cluster.members[0], 200)
+        cluster.write_many(cluster.members[0], 50)
         with cluster.outage(), kill(cluster, random, cluster.members):
             for member in cluster.members:
                 member.machine.lose_power(lambda count: 0)

@@ -54,7 +54,7 @@ class Lease:
     id: int
     # (time sent, TTL returned) of the grant and of each successful renewal.
     renewals: list
-    # When each renewal was sent, if the client fails over among the members.
+    # When each renewal was sent to a member that was serving. Only `LeaseHolder` records this.
     attempts: list = dataclasses.field(default_factory=list)
     revoked: float = math.inf
     reported_missing: float = math.inf

@@ -45,8 +45,10 @@ def restore(cluster, random, log, revision, command):
     workload.begin_history(cluster)
     if cluster.plan.witness:
         restore_witness(cluster, cluster.members[-1])
-    # A stopped proxy then cannot recognize the restore by a revision that went backward.
-    cluster.write_many(cluster.members[0], log.revision + 5 - cluster.history.log.first_revision, key="restored")
+    # A stopped proxy then cannot recognize the restore by a revision that went backward, or by the version of a key.
+    cluster.write_many(cluster.members[0], log.revision - cluster.history.log.first_revision)
+    for number in range(5):
+        cluster.wait_serving(cluster.members[0], key="restored-%d" % number)
     resume(cluster)
 
 
