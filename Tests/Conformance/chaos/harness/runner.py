@@ -83,7 +83,8 @@ class Runner:
         """`runs` is an iterator of arguments for `run`."""
         def take():
             with self.lock:
-                return next(runs, None)
+                # After a signal, nobody would stop another trial.
+                return next(runs, None) if threading.main_thread().is_alive() else None
 
         def work():
             try:
