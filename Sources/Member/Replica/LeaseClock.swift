@@ -7,10 +7,12 @@ struct LeaseClock {
   private var delays: (current: TimeSpan, previous: TimeSpan) = (.zero, .zero)
   private var periodTicks: Int = 0
   private var latest: Instant = Instant(nanoseconds: .min)
+  private(set) var lastTick: Instant?
 
   mutating func note(delay: TimeSpan) { delays.current = max(delays.current, delay) }
 
-  mutating func tick(period: Int) {
+  mutating func tick(at now: Instant, period: Int) {
+    lastTick = now
     periodTicks += 1
     if periodTicks >= period { (delays, periodTicks) = ((.zero, delays.current), 0) }
   }
@@ -23,8 +25,24 @@ struct LeaseClock {
 }
 
 extension Replica {
+  /// The time to compare with the expiry of a lease. It accounts for a blocked loop even before the overdue tick has run.
+  func leaseTime(at now: Instant) -> Instant {
+    noteOverdueTick(now: now)
+    return leaseClock.time(at: now)
+  }
+
+  func tickLeaseClock(now: Instant) {
+    noteOverdueTick(now: now)
+    leaseClock.tick(at: now, period: options.electionTicks)
+  }
+
+  /// Renewals wait in their sockets while the loop is blocked, as by a disk that a single member writes to directly.
+  private func noteOverdueTick(now: Instant) {
+    if let last = leaseClock.lastTick { noteDelay(now - last - options.heartbeatInterval) }
+  }
+
   /// Requests have had to wait this long for the disk or the event loop. Short delays fit into the slack of the shortest lease.
-  package func noteDelay(_ delay: TimeSpan) {
+  func noteDelay(_ delay: TimeSpan) {
     if delay * 4 >= options.electionTimeout { leaseClock.note(delay: delay) }
   }
 }

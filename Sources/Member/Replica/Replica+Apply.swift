@@ -76,7 +76,7 @@ extension Replica {
   func expireLeases(now: Instant) {
     guard judgesLeases else { return }
     for lease in stateMachine.lessor.expiring(
-      now: leaseClock.time(at: now), keyCount: stateMachine.store.keyCount(of:))
+      now: leaseTime(at: now), keyCount: stateMachine.store.keyCount(of:))
     {
       let requestID = requestIDs.next()
       let revocation = LeaseRevocation(lease, stateMachine.lessor)
@@ -91,7 +91,7 @@ extension Replica {
   /// Renews a lease; nil if there is none. Throws if this member does not lead.
   package func renewLease(_ id: LeaseID, now: Instant) throws(RPCStatus) -> Int64? {
     do throws(LeaseError) {
-      switch try stateMachine.lessor.renew(id, now: now, judged: leaseClock.time(at: now)) {
+      switch try stateMachine.lessor.renew(id, now: now, judged: leaseTime(at: now)) {
       case .renewed(let ttl): return ttl
       case .needsCheckpointClear:
         checkpoint([LeaseCheckpoint(id: id.rawValue, remainingTTL: 0)], now: now)

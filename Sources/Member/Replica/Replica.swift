@@ -92,7 +92,7 @@ package final class Replica {
   package func tick(now: Instant) {
     node.tick()
     releaseDelayedAppends()
-    leaseClock.tick(period: options.electionTicks)
+    tickLeaseClock(now: now)
     tickFitness(now: now)
     tickSuccession(now: now)
     if writes.underWay == 0 { writeDeferredState() }
@@ -160,7 +160,7 @@ package final class Replica {
   package func beginTurn(now: Instant) {
     applying.isPaused = false
     captureIfPossible()
-    if let due = stateMachine.lessor.nextExpiry, due <= now, due <= leaseClock.time(at: now) {
+    if let due = stateMachine.lessor.nextExpiry, due <= now, due <= leaseTime(at: now) {
       expireLeases(now: now)
     }
     requestReadIndex(now: now)

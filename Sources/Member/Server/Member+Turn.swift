@@ -31,7 +31,6 @@ extension Member {
     if checks.history.mustStop { stop(.failure) }
     if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {
-      housekeeping.noteBlockedLoop()
       services.sendRenewals()
       driver.run(apply: applyCommitted, handle)
       settleGracefulExit()

@@ -31,10 +31,8 @@ final class Housekeeping {
   private let settings: Settings
   /// From `settings`, which each turn would have to copy.
   private let batchLimit: Int
-  private let tickInterval: TimeSpan
   private let loop: EventLoop
   private var timers: [Timer] = []
-  private var lastTick: Instant?
 
   init(
     _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests,
@@ -51,7 +49,6 @@ final class Housekeeping {
     self.peers = peers
     settings = member.settings
     batchLimit = member.settings.backendBatch.limit
-    tickInterval = member.settings.heartbeatInterval
     loop = member.loop
     compactions = requests.compactions
     space = SpaceMonitor(member, requests.admission, storage: driver)
@@ -105,18 +102,10 @@ final class Housekeeping {
     if store.pendingOperations >= batchLimit || store.pendingBytes >= Limits.Store.batchBytes { store.seal() }
   }
 
-  /// Renewals wait in their sockets while the loop is blocked, as by a disk that a single member writes to directly. Call it before
-  /// anything that may expire a lease.
-  func noteBlockedLoop() {
-    if let lastTick { driver.replica.noteDelay(loop.now - lastTick - tickInterval) }
-  }
-
   // MARK: Timers
 
   private func tick() {
     let now = loop.now
-    noteBlockedLoop()
-    lastTick = now
     driver.replica.tick(now: now)
     let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
     services.tick(now: now, lacksLeader: isLeaderLost || driver.isStalledFollower)
