@@ -49,6 +49,18 @@ import Wire
     #expect(replica.stall == .diskHangs)
   }
 
+  @Test func `commits are stalled while an entry waits too long, but never in an idle cluster`() throws {
+    tick(1...100)
+    #expect(!replica.areCommitsStalled)
+    try beginWrite()
+    tick(101...160)
+    #expect(replica.areCommitsStalled)
+    lone.write()
+    lone.run()
+    tick(161...161)
+    #expect(!replica.areCommitsStalled)
+  }
+
   @Test func `a large write gets more time`() throws {
     for _ in 0..<16 { try beginWrite(bytes: Limits.Fitness.slowBytesPerSecond / 16) }
     tick(1...19)
@@ -88,6 +100,14 @@ import Wire
       lone.run()
     }
     #expect(!replica.stateMachine.lessor.exists(LeaseID(5)))
+  }
+
+  @Test func `a renewal that is read before the first tick after a blocked loop finds its lease`() throws {
+    try replica.proposeOwn(
+      .leaseGrant(LeaseGrantRequest(ttl: 2, id: 5)), id: replica.requestIDs.next(), by: nil, now: time(0))
+    lone.run()
+    tick(1...1)
+    #expect(try replica.renewLease(LeaseID(5), now: time(60)) == 2)
   }
 
   @Test func `the clock for leases never runs backwards`() {

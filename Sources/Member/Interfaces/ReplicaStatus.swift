@@ -18,6 +18,8 @@ package protocol ReplicaStatus: ServerStatus {
   var isStopping: Bool { get }
   /// This member takes no entries from its leader, because its disk is full or hangs. To a client that requires a leader, it has none.
   var isStalledFollower: Bool { get }
+  /// Entries in this member's log have long been waiting for a quorum.
+  var areCommitsStalled: Bool { get }
   /// Zero while no leader is known.
   var leaderID: UInt64 { get }
   var term: UInt64 { get }

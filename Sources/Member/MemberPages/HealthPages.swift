@@ -68,6 +68,7 @@ final class HealthPages {
         return reply(request, impairment.healthReason)
       }
       if isLocal { return reply(request, nil) }
+      if replica.areCommitsStalled, !excluded.contains("DISK") { return reply(request, "RAFT NO COMMITS") }
       probe { [self] status in reply(request, status.map { "RANGE ERROR:\($0.message)" }) }
     }
   }

@@ -24,6 +24,8 @@ struct Fitness {
   /// The member's term when the WAL last made progress or had no work.
   var walTerm: UInt64 = 0
   var storeTicks: Int = 0
+  /// The commit index at the last tick, and the ticks for which later entries have waited for it to advance.
+  var commit: (index: UInt64, ticks: Int) = (0, 0)
   /// Ticks since the disk last completed a write.
   var unprovenTicks: Int = 0
   var isProbing: Bool = false
@@ -38,6 +40,9 @@ extension Replica {
   /// Nil while the member is fit to lead.
   package var impairment: Impairment? { fitness.impairment }
   package var isFitToServe: Bool { node.lead != 0 && impairment?.preventsServing != true }
+
+  /// Entries have long been waiting for a quorum. Heartbeats need no disk, so reads still succeed while the disks of a majority hang.
+  package var areCommitsStalled: Bool { fitness.commit.ticks > hangTicks * Limits.Fitness.commitStallFactor }
 
   /// - Parameters:
   ///   - isLow: only the reserve is left.
@@ -72,6 +77,8 @@ extension Replica {
   }
 
   func tickFitness(now: Instant) {
+    let isWaiting = node.log.committed == fitness.commit.index && node.log.lastIndex > node.log.committed
+    fitness.commit = (node.log.committed, isWaiting ? fitness.commit.ticks + 1 : 0)
     fitness.unprovenTicks += 1
     fitness.storeTicks = backend.isCommitting ? fitness.storeTicks + 1 : 0
     fitness.walTicks = writes.underWay > 0 || fitness.isProbing ? fitness.walTicks + 1 : 0

@@ -25,6 +25,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var isWitness = false
   var isStopping = false
   var isStalledFollower = false
+  var areCommitsStalled = false
   var leaderID: UInt64 = 0x8e9e_05c5_2164_694d
   var term: UInt64 = 2
   private(set) var appliedIndex: UInt64 = 4

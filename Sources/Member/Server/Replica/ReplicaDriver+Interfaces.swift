@@ -18,6 +18,7 @@ extension ReplicaDriver: ReplicaStatus {
   var isWitness: Bool { replica.isWitness }
   var isStopping: Bool { replica.isStopped }
   var isStalledFollower: Bool { replica.isStalled && !replica.isLeader }
+  var areCommitsStalled: Bool { replica.areCommitsStalled }
   var leaderID: UInt64 { replica.node.lead }
   var term: UInt64 { replica.node.term }
   var committedIndex: UInt64 { replica.node.log.committed }
