@@ -8,7 +8,7 @@ import Synchronization
 /// The log of a running program. Writes lines to standard error, standard output, files or systemd's journal.
 ///
 /// Any thread may write. Each line is one system call, so lines of several threads do not mix. As etcd 3.4:
-/// embed/config_logging.go, but without sampling: no line is left out.
+/// embed/config_logging.go, but without sampling: lines are dropped only while the output is blocked (see `LogRelay`).
 package final class DescriptorLogSink: LogSink {
   /// A destination of log lines.
   private enum Output: Sendable {
@@ -63,6 +63,22 @@ package final class DescriptorLogSink: LogSink {
     _ level: LogLevel, package: String, message: String, fields: [LogField], at time: WallTime
   ) {
     guard accepts(level, package: package) else { return }
+    let line = formatted(level, package: package, message: message, fields: fields, at: time)
+    LogRelay.shared.submit(byteCount: line.count) { [self] droppedCount in
+      if droppedCount > 0 { reportDropped(droppedCount, at: time) }
+      write(line: line, level, package: package, message: message)
+    }
+  }
+
+  private func reportDropped(_ count: Int, at time: WallTime) {
+    let message = "dropped \(count) log lines because the log output was blocked"
+    let line = formatted(.warning, package: "etcdmain", message: message, fields: [], at: time)
+    write(line: line, .warning, package: "etcdmain", message: message)
+  }
+
+  private func formatted(
+    _ level: LogLevel, package: String, message: String, fields: [LogField], at time: WallTime
+  ) -> Bytes {
     var line = Bytes()
     line.reserveCapacity(128 + message.utf8.count)
     if isConsole {
@@ -71,6 +87,10 @@ package final class DescriptorLogSink: LogSink {
     } else {
       format.append(to: &line, level, package: package, message: message, fields: fields, at: time)
     }
+    return line
+  }
+
+  private func write(line: Bytes, _ level: LogLevel, package: String, message: String) {
     for output in outputs {
       switch output {
       // A line that cannot be written is dropped: a log must not stop the member.

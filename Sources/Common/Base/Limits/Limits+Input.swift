@@ -22,5 +22,11 @@ extension Limits {
     package static let logTextBytes = 16 * 1024
     /// A log line waits this long for a full pipe. Then it is dropped.
     package static let logWaitMilliseconds: Int32 = 100
+    /// The longest that a caller waits for its log line. A quarter of the default election timeout, so that a leader keeps its role.
+    package static let logStallTime: TimeSpan = .milliseconds(250)
+    /// Log lines that are kept while the output is blocked: some thousands, which covers an ordinary disk stall.
+    package static let queuedLogBytes: Int = 1024 * 1024
+    /// An exiting process waits this long for a blocked log output, because its last lines say why it exits.
+    package static let logFlushTime: TimeSpan = .seconds(5)
   }
 }

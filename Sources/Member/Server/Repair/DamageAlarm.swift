@@ -4,6 +4,7 @@ import Glibc
 import Interfaces
 import Monitoring
 import StateMachine
+import Telemetry
 import Wire
 
 /// What a member does about a damaged store when no other member can repair it. It keeps running and keeps its files, so that the intact keys
@@ -29,6 +30,7 @@ final class DamageAlarm {
       log(
         .critical,
         "\(subject) is damaged: \(rule). The member cannot go on, and keeps its files. \(Self.remedy)")
+      LogRelay.shared.flush()
       _exit(1)
     }
   }

@@ -3,6 +3,7 @@ import CShim
 import Event
 import Glibc
 import Platform
+import Telemetry
 
 /// Starts the program again in this process, so that `Bootstrap` repairs the data. Nothing in memory survives, whatever the damage did to it.
 ///
@@ -90,6 +91,7 @@ enum Restart {
 
   /// Returns only if the program cannot be started, was too often, or is to stop.
   static func now(because reason: String) {
+    LogRelay.shared.flush()
     if isPossible { cshim_restart(execList((["\(damageName)=\(reason)"] + environment).map(\.bytes))) }
   }
 

@@ -1,0 +1,85 @@
+import Base
+import CShim
+import Glibc
+import Platform
+
+/// Writes log lines on a thread of its own, so that a blocked log output cannot stop an event loop.
+///
+/// A write to a log blocks when the disk stalls or nobody reads the pipe. On a leader's event loop, that would stop the heartbeats and
+/// cause an election. A caller normally waits until its line is written, so a crash loses no line. If that takes longer than
+/// `Limits.Input.logStallTime`, the output counts as stalled, and lines are queued without waiting until the queue is empty again.
+package final class LogRelay: @unchecked Sendable {
+  package static let shared: LogRelay = LogRelay()
+
+  private let writes: Mailbox<@Sendable () -> Void> = Mailbox()
+  // `@unchecked` is safe: the variables are only used while `mutex` is held.
+  private let mutex: UnsafeMutablePointer<pthread_mutex_t> = .allocate(capacity: 1)
+  private let drained: UnsafeMutablePointer<pthread_cond_t> = .allocate(capacity: 1)
+  private var isStarted: Bool = false
+  private var isStalled: Bool = false
+  private var queuedBytes: Int = 0
+  private var droppedCount: Int = 0
+
+  init() {
+    var attributes = pthread_condattr_t()
+    pthread_condattr_init(&attributes)
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
+    pthread_cond_init(drained, &attributes)
+    pthread_mutex_init(mutex, nil)
+  }
+
+  deinit {
+    writes.close()
+    pthread_cond_destroy(drained)
+    pthread_mutex_destroy(mutex)
+    drained.deallocate()
+    mutex.deallocate()
+  }
+
+  /// Call it before an event loop runs. Until then callers write their own lines, because startup needs a single-threaded process.
+  package func start() {
+    if locked({ exchange(&isStarted, with: true) }) { return }
+    _ = Thread(name: "etcd-log") { [writes] in
+      while let taken = writes.waitForAll() { for write in taken { write() } }
+    }
+  }
+
+  /// Gives queued lines a last chance before the process exits or restarts.
+  package func flush() { _ = locked { waitUntilDrained(Limits.Input.logFlushTime) } }
+
+  /// - Parameter write: writes one line of `byteCount` bytes. It gets the number of lines that were dropped just before this one.
+  func submit(byteCount: Int, _ write: @escaping @Sendable (_ droppedCount: Int) -> Void) {
+    guard locked({ isStarted }) else { return write(0) }
+    locked {
+      guard queuedBytes < Limits.Input.queuedLogBytes else { return droppedCount += 1 }
+      queuedBytes += byteCount
+      writes.post { [self, dropped = exchange(&droppedCount, with: 0)] in
+        write(dropped)
+        wrote(byteCount)
+      }
+      if !isStalled { isStalled = !waitUntilDrained(Limits.Input.logStallTime) }
+    }
+  }
+
+  private func wrote(_ byteCount: Int) {
+    locked {
+      queuedBytes -= byteCount
+      guard queuedBytes == 0 else { return }
+      isStalled = false
+      pthread_cond_broadcast(drained)
+    }
+  }
+
+  private func waitUntilDrained(_ timeout: TimeSpan) -> Bool {
+    let end = Int(cshim_monotonic_now() + timeout.nanoseconds)
+    var deadline = timespec(tv_sec: end / 1_000_000_000, tv_nsec: end % 1_000_000_000)
+    while queuedBytes > 0, pthread_cond_timedwait(drained, mutex, &deadline) == 0 {}
+    return queuedBytes == 0
+  }
+
+  private func locked<Value>(_ body: () -> Value) -> Value {
+    pthread_mutex_lock(mutex)
+    defer { pthread_mutex_unlock(mutex) }
+    return body()
+  }
+}
