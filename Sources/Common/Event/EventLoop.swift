@@ -5,6 +5,7 @@ import CShim
 /// The event loop of one thread. A turn waits for events, runs their callbacks, then the posted work, then `onTurnEnd`.
 package final class EventLoop {
   let base: OpaquePointer
+  let thread: LoopThread = LoopThread()
   /// One read buffer for all sockets of the loop; its bytes are valid during a callback only.
   let scratch: UnsafeMutableRawBufferPointer
   /// Runs once at the end of each turn. Propose, write and flush here what the turn has gathered.
@@ -34,6 +35,7 @@ package final class EventLoop {
 
   /// The monotonic clock, read once per turn.
   package var now: Instant {
+    thread.assertIsCurrent()
     if isNowStale {
       cachedNow = Instant(nanoseconds: cshim_monotonic_now())
       isNowStale = false
@@ -51,7 +53,9 @@ package final class EventLoop {
   /// Runs until `stop`, even while no event is registered.
   package func run() {
     isStopping = false
+    thread.claim()
     while !isStopping { turn(waits: true) }
+    thread.release()
   }
 
   /// Runs one turn. With `waits` it sleeps until an event arrives.
@@ -67,10 +71,16 @@ package final class EventLoop {
   }
 
   /// Ends `run` after the current turn. From another thread: post a message and signal a `Wake`.
-  package func stop() { isStopping = true }
+  package func stop() {
+    thread.assertIsCurrent()
+    isStopping = true
+  }
 
   /// Runs `work` in the next turn at the latest, before its end.
-  package func post(_ work: @escaping () -> Void) { posted.append(work) }
+  package func post(_ work: @escaping () -> Void) {
+    thread.assertIsCurrent()
+    posted.append(work)
+  }
 
   private func runPosted() {
     guard !posted.isEmpty else { return }
@@ -82,28 +92,36 @@ package final class EventLoop {
 /// the event.
 struct EventHandle: ~Copyable {
   private let event: OpaquePointer
+  private let thread: LoopThread
   private(set) var isAdded = false
 
   init(
     _ loop: EventLoop, _ descriptor: Int32, _ flags: Int32, _ callback: @escaping event_callback_fn,
     _ target: AnyObject
   ) {
+    loop.thread.assertIsCurrent()
     let context = Unmanaged.passUnretained(target).toOpaque()
     guard let made = event_new(loop.base, descriptor, Int16(flags), callback, context) else {
       broken("libevent gave no event for descriptor \(descriptor)")
     }
     event = made
+    thread = loop.thread
   }
 
-  deinit { event_free(event) }
+  deinit {
+    thread.assertIsCurrent()
+    event_free(event)
+  }
 
   mutating func add() {
+    thread.assertIsCurrent()
     guard !isAdded else { return }
     event_add(event, nil)
     isAdded = true
   }
 
   mutating func add(after span: TimeSpan) {
+    thread.assertIsCurrent()
     let microseconds = max(0, span.nanoseconds / 1000 + (span.nanoseconds % 1000 > 0 ? 1 : 0))
     var time = timeval(tv_sec: Int(microseconds / 1_000_000), tv_usec: Int(microseconds % 1_000_000))
     event_add(event, &time)
@@ -111,6 +129,7 @@ struct EventHandle: ~Copyable {
   }
 
   mutating func remove() {
+    thread.assertIsCurrent()
     guard isAdded else { return }
     event_del(event)
     isAdded = false

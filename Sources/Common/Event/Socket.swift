@@ -119,6 +119,12 @@ package final class Socket {
 
   package var isReading: Bool { reading?.isAdded ?? link?.isReading ?? false }
 
+  /// The other side has closed the connection, and everything that it sent has been read. Costs a system call.
+  package var hasPeerFinished: Bool {
+    var byte: UInt8 = 0
+    return link == nil && recv(descriptor, &byte, 1, Int32(MSG_PEEK)) == 0
+  }
+
   private func readable() {
     let scratch = loop.scratch
     let count = recv(descriptor, scratch.baseAddress, scratch.count, 0)
@@ -168,6 +174,7 @@ package final class Socket {
   @inline(__always)
   private func send(from bytes: inout UnsafeRawBufferPointer) -> Sent {
     guard isOpen else { return .failed(errno: EBADF) }
+    loop.thread.assertIsCurrent()
     while bytes.count > 0 {
       // A link behaves as send(2).
       let count: Int =
