@@ -56,7 +56,7 @@ package final class HTTPServer {
       loop, clients, limits: limits, checksClientAddress: checksClientAddress, isPeerPort: isPeerPort,
       share: descriptorsPerConnection * share, log: log)
     bytes = ByteBudget(tight: Limits.Server.tightHeldBytes / share, limit: Limits.Server.heldBytes / share)
-    handshakeThreads = HandshakeThreads(loop, count: isPeerPort ? 1 : Limits.Server.handshakeThreads, log: log)
+    handshakeThreads = HandshakeThreads(loop, isPeerPort: isPeerPort, log: log)
     goAways = GoAwayLog(log, at: loop.now)
     bytes.relieve = { [unowned self] in endGreediest() }
     evictions = [ports.budget, ports.reserve].map { budget in
@@ -126,6 +126,8 @@ package final class HTTPServer {
   // MARK: Facts
 
   package var connectionCount: Int { connections.count + handshakes.count }
+  /// A client has connected, but has not sent its first request yet.
+  package var awaitsFirstRequest: Bool { !handshakes.isEmpty || connections.contains { !$0.server.didBegin } }
   /// The maximum number of connections. Further ones wait in the kernel's backlog.
   package var connectionLimit: Int { ports.budget.limit }
   package var clientLimits: ClientLimits? { ports.clientLimits }

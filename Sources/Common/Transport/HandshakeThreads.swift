@@ -34,15 +34,18 @@ struct HandshakeResult {
 final class HandshakeThreads {
   private unowned let loop: EventLoop
   private let count: Int
+  private let givesWay: Bool
   private let log: Log
   private var threads: [HandshakeThread] = []
   private lazy var wake = Wake()
   private var watch: WakeWatch?
 
-  /// - Parameter count: the maximum number of threads. One processor is left to the loop if there are several.
-  init(_ loop: EventLoop, count: Int, log: Log) {
+  init(_ loop: EventLoop, isPeerPort: Bool, log: Log) {
     self.loop = loop
-    self.count = max(1, min(count, processorCount - 1))
+    // One CPU is left to the loop if there are several.
+    count = isPeerPort ? 1 : max(1, min(Limits.Server.handshakeThreads, processorCount - 1))
+    // Connected clients have priority over new ones. Peers do not wait, because nobody is served until they are connected.
+    givesWay = !isPeerPort
     self.log = log
   }
 
@@ -56,7 +59,7 @@ final class HandshakeThreads {
   }
 
   private func start() {
-    threads = (0..<count).map { [wake, log] _ in HandshakeThread(loopWake: wake, log) }
+    threads = (0..<count).map { [wake, log] _ in HandshakeThread(loopWake: wake, givesWay: givesWay, log) }
     watch = wake.watch(on: loop) { [unowned self] in
       for thread in threads { thread.receive() }
     }
@@ -86,11 +89,10 @@ private final class HandshakeThread {
   private var callers: [Int: (HandshakeResult?) -> Void] = [:]
   private var lastNumber = 0
 
-  init(loopWake: Wake, _ log: Log) {
+  init(loopWake: Wake, givesWay: Bool, _ log: Log) {
     let mailboxes = HandshakeWorker.Mailboxes(loopWake: loopWake)
     self.mailboxes = mailboxes
-    // Clients that have a connection go before those that come.
-    _ = Thread(name: "etcd-tls", givesWay: true) { [servedUntil] in
+    _ = Thread(name: "etcd-tls", givesWay: givesWay) { [servedUntil] in
       HandshakeWorker(mailboxes, servedUntil, log).run()
     }
   }

@@ -98,6 +98,8 @@ final class HandshakeSocket: SocketDelegate {
   func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
     let handshake: UInt8 = 22
     if session == nil, bytes.first != handshake { return receivePlain(bytes) }
+    // A client that has timed out and dialed again must not cost a signature, or a backlog of handshakes would never drain.
+    if session == nil, socket.hasPeerFinished { return end() }
     let session = session ?? client.tls.session()
     self.session = session
     // Does not read plaintext: that is for the connection.
