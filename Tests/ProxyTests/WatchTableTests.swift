@@ -106,8 +106,15 @@ import Testing
     let (third, joined) = table.add(key, start: 0, wantsProgress: false)
     #expect(joined == [])
     #expect(table.created(1, at: 30) == [.created(third, revision: 30)])
-    #expect(table.events(1, at: [25]) == [.deliver(first, first: 0), .deliver(third, first: 0)])
+    #expect(table.events(1, at: [25, 31]) == [.deliver(first, first: 0), .deliver(third, first: 1)])
     #expect(table.watchers(requiresLeader: true).count == 1)
+  }
+
+  @Test func `a watch at the mirror still confirms new watchers after a member's stream breaks`() {
+    var (table, _) = begun()
+    table.lost(requiresLeader: false) { $0 == 1 }
+    let (second, effects) = table.add(key, start: 0, wantsProgress: false)
+    #expect(effects == [.created(second, revision: 10)])
   }
 
   @Test func `when a watch ends its watchers end too, except those that miss no event`() {

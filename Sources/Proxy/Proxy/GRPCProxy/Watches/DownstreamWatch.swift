@@ -16,6 +16,8 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     var id: Int64?
     /// The client has seen this revision already, so the reply names no older one.
     let knownRevision: Int64
+    /// The proxy chose the start for a watch from now on. The reply must name this revision, because every later event will follow.
+    let chosenRevision: Int64?
     let selection: SharedEvents.Selection
     let wantsFragments: Bool
     /// What the watch adds to `heldBytes`.
@@ -39,6 +41,8 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
   /// The memory of the request for which a member is checking the client's permission; nil while none is.
   private var checkedBytes: Int?
   private var checkTimer: Timer?
+  /// `Watch.chosenRevision` of the request that is being processed.
+  private var chosenRevision: Int64?
   private var nextID: Int64 = 0
   private var paused: [WatchTable.WatcherID] = []
   private var isOver = false
@@ -121,7 +125,8 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     let range = WatchTable.Range(
       keys: KeyRange(create.key, create.rangeEnd), requiresLeader: requiresLeader)
     let isMirrored = proxy.watches.isMirrored(range, start: create.startRevision)
-    if isMirrored, create.startRevision == 0 { create.startRevision = proxy.revisionOfNow + 1 }
+    chosenRevision = isMirrored && create.startRevision == 0 ? proxy.revisionOfNow : nil
+    if let chosenRevision { create.startRevision = chosenRevision + 1 }
     let isTaken = create.watchID != 0 && ids[create.watchID] != nil
     let isTooMany = watches.count >= Limits.GRPCProxy.watchesPerStream
     let isJoin = proxy.watches.isJoin(range, start: create.startRevision)
@@ -189,7 +194,8 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     let id = create.watchID == 0 ? nil : create.watchID
     let watch = Watch(
       id: id, knownRevision: create.startRevision == proxy.revisionOfNow + 1 ? proxy.revisionOfNow : 0,
-      selection: selection, wantsFragments: create.fragment, bytes: create.heldBytes)
+      chosenRevision: chosenRevision, selection: selection, wantsFragments: create.fragment,
+      bytes: create.heldBytes)
     heldBytes += watch.bytes
     proxy.watches.watch(
       self, range, start: create.startRevision, wantsProgress: create.progressNotify,
@@ -287,7 +293,7 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     watches[id]?.id = clientID
     ids[clientID] = id
     var reply: WatchResponse = WatchResponse(header: header, watchID: clientID, created: true)
-    reply.header?.revision = max(header.revision, watch.knownRevision)
+    reply.header?.revision = watch.chosenRevision ?? max(header.revision, watch.knownRevision)
     send(reply)
     confirmed()
   }

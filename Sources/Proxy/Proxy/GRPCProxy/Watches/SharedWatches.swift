@@ -182,7 +182,7 @@ final class SharedWatches {
   }
 
   func lost(requiresLeader: Bool) {
-    table.lost(requiresLeader: requiresLeader)
+    table.lost(requiresLeader: requiresLeader) { [mirrored] in mirrored?.serves($0) ?? false }
     for owner in uniqueOwners(requiresLeader) { owner.watchInterrupted() }
   }
 

@@ -114,7 +114,8 @@ struct WatchTable {
 
   private mutating func announce(_ id: WatcherID) -> [Effect] {
     guard let watcher = watchers[id], let id2 = watcher.group, let group = groups[id2] else { return [] }
-    if watcher.next == 0 { watchers[id]?.next = group.next }
+    // A group replays older events after a failover. A watcher that starts now gets only those after the revision that it is told.
+    if watcher.next == 0 { watchers[id]?.next = max(group.next, group.shown &+ 1) }
     if watcher.wasCreated { return [] }
     watchers[id]?.wasCreated = true
     return [.created(id, revision: group.shown)]
@@ -263,8 +264,10 @@ struct WatchTable {
   }
 
   /// The stream of these watches broke. The next one creates them again where they stood.
-  mutating func lost(requiresLeader: Bool) {
-    for id in Array(groups.keys) where groups[id]?.range.requiresLeader == requiresLeader {
+  ///
+  /// - Parameter isMirrored: such groups were not on that stream, so nobody would confirm them again.
+  mutating func lost(requiresLeader: Bool, except isMirrored: (GroupID) -> Bool = { _ in false }) {
+    for id in Array(groups.keys) where groups[id]?.range.requiresLeader == requiresLeader && !isMirrored(id) {
       groups[id]?.isCreated = false
     }
   }
