@@ -17,6 +17,8 @@ struct GracefulExit {
   /// proposals to the former leader, which forwards them to the new one.
   var graceTimer: Timer?
   var isGraceOver = false
+  /// A client that connected just before the end may send its first request until then.
+  var firstRequestDeadline: Instant?
 }
 
 extension Member {
@@ -68,7 +70,9 @@ extension Member {
       }
       // Tells clients to connect to another member. Their open requests still get replies.
       ports.clients.drain()
+      gracefulExit?.firstRequestDeadline = min(leaving.deadline, loop.now + Limits.Server.silentTime)
     }
+    if let until = leaving.firstRequestDeadline, loop.now < until, ports.clients.awaitsFirstRequest { return }
     let isGraceOver = leaving.isGraceOver || !leaving.hasSuccessor && ports.clients.connectionCount == 0
     if isTransferred && isGraceOver && !driver.replica.hasWaitingCallers || loop.now >= leaving.deadline {
       gracefulExit = nil

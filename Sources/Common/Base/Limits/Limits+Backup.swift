@@ -20,7 +20,8 @@ extension Limits {
     /// Between two log lines about different failures. One about the same failure is written once.
     package static let noticeTime = TimeSpan.seconds(60)
     /// What a member that stops gives the target to take the last entries. The next start copies what it did not take.
-    package static let stopTime = TimeSpan.seconds(2)
+    /// Long enough for several slow fsyncs, and below the ten seconds after which Docker kills a container.
+    package static let stopTime = TimeSpan.seconds(7)
     /// Content that is written or read at once.
     package static let pieceBytes = 1024 * 1024
     /// Parts of a large file in an object store, which accepts 10,000 of them: 160 GB. One part is in memory.
