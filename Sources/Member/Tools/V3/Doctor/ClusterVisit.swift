@@ -187,6 +187,11 @@ final class ClusterVisit {
       return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     }
     if replies.contains(where: \.isRefusal) {
+      if signInFailure?.isPastDeadline == true {
+        throw Failure(
+          .error, "authentication timed out, so the cluster may just have lost its quorum: run the doctor again"
+        )
+      }
       throw Failure(.error, "authentication is on: name a user with --user. Only root sees everything")
     }
     if !known.isEmpty { return known }
