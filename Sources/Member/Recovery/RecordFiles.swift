@@ -30,10 +30,11 @@ package struct RecordFiles {
     return try disk.exists(original.path) ? copy.read() : nil
   }
 
-  /// The copy comes first. A crash between the two then never leaves a new identity beside the store and a stale one beside the WAL.
+  /// An existing copy is replaced first, so that a crash never leaves a new identity beside the store and a stale one beside the WAL.
+  /// The first copy is written last, because a copy without an original looks like a lost volume on a witness, which has no store.
   package func write(_ record: CopyRecord) throws(DiskError) {
-    try copy.write(record.json)
-    try original.write(record.json)
+    let files = try disk.exists(copy.path) ? [copy, original] : [original, copy]
+    for file in files { try file.write(record.json) }
   }
 
   /// Nil also where nothing is known, as in a directory of Go etcd or of an earlier release.
