@@ -1,22 +1,24 @@
-"""Runs the comparisons side by side and tells what failed, what was unsteady and what took longest.
+"""Runs the conformance scenarios in parallel, each exactly once. `support/suites.py` lists them.
 
-usage: run.py [--proof] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
+usage: run.py [--proof | --sanitized | --budgets] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
 
-  --proof    the long ones, side by side, then those that hold a time or a count against a bound, each alone
-  -k WORD    only cases whose name, or whose script's name, holds this word, in any case
-  -j COUNT   at most so many processes at a time
-  -v         print everything, not only what the failed ones say
-  SCRIPT     all of this script, also its part of --proof: `auth`
-  FOLDER     all scripts of this folder: `storage`
+  --proof      the scenarios of `make proof` instead of those of `make test`
+  --sanitized  the short scenarios of both, except those that cannot run under a sanitizer
+  --budgets    the scenarios with bounds on time, one at a time, and with these bounds enforced
+  -k WORD      only cases whose name, or whose script's name, holds this word, in any case
+  -j COUNT     at most so many processes at a time
+  -v           print everything, not only what the failed ones say
+  SCRIPT       all of this script, also its part of --proof: `auth`
+  FOLDER       all scripts of this folder: `storage`
 
-A case that fails runs a second time, when the others are done. What fails twice has failed. What passes the second time is named as
-unsteady: a fault of the test or of the code.
+A scenario fails if a check fails, if its process fails, or if it reports neither a check nor a reason to be skipped.
 """
-import argparse, concurrent.futures, glob, os, re, resource, signal, subprocess, sys, threading, time
-from support import originals
+import argparse, concurrent.futures, glob, os, re, resource, signal, subprocess, sys, tempfile, threading, time
+from support import acceptance_rows, originals
+from support.suites import ALONE, BUDGETS, DEFERRED, LONG, SPLIT, UNSANITIZED, WHOLE
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-# The tables below name a script without its folder, so no two scripts may have the same name.
+# The suites name a script without its folder, so no two scripts may have the same name.
 FOLDERS = {os.path.basename(path)[:-3]: os.path.dirname(path) for path in glob.glob("*/*.py", root_dir=HERE) if not path.startswith("support/")}
 CORES = os.cpu_count() or 1
 # A case waits for servers, time-outs and elections most of its time.
@@ -27,52 +29,7 @@ CROWD = 2 * CORES
 # Beyond so many jobs, the next one starts only while a processor is idle. Jobs that wait now may all need one later.
 USUAL_JOBS = 5 * CORES
 # A process that takes longer is stuck.
-SECONDS_A_PROCESS = 600
-# Each case of these is a process of its own. Longest first, so that none is left alone at the end.
-SPLIT = ["migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records", "peer_links", "member_replace", "followers", "doctor", "etcdctl_v2",
-         "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
-         "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
-         "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics"]
-SPLIT += ["backup_checks"]
-SPLIT += ["backup_histories", "histories", "proxy_history", "checksums", "random_damage"]
-# `@3.5` compares with that release of Go etcd, a line without it with Debian 12's 3.4. 3.6 and 3.7 are in no registry: GO_ETCD_36 and
-# GO_ETCD_37 name them.
-# Each of these is one process: its cases are short, or share their servers.
-WHOLE = ["acceptance", "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH", "acceptance --at mirror KV", "v2", "http_pages",
-         "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines", "tcp_gateway", "certificates",
-         "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate", "extreme_inputs", "client_ports", "start_forms", "flags",
-         "beside_36_and_37", "range_streams", "flag_values", "large_deletions", "proxy_certificates", "deployments", "watch_history", "formats_of_38",
-         "false_alarms", "repair_restarts", "stop_checks", "hidden_faults", "reference_pages"]
-# The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
-MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
-MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway", "readonly-proxy",
-                                                  "readonly-proxy-with-users", "readonly-grpc-proxy")]
-SHORT_MATRIX = ["acceptance --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % kind for kind in (
-    "member", "follower", "follower-of-go", "go-follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
-SHORT_MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
-    "v2 keys fields random history", "grpc_services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "json_gateway GW-04 GW-08 GW-11")]
-MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in (
-    "there_and_back_37", "in_place", "snapshots", "failing_ranges", "down_and_up", "upgraded", "founded", "joining", "downgraded")]
-MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
-MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
-# Long, or much the same as others: of `--proof`, side by side. The longest come first.
-LONG = ["crashes 200", "failing_disks again_and_again", "backups clocks", "backups throttled", "console state keyboard full rights fronts lists locks", "packages", "migration"]
-LONG += ["backup_checks real_store", "backup_checks hanging", "backup_checks slow_completion"]
-LONG += ["health_table three", "health_table witness", "health_table single", "hanging_disks single_member silent_behind_gateway full_disk_with_priority"]
-LONG += ["backup_histories bucket releases", "proxy_history long"]
-LONG += ["proxy_memory", "kubernetes direct", "kubernetes mirrored"]
-LONG += MIXED + MATRIX + ["acceptance @3.5", "leasing together", "leasing sequence", "v2_cluster snapshots", "etcdctl_long_commands",
-                          "etcdctl_long_commands @3.5"]
-LONG += ["self_repair quiet five large", "self_repair doubtful together", "self_repair rows no_source check_flags kills", "self_repair meta_pages superseded learner witness go_leader secure descriptors"]
-LONG += ["leader_priority once_a_minute", "witness takeovers quiet joining beside_go"]
-# These have bounds, but they mostly wait, and keep them with a wide margin on a busy machine.
-LONG += ["recovery paused", "recovery five filled majority wiped", "console cost"]
-LONG += ["etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages @3.5", "live_fuzzing --seconds 2", "random_workloads 1200 12"]
-LONG += ["doctor changes", "grpc_services @3.5", "upgrades rolling", "upgrades under_load", "upgrades with_witness"] + SHORT_MATRIX
-# These hold a time or a count against a bound: they need the machine for themselves, and run one after another.
-PROOF = ["auth guessing load", "grpc_proxy profiles", "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas",
-         "recovery", "threads", "followers cost long_entry", "grpc_upstream paces", "failing_disks copy_memory", "witness losses costs", "night", "console million",
-         "hanging_disks leader leader_beside_witness follower_beside_witness"]
+SECONDS_A_PROCESS = 900
 
 
 class Job:
@@ -80,7 +37,7 @@ class Job:
 
     def __init__(self, script, cases, release=""):
         self.script, self.cases, self.release = script, cases, release
-        self.name = " ".join([script] + [release] * bool(release) + (cases if len(cases) == 1 or cases and cases[0].startswith("--") else []))
+        self.name = " ".join([script] + [release] * bool(release) + cases)
         self.process = None
 
     def run(self):
@@ -102,6 +59,10 @@ class Job:
             self.failed = 1
             if "FAILED" not in self.output:
                 self.output += "FAILED %s ended with %d after %d s\n" % (self.name, self.process.returncode, self.seconds)
+        self.is_skipped = not self.passed and not self.failed and bool(re.search(r"^SKIPPED", self.output, re.M))
+        if not (self.passed or self.failed or self.is_skipped):
+            self.failed = 1
+            self.output += "FAILED %s reported no check\n" % self.name
         return self
 
     def stop(self):
@@ -116,10 +77,9 @@ class Job:
         if self.process.returncode is None:
             os.killpg(self.process.pid, signal.SIGKILL)
 
-    def narrow(self):
-        """Before the second run: leaves out the cases that passed, if the failures name theirs."""
-        if self.script == "acceptance":
-            self.cases = self.cases + [case for case in cases_of(self.script, self.release) if any(case in line for line in self.failures)]
+    def is_among(self, names):
+        """Whether a list names this job or its whole script."""
+        return self.name in names or self.script in names
 
     @property
     def failures(self):
@@ -129,7 +89,7 @@ class Job:
         # One call, so that the lines of jobs that end together do not mix.
         said = self.output if verbose or self.failed else ""
         print("%s%-4s %-30s %5d checks %5.1f s, %5.1f s of processor time"
-              % (said, "FAIL" if self.failed else "ok", self.name, self.passed + self.failed, self.seconds, self.processor), flush=True)
+              % (said, "FAIL" if self.failed else "skip" if self.is_skipped else "ok", self.name[:70], self.passed + self.failed, self.seconds, self.processor), flush=True)
 
 
 class Admission:
@@ -179,8 +139,10 @@ def variables(release):
 def cases_of(script, release):
     done = subprocess.run(["/usr/bin/python3", path_of(script), "--list"], stdout=subprocess.PIPE, text=True, cwd=HERE,
                           env=variables(release))
+    if done.returncode:
+        sys.exit("FAILED %s cannot list its cases" % script)
     # A script whose programs are missing says so instead.
-    return [] if done.returncode or done.stdout.startswith("SKIPPED") else done.stdout.splitlines()
+    return [] if done.stdout.startswith("SKIPPED") else done.stdout.splitlines()
 
 
 def jobs_of(line, words):
@@ -191,7 +153,7 @@ def jobs_of(line, words):
         words = []
     if arguments:
         return [] if words else [Job(script, arguments, release)]
-    elsewhere = {case for entry in LONG + PROOF if entry.split()[0] == script for case in entry.split()[1:]}
+    elsewhere = {case for entry in LONG + ALONE if entry.split()[0] == script for case in entry.split()[1:]}
     if not words and (script not in SPLIT or release):
         return [Job(script, [], release)]
     cases = [case for case in cases_of(script, release) if case not in elsewhere and (not words or any(word in case.lower() for word in words))]
@@ -223,42 +185,53 @@ def available(lines):
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__.split("usage: ")[1].split("\n")[0])
-    parser.add_argument("--proof", action="store_true")
-    parser.add_argument("-k", action="append", default=[], metavar="WORD")
+    suite = parser.add_mutually_exclusive_group()
+    for name in ("--proof", "--sanitized", "--budgets"):
+        suite.add_argument(name, action="store_true")
+    parser.add_argument("-k", action="append", default=[], metavar="WORD", type=str.lower)
     parser.add_argument("-j", type=int, default=SIDE_BY_SIDE, metavar="COUNT")
     parser.add_argument("-v", action="store_true")
     parser.add_argument("scripts", nargs="*", metavar="SCRIPT")
     options = parser.parse_args()
-    every = list(dict.fromkeys(WHOLE + SPLIT + LONG + PROOF))
-    if options.scripts:
-        lines = named(options.scripts, every)
-    else:
-        lines = LONG + PROOF if options.proof else [line for line in every if line not in LONG + PROOF]
     began = time.time()
-    words = [word.lower() for word in options.k]
-    lines = available(lines)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    jobs = run([line for line in lines if line not in PROOF], words, options.j, options)
-    jobs += run([line for line in lines if line in PROOF], words, 1, options)
-    unsteady = []
-    for job in [job for job in jobs if job.failed]:
-        first = job.failures
-        print("%s once more" % job.name, flush=True)
-        job.narrow()
-        job.run().report(options.v)
-        if not job.failed:
-            unsteady += first
-    summarise(jobs, unsteady, time.time() - began)
+    parallel, serial = select(options)
+    with tempfile.NamedTemporaryFile("r", errors="replace") as checks:
+        os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets)
+        jobs = run(parallel, options.j, options) + run(serial, 1, options)
+        is_complete = not (options.scripts or options.k or options.sanitized or options.budgets)
+        uncovered = acceptance_rows.missing(checks.read().splitlines(), options.proof) if is_complete else []
+    summarise(jobs, uncovered, time.time() - began)
 
 
-def run(lines, words, side_by_side, options):
-    """Runs the jobs of these lines, and returns them."""
-    with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
-        jobs = [job for found in pool.map(lambda line: jobs_of(line, words), lines) for job in found]
+def select(options):
+    """The jobs that run in parallel, and those that then run one at a time."""
+    def jobs(lines):
+        with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
+            return [job for found in pool.map(lambda line: jobs_of(line, options.k), available(lines)) for job in found]
+
+    def chosen(lines):
+        return named(options.scripts, lines) if options.scripts else lines
+
+    short = [line for line in WHOLE + SPLIT if line not in LONG + ALONE]
+    if options.budgets:
+        return [], jobs(chosen(BUDGETS))
+    if options.sanitized:
+        return [job for job in jobs(chosen(short)) if not job.is_among(UNSANITIZED)], []
+    if options.scripts:
+        lines = chosen(LONG + short + ALONE)
+        return jobs([line for line in lines if line not in ALONE]), jobs([line for line in lines if line in ALONE])
+    if options.proof:
+        return jobs(LONG) + [job for job in jobs(short) if job.is_among(DEFERRED)], jobs(ALONE)
+    return [job for job in jobs(short) if options.k or not job.is_among(DEFERRED)], []
+
+
+def run(jobs, side_by_side, options):
+    """Runs these jobs, and returns them."""
     pool, admission = concurrent.futures.ThreadPoolExecutor(side_by_side), Admission()
     try:
         for done in concurrent.futures.as_completed([pool.submit(admission.run, job) for job in jobs]):
-            done.result().report(options.v or options.proof)
+            done.result().report(options.v or options.budgets)
     except (KeyboardInterrupt, SystemExit):
         admission.is_closed = True
         pool.shutdown(wait=False, cancel_futures=True)
@@ -268,21 +241,19 @@ def run(lines, words, side_by_side, options):
     return jobs
 
 
-def summarise(jobs, unsteady, seconds):
-    print("\nslowest: " + ", ".join("%s %.0f s" % (job.name, job.seconds) for job in sorted(jobs, key=lambda job: -job.seconds)[:10]))
-    for line in sorted({line for job in jobs for line in re.findall(r"^SKIPPED.*$", job.output, re.M)}):
+def summarise(jobs, uncovered, seconds):
+    print("\nslowest: " + ", ".join("%s %.0f s" % (job.name[:40], job.seconds) for job in sorted(jobs, key=lambda job: -job.seconds)[:10]))
+    for line in sorted({line for job in jobs for line in re.findall(r"^(?:SKIPPED|REPEATED).*$", job.output, re.M)}):
         print(line)
-    unsteady += sorted({line for job in jobs for line in re.findall(r"^unsteady: (.*)$", job.output, re.M)})
-    for line in unsteady:
-        print("unsteady, passed the second time: " + line)
-    for job in jobs:
-        for line in job.failures if job.failed else []:
-            print(line)
-    passed, failed = sum(job.passed for job in jobs), sum(job.failed for job in jobs)
+    failed, skipped = [job for job in jobs if job.failed], [job for job in jobs if job.is_skipped]
+    for job in failed:
+        print("in %s:" % job.name, *job.failures[:10], sep="\n  ")
+    if uncovered:
+        print("FAILED: no check passed for the acceptance rows " + ", ".join(uncovered))
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    print("comparisons: %d passed, %d failed, %d unsteady; %.0f s, %.0f s of processor time"
-          % (passed, failed, len(unsteady), seconds, used.ru_utime + used.ru_stime))
-    sys.exit(1 if failed else 0)
+    print("%.0f s, %.0f s of CPU time" % (seconds, used.ru_utime + used.ru_stime))
+    print("scenarios: %d passed, %d failed, %d skipped" % (len(jobs) - len(failed) - len(skipped), len(failed) + bool(uncovered), len(skipped)))
+    sys.exit(1 if failed or uncovered else 0)
 
 
 main()

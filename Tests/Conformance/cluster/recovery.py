@@ -1,7 +1,7 @@
 """What a cluster may lose, and how it heals: its leader, half its members, a disk's room, half a minute, a million entries.
 
 usage: recovery.py [long] [part ...]
-The long form has the documented numbers: twenty kills and a million entries. Bounds on time are enforced with ETCD_BUDGETS=1.
+The long form has the documented numbers: twenty kills and a million entries. Bounds on time are enforced with CONFORMANCE_BUDGETS=1.
 """
 import statistics
 from support.clusters import *

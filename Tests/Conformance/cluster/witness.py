@@ -2,7 +2,7 @@
 
 usage: witness.py [long] [case ...]
 The cases `losses`, `costs`, `costs_relied_on`, `costs_beside_go` and `takeovers` run only when they are named. With `long`, and no case, all
-of these run, and `losses` has 200 faults instead of a dozen. Bounds on time are enforced with ETCD_BUDGETS=1.
+of these run, and `losses` has 200 faults instead of a dozen. Bounds on time are enforced with CONFORMANCE_BUDGETS=1.
 """
 import collections
 import concurrent.futures

@@ -21,7 +21,7 @@ with open(os.path.join(ROOT, "Sources", "Common", "Base", "Base.swift")) as _sou
 NEWER, NEWERCTL, NEWERUTL = originals.ETCD, originals.ETCDCTL, originals.ETCDUTL
 
 # Set by `run.py --budgets`, which runs one case at a time.
-IS_BENCHMARK = bool(os.environ.get("ETCD_BUDGETS"))
+IS_BENCHMARK = bool(os.environ.get("CONFORMANCE_BUDGETS"))
 
 _scratch = tempfile.mkdtemp(prefix="etcd-conformance-")
 _running = []
@@ -175,7 +175,7 @@ def grpc_options(request):
     return ["-d", body, "-H", "content-type: application/grpc", "-H", "te: trailers"]
 
 
-def until(holds, seconds=20):
+def until(holds, seconds=40):
     """The first true result; the last one when time is over."""
     end = time.time() + seconds
     while True:
@@ -236,7 +236,7 @@ class Server:
             if self.process.poll() is not None:
                 raise AssertionError("%s ended with %s at start:\n%s" % (self.binary, self.process.returncode, self.tail()))
             try:
-                with urllib.request.urlopen(self.url + "/health", timeout=1) as reply:
+                with urllib.request.urlopen(self.url + "/health", timeout=5) as reply:
                     if b"true" in reply.read():
                         return
             except OSError:
@@ -257,7 +257,7 @@ class Server:
         if self.process:
             self.process.wait()
 
-    def stop(self, seconds=20):
+    def stop(self, seconds=40):
         """SIGTERM; answers the return code (negative: the signal)."""
         self.process.terminate()
         try:
@@ -267,7 +267,7 @@ class Server:
                 _running.remove(self)
         return code
 
-    def get(self, path, timeout=5):
+    def get(self, path, timeout=30):
         with urllib.request.urlopen(self.url + path, timeout=timeout) as reply:
             return reply.read().decode()
 
@@ -364,7 +364,7 @@ class Client:
         base = self.KINDS.get(name, name)
         return message(base + "Request"), message(base + "Response")
 
-    def call(self, method, request=None, timeout=10, metadata=None, wait=False, **fields):
+    def call(self, method, request=None, timeout=30, metadata=None, wait=False, **fields):
         """The reply, or raises grpc.RpcError; `wait` for a server that is not there yet."""
         if method not in self.stubs:
             kind, reply = self.types(method)
@@ -422,7 +422,7 @@ def plain(reply):
     return str(clone)
 
 
-def run(arguments, timeout=30, input=None, env=None):
+def run(arguments, timeout=90, input=None, env=None):
     """(exit code, standard output, standard error) of a command."""
     full = dict(os.environ)
     full.update(env or {})
@@ -452,11 +452,12 @@ class Score:
 
     def __init__(self, title):
         self.title, self.passed, self.failed = title, 0, 0
-        self._sizes = {}
+        self._sizes, self._passed_names = {}, set()
 
     def check(self, name, holds, detail=""):
         if holds:
             self.passed += 1
+            self._passed_names.add(str(name))
         else:
             self.failed += 1
             # The first failures show the logs; later ones mostly follow from them.
@@ -479,16 +480,21 @@ class Score:
             parts = {part.__name__: part for part in parts}
         for name in chosen(parts, words, also):
             part = parts.get(name) or also[name]
-            began, before = time.time(), list(_running)
+            began, before, passed = time.time(), list(_running), self.passed
             try:
                 part(*[self] if "score" in part.__code__.co_varnames[:part.__code__.co_argcount] else [])
             except Exception:
                 self.check("%s ran to its end" % name, False, "\n" + traceback.format_exc())
+            if self.passed > passed:
+                self._passed_names.add(name)
             for server in [server for server in _running if server not in before]:
                 server.kill()
             print("(%s took %.0f s)" % (name, time.time() - began), flush=True)
         self.close()
 
     def close(self):
+        # The runner finds the acceptance rows that were covered in these names. One write, because other scripts append too.
+        with open(os.environ.get("CONFORMANCE_CHECKS_LOG", os.devnull), "ab", buffering=0) as log:
+            log.write("".join(name + "\n" for name in list(self._passed_names)).encode(errors="replace"))
         print("%s: %d passed, %d failed" % (self.title, self.passed, self.failed), flush=True)
         sys.exit(1 if self.failed else 0)

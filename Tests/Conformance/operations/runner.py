@@ -1,0 +1,44 @@
+"""The verdicts of `run.py` itself, on a suite that has one stand-in script.
+
+usage: runner.py [case ...]
+"""
+import pathlib
+import shutil
+import sys
+
+from support.lib import HERE, Score, run, scratch
+
+PASSES = 'print("stand_in: 30 passed, 0 failed")'
+
+
+def verdict(script, uncovered=()):
+    """The runner's exit code and last line."""
+    root = pathlib.Path(scratch("suite"))
+    files = {"cases/stand_in.py": script,
+             "support/originals.py": "",
+             "support/acceptance_rows.py": "def missing(names, is_proof): return %r" % list(uncovered),
+             "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = DEFERRED = LONG = SPLIT = UNSANITIZED = []"}
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+    code, out, err = run([sys.executable, shutil.copy(HERE + "/../run.py", root)], timeout=120)
+    return code, (out + err).splitlines()[-1]
+
+
+def passing(score):
+    score.equal("scenarios are counted, not their checks", verdict(PASSES), (0, "scenarios: 1 passed, 0 failed, 0 skipped"))
+    score.equal("a skipped scenario has not passed", verdict('print("SKIPPED: no peer")'), (0, "scenarios: 0 passed, 0 failed, 1 skipped"))
+
+
+def failing(score):
+    scripts = {
+        "fails only the first time": 'import os; print("stand_in: 1 passed, %d failed" % (not os.path.exists("ran"))); open("ran", "w")',
+        "reports no check": 'print("stand_in: 0 passed, 0 failed")',
+        "prints nothing": "",
+        "crashes after its checks": PASSES + "; raise SystemExit(3)"}
+    for name, script in scripts.items():
+        score.equal("a scenario that %s fails the run" % name, verdict(script), (1, "scenarios: 0 passed, 1 failed, 0 skipped"))
+    score.equal("an acceptance row without a check fails the run", verdict(PASSES, ["some row"])[0], 1)
+
+
+Score("runner").run([passing, failing])
