@@ -15,7 +15,9 @@ PROXY_SEEDS ?= 1-1000
 ACCIDENT_SEEDS ?= 1-150
 SECONDS ?=
 MINUTES ?= 1
-# `make test ONLY=watch`: the unit tests and comparisons whose names hold this word.
+# `make chaos CHAOS='--seed 7'` repeats a seed.
+CHAOS ?= --minutes 10
+# `make test ONLY=watch`: only the tests whose names contain this word are built and run.
 ONLY ?=
 PYTHON := /usr/bin/python3
 
@@ -23,11 +25,15 @@ SWIFT := swift
 CHECKED := --explicit-target-dependency-import-check error
 # Without debug information, which costs a tenth of the build: the programs are stripped, and profiles need only the symbols.
 RELEASE := -c release $(CHECKED) --static-swift-stdlib -debug-info-format none
-# Debug information costs a third of the build, and a failure shows logs and values instead. The index stays: tests are found by it.
+# Debug information costs a third of the build, and a failure shows logs and values instead. SwiftPM needs the index to find the tests.
 DEBUG := $(CHECKED) -debug-info-format none
 DEBUG_PROGRAMS := .build/debug
 SIMULATE := Tests/Simulate/run.sh --built
 UNIT_LOG := .build/unit.log
+UNIT_TARGETS := $(if $(ONLY),$(shell Tests/Support/targets.sh '$(ONLY)'))
+DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOALS)),etcd etcdctl etcdutl,Base) $(UNIT_TARGETS))'
+# SwiftPM asks for batch mode, which Package.swift overrides, and the compiler says so twice for every module.
+QUIET := sed -u -e '/ignoring .-enable-batch-mode/d' -e '/Incremental compilation has been disabled/d'
 PROTOS := Sources/Common/Wire/Protos
 
 LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev pkg-config binutils
@@ -47,7 +53,7 @@ beside = bash -o pipefail -c '{ $(2); } 2>&1 | { $(1) < /dev/null && cat; }'
 MAKEFLAGS += --no-print-directory
 
 .PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts
-.PHONY: install package clean libraries peers peer-packages proof-inputs
+.PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check
 
 run: build
 	@echo
@@ -60,7 +66,7 @@ run: build
 	bin/etcd --data-dir $(DATA)
 
 build: libraries
-	ONLY_PROGRAMS=1 $(SWIFT) build $(RELEASE)
+	ONLY_TARGETS=etcd,etcdctl,etcdutl $(SWIFT) build $(RELEASE)
 	@mkdir -p bin
 	@for program in etcd etcdctl etcdutl; do \
 	  strip -o bin/$$program.new .build/release/$$program && mv -f bin/$$program.new bin/$$program; done
@@ -69,10 +75,10 @@ build: libraries
 # The verdict on a change: style, unit tests, and the programs beside the originals. One debug build serves both kinds of tests: its
 # checks of bounds and overflows are worth having there.
 test: libraries peer-packages
-	+$(call beside,$(MAKE) debug,nice $(MAKE) peers lint)
+	+$(call beside,$(MAKE) debug,nice $(MAKE) peers $(if $(ONLY),,lint))
 	$(MAKE) --assume-old=debug unit conformance
 
-# What takes long: the release build, costs and times against their bounds, series of crashes and losses, the simulator.
+# What takes long: the release build, cost ceilings, series of crashes and losses, the simulator.
 proof: peers build
 	+$(call beside,$(MAKE) simulate,$(MAKE) proof-inputs)
 	$(PYTHON) Tests/Conformance/run.py --proof
@@ -102,13 +108,17 @@ $(OWN_RUFF):
 	$(@D)/python -m pip install --quiet --only-binary :all: ruff==$(RUFF_RELEASE)
 
 debug: libraries
-	$(SWIFT) build $(DEBUG) --build-tests
+	$(DEBUG_TARGETS) bash -o pipefail -c "$(SWIFT) build $(DEBUG) --build-tests 2>&1 | $(QUIET)"
 
 # The log has thousands of lines. This prints the skipped tests, or after a failure the end of the log and the failed tests.
 unit: debug
-	$(SWIFT) test --skip-build --parallel $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
+ifneq ($(if $(ONLY),$(UNIT_TARGETS),all),)
+	$(DEBUG_PROGRAMS)/etcd-swiftPackageTests.xctest --testing-library swift-testing $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
 	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '✘' $(UNIT_LOG); exit 1; }
 	@grep -a -e '➜' -e 'Test run with' $(UNIT_LOG)
+else
+	@echo 'No unit test has "$(ONLY)" in its name.'
+endif
 
 conformance: debug
 	SWIFT_ETCD=$(CURDIR)/$(DEBUG_PROGRAMS)/etcd SWIFT_ETCDCTL=$(CURDIR)/$(DEBUG_PROGRAMS)/etcdctl \
@@ -128,8 +138,31 @@ mutants: libraries
 crash: build
 	$(PYTHON) Tests/Conformance/storage/crashes.py 1000
 
-bench: build peers
+# Random configurations under random faults, on real processes; see docs/chaos.md.
+chaos: build peers
+	$(PYTHON) Tests/Conformance/versions/upgrades.py build
+	$(PYTHON) Tests/Conformance/chaos/chaos.py $(CHAOS)
+
+sanitize: build peers
+	$(PYTHON) Tests/Conformance/versions/upgrades.py build
+	Tests/Sanitize/run.sh address
+	Tests/Sanitize/run.sh thread
+
+# Everything that CI has no time for. It takes hours, and needs an otherwise idle machine.
+release-check:
+	@test -x "$$GO_ETCD_36" -a -x "$$GO_ETCD_37" || { echo "Set GO_ETCD_36 and GO_ETCD_37 to the paths of Go etcd 3.6 and 3.7."; exit 1; }
+	$(MAKE) test proof budgets mutants sanitize crash
+	$(MAKE) chaos CHAOS='old_ --jobs 2'
+	$(MAKE) chaos CHAOS='--minutes 180 --jobs 2'
+	$(PYTHON) Tests/Conformance/storage/backups.py long
+	$(PYTHON) Tests/Conformance/versions/end_to_end.py
+
+bench: budgets
 	$(PYTHON) Tests/Benchmarks/bench.py
+
+# The bounds on time in the conformance tests, which hold only on an otherwise idle machine.
+budgets: build peers
+	$(PYTHON) Tests/Conformance/run.py --budgets
 
 fuzz: build
 	Tests/Fuzz/run.sh $(SECONDS_PER_FUZZ)
@@ -153,7 +186,7 @@ package: $(if $(PROGRAMS),,build)
 	PROGRAMS='$(PROGRAMS)' packaging/package.sh
 
 clean:
-	rm -rf .build .build-fuzz .build-ruff bin dist
+	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread bin dist
 
 # Installs what is missing, and nothing else; needs root or sudo only then. The policy file keeps Debian from
 # starting an etcd of its own on the ports that `make run` uses.

@@ -4,21 +4,34 @@ import PackageDescription
 // Four folders, each holding a few small modules. The build refuses an import that is not declared here
 // (`--explicit-target-dependency-import-check error`), so this file shows every dependency between modules.
 
+/// `make sanitize` sets this. The programs are optimized as in a release, but keep the run-time checks of a debug build.
+let isSanitized: Bool = Context.environment["SANITIZED"] != nil
+
+/// Without cross-module optimization, small modules would cost inlining and specialization. Exclusivity checks would cost hundreds of
+/// instructions a request, so only debug and sanitized builds have them.
+let releaseFlags: [String] =
+  isSanitized ? ["-DDEBUG"] : ["-cross-module-optimization", "-enforce-exclusivity=unchecked"]
+
+/// Compiling a module as one unit takes a third less CPU time than compiling its files in batches. It also leaves the module's interface
+/// file untouched when only a function body or the value of a limit changes, so no other module is rebuilt.
+let debugFlags: [String] = [
+  "-whole-module-optimization", "-num-threads", "2", "-no-emit-module-separately-wmo", "-Xfrontend",
+  "-enable-single-module-llvm-emission", "-index-ignore-system-modules", "-index-ignore-clang-modules",
+]
+
 let settings: [SwiftSetting] = [
   .enableUpcomingFeature("ExistentialAny"),
   .enableUpcomingFeature("MemberImportVisibility"),
   .treatAllWarnings(as: .error),
-  // Without this, small modules would cost inlining and specialisation across their borders.
-  .unsafeFlags(["-cross-module-optimization"], .when(configuration: .release)),
-  // Debug builds, and so all unit tests, find overlapping accesses. In release the checks would cost hundreds a request.
-  .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
+  .unsafeFlags(releaseFlags, .when(configuration: .release)),
+  .unsafeFlags(debugFlags, .when(configuration: .debug)),
 ]
 
 /// These modules compile while most others wait, so they use all cores. Each of the others is one unit for LLVM, which then compiles
 /// shared specialisations once instead of once a file.
 let awaited: Set<String> = ["Base", "Wire", "Server"]
 
-/// Reads and writes of keys do not pass these modules, so they are optimised for size, and only by Swift's own passes.
+/// Reads and writes of keys do not pass these modules, so they are optimised for size.
 let cold: Set<String> = [
   "Config", "Diagnosis", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages", "CLI", "OfflineCommands",
   "V2Commands", "V3Commands",
@@ -26,7 +39,7 @@ let cold: Set<String> = [
 
 func module(_ name: String, _ path: String, uses: [String] = [], exclude: [String] = []) -> Target {
   let flags: [String] =
-    (cold.contains(name) ? ["-Osize", "-Xfrontend", "-disable-llvm-optzns"] : [])
+    (cold.contains(name) ? ["-Osize"] : [])
     + (awaited.contains(name) ? [] : ["-Xfrontend", "-enable-single-module-llvm-emission"])
   return .target(
     name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Sources/\(path)",
@@ -49,8 +62,7 @@ func support(_ name: String, uses: [String]) -> Target {
 func tests(_ name: String, uses: [String]) -> Target {
   .testTarget(
     name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Tests/\(name)",
-    // One compiler for all files takes less time. No module waits for these, so little is lost after a change.
-    swiftSettings: settings + [.unsafeFlags(["-whole-module-optimization", "-num-threads", "2"])])
+    swiftSettings: settings)
 }
 
 /// `pkgConfig` is nil where the headers lie in the usual place: then a program is linked with the library only if one of its
@@ -341,13 +353,18 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
-// SwiftPM builds one product or everything. With this variable everything is the three programs, so `make build` gets them from one call,
-// which keeps all cores busy.
-if Context.environment["ONLY_PROGRAMS"] != nil {
-  package.targets.removeAll { $0.name == "wiregen" || $0.path?.hasPrefix("Tests/") == true }
-}
-
-// All unit tests are one product, which takes minutes to build. This variable names the test targets to keep, with commas between them.
-if let kept: [Substring] = Context.environment["ONLY_TESTS"]?.split(separator: ",") {
-  package.targets.removeAll { $0.isTest && !kept.contains($0.name[...]) }
+// SwiftPM builds one product or everything, and all unit tests are one product. ONLY_TARGETS names the targets to keep, separated by commas
+// or spaces. Everything that they do not depend on is left out of the build.
+if let roots = Context.environment["ONLY_TARGETS"]?.split(whereSeparator: ", ".contains), !roots.isEmpty {
+  var kept: Set<String> = []
+  var pending = roots.map(String.init)
+  while let name = pending.popLast() {
+    guard let target = package.targets.first(where: { $0.name == name }) else {
+      fatalError("no target is named \(name)")
+    }
+    guard kept.insert(name).inserted else { continue }
+    for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+  }
+  package.targets.removeAll { !kept.contains($0.name) }
+  package.products.removeAll { !kept.contains($0.name) }
 }
