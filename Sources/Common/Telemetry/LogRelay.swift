@@ -40,6 +40,8 @@ package final class LogRelay: @unchecked Sendable {
   package func start() {
     if locked({ exchange(&isStarted, with: true) }) { return }
     _ = Thread(name: "etcd-log") { [writes] in
+      // This thread outlives the handlers of these signals, which would then end an upgrade.
+      ProgramSignals.hold()
       while let taken = writes.waitForAll() { for write in taken { write() } }
     }
   }
