@@ -85,7 +85,8 @@ def elections(score, leases=400, kills=2, seconds=4, ttl=9):
         renewed = Client(cluster.up()[0].endpoint)
         score.equal("a renewal waits for the next leader", next(renewed.stream("Lease/LeaseKeepAlive", renewals([1]))).TTL, ttl)
         leader.start()
-    time.sleep(ttl)
+    # A new leader extends every lease by an election timeout.
+    time.sleep(ttl + int(STEADY[1]) / 1000 + 2)
     score.equal("no key is lost", cluster.leader().call("KV/Range", key=b"k", range_end=b"l", count_only=True).count, leases)
     for keeper in keepers:
         keeper.ending.set()

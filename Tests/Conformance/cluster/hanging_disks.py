@@ -164,7 +164,8 @@ def hang(score, role, has_witness, seconds):
             for what, workers in (("writes", writers), ("watches", watchers)):
                 stuck = [kind for kind, worker in workers if not worker.has_succeeded(began + named)]
                 score.check("%s: %s go on while the disk hangs" % (name, what), not stuck, stuck)
-            time.sleep(max(0, began + seconds - time.time()))
+            # The hang must outlast the lease, which a new leader extends by an election timeout.
+            time.sleep(max(12, began + seconds - time.time()))
             pauses, gaps = ([(worker.longest_gap(), kind) for kind, worker in workers] for workers in (writers, watchers))
         print("%s: longest pause of writes %.1f s (%s), of watches %.1f s (%s); named after %.1f s" % (name, *max(pauses), *max(gaps), named))
         score.budget(name + ": writes pause for at most 3 s", max(pauses)[0] <= LONGEST_PAUSE, sorted(pauses))

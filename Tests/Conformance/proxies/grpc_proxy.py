@@ -397,7 +397,9 @@ def keepalives():
             time.sleep(0.15)
         until(lambda: failures or len(told) > 48 and time.time() - began > ttl + 1, 90)
         score.equal("one stream for twelve clients " + name, renewals_at(member)[0] - before[0], 1)
-        score.check("the lease lives " + name, direct.call("Lease/LeaseTimeToLive", ID=lease).TTL > 0)
+        left = direct.call("Lease/LeaseTimeToLive", ID=lease).TTL
+        score.check("the lease lives " + name, left > 0)
+        score.budget("with half of its TTL left " + name, left >= ttl / 2, left)
         ending.set()
         for client in clients:
             client.join()
@@ -675,7 +677,8 @@ def closing():
             for arguments in (["user", "add", "root:r"], ["user", "grant-role", "root", "root"], ["auth", "enable"]):
                 score.equal(" ".join(arguments), ctl(member.endpoint, *arguments)[0], 0)
             began = time.time()
-            score.check("%s, %s: nobody is served any more" % (label(server), name), until(lambda: read()[0] == "error", 8), read())
+            until(lambda: read()[0] == "error", 5)
+            score.equal("%s, %s: nobody is served any more" % (label(server), name), read()[0], "error")
             score.budget("%s, %s: after seconds" % (label(server), name), time.time() - began < 5, time.time() - began)
             score.equal("and it stays so", [read()[:2] for _ in range(20)], [("error", 3)] * 20)
             client.close()

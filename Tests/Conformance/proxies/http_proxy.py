@@ -30,7 +30,8 @@ VARYING = ("date", "x-raft-index", "x-raft-term")
 
 
 def golden():
-    m = member()
+    # Go etcd 3.4 answers /health by a write, which fails after one slow fsync.
+    m = member(["--unsafe-no-fsync"])
     ask(m.client, "PUT", "/v2/keys/foo", b"value=bar", FORM)
     ask(m.client, "PUT", "/v2/keys/dir/a", b"value=1", FORM)
     both = [Proxy(binary, "on", [peer_of(m)]) for binary in (OURS, GO)]
@@ -47,11 +48,7 @@ def golden():
              ("GET", "/v2/config/local/proxy", b"", ()), ("POST", "/v2/config/local/proxy", b"x", ()),
              ("HEAD", "/v2/config/local/proxy", b"", ()), ("PUT", "/v2/config/local/proxy", b"x", ())]
     for method, path, body, fields in reads:
-        for _ in range(5):
-            ours, theirs = [ask(p.port, method, path, body, fields).shown(VARYING) for p in both]
-            if b'"health":"false"' not in ours[2] + theirs[2]:
-                break
-            print("REPEATED: GET /health, because the Go member's own check timed out")
+        ours, theirs = [ask(p.port, method, path, body, fields).shown(VARYING) for p in both]
         score.equal("PX-06, PX-11 %s %s as Go's proxy answers" % (method, path), ours, theirs)
     ours, theirs = [ask(p.port, "GET", "/v2/keys/foo", version="HTTP/1.0", fields=[("Connection", "keep-alive")]).shown(VARYING) for p in both]
     score.equal("PX-06 an HTTP/1.0 client", ours, theirs)

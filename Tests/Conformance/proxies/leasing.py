@@ -152,12 +152,12 @@ def owned(score):
         put(b, b"late", b"1", lease=lease)
         score.equal("one that gets a lease later " + name, get(b, b"late"), b"1")
         direct.call("Lease/LeaseRevoke", ID=lease)
-        score.check("ends for all " + name, until(lambda: get(a, b"brief") is None and get(b, b"late") is None))
+        score.check("ends for all " + name, until(lambda: get(a, b"brief") is None and get(b, b"late") is None, 6))
         # Whoever asks nobody is noticed.
         put(a, b"q", b"1")
         get(a, b"q")
         direct.call("KV/Put", key=b"q", value=b"2")
-        score.check("a write past all proxies is seen " + name, until(lambda: get(a, b"q") == b"2"), get(a, b"q"))
+        score.check("a write past all proxies is seen " + name, until(lambda: get(a, b"q") == b"2", 2 if IS_BENCHMARK else 6), get(a, b"q"))
         # As many writes in one transaction as a member takes.
         for number in range(0, 127, 9):
             get(b, b"x%d" % number)

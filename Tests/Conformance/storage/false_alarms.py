@@ -36,11 +36,9 @@ def refused_transaction(score: Score) -> None:
 def learners(score: Score) -> None:
     """A member with the default --max-learners replays the additions that a member with a higher limit accepted."""
     cluster = Cluster([OURS], STEADY + ["--max-learners", "2"])
-    cluster.retry("Cluster/MemberAdd", message("MemberAddRequest")(peerURLs=["http://127.0.0.1:1"], isLearner=True))
-    absent = next(member for member in cluster.members[0].call("Cluster/MemberList").members if member.isLearner)
-    second = cluster.retry("Cluster/MemberAdd", message("MemberAddRequest")(peerURLs=["http://127.0.0.1:2"], isLearner=True)).member
-    for learner in (absent, second):
-        cluster.retry("Cluster/MemberRemove", message("MemberRemoveRequest")(ID=learner.ID))
+    learners = [cluster.added_id(message("MemberAddRequest")(peerURLs=["http://127.0.0.1:%d" % port], isLearner=True)) for port in (1, 2)]
+    for learner in learners:
+        cluster.retry("Cluster/MemberRemove", message("MemberRemoveRequest")(ID=learner))
     cluster.flags = STEADY
     cluster.add(OURS).wait_ready()
     for member in cluster.members:

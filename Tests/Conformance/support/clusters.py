@@ -185,6 +185,11 @@ class Cluster:
         member.start(wait=False)
         return member
 
+    def added_id(self, request):
+        """Adds a member without starting it, and returns its ID."""
+        reply = self.retry("Cluster/MemberAdd", request) or self.retry("Cluster/MemberList", message("MemberListRequest")(linearizable=True))
+        return next(member.ID for member in reply.members if member.peerURLs == request.peerURLs)
+
     def hold(self):
         """Takes a cluster of ours down to 3.4, so that Go members of 3.4 can join."""
         self.leader()
@@ -361,6 +366,7 @@ class Application(Load):
             while True:
                 up = self.cluster.up()
                 member = up[place % len(up)]
+                binary = member.binary
                 client = clients.get(member.endpoint) or clients.setdefault(member.endpoint, Client(member.endpoint, options=soon))
                 try:
                     client.call("KV/Put", key=key, value=value, timeout=3)
@@ -370,7 +376,7 @@ class Application(Load):
                     # This attempt may still be applied, so the key gets no other value.
                     first_key += 50
                     known = (error.code().name in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED") or "for learner" in error.details()
-                             or error.details() in self.GO_RETRIES)
+                             or {binary, member.binary} != {OURS} and error.details() in self.GO_RETRIES)
                     if not known or time.time() - began > self.PATIENCE:
                         self.errors.append("%s after %.1f s: %s" % (error.code().name, time.time() - began, error.details()))
                         break

@@ -69,7 +69,7 @@ BUDGETS = [
     "auth guessing load", "range_streams cost", "console cost million", "v2 ttl", "http_pages HTTP-17 MET-01", "writes_once stalled ends",
     "crowded_ports", "threads http_proxy gateway", "bad_clients", "slow_readers", "night", "recovery killed ended majority paused behind",
     "followers cost swallowed_snapshot", "hanging_disks leader leader_beside_witness follower_beside_witness silent_behind_gateway",
-    "witness losses costs", "leader_priority once_a_minute", "peer_links probes", "backups away", "self_repair large", "crashes 200",
+    "witness losses costs", "leader_priority once_a_minute", "peer_links probes", "backups away moments", "self_repair large", "crashes 200",
     "http_proxy v2 failures slow_calls crowds drain kills", "grpc_proxy leases keepalives profiles closing leaving", "grpc_upstream paces",
     "leasing owned lost", "mirror reads outage v2", "tcp_gateway choice service", "srv_records gateway gateway_moves grpcproxy httpproxy",
     "undelete accident", "etcdctl_cluster causes"]

@@ -29,7 +29,7 @@ def members_of(member: ClusterMember) -> list:
 def add_learner(cluster: Cluster) -> int:
     """Adds a learner that never starts, and returns its ID."""
     request = message("MemberAddRequest")(peerURLs=[f"http://127.0.0.1:{free_port()}"], isLearner=True)
-    return cluster.retry("Cluster/MemberAdd", request).member.ID
+    return cluster.added_id(request)
 
 
 def remove(cluster: Cluster, member_id: int) -> None:

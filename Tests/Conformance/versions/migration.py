@@ -76,14 +76,18 @@ def from_35(score):
 def leaders(score):
     """A mixed cluster whose leaders are killed, of either kind."""
     for original in (GO, NEWER):
-        cluster = Cluster([original, OURS, original, OURS, OURS])
+        cluster = Cluster([original, OURS, original, OURS, OURS], STEADY)
         load = Application(cluster)
         try:
             name = "ours and %s" % NAMES[original]
             reaches(score, cluster, name, "3.4.0" if original == GO else "3.5.0")
             for kind in (original, OURS, original, OURS):
-                leader = next(m for m in [cluster.leader(), *cluster.members] if m.binary == kind)
-                cluster.lead(leader)
+                leader = cluster.leader()
+                if leader.binary != kind:
+                    target = next(m for m in cluster.members if m.binary == kind)
+                    leader.call("Maintenance/MoveLeader", targetID=target.member_id)
+                    leader = cluster.leader()
+                score.check("%s: one of %s leads" % (name, NAMES[kind]), leader.binary == kind, cluster.tails())
                 leader.kill()
                 score.check("%s: writes go on without it" % name, load.resumes(), cluster.tails())
                 leader.start()
