@@ -55,14 +55,14 @@ LONG = [
     "self_repair rows no_source check_flags kills", "self_repair meta_pages superseded learner witness go_leader secure descriptors",
     "witness takeovers quiet joining beside_go", "etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages @3.5",
     "live_fuzzing --seconds 2", "random_workloads 1200 12", "doctor changes", "grpc_services @3.5", "upgrades rolling", "upgrades under_load",
-    "upgrades with_witness", "auth guessing load", "grpc_proxy profiles", "followers cost long_entry", "grpc_upstream paces", "witness losses costs",
+    "upgrades with_witness", "auth guessing load", "grpc_proxy profiles", "followers cost long_entry", "grpc_upstream paces", "witness losses",
     "hanging_disks leader leader_beside_witness follower_beside_witness blocked_log"]
 LONG += MIXED + MATRIX + SHORT_MATRIX
 
 # `make proof` runs these one at a time. They count system calls or memory, flood the machine, or run several clusters.
 ALONE = [
     "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas", "threads",
-    "failing_disks copy_memory", "chaos stale_reads missing_fsync", "chaos --seeds 14-17 --jobs 4"]
+    "failing_disks copy_memory", "witness costs", "chaos stale_reads missing_fsync", "chaos --seeds 14-17 --jobs 4"]
 
 # `make budgets` runs the cases that call `Score.budget`.
 BUDGETS = [
