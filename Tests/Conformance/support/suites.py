@@ -64,7 +64,7 @@ ALONE = [
     "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas", "threads",
     "failing_disks copy_memory", "witness costs", "chaos stale_reads missing_fsync", "chaos --seeds 14-17 --jobs 4"]
 
-# `make budgets` runs the cases that call `Score.budget`.
+# `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`.
 BUDGETS = [
     "auth guessing load", "range_streams cost", "console cost million", "v2 ttl", "http_pages HTTP-17 MET-01", "writes_once stalled ends",
     "crowded_ports", "threads http_proxy gateway", "bad_clients", "slow_readers", "night", "recovery killed ended majority paused behind",
@@ -72,7 +72,8 @@ BUDGETS = [
     "witness losses costs", "leader_priority once_a_minute", "peer_links probes", "backups away moments", "self_repair large", "crashes 200",
     "http_proxy v2 failures slow_calls crowds drain kills", "grpc_proxy leases keepalives profiles closing leaving", "grpc_upstream paces",
     "leasing owned lost", "mirror reads outage v2", "tcp_gateway choice service", "srv_records gateway gateway_moves grpcproxy httpproxy",
-    "undelete accident", "etcdctl_cluster causes"]
+    "undelete accident", "etcdctl_cluster causes",
+    "migration from_34 from_35 leaders", "failing_disks"]
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.
 UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages"]
