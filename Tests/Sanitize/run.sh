@@ -21,7 +21,7 @@ SANITIZED=1 ONLY_TARGETS=etcd swift build -c release --scratch-path "$out" --san
 rm -rf "$reports"
 # Some tests run a member as another user.
 mkdir -m 1777 "$reports"
-export SWIFT_ETCD=$out/release/etcd CONFORMANCE_SANITIZED=1
+export SWIFT_ETCD=$out/release/etcd
 status=0
 /usr/bin/python3 Tests/Conformance/run.py --sanitized "$@" || status=1
 [ $# -gt 0 ] || /usr/bin/python3 Tests/Conformance/chaos/chaos.py --minutes "${CHAOS_MINUTES:-10}" || status=1

@@ -466,7 +466,7 @@ class Score:
         return holds
 
     def budget(self, name, holds, detail=""):
-        """A bound on time or speed. Only `make bench` enforces it, because its result depends on what else the machine is doing."""
+        """A bound on time or speed. Only `make budgets` enforces it, because its result depends on what else the machine is doing."""
         if IS_BENCHMARK:
             self.check(name, holds, detail)
 

@@ -16,18 +16,17 @@ import tarfile
 import threading
 import urllib.error
 
-from support import damage, originals
+from support import damage
 from support.clusters import STEADY, Cluster, ClusterMember
 from support.digests import check_no_alarm
 from support.fronts import Watch, proxy
 from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, message, plain, run, scratch, until
+from support.originals import EARLIER, LAST_RELEASE
 from support.proxies import ask
 from support.repairs import SOON, is_healthy, repair_of
 from support.witnesses import WitnessCluster
 
-LAST_RELEASE = "cb27cf38"
 RELEASES = os.path.join(ROOT, "Tests", "Releases")
-EARLIER = os.environ.get("EARLIER_ETCD", os.path.join(originals.FOLDER, LAST_RELEASE, "etcd"))
 
 
 def build():

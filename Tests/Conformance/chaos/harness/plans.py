@@ -1,7 +1,6 @@
 """Derives the configuration and the steps of a run from its seed."""
 import dataclasses
 import functools
-import os
 import random
 
 from harness import backups, faults, maintenance, restores, volumes
@@ -10,7 +9,7 @@ from support import originals
 from support.lib import OURS
 
 # `versions/upgrades.py build` makes this program.
-LAST_RELEASE = os.environ.get("EARLIER_ETCD", os.path.join(originals.FOLDER, "cb27cf38", "etcd"))
+LAST_RELEASE = originals.EARLIER
 STEPS_PER_RUN = 8
 
 
