@@ -12,8 +12,7 @@ let isSanitized: Bool = Context.environment["SANITIZED"] != nil
 let releaseFlags: [String] =
   isSanitized ? ["-DDEBUG"] : ["-cross-module-optimization", "-enforce-exclusivity=unchecked"]
 
-/// Compiling a module as one unit takes a third less CPU time than compiling its files in batches. It also leaves the module's interface
-/// file untouched when only a function body or the value of a limit changes, so no other module is rebuilt.
+/// Compiling a module as one unit takes a third less CPU time than compiling its files in batches.
 let debugFlags: [String] = [
   "-whole-module-optimization", "-num-threads", "2", "-no-emit-module-separately-wmo", "-Xfrontend",
   "-enable-single-module-llvm-emission", "-index-ignore-system-modules", "-index-ignore-clang-modules",

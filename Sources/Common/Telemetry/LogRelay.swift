@@ -40,7 +40,7 @@ package final class LogRelay: @unchecked Sendable {
   package func start() {
     if locked({ exchange(&isStarted, with: true) }) { return }
     _ = Thread(name: "etcd-log") { [writes] in
-      // This thread outlives the handlers of these signals, which would then end an upgrade.
+      // During an upgrade, SIGHUP and SIGUSR2 have no handlers, and would kill the process if this thread received them.
       ProgramSignals.hold()
       while let taken = writes.waitForAll() { for write in taken { write() } }
     }

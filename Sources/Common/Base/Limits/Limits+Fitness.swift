@@ -6,7 +6,8 @@ extension Limits {
     package static let shortestHang: TimeSpan = .seconds(1)
     /// A commit of the store may take this many times as long. No request waits for it.
     package static let storeHangFactor: Int = 5
-    /// `/health` fails once entries have waited this many times as long for a quorum. That leaves time for a failover.
+    /// `/health` fails once entries have waited this many election timeouts (at least `shortestHang` each) for a quorum.
+    /// That leaves time for a failover.
     package static let commitStallFactor: Int = 5
     /// A large write gets more time: as much as a disk of this speed would need.
     package static let slowBytesPerSecond: Int = 16 * 1024 * 1024

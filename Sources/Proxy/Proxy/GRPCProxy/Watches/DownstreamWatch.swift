@@ -16,7 +16,7 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     var id: Int64?
     /// The client has seen this revision already, so the reply names no older one.
     let knownRevision: Int64
-    /// The proxy chose the start for a watch from now on. The reply must name this revision, because every later event will follow.
+    /// For a mirrored watch without a start revision, the revision after which events are delivered. The `created` response reports it.
     let chosenRevision: Int64?
     let selection: SharedEvents.Selection
     let wantsFragments: Bool
