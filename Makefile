@@ -152,7 +152,9 @@ sanitize: build peers
 release-check:
 	@test -x "$$GO_ETCD_36" -a -x "$$GO_ETCD_37" || { echo "Set GO_ETCD_36 and GO_ETCD_37 to the paths of Go etcd 3.6 and 3.7."; exit 1; }
 	$(MAKE) test proof budgets mutants sanitize crash
+	$(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 	$(MAKE) chaos CHAOS='old_ --jobs 2'
+	$(MAKE) chaos CHAOS='old_ --fixed --jobs 2'
 	$(MAKE) chaos CHAOS='--minutes 180 --jobs 2'
 	$(PYTHON) Tests/Conformance/storage/backups.py long
 	$(PYTHON) Tests/Conformance/versions/end_to_end.py

@@ -3,6 +3,7 @@
 Without seeds, it runs the self-tests, which show that the checks can fail. Those named old_* run the last release, and only on request.
 """
 import argparse
+import dataclasses
 import itertools
 import random
 import time
@@ -32,6 +33,13 @@ def seeded_run(seed, steps):
     return "seed %d" % seed, plan, arguments
 
 
+def self_test(name, is_fixed):
+    plan, expected = (PLANTED | HISTORICAL)[name]
+    if is_fixed and name in HISTORICAL:
+        return name, dataclasses.replace(plan, last_release_only=False), name + " --fixed"
+    return name, plan, name, expected
+
+
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", nargs="*", help="self-tests, by name or part of a name")
@@ -40,6 +48,7 @@ def parse_options():
     parser.add_argument("--minutes", type=float, help="start fresh seeds for this long")
     parser.add_argument("--jobs", type=int, default=1, help="the number of clusters that run side by side")
     parser.add_argument("--steps", help="comma-separated steps to run in place of the seed's own")
+    parser.add_argument("--fixed", action="store_true", help="run the old_* cases on the current programs, where they must find nothing")
     return parser.parse_args()
 
 
@@ -51,7 +60,7 @@ def main():
         names = chosen(["checkers", *PLANTED], ["--list"] if options.list else options.cases, HISTORICAL)
         if "checkers" in names:
             sample_histories.check(score)
-        runner.run_all(((name, plan, name, expected) for name, (plan, expected) in (PLANTED | HISTORICAL).items() if name in names), options.jobs)
+        runner.run_all((self_test(name, options.fixed) for name in names if name != "checkers"), options.jobs)
     runner.run_all((seeded_run(seed, options.steps) for seed in seeds or ()), options.jobs)
     print("cluster time: %.1f minutes" % (runner.cluster_seconds / 60))
     score.close()

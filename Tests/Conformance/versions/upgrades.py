@@ -1,7 +1,7 @@
 """Files and members of earlier releases of ours.
 
 usage: upgrades.py [files|cluster_files|rolling|under_load|with_witness]
-       upgrades.py build    builds the last release from the history, into .originals
+       upgrades.py build    builds the last release from the history, into .originals; `build_tools` adds its etcdctl and etcdutl
        upgrades.py write    writes its files to Tests/Releases
 
 EARLIER_ETCD names the `etcd` of the last release, if it is built already.
@@ -21,7 +21,7 @@ from support.clusters import STEADY, Cluster, ClusterMember
 from support.digests import check_no_alarm
 from support.fronts import Watch, proxy
 from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, message, plain, run, scratch, until
-from support.originals import EARLIER, LAST_RELEASE
+from support.originals import EARLIER, EARLIER_TOOLS, LAST_RELEASE
 from support.proxies import ask
 from support.repairs import SOON, is_healthy, repair_of
 from support.witnesses import WitnessCluster
@@ -29,8 +29,9 @@ from support.witnesses import WitnessCluster
 RELEASES = os.path.join(ROOT, "Tests", "Releases")
 
 
-def build():
-    if os.path.exists(EARLIER):
+def build(*tools):
+    missing = {name: path for name, path in [("etcd", EARLIER), *tools] if not os.path.exists(path)}
+    if not missing:
         return
     source = subprocess.run(["git", "-C", ROOT, "archive", LAST_RELEASE], stdout=subprocess.PIPE)
     if source.returncode:
@@ -38,9 +39,14 @@ def build():
     place = scratch("source")
     os.makedirs(place)
     subprocess.run(["tar", "-x", "-C", place], input=source.stdout, check=True)
-    subprocess.run(["swift", "build", "-q", "--product", "etcd", "-debug-info-format", "none"], cwd=place, check=True)
     os.makedirs(os.path.dirname(EARLIER), exist_ok=True)
-    shutil.copy(os.path.join(place, ".build", "debug", "etcd"), EARLIER)
+    for name, path in missing.items():
+        subprocess.run(["swift", "build", "-q", "--product", name, "-debug-info-format", "none"], cwd=place, check=True)
+        shutil.copy(os.path.join(place, ".build", "debug", name), path)
+
+
+def build_tools():
+    build(*((os.path.basename(path), path) for path in EARLIER_TOOLS))
 
 
 def succeed(*words):
@@ -321,4 +327,4 @@ def with_witness(score):
     there_and_back(score, WitnessCluster([EARLIER] * 2, STEADY + ["--bcrypt-cost", "4", "--snapshot-count", "500"], witness_binary=EARLIER))
 
 
-Score("upgrades").run([files, cluster_files, rolling, under_load, with_witness], also={"build": build, "write": write})
+Score("upgrades").run([files, cluster_files, rolling, under_load, with_witness], also={"build": build, "build_tools": build_tools, "write": write})

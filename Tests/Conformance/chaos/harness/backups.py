@@ -1,6 +1,5 @@
 """Checks that continuous backups restore exactly the keys that the log has at their revision."""
 import json
-import os
 import pathlib
 import re
 
@@ -8,30 +7,25 @@ from harness import workload
 from harness.connection import Failed, fetch
 from harness.history import PREFIX, Violation
 from harness.processes import Member
-from support.lib import OURCTL, OURS, scratch
+from support.lib import OURS
 
 GAP = re.compile("moments are missing|entries are missing|there is no snapshot")
 # A member cannot back up entries that it has no room for, has lost, or has skipped with a Raft snapshot.
-CAUSES_OF_GAPS = re.compile("full_disk|damaged|rolled_back|emptied_backup_target|replacement|addition")
-
-
-def emptied_backup_target(cluster, random):
-    """The members must notice the loss and write new snapshots."""
-    for name in os.listdir(cluster.backup_target):
-        os.rename(os.path.join(cluster.backup_target, name), scratch("lost"))
-    await_snapshots(cluster)
+CAUSES_OF_GAPS = re.compile("full_disk|damaged|rolled_back|overwritten|emptied_backup_target|slow_multipart_upload|replacement|addition")
 
 
 def await_snapshots(cluster):
+    # An earlier upload may have to finish first.
+    uploads = 2 * cluster.bucket.completion_seconds if cluster.bucket else 0
     for member in cluster.data_members:
         if not member.is_go:
-            cluster.wait("a backup of %s" % member, lambda: snapshot_revisions(cluster, member), "backups", pause_seconds=1)
+            cluster.wait("a backup of %s" % member, lambda: snapshot_revisions(cluster, member), "backups", pause_seconds=1, extra_seconds=uploads)
     cluster.backed_up_from = cluster.wait_serving(cluster.members[0])
 
 
 def snapshot_revisions(cluster, member="*"):
     history = identity(cluster)
-    return sorted(int(path.name.split(".")[1][1:]) for path in pathlib.Path(cluster.backup_target).glob("*/%s/*/*.db" % member)
+    return sorted(int(path.name.split(".")[1][1:]) for path in pathlib.Path(cluster.backup_folder).glob("*/%s/*/*.db" % member)
                   if not history or any(path.parent.glob("*%s.history" % history["timeline"].lstrip("0"))))
 
 
@@ -48,7 +42,7 @@ def restore_newest(cluster):
 def restorable_revision(cluster, random, log):
     """Any revision, unless `backup verify` reports gaps that the faults explain. Snapshots must be restorable even then."""
     try:
-        cluster.tool(OURCTL, "backup", "verify", cluster.backup_target, *history_flags(cluster))
+        cluster.tool(cluster.ctl, "backup", "verify", cluster.backup_target, *history_flags(cluster))
         return random.randint(cluster.backed_up_from, cluster.backed_up_through)
     except Failed as error:
         has_only_gaps = "Error: %d problem" % len(GAP.findall(str(error))) in str(error)
@@ -57,11 +51,11 @@ def restorable_revision(cluster, random, log):
     return random.choice([cluster.backed_up_through, *(each for each in snapshot_revisions(cluster) if cluster.backed_up_from <= each <= log.revision)])
 
 
-def restore_alone(cluster, revision=None):
+def restore_alone(cluster, revision=None, source=None):
     """A stopped single member that is restored to this revision or to the newest one, and that revision."""
     member = Member(cluster, "restored", cluster.binary)
     member.flags = ["--initial-cluster", "restored=" + member.peer_url]
-    output = cluster.tool(*restore_command(cluster, revision), *member.identity_flags(), *member.flags)
+    output = cluster.tool(*restore_command(cluster, revision, source), *member.identity_flags(), *member.flags)
     return member, revision or int(re.search(r'replayed the log.*"revision": ?"?(\d+)', output)[1])
 
 
@@ -71,8 +65,9 @@ def check_restored(cluster, log, member, revision):
     member.kill()
 
 
-def restore_command(cluster, revision):
-    return [OURCTL, "snapshot", "restore", "--from", cluster.backup_target, *(["--revision", revision] if revision else []), *history_flags(cluster)]
+def restore_command(cluster, revision, source=None):
+    point = ["--revision", revision] if revision else []
+    return [cluster.ctl, "snapshot", "restore", "--from", source or cluster.backup_target, *point, *history_flags(cluster)]
 
 
 def identity(cluster):
@@ -82,7 +77,7 @@ def identity(cluster):
 
 def history_flags(cluster):
     """Clock jumps can make timelines appear to overlap, in which case the tools require a choice."""
-    history = identity(cluster)
+    history = any("clock_jump" in line for line in cluster.timeline) and identity(cluster)
     return ["--history", "%(system)s/%(timeline)s" % history] if history else []
 
 

@@ -4,21 +4,27 @@ import math
 import os
 import time
 
+from harness.bucket import Bucket
 from harness.certificates import Certificates
 from harness.clients import put
 from harness.connection import Connection, Failed
 from harness.history import PREFIX, Get, Operation, Violation
 from harness.network import Network
 from harness.processes import LEASING_PREFIX, PASSWORD, PATIENCE_SECONDS, Front, Member
-from support.lib import NEWER, OURCTL, run, scratch
+from support.lib import NEWER, run, scratch
 
 
 class Cluster:
     def __init__(self, plan):
         self.plan, self.network, self.binary = plan, Network(), plan.first_binary
         self.certificates = Certificates() if plan.tls else None
-        self.backup_target, self.tool_state = scratch("backups"), scratch("state")
-        os.mkdir(self.backup_target)
+        self.ctl, self.utl = plan.tools
+        self.backup_folder, self.tool_state = scratch("backups"), scratch("state")
+        os.mkdir(self.backup_folder)
+        self.bucket = Bucket(self.backup_folder, plan.bucket) if plan.bucket else None
+        self.backup_target = self.bucket.target if self.bucket else self.backup_folder
+        if self.bucket:
+            os.environ.update(self.bucket.env)
         self.timeline, self.violations, self.processes = [], [], []
         # These belong to the current timeline; see workload.py.
         self.history, self.auditor, self.clients = None, None, []
@@ -37,7 +43,7 @@ class Cluster:
         if number < len(plan.priorities):
             flags += ["--leader-priority", str(plan.priorities[number])]
         if plan.backups:
-            flags += ["--backup-dir", self.backup_target, "--backup-interval", "30s" if plan.short_log else "6h"]
+            flags += ["--backup-dir", self.backup_target, "--backup-interval", "30s" if plan.short_log else "6h", "--backup-retention", "168h"]
         return Member(self, name, self.binary, flags)
 
     @property
@@ -69,9 +75,9 @@ class Cluster:
                 time.sleep(1)
                 process.start()
 
-    def wait(self, what, attempt, check="recovery", pause_seconds=0.3):
+    def wait(self, what, attempt, check="recovery", pause_seconds=0.3, extra_seconds=0):
         """The first true result of `attempt`, which may raise `Failed`."""
-        deadline, error = time.monotonic() + self.plan.patience_seconds, None
+        deadline, error = time.monotonic() + self.plan.patience_seconds + extra_seconds, None
         while time.monotonic() < deadline:
             self.supervise()
             try:
@@ -80,7 +86,7 @@ class Cluster:
             except Failed as failure:
                 error = failure
             time.sleep(pause_seconds)
-        raise Violation(check, "waited %d s for %s; last error: %s" % (self.plan.patience_seconds, what, error))
+        raise Violation(check, "waited %d s for %s; last error: %s" % (self.plan.patience_seconds + extra_seconds, what, error))
 
     def hold(self, seconds):
         """Lets the clients work under the current faults."""
@@ -132,23 +138,25 @@ class Cluster:
         flags = self.certificates.client_flags() if self.certificates else []
         if self.plan.users:
             flags += ["--user", "root:" + PASSWORD]
-        return self.tool(OURCTL, "--endpoints", ",".join(member.url for member in members), *flags, *arguments)
+        return self.tool(self.ctl, "--endpoints", ",".join(member.url for member in members), *flags, *arguments)
+
+    def ensure(self, method, **fields):
+        """Changes users or roles while authentication is still disabled."""
+        def attempt():
+            try:
+                return self.call(self.members[0], "Auth/" + method, caller=None, **fields)
+            except Failed as error:
+                # An attempt that timed out may have been applied.
+                if "already exists" in str(error) or "user name is empty" in str(error):
+                    return True
+                raise
+        self.wait(method, attempt)
 
     def enable_users(self):
-        def ensure(method, **fields):
-            def attempt():
-                try:
-                    return self.call(self.members[0], "Auth/" + method, caller=None, **fields)
-                except Failed as error:
-                    # An attempt that timed out may have been applied.
-                    if "already exists" in str(error) or "user name is empty" in str(error):
-                        return True
-                    raise
-            self.wait(method, attempt)
         for name in ("root", "app"):
-            ensure("UserAdd", name=name, password=PASSWORD)
-            ensure("RoleAdd", name=name)
-            ensure("UserGrantRole", user=name, role=name)
+            self.ensure("UserAdd", name=name, password=PASSWORD)
+            self.ensure("RoleAdd", name=name)
+            self.ensure("UserGrantRole", user=name, role=name)
         for prefix in (PREFIX.encode(), LEASING_PREFIX.encode()):
-            ensure("RoleGrantPermission", name="app", perm=dict(permType="READWRITE", key=prefix, range_end=prefix[:-1] + b"0"))
-        ensure("AuthEnable")
+            self.ensure("RoleGrantPermission", name="app", perm=dict(permType="READWRITE", key=prefix, range_end=prefix[:-1] + b"0"))
+        self.ensure("AuthEnable")

@@ -115,6 +115,8 @@ def minority(cluster, random):
     cluster.note("  %s leads" % leader)
     if random.random() < 0.5 or cluster.plan.targets_leader:
         members.sort(key=lambda member: member is not leader)
+    if cluster.plan.targets_witness:
+        members.sort(key=lambda member: not member.is_witness)
     return members[:random.randint(1, max(1, len(members) // 2))]
 
 

@@ -2,6 +2,7 @@
 from harness import clients, liveness
 from harness.connection import Failed, fetch
 from harness.history import Violation
+from support.lib import NEWER
 
 
 def compact(cluster, random):
@@ -58,6 +59,29 @@ def upgrade(cluster, random):
             cluster.hold(1)
 
 
+def bootstrap_with_go(cluster):
+    """Leaves the data directories of a Go cluster. Go etcd sorts the permissions of a large role in an order of its own."""
+    settings = [(member, member.binary, member.flags) for member in cluster.members]
+    for member in cluster.members:
+        member.binary, member.flags = NEWER, []
+        member.start()
+    cluster.ensure("RoleAdd", name="large")
+    for number in (5, 3, 8, 1, 9, 2, 7, 4):
+        for kind, end in (("READ", b""), ("READWRITE", b"/app%d0" % number)):
+            cluster.ensure("RoleGrantPermission", name="large", perm=dict(permType=kind, key=b"/app%d/" % number, range_end=end))
+    cluster.hold(1)
+    for member, binary, flags in settings:
+        member.kill()
+        member.binary, member.flags = binary, flags
+
+
+def compare_copies(cluster, random):
+    """Members compare their stores after a compaction, and must not find a reason for an alarm or a repair."""
+    compact(cluster, random)
+    cluster.hold(6)
+    liveness.check_copies(cluster)
+
+
 def restart(cluster, member):
     cluster.note("  restart of %s" % member)
     committed = cluster.status(member).raftIndex
@@ -75,6 +99,7 @@ def add_and_remove_member(cluster, random):
     visitors = clients.start_at(cluster, member)
     cluster.clients += visitors
     liveness.check_clients(cluster, visitors)
+    compare_copies(cluster, random)
     move_leader(cluster, random)
     cluster.note("  removal of %s" % member)
     cluster.members.remove(member)

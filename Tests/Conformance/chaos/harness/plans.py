@@ -3,10 +3,10 @@ import dataclasses
 import functools
 import random
 
-from harness import backups, faults, maintenance, restores, volumes
+from harness import backup_faults, faults, maintenance, mistakes, restores, volumes
 from harness.processes import FRONTS, PATIENCE_SECONDS
 from support import originals
-from support.lib import OURS
+from support.lib import OURCTL, OURS, OURUTL
 
 # `versions/upgrades.py build` makes this program.
 LAST_RELEASE = originals.EARLIER
@@ -23,6 +23,12 @@ class Plan:
     tls: bool = False
     users: bool = False
     backups: bool = False
+    # With a quirk from bucket.py or "plain", the backups go to S3.
+    bucket: str = ""
+    # The data directories were created by Go etcd.
+    from_go: bool = False
+    config_files: bool = False
+    socket_activation: bool = False
     # Frequent snapshots, so that a lagging member needs one to catch up.
     short_log: bool = False
     priorities: tuple = ()
@@ -33,6 +39,7 @@ class Plan:
     # Only the self-tests change the remaining fields.
     patience_seconds: int = PATIENCE_SECONDS
     targets_leader: bool = False
+    targets_witness: bool = False
     mislabels_reads: bool = False
     last_release_only: bool = False
 
@@ -43,6 +50,10 @@ class Plan:
     @property
     def last_binary(self):
         return LAST_RELEASE if self.last_release_only else OURS
+
+    @property
+    def tools(self):
+        return originals.EARLIER_TOOLS if self.last_release_only else (OURCTL, OURUTL)
 
     def __str__(self):
         shown = [field.name for field in dataclasses.fields(self)[1:] if field.name == "members" or getattr(self, field.name) != field.default]
@@ -56,6 +67,7 @@ def catalog(plan):
     has_peers = plan.members > 1
     # Go members neither check histories nor take part in repairs.
     is_guarded = has_peers and not plan.go_member
+    all_back_up = plan.backups and not plan.go_member
     weights = {
         faults.storm: 4,
         faults.blackout: 2,
@@ -71,6 +83,8 @@ def catalog(plan):
         maintenance.upgrade: 0,
         volumes.damaged_store: is_guarded,
         volumes.damaged_values: is_guarded,
+        volumes.overwritten_store: is_guarded,
+        volumes.damaged_after_crash: is_guarded,
         volumes.damaged_wal: is_guarded,
         volumes.damaged_live_wal: 0.5 * (not plan.go_member),
         volumes.rolled_back_volume: is_guarded,
@@ -81,9 +95,21 @@ def catalog(plan):
         volumes.stranger: is_guarded and "gateway" not in plan.fronts,
         restores.restore_snapshot: 0.5,
         restores.restore_reusing_revisions: 0.5 * (not plan.go_member),
-        restores.restore_backup: plan.backups and not plan.go_member,
+        restores.restore_backup: all_back_up,
+        restores.restore_backup_twice: 0.5 * all_back_up,
+        restores.restore_behind_running_proxies: 0.5 * (not plan.go_member),
+        restores.restore_with_two_tools: 0.5 * is_guarded,
         restores.force_new_cluster: 0.5 * (plan.members < 5),
-        backups.emptied_backup_target: plan.backups,
+        backup_faults.emptied_backup_target: plan.backups,
+        backup_faults.unmounted_backup_target: plan.backups,
+        backup_faults.slow_multipart_upload: 0.5 * bool(plan.bucket and not has_peers),
+        backup_faults.damaged_backups: all_back_up and has_peers,
+        backup_faults.backups_without_snapshots: 0.5 * all_back_up,
+        backup_faults.twin_at_backup_target: plan.backups and not has_peers,
+        mistakes.refused_transaction: 0.5,
+        mistakes.unannounced_members: 0.5 * (plan.members < 5),
+        mistakes.deletion_loop: 0.5,
+        mistakes.bad_deployment: 0.5,
     }
     steps = {fault.__name__: (functools.partial(faults.in_minority, fault), 1) for fault in faults.FAULTS}
     return steps | {step.__name__: (step, weight) for step, weight in weights.items()}
@@ -96,9 +122,16 @@ def from_seed(seed):
                 backups=dice.random() < 0.4, short_log=dice.random() < 0.6, fronts=dice.sample(list(FRONTS), dice.randint(2, 3)))
     if members > 1 and dice.random() < 0.4:
         plan.priorities = [dice.randint(1, 3), *dice.choices([0, 0, 1, 2], k=members - 1)]
+    # The last release lacks some features.
+    upgrades = dice.random() < 0.15
+    if not upgrades:
+        plan.bucket = dice.choice(["", "", "", "plain", "apostrophe", "old-listing"]) if plan.backups else ""
+        plan.from_go = not plan.witness and dice.random() < 0.2
+        plan.config_files = dice.random() < 0.2
+    plan.socket_activation = dice.random() < 0.2
     steps = catalog(plan)
     plan.steps = dice.choices(list(steps), [weight for _, weight in steps.values()], k=STEPS_PER_RUN)
     # The upgrade comes first, because the last release has known bugs.
-    if dice.random() < 0.15:
+    if upgrades:
         plan.steps[0] = "upgrade"
     return plan

@@ -1,7 +1,9 @@
 """Members and proxies as processes, each on a `Machine` of its own."""
 import pathlib
+import socket
 import subprocess
 
+from harness import launch
 from harness.history import PREFIX, Violation
 from harness.machine import Machine
 from support.lib import NEWER, free_port, scratch, started
@@ -30,6 +32,7 @@ FRONTS = {
 
 class Process:
     is_readonly = is_leasing = has_namespace = is_witness = False
+    listener = None
 
     def __init__(self, cluster, name, binary):
         self.cluster, self.name, self.binary = cluster, name, binary
@@ -60,9 +63,12 @@ class Process:
     def is_up(self):
         return self.process is not None and self.process.poll() is None
 
+    def command(self, flags):
+        return [self.binary, *self.arguments(), *flags]
+
     def start(self, *flags):
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([self.binary, *self.arguments(), *flags], stdout=log, stderr=log, env=None if self.is_go else self.machine.env)
+            self.process = subprocess.Popen(self.command(flags), stdin=self.listener, stdout=log, stderr=log, env=None if self.is_go else self.machine.env)
         self.should_run = True
         started(self)
 
@@ -98,7 +104,15 @@ class Member(Process):
 
     def start(self, *flags):
         self.route(self.port, self.peer_port)
+        if self.cluster.plan.socket_activation and self in self.cluster.data_members and not (self.is_go or self.listener):
+            self.listener = socket.create_server(("127.0.0.1", self.port))
         super().start(*flags)
+
+    def command(self, flags):
+        binary, *flags = super().command(flags)
+        if self.cluster.plan.config_files and not self.is_go:
+            flags = launch.as_config_file(flags)
+        return launch.with_socket_activation([binary, *flags]) if self.listener else [binary, *flags]
 
     def route(self, *targets):
         for port, target in zip(self.advertised, targets):

@@ -3,24 +3,45 @@ import json
 
 from harness import backups, maintenance, workload
 from harness.history import Violation
-from support.lib import OURUTL, scratch
+from support.lib import NEWERUTL, scratch
 
 
-def restore_snapshot(cluster, random, bumps=True):
+def restore_snapshot(cluster, random, bumps=True, **options):
     source, path = random.choice([member for member in cluster.data_members if not member.is_go]), scratch("snapshot")
     acknowledged = cluster.wait_serving(source)
     cluster.wait("a snapshot of %s" % source, lambda: cluster.etcdctl([source], "snapshot", "save", path), "backups")
-    revision = json.loads(cluster.tool(OURUTL, "snapshot", "status", path, "-w", "json"))["revision"]
+    revision = json.loads(cluster.tool(cluster.utl, "snapshot", "status", path, "-w", "json"))["revision"]
     if revision < acknowledged:
         raise Violation("backups", "%s acknowledged revision %d, and then saved a snapshot of revision %d" % (source, acknowledged, revision))
     cluster.wait_serving(source, key="undone")
     cluster.hold(3)
     log = finish_timeline(cluster, random)
-    restore(cluster, random, log, revision, [OURUTL, "snapshot", "restore", path, *(["--bump-revision", 10**6, "--mark-compacted"] if bumps else [])])
+    flags = ["--bump-revision", 10**6, "--mark-compacted"] if bumps else []
+    restore(cluster, random, log, revision, [cluster.utl, "snapshot", "restore", path, *flags], **options)
 
 
 def restore_reusing_revisions(cluster, random):
     restore_snapshot(cluster, random, bumps=False)
+
+
+def restore_behind_running_proxies(cluster, random):
+    restore_snapshot(cluster, random, bumps=False, stops_proxies=False)
+
+
+def restore_with_two_tools(cluster, random):
+    restore_snapshot(cluster, random, first_tool=NEWERUTL)
+    maintenance.compare_copies(cluster, random)
+
+
+def restore_backup_twice(cluster, random):
+    """The operator abandons a first restore for an earlier revision. From then on, the newest state is that of the second."""
+    log = finish_timeline(cluster, random)
+    second, first = sorted(backups.restorable_revision(cluster, random, log) for _ in range(2))
+    second_command = backups.restore_command(cluster, second)
+    restore(cluster, random, log, first, backups.restore_command(cluster, first))
+    cluster.write_many(cluster.members[0], 400)
+    finish_timeline(cluster, random)
+    restore(cluster, random, log, second, second_command)
 
 
 def restore_backup(cluster, random):
@@ -29,8 +50,8 @@ def restore_backup(cluster, random):
     restore(cluster, random, log, revision, backups.restore_command(cluster, revision))
 
 
-def restore(cluster, random, log, revision, command):
-    stopped = [front for front in cluster.fronts if random.random() < 0.5]
+def restore(cluster, random, log, revision, command, stops_proxies=True, first_tool=None):
+    stopped = [front for front in cluster.fronts if random.random() < 0.5 and stops_proxies]
     cluster.note("  to revision %d of %d, while %s are stopped" % (revision, log.revision, stopped))
     for front in stopped:
         front.stop()
@@ -38,7 +59,7 @@ def restore(cluster, random, log, revision, command):
         member.kill()
     for member in cluster.data_members:
         member.machine.erase()
-        cluster.tool(*command, *member.identity_flags())
+        cluster.tool(first_tool if first_tool and member is cluster.members[0] else command[0], *command[1:], *member.identity_flags())
     for member in cluster.data_members:
         member.start()
     backups.compare(cluster, cluster.members[0], log, revision)
@@ -46,7 +67,8 @@ def restore(cluster, random, log, revision, command):
     if cluster.plan.witness:
         restore_witness(cluster, cluster.members[-1])
     # A stopped proxy then cannot recognize the restore by a revision that went backward, or by the version of a key.
-    cluster.write_many(cluster.members[0], log.revision - cluster.history.log.first_revision)
+    if stopped:
+        cluster.write_many(cluster.members[0], log.revision - cluster.history.log.first_revision)
     for number in range(5):
         cluster.wait_serving(cluster.members[0], key="restored-%d" % number)
     resume(cluster)

@@ -56,7 +56,9 @@ def trial_environment():
 def missing_program(plan):
     if plan.first_binary == LAST_RELEASE and not os.path.exists(LAST_RELEASE):
         return "the last release is missing; run versions/upgrades.py build"
-    if plan.go_member:
+    if not all(map(os.path.exists, plan.tools)) and plan.last_release_only:
+        return "the tools of the last release are missing; run versions/upgrades.py build_tools"
+    if plan.go_member or plan.from_go or "restore_with_two_tools" in plan.steps:
         try:
             originals.fetched()
         except originals.Missing as missing:

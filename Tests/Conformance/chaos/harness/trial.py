@@ -10,7 +10,7 @@ import sys
 import time
 import traceback
 
-from harness import liveness, plans, restores, workload
+from harness import liveness, maintenance, plans, restores, workload
 from harness.cluster import Cluster
 from harness.connection import Failed
 from harness.history import Violation
@@ -19,6 +19,8 @@ from harness.history import Violation
 def execute(cluster):
     plan = cluster.plan
     cluster.note("start")
+    if plan.from_go:
+        maintenance.bootstrap_with_go(cluster)
     for member in cluster.members:
         member.start()
     if plan.users:
@@ -44,8 +46,8 @@ def save_evidence(cluster, folder):
     for number, process in enumerate(cluster.processes):
         if process.process:
             shutil.copy(process.log, folder / ("%02d-%s.log" % (number, process)))
-    if cluster.plan.backups:
-        shutil.copytree(cluster.backup_target, folder / "backups")
+    if cluster.plan.backups and pathlib.Path(cluster.backup_folder).exists():
+        shutil.copytree(cluster.backup_folder, folder / "backups")
 
 
 def main(plan, folder):

@@ -45,6 +45,33 @@ def damaged_values(cluster, random):
     member.start()
 
 
+def overwritten_store(cluster, random):
+    """Every page of a running member's store is destroyed. It must repair itself without the help of a supervisor."""
+    member = random.choice(cluster.data_members)
+    cluster.note("  at %s" % member)
+    member.was_damaged, path = True, damage.store_path(member)
+    inode = os.stat(path).st_ino
+    with damage.frozen(member), open(path, "r+b") as file:
+        os.pwrite(file.fileno(), b"\xff" * (os.path.getsize(path) - 2 * damage.PAGE), 2 * damage.PAGE)
+
+    def is_replaced():
+        with contextlib.suppress(FileNotFoundError):
+            return os.stat(path).st_ino != inode
+    cluster.wait("the repair of %s" % member, is_replaced)
+
+
+def damaged_after_crash(cluster, random):
+    """The followers crash before they record the last commit. The leader then loses its store, but every WAL is intact."""
+    leader = cluster.leader()
+    cluster.write_many(leader, 20)
+    with cluster.outage(), faults.kill(cluster, random, [member for member in cluster.members if member is not leader]):
+        cluster.hold(0.5)
+        with faults.inject(cluster, random, faults.kill, [leader]), open(damage.store_path(leader), "r+b") as file:
+            leader.machine.sync()
+            leader.was_damaged = leader.may_exit = True
+            file.write(bytes(2 * damage.PAGE))
+
+
 def damaged_wal(cluster, random):
     member = random.choice(cluster.data_members)
     with taken_down(cluster, random, member) as is_redundant:
