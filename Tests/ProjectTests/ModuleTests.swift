@@ -94,7 +94,7 @@ import Testing
     let files = Project.files(of: "Base").filter { $0.name.hasPrefix("Limits+") }
     #expect(!files.isEmpty)
     let pattern = try Regex<(Substring, Substring)>(
-      "static let ([a-zA-Z0-9]+)", as: (Substring, Substring).self)
+      "static var ([a-zA-Z0-9]+)", as: (Substring, Substring).self)
     let all = Project.File(path: "", text: Project.sources.map(\.text).joined())
     for file in files {
       let group = file.name.dropFirst("Limits+".count).dropLast(".swift".count)
@@ -105,13 +105,19 @@ import Testing
     }
   }
 
+  @Test func `no limit is a stored constant, whose change would rebuild every module`() {
+    for file in Project.files(of: "Base") where file.name.hasPrefix("Limits+") {
+      #expect(!file.holds("static let "), "\(file.path)")
+    }
+  }
+
   @Test func `every limit has a comment with its reason`() {
     for file in Project.files(of: "Base") where file.name.hasPrefix("Limits") {
       let lines = file.lines
-      for (number, line) in lines.enumerated() where number > 0 && line.contains("static let ") {
+      for (number, line) in lines.enumerated() where number > 0 && line.contains("static var ") {
         // Two limits may share the comment above them.
         let above = lines[number - 1]
-        #expect(above.contains("///") || above.contains("static let "), "\(file.path):\(number + 1)")
+        #expect(above.contains("///") || above.contains("static var "), "\(file.path):\(number + 1)")
       }
     }
   }

@@ -3,107 +3,107 @@ extension Limits {
   package enum Backup {
     /// Applied entries go to the backup's thread after this time or this many bytes. Waking it for each one would cost a put a tenth
     /// of its time.
-    package static let batchTime = TimeSpan.milliseconds(100)
-    package static let batchBytes = 1024 * 1024
+    package static var batchTime: TimeSpan { .milliseconds(100) }
+    package static var batchBytes: Int { 1024 * 1024 }
     /// Entries that the backup's thread has not written yet. With more, the disk is stuck, and a new snapshot is cheaper than the memory.
-    package static let queuedBytes = 64 * 1024 * 1024
+    package static var queuedBytes: Int { 64 * 1024 * 1024 }
     /// A file of entries is closed and copied to the target after this time: what a disaster may cost.
-    package static let entriesTime = TimeSpan.seconds(10)
+    package static var entriesTime: TimeSpan { .seconds(10) }
     /// Or at this size, so that it can be sent and checked in one piece.
-    package static let entriesBytes = 16 * 1024 * 1024
+    package static var entriesBytes: Int { 16 * 1024 * 1024 }
     /// While the target is away, entries gather on the member's own disk, up to this size. Then a new snapshot is needed.
-    package static let spoolBytes: Int64 = 1024 * 1024 * 1024
+    package static var spoolBytes: Int64 { 1024 * 1024 * 1024 }
     /// And only while this much is free: the member needs its disk more than the backup does.
-    package static let spoolFreeBytes: Int64 = 512 * 1024 * 1024
+    package static var spoolFreeBytes: Int64 { 512 * 1024 * 1024 }
     /// Pause after a failure of the target.
-    package static let retryTime = TimeSpan.seconds(5)
+    package static var retryTime: TimeSpan { .seconds(5) }
     /// Between two log lines about different failures. One about the same failure is written once.
-    package static let noticeTime = TimeSpan.seconds(60)
+    package static var noticeTime: TimeSpan { .seconds(60) }
     /// What a member that stops gives the target to take the last entries. The next start copies what it did not take.
     /// Long enough for several slow fsyncs, and below the ten seconds after which Docker kills a container.
-    package static let stopTime = TimeSpan.seconds(7)
+    package static var stopTime: TimeSpan { .seconds(7) }
     /// Content that is written or read at once.
-    package static let pieceBytes = 1024 * 1024
+    package static var pieceBytes: Int { 1024 * 1024 }
     /// Parts of a large file in an object store, which accepts 10,000 of them: 160 GB. One part is in memory.
-    package static let partBytes = 16 * 1024 * 1024
+    package static var partBytes: Int { 16 * 1024 * 1024 }
     /// Reply of an object store that is no file. A page of a list has a thousand names.
-    package static let replyBytes = 4 * 1024 * 1024
+    package static var replyBytes: Int { 4 * 1024 * 1024 }
     /// An object store that transfers nothing for so long is given up.
-    package static let stallTime = TimeSpan.seconds(30)
+    package static var stallTime: TimeSpan { .seconds(30) }
     /// An object store may need minutes to complete a multipart upload, and sends blanks meanwhile. It gets this long in all.
-    package static let completionTime: TimeSpan = .seconds(60 * 60)
+    package static var completionTime: TimeSpan { .seconds(60 * 60) }
     /// And this long between two bytes, because some stores send nothing until they are done.
-    package static let completionSilence: TimeSpan = .seconds(2 * 60)
+    package static var completionSilence: TimeSpan { .seconds(2 * 60) }
     /// Nesting of elements in an object store's reply. A listing has four levels.
-    package static let xmlDepth: Int = 32
+    package static var xmlDepth: Int { 32 }
     /// A listing with more objects is taken to be endless. A locked bucket, where nothing is merged, gets three million a year.
-    package static let listedObjects: Int = 10_000_000
+    package static var listedObjects: Int { 10_000_000 }
     /// Consecutive empty pages of a listing. A versioned bucket returns one for each thousand delete markers.
-    package static let emptyPages: Int = 1_000
+    package static var emptyPages: Int { 1_000 }
     /// A full page of a listing, if the store does not state its size.
-    package static let pageObjects: Int = 1_000
+    package static var pageObjects: Int { 1_000 }
     /// A member lists its folder this often, to confirm that the target still has the files of a restore.
-    package static let checkTime: TimeSpan = .seconds(10)
+    package static var checkTime: TimeSpan { .seconds(10) }
     /// The pause is that much longer for each so many files, so that a large folder costs no more requests than a small one.
-    package static let checkedObjects: Int = 1_000
+    package static var checkedObjects: Int { 1_000 }
     /// But a loss must be noticed before the alert about old backups could fire.
-    package static let longestCheckTime: TimeSpan = .seconds(10 * 60)
+    package static var longestCheckTime: TimeSpan { .seconds(10 * 60) }
     /// One check reads no further file after this time, because new files wait meanwhile. The next check continues.
-    package static let rereadBudget: TimeSpan = .seconds(2)
+    package static var rereadBudget: TimeSpan { .seconds(2) }
     /// Files that look unchanged are read again after this time, to find decay. Only an idle cluster depends on a file for so long.
-    package static let rereadTime: TimeSpan = .seconds(24 * 60 * 60)
+    package static var rereadTime: TimeSpan { .seconds(24 * 60 * 60) }
     /// Between two checkpoints, which show `backup verify --max-age` that the backups of an idle cluster are current.
-    package static let checkpointTime: TimeSpan = .seconds(30)
+    package static var checkpointTime: TimeSpan { .seconds(30) }
     /// A replaced checkpoint is removed after this time, when no reader that has listed it still needs it.
-    package static let checkpointLife: TimeSpan = .seconds(10 * 60)
+    package static var checkpointLife: TimeSpan { .seconds(10 * 60) }
     /// A member hashes its keys for checkpoints at no more than this average rate, which takes under 1 % of a CPU.
-    package static let hashedBytesPerSecond: Int64 = 1_000_000
+    package static var hashedBytesPerSecond: Int64 { 1_000_000 }
     /// A member that stops hashes a store up to this size at once, which takes some tens of milliseconds.
-    package static let hashedBytesAtStop: Int64 = 16_000_000
+    package static var hashedBytesAtStop: Int64 { 16_000_000 }
     /// Between two snapshots that replace entries which the member could not keep. A disk that stays full must not cause a series.
-    package static let catchUpTime: TimeSpan = .seconds(5 * 60)
+    package static var catchUpTime: TimeSpan { .seconds(5 * 60) }
     /// Failures that become events within `eventPeriod`. A target that comes and goes must not displace the other events.
-    package static let failureEvents: Int = 3
-    package static let eventPeriod: TimeSpan = .seconds(60 * 60)
+    package static var failureEvents: Int { 3 }
+    package static var eventPeriod: TimeSpan { .seconds(60 * 60) }
     /// Requests to an object store that does not answer, before the whole file is tried again later.
-    package static let attempts = 3
+    package static var attempts: Int { 3 }
     /// The same if it replies that it is overloaded. A snapshot's parts would all be sent again, so it gets more time: six seconds.
-    package static let busyAttempts: Int = 6
+    package static var busyAttempts: Int { 6 }
     /// The pause before the second attempt. Each later one is twice as long, as AWS's tools do it.
-    package static let firstPause: TimeSpan = .milliseconds(200)
+    package static var firstPause: TimeSpan { .milliseconds(200) }
     /// The longest pause that a store may ask for by `Retry-After`: by then the next file of entries waits.
-    package static let longestPause: TimeSpan = .seconds(10)
+    package static var longestPause: TimeSpan { .seconds(10) }
     /// Pauses, and waits for `credential_process`, notice the member's stop within this time.
-    package static let stopCheckTime: TimeSpan = .milliseconds(20)
+    package static var stopCheckTime: TimeSpan { .milliseconds(20) }
     /// Files of entries are merged up to this size. A restore reads a whole file of each member to find a moment.
-    package static let mergedBytes: Int64 = 64 * 1024 * 1024
+    package static var mergedBytes: Int64 { 64 * 1024 * 1024 }
     /// Between two warnings that old files cannot be removed or merged. A locked bucket refuses that after every snapshot.
-    package static let cleanupNoticeTime: TimeSpan = .seconds(24 * 60 * 60)
+    package static var cleanupNoticeTime: TimeSpan { .seconds(24 * 60 * 60) }
     /// Members apply an entry within this time of each other. A larger difference in their backups comes from a wrong clock.
-    package static let clockSlack: TimeSpan = .seconds(10)
+    package static var clockSlack: TimeSpan { .seconds(10) }
     /// A restored store continues so far behind the restored revision that no client sees a revision twice: a week at 1,500 writes a
     /// second, as etcd's operations guide recommends.
-    package static let skippedRevisions: Int64 = 1_000_000_000
+    package static var skippedRevisions: Int64 { 1_000_000_000 }
     /// The largest file with the history of a folder that is parsed. A real one has less than 1 kB.
-    package static let labelBytes: Int = 16 << 10
+    package static var labelBytes: Int { 16 << 10 }
     /// A restore gives up after this many unusable files. With more, the target itself is probably failing.
-    package static let damagedFiles: Int = 16
+    package static var damagedFiles: Int { 16 }
     /// Two timelines that ran side by side, and were last written within this time of each other, may both still be running.
-    package static let rivalTime: TimeSpan = .seconds(60 * 60)
+    package static var rivalTime: TimeSpan { .seconds(60 * 60) }
     /// The shortest backup interval, backup retention and compaction period. Anything shorter is a wrong unit, such as `5ms` for `5m`.
-    package static let shortestSetting: TimeSpan = .seconds(1)
+    package static var shortestSetting: TimeSpan { .seconds(1) }
     /// A retention below this is accepted only with a backup interval below it, as in a rehearsal. Nobody can react to a mistake that fast.
-    package static let rehearsalTime: TimeSpan = .seconds(60)
+    package static var rehearsalTime: TimeSpan { .seconds(60) }
     /// The shortest retention that a configuration file may give as a plain number, which means nanoseconds. A month that was meant as
     /// seconds, milliseconds or microseconds is below it.
-    package static let shortestPlainRetention: TimeSpan = .seconds(60 * 60)
+    package static var shortestPlainRetention: TimeSpan { .seconds(60 * 60) }
     /// Entries that a restore applies between two commits of its store.
-    package static let restoredEntries = 10_000
+    package static var restoredEntries: Int { 10_000 }
     /// A file with keys has a few lines, and so has the output of `credential_process`.
-    package static let credentialsBytes = 64 * 1024
+    package static var credentialsBytes: Int { 64 * 1024 }
     /// `credential_process` is killed after this time: no backup is copied while it runs.
-    package static let credentialsTime: TimeSpan = .seconds(30)
+    package static var credentialsTime: TimeSpan { .seconds(30) }
     /// Temporary keys are renewed so long before they expire. This leaves time for more attempts, and for clocks that differ.
-    package static let renewalTime: TimeSpan = .seconds(5 * 60)
+    package static var renewalTime: TimeSpan { .seconds(5 * 60) }
   }
 }

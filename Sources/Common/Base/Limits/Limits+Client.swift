@@ -2,29 +2,29 @@ extension Limits {
   /// The client library, which `etcdctl` and the gRPC proxy use.
   package enum Client {
     /// Largest request. As etcd 3.4: clientv3/options.go.
-    package static let sendBytes = 2 * 1024 * 1024
+    package static var sendBytes: Int { 2 * 1024 * 1024 }
     /// Largest reply.
-    package static let receiveBytes = Int(Int32.max)
+    package static var receiveBytes: Int { Int(Int32.max) }
     /// Time for one attempt to connect, TLS handshake included. As grpc-go: minConnectTimeout.
-    package static let connectTimeout = TimeSpan.seconds(20)
+    package static var connectTimeout: TimeSpan { .seconds(20) }
     /// Longest wait between attempts to connect. As grpc-go: backoff.DefaultConfig.
-    package static let backoffSeconds = 120.0
+    package static var backoffSeconds: Double { 120.0 }
     /// Shortest interval between keep-alive pings. Servers close connections that ping more often. As grpc-go:
     /// internal.KeepaliveMinPingTime.
-    package static let pingInterval = TimeSpan.seconds(10)
+    package static var pingInterval: TimeSpan { .seconds(10) }
     /// Attempts of one unary call. As etcd 3.4: clientv3/options.go, defaultUnaryMaxRetries.
-    package static let attempts = 100
+    package static var attempts: Int { 100 }
     /// Wait after each round over a quorum of the endpoints, give or take a tenth.
-    package static let retryInterval = TimeSpan.milliseconds(25)
+    package static var retryInterval: TimeSpan { .milliseconds(25) }
     /// Calls that wait for a connection. More fail at once.
-    package static let waitingCalls = 16 * 1024
+    package static var waitingCalls: Int { 16 * 1024 }
     /// Wait before a broken stream of watches or lease renewals is opened again.
-    package static let streamRetryInterval = TimeSpan.milliseconds(500)
+    package static var streamRetryInterval: TimeSpan { .milliseconds(500) }
     /// Finished call objects that a connection keeps for reuse.
-    package static let pooledCalls = 64
+    package static var pooledCalls: Int { 64 }
     /// Endpoints that failed are connected to once more for this long, to learn why.
-    package static let endpointCheckTime = TimeSpan.seconds(1)
+    package static var endpointCheckTime: TimeSpan { .seconds(1) }
     /// Largest page fetched from a member, such as its metrics.
-    package static let pageBytes = 4 * 1024 * 1024
+    package static var pageBytes: Int { 4 * 1024 * 1024 }
   }
 }

@@ -2,15 +2,15 @@ extension Limits {
   /// What members say about themselves at `/diagnosis`.
   package enum Diagnosis {
     /// Syncs of the log count for this long, and up to twice as long.
-    package static let syncWindow = TimeSpan.seconds(300)
+    package static var syncWindow: TimeSpan { .seconds(300) }
     /// The newest syncs count by themselves too, for this long and up to twice as long: a disk that has just become slow makes too
     /// few syncs to show among those of minutes.
-    package static let newestSyncWindow: TimeSpan = .seconds(2)
+    package static var newestSyncWindow: TimeSpan { .seconds(2) }
     /// Time for another member's reply. It takes no disk, so a member that needs longer is in trouble.
-    package static let replyTimeout = TimeSpan.seconds(2)
+    package static var replyTimeout: TimeSpan { .seconds(2) }
     /// A member's reply: some 2 KB, and 200 bytes for each certificate and alarm.
-    package static let factsBytes = 256 * 1024
+    package static var factsBytes: Int { 256 * 1024 }
     /// Requests for the facts of all members that wait for the same replies.
-    package static let waitingRequests = 256
+    package static var waitingRequests: Int { 256 }
   }
 }

@@ -2,43 +2,43 @@ extension Limits {
   /// What a member remembers in its journal: events, the times of revisions, and the console's plots.
   package enum Events {
     /// Months of a quiet cluster, in some 250 KB.
-    package static let kept: Int = 1_000
+    package static var kept: Int { 1_000 }
     /// `/diagnosis/cluster` is asked every few seconds, and shows only the newest.
-    package static let inDiagnosis: Int = 20
+    package static var inDiagnosis: Int { 20 }
     /// A request that deletes more keys is an event. Programs delete a few at a time; accidents take a whole prefix.
-    package static let deletedKeys: UInt64 = 100
+    package static var deletedKeys: UInt64 { 100 }
     /// Clients choose the names and keys in a text. A longer text is cut.
-    package static let textBytes: Int = 512
+    package static var textBytes: Int { 512 }
     /// An event leaves out a longer name, or a range with a longer key.
-    package static let keyBytes: Int = 256
+    package static var keyBytes: Int { 256 }
     /// All events as JSON, if each has the longest text and keys, and JSON escapes them.
-    package static let pageBytes: Int = 4 * 1024 * 1024
+    package static var pageBytes: Int { 4 * 1024 * 1024 }
     /// A member asks its peers for their events this often, so that it holds them when the peer is lost.
-    package static let exchangeInterval: TimeSpan = .seconds(60)
+    package static var exchangeInterval: TimeSpan { .seconds(60) }
     /// And this long after an event of its own: the member that served the request knows who sent it.
-    package static let exchangeDelay: TimeSpan = .seconds(2)
+    package static var exchangeDelay: TimeSpan { .seconds(2) }
     /// A store that stays near its quota crosses the mark after each compaction. That is one event in this time.
-    package static let quotaInterval: TimeSpan = .seconds(3_600)
+    package static var quotaInterval: TimeSpan { .seconds(3_600) }
     /// Writes that wait for a disk that hangs. Further lines stay in memory, and the file is written anew later.
-    package static let waitingWrites: Int = 64
+    package static var waitingWrites: Int { 64 }
     /// After a failed write, a file is written anew at most this often.
-    package static let retryInterval: TimeSpan = .seconds(5)
+    package static var retryInterval: TimeSpan { .seconds(5) }
     /// Steps of the plots without requests wait for this many, so that an idle member leaves its disk alone.
-    package static let idleSteps: Int = 12
+    package static var idleSteps: Int { 12 }
     /// The time of a revision is kept to the second for this long. Most accidents are noticed by then.
-    package static let exactSeconds: Int64 = 1_800
+    package static var exactSeconds: Int64 { 1_800 }
     /// Then to the minute for this long, and to the hour afterwards.
-    package static let minuteSeconds: Int64 = 86_400
+    package static var minuteSeconds: Int64 { 86_400 }
     /// Times of revisions that stay when they are thinned out: over 30 days of a cluster that writes in every second.
-    package static let revisionMarks: Int = 4_096
+    package static var revisionMarks: Int { 4_096 }
     /// The newest revisions are dated this exactly, for at least this many steps with writes: almost three minutes under constant load.
-    package static let recentResolution: TimeSpan = .milliseconds(10)
-    package static let recentMarks: Int = 16_384
+    package static var recentResolution: TimeSpan { .milliseconds(10) }
+    package static var recentMarks: Int { 16_384 }
     /// A member whose timer of one second takes longer has stood still, and has not seen when the others wrote.
-    package static let standstill: TimeSpan = .seconds(3)
+    package static var standstill: TimeSpan { .seconds(3) }
     /// After a standstill or a time without a leader, a member dates no revisions for this long, while it catches up.
-    package static let catchUpTime: TimeSpan = .milliseconds(900)
+    package static var catchUpTime: TimeSpan { .milliseconds(900) }
     /// Requests for the revision of a moment that wait for other members. Anybody may ask.
-    package static let waitingLookups: Int = 16
+    package static var waitingLookups: Int { 16 }
   }
 }

@@ -2,8 +2,8 @@ extension Limits {
   /// Requests through libcurl, to discovery services and object stores.
   package enum Fetch {
     /// Time to connect. As etcd 3.4: v2discovery/discovery.go, newDiscovery.
-    package static let connectTimeout = TimeSpan.seconds(30)
+    package static var connectTimeout: TimeSpan { .seconds(30) }
     /// Redirects that one request follows. As etcd 3.4: client/client.go, DefaultCheckRedirect.
-    package static let redirects = 10
+    package static var redirects: Int { 10 }
   }
 }

@@ -2,81 +2,81 @@ extension Limits {
   /// The gRPC proxy (`etcd grpc-proxy`).
   package enum GRPCProxy {
     /// A call waits this long for a connection.
-    package static let connectWaitTime = TimeSpan.seconds(5)
+    package static var connectWaitTime: TimeSpan { .seconds(5) }
     /// The same while every endpoint has failed.
-    package static let outageWaitTime = TimeSpan.seconds(1)
+    package static var outageWaitTime: TimeSpan { .seconds(1) }
     /// Longest wait between attempts to connect to an endpoint. It is short, since many clients wait with the proxy.
-    package static let failureWait: TimeSpan = .seconds(2)
+    package static var failureWait: TimeSpan { .seconds(2) }
     /// A proxy with several members asks each this often whether it can serve.
-    package static let healthInterval: TimeSpan = .milliseconds(250)
+    package static var healthInterval: TimeSpan { .milliseconds(250) }
     /// A member that sends nothing for this long after that gets no new calls.
-    package static let silentTime: TimeSpan = .seconds(1)
+    package static var silentTime: TimeSpan { .seconds(1) }
     /// After this long without a leader or an answer its open calls end too, if another member serves. An election is shorter.
-    package static let unhealthyTime: TimeSpan = .seconds(2)
+    package static var unhealthyTime: TimeSpan { .seconds(2) }
     /// Calls to an endpoint that DNS no longer names may go on for this long. Streams shared by several callers move to
     /// another member at once.
-    package static let removedEndpointTime = TimeSpan.seconds(30)
+    package static var removedEndpointTime: TimeSpan { .seconds(30) }
     /// Attempts of a read whose reply was older than one before, and of a renewal whose member went away.
-    package static let readAttempts = 5
+    package static var readAttempts: Int { 5 }
     /// Wait before a broken stream of watches is opened again.
-    package static let streamRetryInterval = TimeSpan.milliseconds(100)
+    package static var streamRetryInterval: TimeSpan { .milliseconds(100) }
     /// A progress request without a reply for this long is repeated.
-    package static let progressReplyTime: TimeSpan = .milliseconds(500)
+    package static var progressReplyTime: TimeSpan { .milliseconds(500) }
     /// Progress requests of one stream that wait. Further ones share their replies.
-    package static let owedProgressReplies: Int = 1_024
+    package static var owedProgressReplies: Int { 1_024 }
     /// Wait before the proxy registers again (`--resolver-prefix`).
-    package static let registrationRetryInterval = TimeSpan.seconds(1)
+    package static var registrationRetryInterval: TimeSpan { .seconds(1) }
     /// Watches of one client stream. Another one is refused. A member bounds them by memory only.
-    package static let watchesPerStream = 100_000
+    package static var watchesPerStream: Int { 100_000 }
     /// Memory of a watch without its keys.
-    package static let watchOverheadBytes: Int = 256
+    package static var watchOverheadBytes: Int { 256 }
     /// A watch's keys count this many times: in the tables, and twice on their way to the member. So the proxy reaches its own
     /// memory limit before a member would end the stream that all clients share.
-    package static let watchKeyCopies: Int = 3
+    package static var watchKeyCopies: Int { 3 }
     /// Keys and range ends up to this size together may enter the tables of the cache and of leasing, which bound only their
     /// number of rows. Requests with longer ones go to a member.
-    package static let trackedKeyBytes: Int = 1_024
+    package static var trackedKeyBytes: Int { 1_024 }
     /// Leases with a renewal under way or remembered. A stream that renews another one ends.
-    package static let trackedLeases: Int = 500_000
+    package static var trackedLeases: Int { 500_000 }
     /// Memory of a renewal that waits for its reply.
-    package static let renewalBytes: Int = 128
+    package static var renewalBytes: Int { 128 }
     /// Time to fetch a member's metrics. Prometheus waits ten seconds, and the proxy's own must reach it in any case.
-    package static let scrapeTimeout: TimeSpan = .seconds(3)
+    package static var scrapeTimeout: TimeSpan { .seconds(3) }
     /// Largest page of a member's metrics. With `--metrics=extensive` it has less than a tenth of this.
-    package static let scrapeBytes: Int = 16 * 1024 * 1024
+    package static var scrapeBytes: Int { 16 * 1024 * 1024 }
     /// Scrapes that wait for one fetch, each with a copy of the proxy's own page.
-    package static let waitingScrapes: Int = 64
+    package static var waitingScrapes: Int { 64 }
     /// Events in one message to a client that accepts fragments. As etcd 3.4: `--max-request-bytes` and gRPC's
     /// overhead.
-    package static let fragmentBytes = 2 * 1024 * 1024
+    package static var fragmentBytes: Int { 2 * 1024 * 1024 }
     /// Keep-alives of one client stream without a reply. While there are more, the client is not read.
-    package static let keepAlivesPerStream = 1_024
+    package static var keepAlivesPerStream: Int { 1_024 }
     /// Leases whose last renewal is remembered, so that several clients share it. Renewals of others are forwarded one
     /// by one.
-    package static let rememberedLeases = 100_000
+    package static var rememberedLeases: Int { 100_000 }
     /// Cached replies. As etcd 3.4: proxy/grpcproxy/cache/store.go, DefaultMaxEntries.
-    package static let cachedReplies = 2_048
+    package static var cachedReplies: Int { 2_048 }
     /// Bytes of all cached replies.
-    package static let cachedBytes = 32 * 1024 * 1024
+    package static var cachedBytes: Int { 32 * 1024 * 1024 }
     /// Largest cached reply. Larger ones are fetched each time.
-    package static let cachedReplyBytes = 256 * 1024
+    package static var cachedReplyBytes: Int { 256 * 1024 }
     /// Ranges with cached replies. Each is watched at a member.
-    package static let cachedRanges = 1_024
+    package static var cachedRanges: Int { 1_024 }
     /// Ranges requested once. A range is watched and cached when it is requested again.
-    package static let rememberedRanges = 4_096
+    package static var rememberedRanges: Int { 4_096 }
     /// A cached reply is fetched anew after this time even if nothing changed, since the client's permissions may have.
-    package static let cacheTime = TimeSpan.seconds(10)
+    package static var cacheTime: TimeSpan { .seconds(10) }
     /// Interval between checks whether members still serve callers without a name. After authentication was enabled,
     /// such callers may get shared replies for this long. The check is one small read, and only runs while something is
     /// shared.
-    package static let accessCheckInterval = TimeSpan.milliseconds(500)
+    package static var accessCheckInterval: TimeSpan { .milliseconds(500) }
     /// A single endpoint is checked again this often: it may have become a proxy that leads back.
-    package static let loopCheckInterval = TimeSpan.seconds(30)
+    package static var loopCheckInterval: TimeSpan { .seconds(30) }
     /// The same after a check by a proxy that was not known.
-    package static let loopCheckPause = TimeSpan.seconds(1)
+    package static var loopCheckPause: TimeSpan { .seconds(1) }
     /// Proxies in front of this one that are named in these checks. A loop over further ones does not show.
-    package static let downstreamProxies = 100
+    package static var downstreamProxies: Int { 100 }
     /// They are forgotten after three checks have not come.
-    package static let downstreamProxyTime = TimeSpan.seconds(100)
+    package static var downstreamProxyTime: TimeSpan { .seconds(100) }
   }
 }

@@ -2,76 +2,76 @@ extension Limits {
   /// The mirror of a proxy (`--proxy-mirror`).
   package enum Mirror {
     /// Each further read of a confirmation delays the next one by this. So reads gather only above 10,000 a second.
-    package static let pausePerRead: TimeSpan = TimeSpan(nanoseconds: 100_000)
+    package static var pausePerRead: TimeSpan { TimeSpan(nanoseconds: 100_000) }
     /// The longest such delay, so that any number of linearizable reads costs the members 33 small
     /// reads a second: less than 2 % of a core for all of them together.
-    package static let confirmationInterval = TimeSpan.milliseconds(30)
+    package static var confirmationInterval: TimeSpan { .milliseconds(30) }
     /// After a pause, this much of that time is saved: 20 confirmations may follow each other at once.
-    package static let confirmationReserve = TimeSpan.milliseconds(600)
+    package static var confirmationReserve: TimeSpan { .milliseconds(600) }
     /// The leader is asked first, because any other member must ask it too. Without its reply for this long, another member is asked.
-    package static let leaderReplyTime = TimeSpan.milliseconds(300)
+    package static var leaderReplyTime: TimeSpan { .milliseconds(300) }
     /// Without reads, the mirror still confirms its state this often, so that it knows how old it is.
-    package static let idleConfirmationInterval = TimeSpan.seconds(1)
+    package static var idleConfirmationInterval: TimeSpan { .seconds(1) }
     /// A confirmation without a reply for this long has failed.
-    package static let confirmationTimeout = TimeSpan.seconds(2)
+    package static var confirmationTimeout: TimeSpan { .seconds(2) }
     /// A read that waited this long is passed on to a member.
-    package static let readWaitTime = TimeSpan.seconds(1)
+    package static var readWaitTime: TimeSpan { .seconds(1) }
     /// If changes are confirmed, and the watch stream brings nothing for this long, another member is watched.
-    package static let silentWatchTime = TimeSpan.seconds(3)
+    package static var silentWatchTime: TimeSpan { .seconds(3) }
     /// A progress request without a reply is repeated after this time. Go members ignore it while a watcher is behind.
-    package static let progressInterval = TimeSpan.milliseconds(100)
+    package static var progressInterval: TimeSpan { .milliseconds(100) }
     /// Pause before a failed page, watch or copy is tried again. It doubles with each failure up to the longest.
-    package static let shortestPause = TimeSpan.milliseconds(50)
-    package static let longestPause = TimeSpan.seconds(5)
+    package static var shortestPause: TimeSpan { .milliseconds(50) }
+    package static var longestPause: TimeSpan { .seconds(5) }
     /// Longest wait between attempts to connect to a member: the mirror is up to date within a second after an outage.
-    package static let failureWait: TimeSpan = .milliseconds(500)
+    package static var failureWait: TimeSpan { .milliseconds(500) }
     /// A call of the mirror that finds no connection for this long has failed.
-    package static let connectWaitTime = TimeSpan.milliseconds(500)
+    package static var connectWaitTime: TimeSpan { .milliseconds(500) }
     /// Interval of `Mirror.tick`.
-    package static let tickInterval = TimeSpan.milliseconds(50)
+    package static var tickInterval: TimeSpan { .milliseconds(50) }
     /// A page of a copy without a reply for this long has failed.
-    package static let pageTimeout = TimeSpan.seconds(10)
+    package static var pageTimeout: TimeSpan { .seconds(10) }
     /// The age of the state is stored this often, for a later process.
-    package static let ageInterval = TimeSpan.seconds(10)
+    package static var ageInterval: TimeSpan { .seconds(10) }
     /// Members are asked for their version this often: an upgrade may change what the mirror can do.
-    package static let versionInterval = TimeSpan.seconds(60)
+    package static var versionInterval: TimeSpan { .seconds(60) }
     /// Keys of the first page of a copy. Later ones have about `pageBytes`, and at most `pageKeys`: half a millisecond
     /// on the event loop.
-    package static let firstPageKeys: Int64 = 50
-    package static let pageKeys: Int64 = 1_000
-    package static let pageBytes = 512 * 1024
+    package static var firstPageKeys: Int64 { 50 }
+    package static var pageKeys: Int64 { 1_000 }
+    package static var pageBytes: Int { 512 * 1024 }
     /// A copy waits for the disk while it has more rows than this to write.
-    package static let unwrittenRows = 20_000
+    package static var unwrittenRows: Int { 20_000 }
     /// Keys of one copy. Their numbers have 31 bits.
-    package static let copiedKeys = Int(Int32.max)
+    package static var copiedKeys: Int { Int(Int32.max) }
     /// Events that wait until all mirrored ranges have reached their revision: more than one revision can have.
-    package static let pendingBytes = 256 * 1024 * 1024
+    package static var pendingBytes: Int { 256 * 1024 * 1024 }
     /// Rows are written to disk this often. A crash loses only what the cluster still has.
-    package static let commitInterval = TimeSpan.seconds(1)
-    package static let commitRows = 10_000
+    package static var commitInterval: TimeSpan { .seconds(1) }
+    package static var commitRows: Int { 10_000 }
     /// How long the mirror remembers past revisions, for watches and reads that begin there.
-    package static let historyTime = TimeSpan.seconds(300)
+    package static var historyTime: TimeSpan { .seconds(300) }
     /// The history is cut this often.
-    package static let historyStep = TimeSpan.seconds(30)
+    package static var historyStep: TimeSpan { .seconds(30) }
     /// Time for the removal of the history when the mirror needs too much space. If it still does then, it stops.
-    package static let historyDropTime = TimeSpan.seconds(2)
+    package static var historyDropTime: TimeSpan { .seconds(2) }
     /// A right that a member confirmed holds for this long. A right that is taken away loses its effect within a second.
-    package static let rightTime = TimeSpan.milliseconds(800)
+    package static var rightTime: TimeSpan { .milliseconds(800) }
     /// Rights that are remembered or requested. Reads that need a further one are passed on.
-    package static let rights = 65_536
+    package static var rights: Int { 65_536 }
     /// Bytes of the tokens and keys in each table of permissions. Reads that need more go to a member.
-    package static let rightsBytes: Int = 32 * 1024 * 1024
+    package static var rightsBytes: Int { 32 * 1024 * 1024 }
     /// Some changes of v2 keys have no event. If a confirmed index has not come after this time, it was such a change.
-    package static let eventWaitTime = TimeSpan.milliseconds(150)
+    package static var eventWaitTime: TimeSpan { .milliseconds(150) }
     /// The v2 tree is read anew at most this often, since it costs a member as much as reading each key.
-    package static let treeInterval = TimeSpan.seconds(5)
+    package static var treeInterval: TimeSpan { .seconds(5) }
     /// A larger v2 tree is not mirrored: reading the reply would hold the event loop for too long.
-    package static let treeBytes = 4 * 1024 * 1024
+    package static var treeBytes: Int { 4 * 1024 * 1024 }
     /// Without reads, the v2 tree is confirmed this often. Each time costs a Go member a small log entry.
-    package static let idleTreeInterval = TimeSpan.seconds(5)
+    package static var idleTreeInterval: TimeSpan { .seconds(5) }
     /// Pause after a failed call for v2 keys.
-    package static let treePause = TimeSpan.milliseconds(500)
+    package static var treePause: TimeSpan { .milliseconds(500) }
     /// Pause after members refused one: they do not serve the v2 API, or have its authentication enabled.
-    package static let refusalPause = TimeSpan.seconds(60)
+    package static var refusalPause: TimeSpan { .seconds(60) }
   }
 }

@@ -2,65 +2,65 @@ extension Limits {
   /// Other members, and the links to them.
   package enum Peer {
     /// Longest message on a stream. As etcd 3.4: rafthttp/msgappv2_codec.go (512 MB).
-    package static let frameBytes: UInt64 = 512 * 1024 * 1024
+    package static var frameBytes: UInt64 { 512 * 1024 * 1024 }
     /// Unsent output for one peer above which messages are dropped and the peer counts as unreachable. Raft sends again
     /// what is missing.
-    package static let outputBytes = 64 * 1024 * 1024
+    package static var outputBytes: Int { 64 * 1024 * 1024 }
     /// Interval between attempts to open a stream. As etcd 3.4: rafthttp/transport.go, DialRetryFrequency.
-    package static let dialInterval = TimeSpan.milliseconds(100)
+    package static var dialInterval: TimeSpan { .milliseconds(100) }
     /// Different reasons that are logged while no stream can be opened. A few tell an operator everything; some name a port that
     /// changes with every attempt.
-    package static let loggedFailures = 4
+    package static var loggedFailures: Int { 4 }
     /// Shortest interval between two warnings of one kind about refused or overloaded links, whose cause recurs many times a second.
-    package static let warningInterval: TimeSpan = .seconds(60)
+    package static var warningInterval: TimeSpan { .seconds(60) }
     /// If certificates do not match, the interval doubles up to this. Each attempt costs both sides a handshake, and
     /// only an operator can change the certificates.
-    package static let refusedDialInterval = TimeSpan.seconds(2)
+    package static var refusedDialInterval: TimeSpan { .seconds(2) }
     /// A link without input for this long is dropped. As etcd 3.4: rafthttp/peer.go, ConnReadTimeout.
-    package static let silenceTime = TimeSpan.seconds(5)
+    package static var silenceTime: TimeSpan { .seconds(5) }
     /// The other end sends a heartbeat three times as often. As etcd 3.4: rafthttp/stream.go, linkHeartbeatMessage.
-    package static let heartbeatInterval = TimeSpan.milliseconds(1_666)
+    package static var heartbeatInterval: TimeSpan { .milliseconds(1_666) }
     /// Without a stream, messages are posted one by one: at the same time, and waiting. As etcd 3.4:
     /// rafthttp/pipeline.go, connPerPipeline and pipelineBufSize.
-    package static let concurrentPosts = 4
-    package static let waitingPosts = 64
+    package static var concurrentPosts: Int { 4 }
+    package static var waitingPosts: Int { 64 }
     /// Time for the response to a posted message or a request.
-    package static let replyTimeout = TimeSpan.seconds(5)
+    package static var replyTimeout: TimeSpan { .seconds(5) }
     /// Idle connections kept for one address.
-    package static let idleConnections: Int = leaderConnections
+    package static var idleConnections: Int { leaderConnections }
     /// An idle connection is kept for this long: shorter than a member of 3.4 keeps it (five seconds), longer than the
     /// interval between two probes.
-    package static let idleTime = TimeSpan.milliseconds(4_500)
+    package static var idleTime: TimeSpan { .milliseconds(4_500) }
     /// Interval between probes of a link. As etcd 3.4: rafthttp/probing_status.go, proberInterval.
-    package static let probeInterval = TimeSpan.seconds(4)
+    package static var probeInterval: TimeSpan { .seconds(4) }
     /// Interval between reports about the probes, if they succeed and if they fail.
-    package static let probeReportInterval = TimeSpan.seconds(30)
-    package static let failedProbeReportInterval = TimeSpan.seconds(5)
+    package static var probeReportInterval: TimeSpan { .seconds(30) }
+    package static var failedProbeReportInterval: TimeSpan { .seconds(5) }
     /// Difference between two members' clocks that gets a warning.
-    package static let clockDifference = TimeSpan.seconds(1)
+    package static var clockDifference: TimeSpan { .seconds(1) }
     /// Requests to the leader at one time, each over a connection. Two followers stay within `Server.peerPortConnections`.
-    package static let leaderConnections: Int = 24
+    package static var leaderConnections: Int { 24 }
     /// Requests that wait for one of these connections. Further ones are tried again with the next tick.
-    package static let forwardedRequests = 1_024
+    package static var forwardedRequests: Int { 1_024 }
     /// The leader's reply, which may list all keys of a lease.
-    package static let leaderReplyBytes: Int = 256 * 1024 * 1024
+    package static var leaderReplyBytes: Int { 256 * 1024 * 1024 }
     /// A request that another member forwards: a lease to renew, a hash to compare.
-    package static let forwardedRequestBytes = 64 * 1024
+    package static var forwardedRequestBytes: Int { 64 * 1024 }
     /// A page that another member serves: a list of members, a version.
-    package static let pageBytes = 4 * 1024 * 1024
+    package static var pageBytes: Int { 4 * 1024 * 1024 }
     /// One posted message: an append has a megabyte at most, or one entry.
-    package static let postBytes = 64 * 1024 * 1024
+    package static var postBytes: Int { 64 * 1024 * 1024 }
     /// Snapshots sent to other members at one time. Each pins pages of the store. As etcd 3.4: etcdserver/raft.go,
     /// maxInFlightMsgSnap.
-    package static let snapshots = 16
+    package static var snapshots: Int { 16 }
     /// The receiver of a snapshot gets the time to save it at this rate, besides an election timeout.
-    package static let snapshotBytesPerSecond: Int = 5_000_000
+    package static var snapshotBytesPerSecond: Int { 5_000_000 }
     /// That timeout doubles with each snapshot that gets no answer, at most this often. So a slow disk gets its snapshot too.
-    package static let snapshotDoublings: Int = 10
+    package static var snapshotDoublings: Int { 10 }
     /// The message before a received store: the v2 tree as JSON.
-    package static let snapshotMessageBytes: UInt64 = 512 * 1024 * 1024
+    package static var snapshotMessageBytes: UInt64 { 512 * 1024 * 1024 }
     /// The log is not shortened for this long after a snapshot was sent, so that its receiver can go on from there. As
     /// etcd 3.4: etcdserver/server.go, releaseDelayAfterSnapshot.
-    package static let snapshotGraceTime = TimeSpan.seconds(30)
+    package static var snapshotGraceTime: TimeSpan { .seconds(30) }
   }
 }

@@ -3,31 +3,31 @@ extension Limits {
   package enum Raft {
     /// Encoded entries in one append message, and in one batch to apply. Large enough for a busy turn, small enough
     /// that a slow link shows progress. As etcd 3.4: etcdserver/raft.go, maxSizePerMsg.
-    package static let messageBytes = 1024 * 1024
+    package static var messageBytes: Int { 1024 * 1024 }
     /// Append messages to one follower without an acknowledgement. As etcd 3.4: etcdserver/raft.go, maxInflightMsgs.
-    package static let inflightMessages = 512
+    package static var inflightMessages: Int { 512 }
     /// Reads that wait for a quorum on the leader. A further one is refused and its member retries. A member has one
     /// pending at a time, so only a faulty one reaches this.
-    package static let pendingReads = 4_096
+    package static var pendingReads: Int { 4_096 }
     /// Payload that a leader accepts before any of it is committed. Above it, proposals are refused and clients retry.
     /// A stalled disk or a lost quorum then costs this much memory. etcd 3.4 has no bound.
-    package static let uncommittedBytes = 256 * 1024 * 1024
+    package static var uncommittedBytes: Int { 256 * 1024 * 1024 }
     /// Payload of one entry. With its frame it must fit into a record that the log can read back.
-    package static let entryBytes = Limits.WAL.recordBytes - 1024
+    package static var entryBytes: Int { Limits.WAL.recordBytes - 1024 }
     /// The list of unwritten entries keeps space for this many. After a burst it gives the rest back.
-    package static let spareEntries = 16_384
+    package static var spareEntries: Int { 16_384 }
     /// No cluster reaches this term or index: an election adds one to the term, an entry one to the index.
-    package static let term: UInt64 = 1 << 62
-    package static let index: UInt64 = 1 << 62
+    package static var term: UInt64 { 1 << 62 }
+    package static var index: UInt64 { 1 << 62 }
     /// A message may raise a member's term by this much: more elections than a cluster holds in sixty years. The log
     /// tells an entry from a state by its term: a term twice as far ahead must be a member's id.
-    package static let termLeap: UInt64 = 1 << 31
+    package static var termLeap: UInt64 { 1 << 31 }
     /// Members that a snapshot may name. Seven are advised.
-    package static let members = 1_000
+    package static var members: Int { 1_000 }
     /// Elections in a row without a leader that are logged in full. Split votes take two or three; more means that members are
     /// missing, and other lines name them.
-    package static let loggedCampaigns = 3
+    package static var loggedCampaigns: Int { 3 }
     /// Default of `--max-learners`. As etcd 3.4: membership/cluster.go, maxLearners.
-    package static let learners = 1
+    package static var learners: Int { 1 }
   }
 }

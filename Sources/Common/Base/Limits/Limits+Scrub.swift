@@ -2,17 +2,17 @@ extension Limits {
   /// How a member verifies its own files.
   package enum Scrub {
     /// Shortest pause between two scrubs of an idle member. A compaction or a suspicion ends the pause earlier.
-    package static let interval: TimeSpan = .seconds(5)
+    package static var interval: TimeSpan { .seconds(5) }
     /// Average rate at which scrubs read the store and the WAL. A store of 2 GB is verified every four minutes.
-    package static let bytesPerSecond: Int = 8 * 1024 * 1024
+    package static var bytesPerSecond: Int { 8 * 1024 * 1024 }
     /// Row checksums in one block of memory. Removing a row moves at most this many, 16 KiB.
-    package static let rowsPerBlock: Int = 1_024
+    package static var rowsPerBlock: Int { 1_024 }
     /// The WAL records an fsync after at least this many bytes. Each such record takes 16 bytes.
-    package static let syncMarkBytes: Int = 1_024
+    package static var syncMarkBytes: Int { 1_024 }
     /// A start searches for records behind the end of the WAL until it has seen this many zero bytes in a row. The rest of the file is
     /// preallocated space, and reading all of it would slow every start.
-    package static let holeBytes: Int = 512 * 1024
+    package static var holeBytes: Int { 512 * 1024 }
     /// Revisions that the log names when `--force-new-cluster` drops damaged rows.
-    package static let namedRows: Int = 20
+    package static var namedRows: Int { 20 }
   }
 }

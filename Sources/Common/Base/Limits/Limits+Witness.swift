@@ -2,22 +2,22 @@ extension Limits {
   /// A member that votes and keeps no keys, and the preferred leader.
   package enum Witness {
     /// Size of a file of its log: 25,000 entries without their data.
-    package static let segmentBytes: Int = 1_000_000
+    package static var segmentBytes: Int { 1_000_000 }
     /// Entries between two raft snapshots. They bound its memory and its log, at 40 bytes each.
-    package static let snapshotCount: Int = 20_000
+    package static var snapshotCount: Int { 20_000 }
     /// Files of the log and raft snapshots that it keeps. The older one serves if the newer snapshot is damaged.
-    package static let keptFiles: Int = 2
+    package static var keptFiles: Int { 2 }
     /// How often it removes old files and releases memory. Most of its memory is code that an election or a new link has touched once.
-    package static let cleanUpInterval: TimeSpan = .seconds(1)
+    package static var cleanUpInterval: TimeSpan { .seconds(1) }
     /// Appends that wait for their commit: several times the window of Go's leaders.
-    package static let delayedAppends: Int = 4_096
+    package static var delayedAppends: Int { 4_096 }
     /// While a leader of Go's needs the witness, appends wait for this many ticks, to see whether it still does. Writes wait as long.
-    package static let trialTicks: Int = 2
+    package static var trialTicks: Int { 2 }
     /// Election timeouts between two such trials.
-    package static let electionsBetweenTrials: Int = 5
+    package static var electionsBetweenTrials: Int { 5 }
     /// Election timeouts for which a member must keep up before it gets the leadership for its priority. It may be starting or flapping.
-    package static let levelElections: Int = 3
+    package static var levelElections: Int { 3 }
     /// Pause after a transfer of leadership, before the next one for a priority. Each delays writes a little.
-    package static let handOverPause: TimeSpan = .seconds(60)
+    package static var handOverPause: TimeSpan { .seconds(60) }
   }
 }

@@ -2,6 +2,8 @@
 ///
 /// Each group has a file of its own: `Limits.Watch` is in `Limits+Watch.swift`. A bound that a flag can set names the flag.
 ///
+/// Limits are computed properties. A new value for a `static let` would change the module's interface, and rebuild every module that imports it.
+///
 /// | group | bounds |
 /// |---|---|
 /// | `Server` | all connections of one process together: a member's, a proxy's |
