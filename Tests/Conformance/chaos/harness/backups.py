@@ -76,8 +76,8 @@ def identity(cluster):
 
 
 def history_flags(cluster):
-    """Clock jumps can make timelines appear to overlap, in which case the tools require a choice."""
-    history = any("clock_jump" in line for line in cluster.timeline) and identity(cluster)
+    """The tools require a choice if clock jumps make timelines appear to overlap, or if Go's restore has lost the link to the parent."""
+    history = re.search("clock_jump|two_tools", " ".join(cluster.timeline)) and identity(cluster)
     return ["--history", "%(system)s/%(timeline)s" % history] if history else []
 
 
