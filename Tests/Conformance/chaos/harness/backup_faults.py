@@ -41,7 +41,7 @@ def slow_multipart_upload(cluster, random):
     member = cluster.members[0]
     for number in range(18):
         cluster.wait("a large write", lambda: cluster.call(member, "KV/Put", key=b"large/%d" % number, value=bytes(10**6)))
-    cluster.bucket.completion_seconds = 40
+    cluster.bucket.completion_seconds = 50
     emptied_backup_target(cluster, random)
     cluster.bucket.completion_seconds = 0
     cluster.wait("a deletion", lambda: cluster.call(member, "KV/DeleteRange", key=b"large/", range_end=b"large0"))

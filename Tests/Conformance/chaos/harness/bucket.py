@@ -55,12 +55,12 @@ class Bucket(object_store.ObjectStore):
             raise object_store.Refusal(404, "NoSuchBucket", "The specified bucket does not exist")
 
     def listed(self, query):
-        after = query.get("continuation-token" if self.has_tokens else "marker", "")
+        after = bytes.fromhex(query.get("continuation-token", "")).decode() if self.has_tokens else query.get("marker", "")
         keys = sorted(key for key in self.objects if key.startswith(query["prefix"]) and key > after)
         page = keys[:max(NAMES_PER_PAGE, len(keys) // 4)]
         text = "".join("<Contents><Key>%s</Key><Size>%d</Size></Contents>" % (key, self.objects.path(key).stat().st_size) for key in page)
         if page != keys:
-            text += "<IsTruncated>true</IsTruncated>" + "<NextContinuationToken>%s</NextContinuationToken>" % page[-1] * self.has_tokens
+            text += "<IsTruncated>true</IsTruncated>" + "<NextContinuationToken>%s</NextContinuationToken>" % page[-1].encode().hex() * self.has_tokens
         return ("<ListBucketResult>%s</ListBucketResult>" % text.replace("'", "&#39;")).encode()
 
 
@@ -75,7 +75,7 @@ class Handler(object_store.Handler):
         self.send_header("Connection", "close")
         self.end_headers()
         with contextlib.suppress(ConnectionError):
-            for _ in range(store.completion_seconds):
-                time.sleep(1)
+            for _ in range(0, store.completion_seconds, 5):
+                time.sleep(5)
                 self.wfile.write(b" ")
             self.wfile.write(store.answer("POST", self.path, self.headers, body)[0])

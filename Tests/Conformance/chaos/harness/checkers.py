@@ -11,8 +11,11 @@ ENOUGH_ATTEMPTS = 5
 def watches(history):
     """Each response holds exactly the log's changes since the previous one, in whole revisions."""
     log = history.log
+    writes = [operation for operation in history.operations if operation.revision and linearizability.writes(operation)]
     for watch in history.watches:
         start = watch.start_revision
+        if skipped := next((write for write in writes if write.began > watch.created and write.revision < start), None):
+            yield "the watch at %s started at revision %d, and so skipped the later %s" % (watch.endpoint, start, skipped)
         for _, header_revision, pairs in watch.responses:
             end = pairs[-1].mod_revision if pairs else header_revision
             if end > log.revision:

@@ -145,6 +145,8 @@ class Watcher(Client):
     def record(self, watch, response):
         if response.created:
             self.is_created = True
+            if not watch.start_revision:
+                watch.created = time.monotonic()
             self.next_revision = watch.start_revision = watch.start_revision or response.header.revision + 1
             return
         if not self.is_created:

@@ -47,6 +47,8 @@ class Watch:
     endpoint: str
     start_revision: int
     responses: list = dataclasses.field(default_factory=list)
+    # When a watch of the current revision was confirmed.
+    created: float = math.inf
 
 
 @dataclasses.dataclass

@@ -14,6 +14,7 @@ def restore_snapshot(cluster, random, bumps=True, **options):
     if revision < acknowledged:
         raise Violation("backups", "%s acknowledged revision %d, and then saved a snapshot of revision %d" % (source, acknowledged, revision))
     cluster.wait_serving(source, key="undone")
+    cluster.write_many(source, 40)
     cluster.hold(3)
     log = finish_timeline(cluster, random)
     flags = ["--bump-revision", 10**6, "--mark-compacted"] if bumps else []
@@ -69,6 +70,9 @@ def restore(cluster, random, log, revision, command, stops_proxies=True, first_t
     # A stopped proxy then cannot recognize the restore by a revision that went backward, or by the version of a key.
     if stopped:
         cluster.write_many(cluster.members[0], log.revision - cluster.history.log.first_revision)
+    else:
+        # Mirrors reload their copies, and then serve the new watches themselves.
+        cluster.hold(6)
     for number in range(5):
         cluster.wait_serving(cluster.members[0], key="restored-%d" % number)
     resume(cluster)
