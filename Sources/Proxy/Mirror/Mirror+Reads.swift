@@ -147,7 +147,7 @@ extension Mirror {
 
   /// Gives up a confirmation without a reply, and a watch stream that does not bring what was confirmed.
   func checkConfirmation(now: Instant) {
-    reads.passOnLate(now: now)
+    reads.passOnLate(now: now, servesOutage: options.allowsDuringOutage(age: age(now: now)))
     if reads.number != nil, let since = reads.requestedAt, now - since > Limits.Mirror.confirmationTimeout {
       isClusterAway = true
       failConfirmation(now: now)

@@ -73,7 +73,7 @@ package final class V2Mirror {
     closeSilentWatch(now: now)
     if stream == nil, now >= nextStream { openWatch() }
     loadIfNeeded(now: now)
-    reads.passOnLate(now: now)
+    reads.passOnLate(now: now, servesOutage: options.allowsDuringOutage(age: age(now: now)))
     if let number = reads.number, let since = reads.requestedAt,
       now - since > Limits.Mirror.confirmationTimeout
     {

@@ -77,6 +77,8 @@ struct WaitingReads {
 
   mutating func failed(_ outcome: MirrorOutcome) {
     (number, target) = (nil, nil)
+    // Reads that arrive from now on get the old state at once, so earlier ones need not wait for another confirmation.
+    if outcome == .old { requested += exchange(&gathered, with: []) }
     settleRequested(outcome)
   }
 
@@ -111,8 +113,12 @@ struct WaitingReads {
   }
 
   /// Passes on what has waited for too long.
-  mutating func passOnLate(now: Instant) {
-    func isLate(_ read: Waiting) -> Bool { now - read.since > Limits.Mirror.readWaitTime }
+  ///
+  /// - Parameter servesOutage: reads get the old state if the confirmation fails. They then wait for its outcome, because a member that
+  ///   does not answer the confirmation would not answer them either.
+  mutating func passOnLate(now: Instant, servesOutage: Bool) {
+    let extra: TimeSpan = servesOutage && number != nil ? Limits.Mirror.confirmationTimeout : .zero
+    func isLate(_ read: Waiting) -> Bool { now - read.since > Limits.Mirror.readWaitTime + extra }
     guard requested.contains(where: isLate) || gathered.contains(where: isLate) else { return }
     for read in requested + gathered where isLate(read) { settled.append((read.reader, .passOn)) }
     requested.removeAll(where: isLate)

@@ -7,6 +7,7 @@ usage: mirror.py [part ...]
 """
 import http.client
 from support.clusters import *
+from support.damage import frozen
 from support.fronts import *
 
 need(OURS, "our etcd")
@@ -316,6 +317,22 @@ def v2_rights():
         member.kill()
 
 
+def silent_outage():
+    """The member stops answering but keeps its connections. The very first requests after that are served too."""
+    member = Server(OURS)
+    front = mirror(member.endpoint, "--stale", "always")
+    client = Client(front.endpoint)
+    client.call("KV/Put", key=b"k")
+    requests = {"read": lambda: keys(client, timeout=30).count == 1, "health check": lambda: fetch("http://%s/health" % front.endpoint)[0] == 200}
+    # After a pause, a read first waits for a check of the client's rights.
+    for name, pause in (("read", 0), ("read", 2), ("health check", 0)):
+        assert until(lambda: is_following(front), 60), front.tail()
+        wait_confirmed(front)
+        time.sleep(pause)
+        with frozen(member):
+            score.check("the first %s, after a pause of %d s" % (name, pause), requests[name](), front.tail())
+
+
 def returning():
     """Watches that went to a member during an outage return to the mirror, and miss no event."""
     member = Server(OURS)
@@ -339,5 +356,5 @@ def returning():
     score.check("returning: the member has one watcher again", member.watched(1), member.metric("etcd_debugging_mvcc_watcher_total"))
 
 
-PARTS = [reads, outage, returning, prefixes, rights, http_proxy, v2, v2_rights]
+PARTS = [reads, outage, silent_outage, returning, prefixes, rights, http_proxy, v2, v2_rights]
 score.run(PARTS)

@@ -114,8 +114,11 @@ final class GRPCProxy {
   /// A proxy that answers from its mirror during an outage stays healthy.
   func checkHealth(_ done: @escaping (Bool) -> Void) {
     if mirror?.isServingStale == true { return done(true) }
-    client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) {
-      done($0?.isLackOfRights ?? true)
+    client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) { [weak mirror] failure in
+      if failure?.isLackOfRights ?? true { return done(true) }
+      guard let mirror, mirror.answersDuringOutage else { return done(false) }
+      // The mirror may not have noticed the outage yet.
+      mirror.confirm(0, done)
     }
   }
 
