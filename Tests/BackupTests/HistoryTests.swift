@@ -157,6 +157,19 @@ private func refusal(_ body: () throws -> Any?) -> String {
     #expect(planner.plan.path == "c/m2/s" && planner.plan.borrowed.map(\.file.last) == [7, 8, 9])
   }
 
+  @Test(arguments: [9, 14] as [Int64])
+  func `members with the same log must reach the same revision`(revision: Int64) throws {
+    for folder in ["c/m1/s", "c/m2/s"] { try target.add(folder, history(10), 1...9, start: 0) }
+    var last = try #require(target.chains.first?.entries.last)
+    let content = target.files.removeValue(forKey: "c/m2/s/" + last.name)
+    last.revision = revision
+    target.files["c/m2/s/" + last.name] = content
+    let timeline = target.catalog.timelines[0]
+    let logs = LogComparison(timeline.chains, BackupReader(target), scratch: home.path)
+    let found = timeline.contradictions(of: try planner(.newest).plan, logs)
+    #expect(found.map { $0.contains("stores differ") } == (revision == 9 ? [] : [true]))
+  }
+
   @Test(arguments: [6, 8] as [Int64])
   func `another fork neither fills a gap nor replaces the wanted one`(end: Int64) throws {
     try target.add("c/m1/s", history(10), 1...end, start: 0)

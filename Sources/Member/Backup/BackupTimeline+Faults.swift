@@ -29,6 +29,15 @@ extension BackupTimeline {
     guard label != nil else { return [] }
     return chains.compactMap { chain in
       if logs.fork(plan.lastFolder, chain.path) != nil { return chain.forkText(plan.lastFolder) }
+      if let restored: BackupFile = plan.borrowed.last?.file ?? plan.entries.last,
+        let other: BackupFile = chain.entries.last, other.last >= restored.last,
+        other.revision < restored.revision,
+        logs.isShared(plan.lastFolder, chain.path, through: restored.last)
+      {
+        return
+          "\(plan.lastFolder) has revision \(restored.revision), but \(chain.path) reaches only revision \(other.revision) "
+          + "with the same log. The members' stores differ. Run `etcdctl doctor` to find the wrong one"
+      }
       // Retention may have removed all entries that could be compared.
       guard let end: BackupFile = chain.newestState.last,
         plan.end.revision > end.revision,

@@ -134,8 +134,8 @@ package struct RestorePlan: Sendable {
     if case .revision = moment { return nil }
     guard contradicts(other, at: moment) || other.contradicts(self, at: moment) else { return nil }
     return
-      "\(other.position(moment)), but \(position(moment)). A clock was wrong, or the cluster was set back. "
-      + "To restore the first, add its folder to --from"
+      "\(other.position(moment)), but \(position(moment)). A clock was wrong, or the cluster was set back, "
+      + "or the members' stores differ. To restore the first, add its folder to --from"
   }
 
   /// This chain has a lower revision than the other one, although its clock or its log says that it is not behind.
