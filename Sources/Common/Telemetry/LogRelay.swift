@@ -36,7 +36,7 @@ package final class LogRelay: @unchecked Sendable {
     mutex.deallocate()
   }
 
-  /// Call it before an event loop runs. Until then callers write their own lines, because startup needs a single-threaded process.
+  /// Until this call, callers write their own lines. The thread only writes lines, so startup may still change the environment.
   package func start() {
     if locked({ exchange(&isStarted, with: true) }) { return }
     _ = Thread(name: "etcd-log") { [writes] in

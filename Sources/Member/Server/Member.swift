@@ -135,7 +135,6 @@ final class Member {
   /// Runs the loop until the member has ended. Then ends the threads and closes the files.
   func run(_ wake: Wake) {
     loop.onTurnEnd = { [unowned self] in endTurn() }
-    LogRelay.shared.start()
     withExtendedLifetime(wake.watch(on: loop) { [unowned self] in handleWake() }) { loop.run() }
     for server in ports.servers { server.close() }
     housekeeping.stop()

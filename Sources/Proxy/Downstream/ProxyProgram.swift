@@ -39,7 +39,6 @@ package func runProgram(
     log(.notice, "received signal; shutting down", LogField("signal", signal))
     program.drain { loop.stop() }
   }
-  LogRelay.shared.start()
   loop.run()
   program.close()
   program.accessLog?.close()

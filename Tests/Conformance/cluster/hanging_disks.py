@@ -248,6 +248,11 @@ def blocked_log(score):
         cluster.await_links()
         score.equal("the leader serves while it cannot log the loss of a peer", member.call("KV/Put", key=b"a").header.raft_term, term)
         score.check("the lines arrive when the pipe is read", until(lambda: received.extend(pipe.read() or b"") or b"became inactive" in received))
+        while pipe.write(bytes(4096)) or pipe.write(bytes(1)):
+            pass
+        member.kill()
+        member.start()
+        score.equal("a member starts while it cannot log", member.call("KV/Range", key=b"a").count, 1)
         cluster.kill()
 
 

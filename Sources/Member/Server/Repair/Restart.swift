@@ -50,7 +50,7 @@ enum Restart {
   private static let programName: String = "MEMBER_PROGRAM_FD"
   private static var count: Int { ProcessEnvironment[countName].flatMap { Int($0) } ?? 0 }
 
-  /// The descriptor of the program's file; nil if it cannot be opened. Set by `takeReason`, before there are other threads.
+  /// The descriptor of the program's file; nil if it cannot be opened. Set by `takeReason`, before any thread can use it.
   private nonisolated(unsafe) static var program: Int32?
 
   /// The environment of the next program, without the reason. It is made on first use, when the member has read all its files.
@@ -64,7 +64,7 @@ enum Restart {
   }()
 
   /// Returns why the program was started again, or nil after an ordinary start, and records what the next restart needs. Call it once,
-  /// before the first thread starts and before the store is opened.
+  /// before any thread but the log's starts, and before the store is opened.
   static func takeReason() -> Reason? {
     defer { for name in [damageName, crashName, programName] { unsetenv(name) } }
     let reason: Reason? = Reason(damage: ProcessEnvironment[damageName], crash: ProcessEnvironment[crashName])
