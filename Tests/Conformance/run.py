@@ -197,7 +197,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     parallel, serial = select(options)
     with tempfile.NamedTemporaryFile("r", errors="replace") as checks:
-        os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets)
+        os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets, CONFORMANCE_SANITIZED="1" * options.sanitized)
         jobs = run(parallel, options.j, options) + run(serial, 1, options)
         is_complete = not (options.scripts or options.k or options.sanitized or options.budgets)
         uncovered = acceptance_rows.missing(checks.read().splitlines(), options.proof) if is_complete else []

@@ -143,7 +143,7 @@ def _(score):
                 [list(p) for p in theirs["raft.status"]["progress"].values()])
     score.equal("HTTP-09 descriptor limit", ours["file_descriptor_limit"], theirs["file_descriptor_limit"])
     score.equal("HTTP-09 cmdline", ours["cmdline"][0], OURS)
-    score.check("HTTP-09 memstats", 0 < ours["memstats"]["Alloc"] <= ours["memstats"]["Sys"] and set(ours["memstats"]) <= set(theirs["memstats"]), ours["memstats"])
+    score.memory("HTTP-09 memstats", 0 < ours["memstats"]["Alloc"] <= ours["memstats"]["Sys"] and set(ours["memstats"]) <= set(theirs["memstats"]), ours["memstats"])
     # The pages of 3.4.29, on both ports.
     for port in (pair.ours.client, pair.ours.ports["metrics"]):
         for path, text in (("/livez", "ok\n"), ("/readyz", "ok\n"), ("/livez?verbose", "[+]serializable_read ok\nok\n"),
@@ -513,7 +513,7 @@ def _(score):
                  "process_cpu_seconds_total", "process_open_fds", "os_fd_used", "process_resident_memory_bytes", "process_virtual_memory_bytes", "process_start_time_seconds",
                  "go_goroutines", "go_threads", "go_memstats_alloc_bytes", "go_memstats_sys_bytes", "etcd_debugging_mvcc_db_compaction_last", "etcd_network_client_connections",
                  "etcd_server_proposals_committed_total", "etcd_server_proposals_applied_total"):
-        score.check("%s says something" % name, value(name) > 0, value(name))
+        (score.memory if "memstats" in name else score.check)("%s says something" % name, value(name) > 0, value(name))
     for name in ("etcd_disk_wal_fsync_duration_seconds", "etcd_disk_wal_write_duration_seconds", "etcd_disk_backend_commit_duration_seconds"):
         score.check("%s is observed" % name, ours[name].values["_count", (), None] > 0)
     applied = {dict(labels)["op"] for suffix, labels, _ in ours["etcd_server_apply_duration_seconds"].values}

@@ -181,7 +181,7 @@ def part_memory():
         server.wait_ready()
         with open("/proc/%d/status" % server.process.pid) as f:
             locked = re.search(r"VmLck:\s+(\d+)", f.read())[1]
-        score.check("--memory-mlock locks memory", int(locked) > 0, locked)
+        score.memory("--memory-mlock locks memory", int(locked) > 0, locked)
     except AssertionError:
         score.check("--memory-mlock without the right to it", "capability IPC_LOCK" in server.tail(), server.tail())
     server.kill()

@@ -22,6 +22,8 @@ NEWER, NEWERCTL, NEWERUTL = originals.ETCD, originals.ETCDCTL, originals.ETCDUTL
 
 # Set by `run.py --budgets`, which runs one case at a time.
 IS_BENCHMARK = bool(os.environ.get("CONFORMANCE_BUDGETS"))
+# Set by `run.py --sanitized`. A sanitizer replaces the allocator, ignores mlock, and needs several times the memory.
+IS_SANITIZED = bool(os.environ.get("CONFORMANCE_SANITIZED"))
 
 _scratch = tempfile.mkdtemp(prefix="etcd-conformance-")
 _running = []
@@ -468,6 +470,11 @@ class Score:
     def budget(self, name, holds, detail=""):
         """A bound on time or speed. Only `make budgets` enforces it, because its result depends on what else the machine is doing."""
         if IS_BENCHMARK:
+            self.check(name, holds, detail)
+
+    def memory(self, name, holds, detail=""):
+        """A check of memory use, which means nothing under a sanitizer."""
+        if not IS_SANITIZED:
             self.check(name, holds, detail)
 
     def equal(self, name, ours, theirs):

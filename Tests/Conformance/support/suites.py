@@ -77,3 +77,5 @@ BUDGETS = [
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.
 UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages"]
+# This one deletes the running program, without whose symbols no suppression matches. `self_repair` covers the same restarts.
+UNSANITIZED += ["repair_restarts"]
