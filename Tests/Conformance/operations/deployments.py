@@ -14,7 +14,7 @@ import urllib.request
 from pathlib import Path
 
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, ClusterMember
-from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, free_port, message, need, run, scratch, until
+from support.lib import IS_SANITIZED, OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, free_port, message, need, run, scratch, until
 
 need(OURS, "our etcd")
 BINARIES: list[str] = [OURS] + [path for path in [os.environ.get("GO_ETCD_37")] if path]
@@ -185,6 +185,8 @@ class ServerWithoutProc(Server):
 
 
 def without_proc(score: Score) -> None:
+    if IS_SANITIZED:
+        return print("SKIPPED: AddressSanitizer cannot locate the stack without /proc")
     if run(WITHOUT_PROC + ["true"])[0] != 0:
         return print("SKIPPED: hiding /proc needs the permission to create a mount namespace")
     server, saved = ServerWithoutProc(OURS, flags=["--enable-pprof"]), scratch("snapshot")

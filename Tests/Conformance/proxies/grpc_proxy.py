@@ -331,7 +331,7 @@ def slow():
     for number in range(count):
         direct.call("KV/Put", key=b"s", value=b"%08d" % number + b"x" * size)
     score.equal("the quick one hears all", len(quick.events(count, 120)), count)
-    score.check("the slow one costs little memory", front.resident() - before < 24, (before, front.resident()))
+    score.memory("the slow one costs little memory", front.resident() - before < 24, (before, front.resident()))
     got = []
     for reply in call:
         got += [int(event.kv.value[:8]) for event in reply.events]

@@ -1097,7 +1097,7 @@ def limits():
             peak = max(peak, p.rss())
     reply, _ = read_reply(s)
     score.check("a body of 200 MB passes", reply.status == 200 and taken[0] == size, (reply.line, taken))
-    score.check("and is not gathered", peak - before < 24, (before, peak))
+    score.memory("and is not gathered", peak - before < 24, (before, peak))
     s.close()
     fake.close()
     p.kill()
@@ -1219,7 +1219,7 @@ def idle_watches(count):
         read_head(s)
     score.check("%d idle watches of v2" % plain_count, v2_proxy.metric("etcd_proxy_requests_under_way") == plain_count)
     each = (v2_proxy.rss() - before) * 1024 / plain_count
-    score.check("they cost little memory each", each < 64, "%.1f KiB" % each)
+    score.memory("they cost little memory each", each < 64, "%.1f KiB" % each)
     ask(v2_proxy.port, "PUT", "/v2/keys/idle/0", b"value=1", FORM)
     data = b""
     while b'"value":"1"' not in data:
@@ -1248,7 +1248,7 @@ def idle_watches(count):
         assert next(stream).created
     score.check("%d idle watch streams of v3" % streams, until(lambda: p.metric("etcd_proxy_requests_under_way") == streams))
     each = (p.rss() - before) * 1024 / streams
-    score.check("they cost little memory each", each < 24, "%.1f KiB" % each)
+    score.memory("they cost little memory each", each < 24, "%.1f KiB" % each)
     writer = Client(p.endpoint)
     writer.call("KV/Put", key=b"idle", value=b"1")
     heard = sum(next(stream).events[0].kv.value == b"1" for stream, _ in open_streams)

@@ -191,14 +191,14 @@ def forwarding():
     except OSError:
         pass
     score.check("a reader that stands still holds its writer", sent < (64 << 20), sent)
-    score.check("and costs no memory", front.resident() - before < 4, (before, front.resident()))
+    score.memory("and costs no memory", front.resident() - before < 4, (before, front.resident()))
     slow.close()
     idle = [socket.create_connection(("127.0.0.1", front.port)) for _ in range(500)]
     for s in idle:
         s.settimeout(30)
         s.sendall(b"y")
     joined = sum(s.recv(1) == b"y" for s in idle)
-    score.check("500 idle connections cost less than 4 MiB", front.resident() - before < 4, (before, front.resident()))
+    score.memory("500 idle connections cost less than 4 MiB", front.resident() - before < 4, (before, front.resident()))
     score.check("all of them are joined", joined == 500 and ask(front.port) == b"x")
     for s in idle:
         s.close()
