@@ -57,6 +57,8 @@ extension World {
     let others: [Host] = hosts.filter { $0 !== host && voters.contains($0.record.id.rawValue) }
     if others.count(where: { !$0.isWitness }) >= quorum { return true }
     guard others.count >= quorum, let witness: Host = others.first(where: \.isWitness) else { return false }
+    // A witness with an empty directory does not vote until the data members have elected a leader (docs/history.md).
+    guard witness.savedRecord?.history != nil else { return false }
     // The witness votes only for a member that has all its entries.
     return others.contains { other in
       guard !other.isWitness, let node: Node = other.member?.node else { return false }
