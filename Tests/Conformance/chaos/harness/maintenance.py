@@ -31,7 +31,9 @@ def defragment(cluster, random):
 
 
 def move_leader(cluster, random):
-    for target in random.choices(cluster.data_members, k=3):
+    # A transfer to a member with priority 0 is refused.
+    targets = [member for member in cluster.data_members if "--leader-priority 0" not in " ".join(member.flags)]
+    for target in random.choices(targets, k=3):
         cluster.note("  to %s" % target)
         cluster.wait("a leadership transfer", lambda: cluster.call(cluster.leader(), "Maintenance/MoveLeader",
                                                                    targetID=cluster.status(target).header.member_id))
