@@ -1,4 +1,5 @@
 """Accidents at the backup target. Lasting damage is done to a copy, so that later steps can still restore every revision."""
+import collections
 import contextlib
 import os
 import pathlib
@@ -90,11 +91,12 @@ def exclusive_access(cluster):
 
 def copy_of_target(cluster):
     """A copy of the target, and a revision that the backups of each member contain."""
-    revision = cluster.wait_serving(cluster.members[0])
-    cluster.wait("the events up to revision %d" % revision, lambda: cluster.history.log.revision >= revision, "watches")
+    # A revision needs a few attempts to reach the target. It never does if it falls into a gap that an earlier fault has caused.
+    recent = collections.deque(maxlen=5)
 
     def attempt():
-        copy = pathlib.Path(scratch("copy"))
+        recent.append(cluster.history.log.revision)
+        copy, revision = pathlib.Path(scratch("copy")), recent[0]
         try:
             shutil.copytree(cluster.backup_folder, copy)
         except shutil.Error as error:
@@ -103,5 +105,5 @@ def copy_of_target(cluster):
             alone = scratch("copy")
             shutil.copytree(copy, alone, ignore=lambda place, names: set(names) - {member.name} if pathlib.Path(place).parent == copy else [])
             backups.restore_alone(cluster, revision, alone)
-        return copy
-    return cluster.wait("each member's backup of revision %d" % revision, attempt, "backups", pause_seconds=4), revision
+        return copy, revision
+    return cluster.wait("a revision in every member's backups", attempt, "backups", pause_seconds=4)
