@@ -73,6 +73,17 @@ def every_page():
             score.equal("%s: %s %s" % (name, path, body), ask(front.port, "POST", path, json.dumps(body).encode()).status, status)
 
 
+def inspected_bodies():
+    """A JSON request that the proxy has read to check it reaches the member with its body."""
+    member = Server(OURS)
+    Client(member.endpoint).call("KV/Put", key=b"k", value=b"value")
+    others = {"gRPC proxy %s" % flags: proxy(OURS, member.endpoint, "--readonly", *flags) for flags in ([], ["--mirror", "other/", "--data-dir", scratch("p")])}
+    for name, front in (fronts(member) | others).items():
+        reply = ask(front.port, "POST", "/v3/kv/txn", b'{"success": [{"request_range": {"key": "aw=="}}]}')
+        score.check(name + ": a transaction", base64.b64encode(b"value") in reply.body, reply.body)
+        score.equal(name + ": the alarms", ask(front.port, "POST", "/v3/maintenance/alarm", b'{"action": "GET"}').status, 200)
+
+
 def websockets():
     for binary in (OURS, GO):
         member = Server(binary)
@@ -124,4 +135,4 @@ def tools():
         score.check("%s: none without a token" % name, b'"dg=="' not in ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}').body)
 
 
-score.run([every_call, every_page, websockets, tools])
+score.run([every_call, every_page, inspected_bodies, websockets, tools])

@@ -20,7 +20,7 @@ final class ConsoleForwarding: ProxyPart {
   }
 
   /// The page itself, the state of the members, and calls of the JSON gateway.
-  private static func isWanted(_ exchange: Exchange) -> Bool {
+  static func isWanted(_ exchange: Exchange) -> Bool {
     if exchange.method == .post || exchange.opensWebSocket { return exchange.target.starts(with: gateway) }
     guard exchange.method == .get || exchange.method == .head else { return false }
     return exchange.target == root || exchange.target.starts(with: console)

@@ -112,7 +112,12 @@ final class GRPCProxyDispatcher: ProxyPart {
   }
 
   override func requestBegan(_ exchange: Exchange, body: Bytes) {
-    if !exchange.isGRPC, json == nil, let forwarder { return forwarder.requestBegan(exchange, body: body) }
+    // The forwarder must get the body with the request. Otherwise it takes a complete request for one without a body.
+    if !exchange.isGRPC, json == nil,
+      forwarder != nil || proxy.forwarder.hasConsole && ConsoleForwarding.isWanted(exchange)
+    {
+      return proxy.forwarder.requestBegan(exchange, body: body)
+    }
     guard exchange.isGRPC, let method = routes[Key(exchange.target)], method.service != KVService.name else {
       return super.requestBegan(exchange, body: body)
     }

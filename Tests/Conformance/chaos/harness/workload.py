@@ -15,10 +15,13 @@ def read_all(cluster, member):
 
 
 def read_everywhere(cluster):
+    """Clients tolerate errors, so only this shows that each endpoint serves both protocols."""
     for endpoint in cluster.endpoints:
         if not endpoint.is_leasing:
             with Connection(endpoint, timeout=10) as connection:
                 cluster.wait("a read at %s" % endpoint, lambda: connection.perform(cluster.history, Operation([Get(PREFIX)])))
+                steps = [Get(PREFIX + "probe"), Get(PREFIX + "guarded")]
+                cluster.wait("a JSON transaction at %s" % endpoint, lambda: connection.perform(cluster.history, Operation(steps), as_json=True))
 
 
 def begin_history(cluster):
