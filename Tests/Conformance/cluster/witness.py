@@ -572,9 +572,14 @@ def with_a_million_keys(binary):
 
 def costs(score):
     """The witness of a million keys and 10,000 writes a second."""
-    rate, memory, disk, share = measured("the usual state", *with_a_million_keys(OURS))
+    cluster, leader = with_a_million_keys(OURS)
+    rate, memory, disk, share = measured("the usual state", cluster, leader)
+    with open("/proc/%d/status" % cluster.witness.process.pid) as status:
+        anonymous = next(int(line.split()[1]) for line in status if line.startswith("RssAnon")) * 1024 / 1e6
     score.budget("10,000 writes a second", rate >= 10_000, rate)
-    score.check("at most 16 MB of memory", memory <= 16, memory)
+    score.check("at most 7 MB of memory besides the program's code", anonymous <= 7, anonymous)
+    # The kernel maps cached code around each page fault, so the total varies by 2 MB between runs.
+    score.budget("at most 16 MB of memory", memory <= 16, memory)
     score.check("at most 10 MB of disk", disk <= 10, disk)
     score.budget("at most 5 % of a core", share <= 5, share)
 
