@@ -117,12 +117,12 @@ ifneq ($(if $(ONLY),$(UNIT_TARGETS),all),)
 	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '✘' $(UNIT_LOG); exit 1; }
 	@grep -a -e '➜' -e 'Test run with' $(UNIT_LOG)
 else
-	@echo 'No unit test has "$(ONLY)" in its name.'
+	@echo 'No unit test has "$(ONLY)" in its name.'; $(if $(filter conformance,$(MAKECMDGOALS)),,false)
 endif
 
 conformance: debug
 	SWIFT_ETCD=$(CURDIR)/$(DEBUG_PROGRAMS)/etcd SWIFT_ETCDCTL=$(CURDIR)/$(DEBUG_PROGRAMS)/etcdctl \
-	  $(PYTHON) Tests/Conformance/run.py $(if $(ONLY),-k '$(ONLY)')
+	  $(PYTHON) Tests/Conformance/run.py $(if $(ONLY),-k '$(ONLY)') $(if $(and $(UNIT_TARGETS),$(filter unit,$(MAKECMDGOALS))),--allow-empty)
 
 # Whole clusters in simulated time, under faults; a failing seed prints how to see it again. A simulator has one thread.
 simulate: libraries

@@ -11,7 +11,8 @@ usage: run.py [--proof | --sanitized | --budgets] [-k WORD] [-j COUNT] [-v] [SCR
   SCRIPT       all of this script, also its part of --proof: `auth`
   FOLDER       all scripts of this folder: `storage`
 
-A scenario fails if a check fails, if its process fails, or if it reports neither a check nor a reason to be skipped.
+A scenario fails if a check fails, if its process fails, or if it reports neither a check nor a reason to be skipped. A run without any
+scenario fails too, unless it has --allow-empty.
 """
 import argparse, concurrent.futures, glob, os, re, resource, signal, subprocess, sys, tempfile, threading, time
 from support import acceptance_rows, originals
@@ -190,12 +191,15 @@ def main():
         suite.add_argument(name, action="store_true")
     parser.add_argument("-k", action="append", default=[], metavar="WORD", type=str.lower)
     parser.add_argument("-j", type=int, default=SIDE_BY_SIDE, metavar="COUNT")
+    parser.add_argument("--allow-empty", action="store_true")
     parser.add_argument("-v", action="store_true")
     parser.add_argument("scripts", nargs="*", metavar="SCRIPT")
     options = parser.parse_args()
     began = time.time()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     parallel, serial = select(options)
+    if not (parallel or serial or options.allow_empty):
+        sys.exit("FAILED: no scenario matches")
     with tempfile.NamedTemporaryFile("r", errors="replace") as checks:
         os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets, CONFORMANCE_SANITIZED="1" * options.sanitized)
         jobs = run(parallel, options.j, options) + run(serial, 1, options)

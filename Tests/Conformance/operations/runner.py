@@ -11,7 +11,7 @@ from support.lib import HERE, Score, run, scratch
 PASSES = 'print("stand_in: 30 passed, 0 failed")'
 
 
-def verdict(script, uncovered=()):
+def verdict(script, uncovered=(), arguments=()):
     """The runner's exit code and last line."""
     root = pathlib.Path(scratch("suite"))
     files = {"cases/stand_in.py": script,
@@ -21,7 +21,7 @@ def verdict(script, uncovered=()):
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
-    code, out, err = run([sys.executable, shutil.copy(HERE + "/../run.py", root)], timeout=120)
+    code, out, err = run([sys.executable, shutil.copy(HERE + "/../run.py", root), *arguments], timeout=120)
     return code, (out + err).splitlines()[-1]
 
 
@@ -39,6 +39,7 @@ def failing(score):
     for name, script in scripts.items():
         score.equal("a scenario that %s fails the run" % name, verdict(script), (1, "scenarios: 0 passed, 1 failed, 0 skipped"))
     score.equal("an acceptance row without a check fails the run", verdict(PASSES, ["some row"])[0], 1)
+    score.equal("a word that selects nothing fails the run", verdict("", arguments=["-k", "typo"]), (1, "FAILED: no scenario matches"))
 
 
 Score("runner").run([passing, failing])
