@@ -132,6 +132,14 @@ import Wire
     #expect(reason == "the leader changed")
   }
 
+  @Test(arguments: ["/leases", "/leases/internal", "/leases/batch", "/members/promote/1"])
+  func `a request for the leader of another cluster is refused`(path: String) throws {
+    let bench = try PeerBench()
+    #expect(
+      MemoryClient(bench.two.handler).request("POST", path, ["x-etcd-cluster-id: 8"], body: [8, 1]).status
+        == 421)
+  }
+
   @Test(arguments: [
     ("GET", "/raft", "", 405), ("POST", "/raft", "origin: http://a", 403), ("POST", "/raft", "", 400),
     ("POST", "/raft/snapshot", "", 400), ("GET", "/raft/stream/message/99", "", 404),

@@ -61,6 +61,13 @@ package final class PeerPortHandler: ExchangeHandler {
     if exchange.method == .post, exchange.headers.contains("origin") {
       return refuse(exchange, 403, "Forbidden")
     }
+    // A follower of another cluster may still have its leader at this address, and would tell clients that their leases are gone.
+    // Go members do not name their cluster here. The status is not 412, which in a promotion means that the learner is behind.
+    if PeerLeaseHandler.paths.contains(path) || path.hasPrefix("/members/promote/"),
+      exchange.headers.contains("x-etcd-cluster-id"), !identity.isOfCluster(exchange.headers)
+    {
+      return refuse(exchange, 421, "cluster ID mismatch")
+    }
     if path.hasPrefix("/raft/stream/") {
       openStream(
         exchange,
