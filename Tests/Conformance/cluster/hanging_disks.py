@@ -229,6 +229,12 @@ def silent_behind_gateway(score):
     cluster.kill()
 
 
+def fill_pipe(pipe):
+    # The single bytes fill the last page.
+    while pipe.write(bytes(4096)) or pipe.write(bytes(1)):
+        pass
+
+
 def blocked_log(score):
     """The leader logs to a full pipe, which blocks a write as a hanging disk does."""
     cluster, path = Cluster([OURS] * 3, STEADY), scratch("pipe")
@@ -241,15 +247,12 @@ def blocked_log(score):
         cluster.await_links()
         term, received = member.status().raftTerm, bytearray()
         pipe.read()
-        # The single bytes fill the last page.
-        while pipe.write(bytes(4096)) or pipe.write(bytes(1)):
-            pass
+        fill_pipe(pipe)
         lost.kill()
         cluster.await_links()
         score.equal("the leader serves while it cannot log the loss of a peer", member.call("KV/Put", key=b"a").header.raft_term, term)
         score.check("the lines arrive when the pipe is read", until(lambda: received.extend(pipe.read() or b"") or b"became inactive" in received))
-        while pipe.write(bytes(4096)) or pipe.write(bytes(1)):
-            pass
+        fill_pipe(pipe)
         member.kill()
         member.start()
         score.equal("a member starts while it cannot log", member.call("KV/Range", key=b"a").count, 1)

@@ -19,7 +19,7 @@ import sys
 import threading
 import time
 
-from support import bulk, fronts, pki
+from support import bulk, fronts, pki, sizes
 from support.clusters import PATIENT_ETCDCTL, SLOWNESS, STEADY, STEADY_UNLESS_TIMED, ClusterMember, put_many
 from support.lib import GO, NEWER, NEWERCTL, OURCTL, OURS, OURUTL, Client, Score, grpc_options, message, need, need_newer, pb, resident, run, scratch, until
 from support.proxies import Proxy, ask
@@ -574,8 +574,7 @@ def costs(score):
     """The witness of a million keys and 10,000 writes a second."""
     cluster, leader = with_a_million_keys(OURS)
     rate, memory, disk, share = measured("the usual state", cluster, leader)
-    with open("/proc/%d/status" % cluster.witness.process.pid) as status:
-        anonymous = next(int(line.split()[1]) for line in status if line.startswith("RssAnon")) * 1024 / 1e6
+    anonymous = sizes.anonymous(cluster.witness) / 1e6
     score.budget("10,000 writes a second", rate >= 10_000, rate)
     score.check("at most 7 MB of memory besides the program's code", anonymous <= 7, anonymous)
     # The kernel maps cached code around each page fault, so the total varies by 2 MB between runs.
