@@ -14,6 +14,8 @@ SPARE = {"key": b"spare/", "range_end": b"spare0"}
 def refused_transaction(cluster, random):
     """A transaction writes, and then reads a compacted revision. The write must not appear, even on a member that replays the log later."""
     key, member = (PREFIX + "refused").encode(), cluster.members[0]
+    # The compaction may stay ten revisions behind, and must remove revision 1.
+    cluster.wait("twelve revisions", lambda: cluster.history.log.revision >= 12)
     maintenance.compact_at(cluster, random, member)
 
     def is_refused():
