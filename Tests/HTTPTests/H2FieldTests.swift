@@ -108,6 +108,16 @@ private struct Greeted {
       ("length '\($0)'", get + [("content-length", $0)])
     } + [("two lengths", get + [("content-length", "0"), ("content-length", "0")])]
 
+  @Test(arguments: [(2, false), (65_535, false), (65_536, true)])
+  func `an early response resets the stream only if a long body is outstanding`(length: Int, isReset: Bool) {
+    let bench = Bench(.http2)
+    bench.recorder.began = { $0.respond(400) }
+    let head = block(get.with(":method", "POST") + [("content-length", "\(length)")])
+    let sent = frames(
+      bench.feed(preface + frame(4, 0, 0) + frame(1, 4, 1, head)) + bench.feed(frame(0, 0, 1, [1, 2])))
+    #expect(sent.contains { $0.type == 1 } && sent.contains { $0.type == 3 } == isReset)
+  }
+
   @Test(arguments: malformed.indices)
   func `a malformed head is reset unheard, and the connection lives on`(index: Int) {
     let (name, fields) = Self.malformed[index]

@@ -521,7 +521,8 @@ def raw(path, body=b"", method="POST", headers=(("content-type", "application/gr
             words += ["-H", "%s: %s" % (name, value)]
         if method != "GET":
             words += ["--data-binary", "@-"]
-        for attempt in range(25):  # a server that answers before the body has come resets the stream, and curl may see that first
+        # Go etcd resets the stream when it answers before the body has arrived, and curl may see that first.
+        for attempt in range(1 if side.server.binary == OURS else 25):
             done = subprocess.run(words, input=body, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
             text = done.stdout.decode("latin-1")
             if done.returncode != 92 or text:

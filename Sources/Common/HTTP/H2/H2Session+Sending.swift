@@ -172,8 +172,10 @@ extension H2Session {
     if stream.didReceiveAll {
       queues.ended.append(stream)
     } else if role == .server {
-      // The reply is complete before the request: tell the client to stop sending (RFC 9113, 8.1).
-      writeReset(stream.id, .noError)
+      // The reply is complete before the request: tell the client to stop sending (RFC 9113, 8.1). Curl 7.88 then discards the reply, so
+      // a short body of known length is left to arrive and is ignored. It fits the protocol's initial window, and cannot block the client.
+      let isShort = stream.h2.bodyRemaining >= 0 && stream.h2.bodyRemaining <= 65_535 - stream.receivedBytes
+      if isShort { numbers.noteReset(stream.id) } else { writeReset(stream.id, .noError) }
       stream.h2.isResetting = true
       queues.ended.append(stream)
     }
