@@ -13,6 +13,7 @@ SEEDS ?= 30001-30600
 # Those with proxies that mirror the keys. Ten thousand take about ten minutes.
 PROXY_SEEDS ?= 1-1000
 ACCIDENT_SEEDS ?= 1-150
+JOIN_SEEDS ?= 1-200
 SECONDS ?=
 MINUTES ?= 1
 # `make chaos CHAOS='--seed 7'` repeats a seed.
@@ -130,6 +131,7 @@ simulate: libraries
 	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(MINUTES),\
 	  $(SIMULATE) --scenes --seeds 1-40 --minutes 2 && $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5 && \
 	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
+	SIMULATOR=simulate-join Tests/Simulate/run.sh --seeds $(JOIN_SEEDS)
 
 # Every mistake of Tests/Simulate/Mutations must be found by the simulator, and nothing without them.
 mutants: libraries
@@ -157,6 +159,7 @@ release-check:
 	$(MAKE) chaos CHAOS='old_ --fixed --jobs 2'
 	$(MAKE) chaos CHAOS='--minutes 180 --jobs 2'
 	$(PYTHON) Tests/Conformance/storage/backups.py long
+	$(PYTHON) Tests/Conformance/discovery/join.py ten_generations
 	$(PYTHON) Tests/Conformance/versions/end_to_end.py
 
 bench: budgets

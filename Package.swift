@@ -33,7 +33,7 @@ let awaited: Set<String> = ["Base", "Wire", "Server"]
 /// Reads and writes of keys do not pass these modules, so they are optimised for size.
 let cold: Set<String> = [
   "Config", "Diagnosis", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages", "CLI", "OfflineCommands",
-  "V2Commands", "V3Commands",
+  "V2Commands", "V3Commands", "Join", "JoinHost",
 ]
 
 func module(_ name: String, _ path: String, uses: [String] = [], exclude: [String] = []) -> Target {
@@ -171,13 +171,21 @@ let package = Package(
         "Base", "Wire", "Config", "Event", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine",
         "Replica", "Monitoring", "Peers", "Recovery", "Diagnosis", "CShim",
       ]),
+    module("Join", "Member/Join", uses: ["Base", "Diagnosis"]),
+    module(
+      "JoinHost", "Member/JoinHost",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
+        "Discovery", "Raft", "Storage", "StateMachine", "Recovery", "Replica", "Backup", "Monitoring",
+        "Interfaces", "Peers", "Bootstrap", "Join",
+      ]),
     module(
       "Server", "Member/Server",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
         "Monitoring",
-        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "CShim",
+        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "JoinHost", "CShim",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
@@ -207,7 +215,7 @@ let package = Package(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "TCPGateway", "Proxy",
+        "JoinHost", "TCPGateway", "Proxy",
       ]),
     module(
       "CLI", "Member/Tools/CLI",
@@ -258,6 +266,7 @@ let package = Package(
     support("MemoryNetwork", uses: ["Base", "Event", "HTTP"]),
     support("MemoryStore", uses: ["Base", "Storage"]),
     tests("BackupTests", uses: ["Base", "Platform", "Wire", "Diagnosis", "Storage", "Backup"]),
+    tests("JoinTests", uses: ["Base", "Diagnosis", "Join"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Checksums", "Storage", "MemoryStore"]),
     tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
@@ -348,6 +357,9 @@ let package = Package(
       ],
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),
+    .executableTarget(
+      name: "simulate-join", dependencies: ["Base", "Join"], path: "Tests/SimulateJoin", swiftSettings: settings
+    ),
   ],
   swiftLanguageModes: [.v6]
 )

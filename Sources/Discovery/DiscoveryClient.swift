@@ -36,7 +36,7 @@ struct DiscoveryClient {
   }
 
   /// As etcd 3.4: v2discovery/discovery.go, newProxyFunc.
-  private static func proxyURL(_ text: String) throws(DiscoveryFailure) -> String {
+  static func proxyURL(_ text: String) throws(DiscoveryFailure) -> String {
     if text.isEmpty { return "" }
     let url = text.lowercased().hasPrefix("http") && text.contains("://") ? text : "http://" + text
     let host = url.drop { $0 != "/" }.dropFirst(2).prefix { $0 != "/" }

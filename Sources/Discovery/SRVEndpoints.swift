@@ -19,8 +19,8 @@ package struct SRVEndpoints: Hashable, Sendable {
     /// Share of the clients among endpoints of the same priority. If all are 0, the shares are equal.
     package var weight: UInt16 = 0
     /// `https://host:port`.
-    package var url: String { "\(isSecure ? "https" : "http")://\(host):\(port)" }
-    package var authority: String { "\(host):\(port)" }
+    package var url: String { "\(isSecure ? "https" : "http")://\(authority)" }
+    package var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
   }
 
   /// TLS endpoints first, then by priority.

@@ -120,6 +120,27 @@ import Wire
     #expect(bench.wait { ttls != nil } && ttls == [60, 0])
   }
 
+  @Test func `nothing is forwarded to a leader's address that has no stream`() throws {
+    let bench = try PeerBench(secondCluster: 8)
+    bench.two.network.linkPeers()
+    bench.two.state.leaderID = 1
+    var reason: String?
+    bench.two.network.leader.call(LeaderPost(path: "/leases")) {
+      if case .noAnswer(let text) = $0 { reason = text }
+    }
+    #expect(reason == "no leader")
+  }
+
+  @Test(arguments: [("http://127.0.0.1:1", 204), ("http://clone:1", 412)])
+  func `only the known holder of a member ID may send messages`(url: String, status: Int) throws {
+    let bench = try PeerBench()
+    bench.two.network.setHolders([MemberID(1): ["http://127.0.0.1:1"]])
+    let fields = ["x-etcd-cluster-id: 7", "x-server-version: 3.5.0", "x-server-from: 1", "x-peerurls: " + url]
+    #expect(
+      MemoryClient(bench.two.handler).request("POST", "/raft", fields, body: heartbeat().encoded()).status
+        == status)
+  }
+
   @Test func `a change of leader ends the requests to the former one without an answer`() throws {
     let bench = try PeerBench()
     try #require(bench.link())

@@ -2,7 +2,7 @@
 # Shows that the simulator finds mistakes: a copy of the source gets all of Mutations/*.patch, each behind a switch, is built
 # once, and is run with one mistake at a time until that is found: first in the scenes of World/Director, which are made for the
 # rare ones, then on up to SEEDS seeds. Mistakes of the mirror (mirror-…) are looked for with proxies, and those about histories
-# (accident-…) with accidents. Without any mistake, nothing may be found.
+# (accident-…) with accidents. Those of --join (join-…) have a simulator of their own. Without any mistake, nothing may be found.
 #
 #   mutants.sh [name…]    SEEDS=1-600 SCENES=1-168 MINUTES=2 SCRATCH=…
 set -euo pipefail
@@ -36,13 +36,20 @@ prepare() {
   done
 }
 
+# Prints the path of the program.
+build() {
+  SIMULATOR=$1 "$scratch/source/Tests/Simulate/run.sh" --build | tee "$scratch/build.log" | tail -1 ||
+    { tail -40 "$scratch/build.log" >&2; exit 1; }
+}
+
 prepare
-simulate=$("$scratch/source/Tests/Simulate/run.sh" --build | tee "$scratch/build.log" | tail -1) ||
-  { tail -40 "$scratch/build.log"; exit 1; }
+simulate_join=$(build simulate-join)
+if printf '%s\n' "$@" | grep -qv '^join-'; then simulate=$(build simulate); fi
 
 # What it prints goes to the file; fails where something was found.
 play_proxies() { "$simulate" --proxies 3 --seeds "$seeds" --minutes 0.5 > "$1" 2>&1; }
 play_accidents() { "$simulate" --accidents --proxies 1 --seeds "$seeds" --minutes "$minutes" > "$1" 2>&1; }
+play_join() { "$simulate_join" --seeds "${JOIN_SEEDS:-1-3600}" > "$1" 2>&1; }
 play() {
   "$simulate" --scenes --seeds "$scenes" --minutes "$minutes" > "$1" 2>&1 &&
     "$simulate" --seeds "$seeds" --minutes "$minutes" >> "$1" 2>&1
@@ -51,7 +58,8 @@ play() {
 names=("$@")
 if [ ${#names[@]} = 0 ]; then
   for patch in "$mutations"/*.patch; do names+=("$(basename "$patch" .patch)"); done
-  if ! { play "$scratch/none.log" && play_proxies "$scratch/none.log" && play_accidents "$scratch/none.log"; }; then
+  if ! { play "$scratch/none.log" && play_proxies "$scratch/none.log" && play_accidents "$scratch/none.log" &&
+    play_join "$scratch/none.log"; }; then
     echo "found without any mistake:"; tail -3 "$scratch/none.log"; exit 1
   fi
   echo "without a mistake: nothing found in scenes $scenes and seeds $seeds"
@@ -61,6 +69,7 @@ for name in "${names[@]}"; do
   how=play
   [[ $name = mirror-* ]] && how=play_proxies
   [[ $name = accident-* ]] && how=play_accidents
+  [[ $name = join-* ]] && how=play_join
   if MUTANT=$name $how "$scratch/$name.log" || ! grep -q '^FINDING' "$scratch/$name.log"; then
     echo "MISSED  $name"; missed=$((missed + 1))
   else

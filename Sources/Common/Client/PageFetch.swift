@@ -19,7 +19,7 @@ package final class PageFetch: ChannelOwner {
   /// Calls `done` once, after `init` has returned. `token`: of a user; empty for none.
   package init(
     _ loop: EventLoop, _ settings: ClientSettings, _ endpoint: String, _ path: String, token: String = "",
-    timeout: TimeSpan,
+    method: String = "GET", timeout: TimeSpan,
     _ done: @escaping (CallOutcome<Bytes>) -> Void
   ) throws(ClientError) {
     let endpoint = ClientEndpoint(endpoint)
@@ -29,7 +29,8 @@ package final class PageFetch: ChannelOwner {
     var headers: HeaderList = ["connection": "close"]
     if !token.isEmpty { headers.add("authorization", token) }
     request = Request(
-      "GET", path, authority: endpoint.requestAuthority, scheme: tls == nil ? "http" : "https", headers: headers
+      method, path, authority: endpoint.requestAuthority, scheme: tls == nil ? "http" : "https",
+      headers: headers
     )
     channel = Channel(0, endpoint, loop, resolver, tls: tls, version: .http1, owner: self)
     timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }

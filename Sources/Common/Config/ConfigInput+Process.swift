@@ -9,6 +9,10 @@ extension ConfigInput {
       arguments: Array(ProcessArguments.texts.dropFirst()), environment: ProcessEnvironment.entries,
       now: WallTime.now(), readFile: { readWholeFile($0) }, defaultHost: { defaultRouteAddress() })
     input.mayExist = { access($0, F_OK) == 0 || errno == EACCES }
+    input.hostName = { ThisHost.name }
+    input.hostAddress = {
+      if case .address(let host) = defaultRouteAddress() { host } else { ThisHost.onlyAddress }
+    }
     return input
   }
 

@@ -56,6 +56,9 @@ package struct ConfigInput: Sendable {
   package var defaultHost: @Sendable () -> DefaultHost
   /// False only if the path is known not to exist.
   package var mayExist: @Sendable (String) -> Bool = { _ in false }
+  /// The defaults of `--join`. Nil if the host does not tell.
+  package var hostName: @Sendable () -> String? = { nil }
+  package var hostAddress: @Sendable () -> String? = { nil }
 
   package init(
     arguments: [String], environment: [String], now: WallTime,

@@ -88,6 +88,7 @@ struct ConfigReader {
       try readFile()
     }
     try settings.featureGates.apply(to: &settings)
+    try prepareJoin()
     try check()
     if !settings.configFile.isEmpty { noteLoading() }
     noteVersion()

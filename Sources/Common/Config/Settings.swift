@@ -109,6 +109,7 @@ package struct Settings: ClientPortOwner {
   package var discoveryDomain = ""
   package var discoveryServiceName = ""
   package var discoveryTimeout = TimeSpan.zero
+  package var join: JoinSettings = JoinSettings()
   package var registry = RegistrySettings()
   package var servesDiscovery = false
   package var strictReconfigCheck = false

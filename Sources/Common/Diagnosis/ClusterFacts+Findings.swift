@@ -14,6 +14,9 @@ extension ClusterFacts {
     found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
     found += members.compactMap(repair) + members.compactMap(quarantine) + [difference()].compactMap(\.self)
     found += members.compactMap(backups)
+    for finding in replies.flatMap({ $0.facts.joinPlan ?? [] }) where !found.contains(finding) {
+      found.append(finding)
+    }
     found += versions() + settings() + failedChecks() + deletions()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)
@@ -52,6 +55,11 @@ extension ClusterFacts {
     parts.append("failure tolerance " + (failureTolerance.map { "\($0)" } ?? "unknown"))
     if let backupSummary { parts.append(backupSummary) }
     return parts.joined(separator: ", ")
+  }
+
+  /// The members promote and replace each other by themselves, with `--join`.
+  var isSelfManaged: Bool {
+    !replies.isEmpty && replies.allSatisfy { $0.facts.joinPlan != nil || $0.member.isWitness }
   }
 
   /// Facts of all members that replied.

@@ -207,6 +207,7 @@ extension ClusterFacts {
     else { return nil }
     let missing = newest - min(newest, facts.appliedIndex)
     let isLate = missing > Threshold.lateEntries
+    if member.isLearner, isSelfManaged { return nil }
     if member.isLearner { return learner(member, missing: isLate ? missing : 0) }
     guard isLate, facts.appliedIndex > 0 else { return nil }
     return Finding(

@@ -49,6 +49,9 @@ extension ClusterFacts {
       return Finding.Step(
         lead + "first bring back or remove \(Self.list(missing)): until then it cannot be replaced")
     }
+    if isSelfManaged, !member.isWitness {
+      return Finding.Step(lead + "move its data directory aside and start it again: it rejoins automatically")
+    }
     let isNamed: Bool = members.count { $0.name == member.title } == 1 && !member.name.hasPrefix("-")
     let name: String = isNamed ? member.name : member.id.hex
     return Finding.Step(

@@ -15,7 +15,7 @@ package struct Finding: Hashable, Sendable {
   /// What it is about. Stable, for programs that read the JSON.
   package enum Subject: String, Hashable, Sendable {
     case quorum, reachability, leader, alarm, clock, certificate, disk, quota, fragmentation, version, hash
-    case settings, learner, lag, unchecked, witness, repair, deletion, history, backup
+    case settings, learner, lag, unchecked, witness, repair, deletion, history, backup, join, standby
   }
 
   package var severity = Severity.note
@@ -53,6 +53,9 @@ package struct Finding: Hashable, Sendable {
     self.text = text
     self.remedy = remedy.compactMap(\.self)
   }
+
+  /// `line`, after the name of the member that it is about.
+  package var sentence: String { member.isEmpty ? line : member + " " + line }
 
   /// Text and remedy in one line, for the log.
   package var line: String {

@@ -28,14 +28,14 @@ package struct JSONField<Record> {
   /// Nil: left out.
   let write: (Record) -> JSONValue?
 
-  init<Value: JSONConvertible>(_ name: String, _ path: WritableKeyPath<Record, Value>) {
+  package init<Value: JSONConvertible>(_ name: String, _ path: WritableKeyPath<Record, Value>) {
     self.name = name
     // A value of another type is ignored, as an unknown field is: members of other versions may send either.
     read = { json, record in if let value = Value(json: json) { record[keyPath: path] = value } }
     write = { $0[keyPath: path].json }
   }
 
-  init<Value: JSONConvertible>(_ name: String, _ path: WritableKeyPath<Record, Value?>) {
+  package init<Value: JSONConvertible>(_ name: String, _ path: WritableKeyPath<Record, Value?>) {
     self.name = name
     read = { json, record in record[keyPath: path] = Value(json: json) }
     write = { $0[keyPath: path]?.json }

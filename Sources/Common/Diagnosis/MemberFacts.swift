@@ -46,6 +46,8 @@ package struct MemberFacts: Hashable, Sendable {
   package var history: String?
   /// The members that it refuses because they hold another history.
   package var conflicts: [Finding] = []
+  /// What automatic membership is waiting for. Nil without `--join`.
+  package var joinPlan: [Finding]?
   /// The notes of the replaced copies that it keeps.
   package var quarantine: [String] = []
   /// `--backup-dir`. Nil without backups.
@@ -138,7 +140,7 @@ extension MemberFacts: JSONRecord {
       JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
       JSONField("compactRevision", \.compactRevision), JSONField("backupTarget", \.backupTarget),
       JSONField("history", \.history), JSONField("conflicts", \.conflicts),
-      JSONField("quarantine", \.quarantine), JSONField("backup", \.backup),
+      JSONField("quarantine", \.quarantine), JSONField("backup", \.backup), JSONField("joinPlan", \.joinPlan),
     ]
   }
 }

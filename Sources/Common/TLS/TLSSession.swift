@@ -259,6 +259,7 @@ extension TLSSession {
     if host.isEmpty || names.isGood(for: host) { return }
     let other = context.settings.alternativeName
     if !other.isEmpty, PeerCertificate.address(host) == nil, names.isGood(for: other) { return }
+    if !context.settings.sharedName.isEmpty, names.isGood(for: context.settings.sharedName) { return }
     throw names.mismatch(with: host)
   }
 

@@ -17,6 +17,8 @@ package struct TLSSettings: Equatable, Sendable {
   package var serverName = ""
   /// Clients only: a second name that is accepted if the host was dialled by name.
   package var alternativeName = ""
+  /// Client: a name that all servers share. Unlike `alternativeName`, it is also accepted from a server that is dialed by its address.
+  package var sharedName: String = ""
   /// Names as in `--cipher-suites`; empty for OpenSSL's own choice. TLS 1.3 chooses for itself.
   package var cipherSuites: [String] = []
   /// `SelfSigned` created the pair. Clients that use it trust any server.

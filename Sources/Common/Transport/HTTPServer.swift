@@ -88,11 +88,24 @@ package final class HTTPServer {
     if isFed { return }
     try ports.bind(port, reusesPort: reusesPort) { [unowned self] socket in
       if !isReserved, let passOn, passOn(socket, index) { return port.budget.release() }
-      accept(socket, port)
+      accept(socket, port.standIn ?? port)
     }
   }
 
-  package func start() { ports.start() }
+  /// Accepts connections from now on, and closes those of an earlier stand-in.
+  ///
+  /// - Parameter standIn: serves all ports, with HTTP/1.1 only, until `start` is called without one.
+  package func start(standIn: ServerContext? = nil) {
+    if ports.hasStandIns {
+      for handshake in Array(handshakes) { handshake.close() }
+      for connection in Array(connections) { connection.leave() }
+    }
+    standIn?.budget = bytes
+    ports.start(standIn: standIn)
+  }
+
+  /// The ports have started with their own handlers.
+  package var isServing: Bool { ports.isStarted && !ports.hasStandIns }
 
   /// Serves a client that another thread has accepted on one of the same ports.
   package func adopt(_ descriptor: Int32, peer: SocketAddress, port index: Int) {

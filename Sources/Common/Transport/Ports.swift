@@ -14,6 +14,7 @@ final class Ports {
   let budget: ConnectionBudget
   /// The budget for ports that clients must not be able to fill up.
   let reserve: ConnectionBudget
+  private(set) var isStarted: Bool = false
   private var didWarn: Bool = false
   private let isPeerPort: Bool
   private let proxyProtocol: ProxyProtocolUse
@@ -82,6 +83,7 @@ final class Ports {
     }
     let port: Port = Port(address, context, tls, isReserved ? reserve : budget, isPeerPort: isPeerPort)
     if !isReserved { port.proxyProtocol = proxyProtocol }
+    port.isReserved = isReserved
     all.append(port)
     return port
   }
@@ -95,7 +97,13 @@ final class Ports {
     } catch { throw .cannotListen(error) }
   }
 
-  func start() { for listener in listeners { listener.start() } }
+  var hasStandIns: Bool { all.contains { $0.standIn != nil } }
+
+  func start(standIn: ServerContext?) {
+    for port in all { port.standIn = standIn.map(port.servingOnlyHTTP1) }
+    isStarted = true
+    for listener in listeners { listener.start() }
+  }
 
   func close() {
     for listener in listeners { listener.close() }
@@ -131,6 +139,10 @@ final class Port {
   /// Nil if the port does not use TLS.
   var tls: TLSContext?
   var takesPlain: Bool
+  /// It is for metrics or for peers, not for clients.
+  var isReserved: Bool = false
+  /// Gets the new connections in place of this port.
+  var standIn: Port?
   var proxyProtocol = ProxyProtocolUse.off
   var stalledOutputTime = Limits.Connection.stalledOutputTime
 
@@ -148,6 +160,21 @@ final class Port {
     self.budget = budget
     takesPlain = tls == nil
   }
+
+  /// The same address with another handler.
+  func servingOnlyHTTP1(_ context: ServerContext) -> Port {
+    var settings = tls?.settings
+    settings?.protocols = ["http/1.1"]
+    let port = Port(
+      address, context, settings.flatMap { try? TLSContext(.server, $0) } ?? tls, budget, isPeerPort: isPeerPort
+    )
+    (port.takesPlain, port.proxyProtocol, port.isReserved) = (takesPlain, proxyProtocol, isReserved)
+    return port
+  }
+}
+
+extension Connection {
+  package var isOnClientPort: Bool { !port.isReserved }
 }
 
 /// The reason why listening on a URL failed.

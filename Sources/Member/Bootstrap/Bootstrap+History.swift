@@ -77,6 +77,7 @@ extension Bootstrap {
       if isExpectedToHaveData(membership, by: peer, found) {
         throw lostData("member \(membership.own.id.hex) has already been bootstrapped")
       }
+      try refuseRemovedID(membership, found)
       if found.clusterID != membership.clusterID, found.members.contains(where: { !$0.clientURLs.isEmpty }) {
         strangers.append((peer, found))
       }
@@ -91,6 +92,20 @@ extension Bootstrap {
       "cluster ID mismatch: \(peer.name) of --initial-cluster already serves the cluster \(found.clusterID.hex), and this "
         + "start would bootstrap a second cluster, \(membership.clusterID.hex), beside it. To join the running cluster, run "
         + "`\(add)` and start with the settings that it prints. To begin anew instead, stop \(peer.name) first")
+  }
+
+  /// A supervisor may restart a member with its old flags during `member replace`. A data directory under the removed ID would keep the
+  /// replacement from ever starting.
+  private func refuseRemovedID(_ membership: Membership, _ found: RemoteClusterClient.Found)
+    throws(BootstrapError)
+  {
+    guard found.clusterID == membership.clusterID, found.members.contains(where: { !$0.clientURLs.isEmpty }),
+      !found.members.contains(where: { $0.id == membership.own.id })
+    else { return }
+    throw .refused(
+      "the member has been permanently removed from the cluster: these settings are those of member \(membership.own.id.hex). Nothing "
+        + "was written. Start with the settings that `etcdctl member add` or `member replace` prints, including "
+        + "--initial-cluster-state existing")
   }
 
   private func isExpectedToHaveData(

@@ -4,6 +4,7 @@ import Discovery
 import Monitoring
 import Peers
 import StateMachine
+import Storage
 
 // The members of a first start: from the settings, from a discovery service, or from the running cluster.
 
@@ -25,16 +26,26 @@ extension Bootstrap {
   }
 
   /// This member, its cluster and all members.
-  struct Membership {
+  package struct Membership {
     var own: MemberRecord
     var members: [MemberRecord]
     var clusterID: ClusterID
     /// A new cluster: the log begins with the additions of all members. A member that joins gets them from the others.
     var isNewCluster: Bool
+
+    package init(own: MemberRecord, members: [MemberRecord], clusterID: ClusterID, isNewCluster: Bool) {
+      (self.own, self.members, self.clusterID, self.isNewCluster) = (own, members, clusterID, isNewCluster)
+    }
   }
 
   /// - Parameter isRepeated: an earlier start was interrupted, and others may know this member already.
   func membership(isRepeated: Bool = false) throws -> Membership {
+    if settings.join.isOn {
+      if let assignment { return assignment }
+      try refuseStoreWithoutLog()
+      throw BootstrapError.refused(
+        "\(directory.member) is incomplete. Move it aside, and this member joins as a new one")
+    }
     let cluster = try checkInitialCluster()
     if !settings.isNewCluster { return try membershipOfRunningCluster(cluster) }
     if !settings.usesToken { return try membershipOfNewCluster(cluster) }

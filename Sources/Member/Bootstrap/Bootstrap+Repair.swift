@@ -230,6 +230,10 @@ extension Bootstrap {
 
   /// The other members know the addresses for clients.
   func repairAdvice() -> String {
+    if settings.join.isOn {
+      return
+        "Put the right data directory back, or, if the other members have a quorum, move this one aside so that the member rejoins"
+    }
     let cluster = try? InitialCluster(parsing: settings.initialCluster)
     let others = cluster.map(otherURLs) ?? []
     let found = others.isEmpty ? nil : remoteCluster.members(from: others, timeout: settings.peerDialTimeout)

@@ -61,6 +61,8 @@ package struct Bootstrap {
   package var tokens: TokenKind = .none
   /// Hashes a password that a member of 3.4 wrote into the log as clear text.
   package var hashPassword: @Sendable (String) -> Bytes? = { _ in nil }
+  /// With `--join`: the membership of an empty directory.
+  package var assignment: Membership?
   var walOptions: WALOptions = WALOptions()
   /// Called on any thread when the store has committed.
   package var onCommitted: @Sendable () -> Void = {}
@@ -116,7 +118,7 @@ package struct Bootstrap {
   /// would use up a place of the token.
   package func check() throws {
     if let use: DataDirectory.Use = try? directory.use(disk) { try checkUse(use) }
-    guard !WAL.exists(disk, in: directory.wal) else { return }
+    guard !WAL.exists(disk, in: directory.wal), !settings.join.isOn else { return }
     if settings.usesToken {
       _ = try checkInitialCluster()
       try checkTokenSettings(settings)

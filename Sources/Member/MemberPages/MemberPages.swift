@@ -55,11 +55,12 @@ package struct MemberPages {
   }
 
   /// The client port. As etcd 3.4: embed/etcd.go, serveClients, and etcdhttp.HandleBasic.
-  package func client(_ v2API: V2API?) -> Pages {
+  package func client(_ v2API: V2API?, with more: [String: Route] = [:]) -> Pages {
     let settings: Settings = member.settings
     var table: PageTable = monitoring
     table["/version"] = .get { version($0) }
     table[History.path] = .get { history($0) }
+    for (path, route) in more { table[path] = route }
     let survey: ClusterSurvey = ClusterSurvey(member, transport, facts: checkedFacts)
     DiagnosisPages(authorizer: authorizer, survey: survey, events: events).install(in: &table)
     events?.install(in: &table, authorizer)

@@ -17,6 +17,7 @@ package final class PeerNetwork {
   package let leader: LeaderCalls
   let member: MemberContext
   private var heartbeats: HeartbeatMonitor
+  private var holders: [MemberID: [String]] = [:]
   private var outage: QuorumOutage
   /// Only one snapshot at a time is received.
   var snapshotReceiver: SnapshotReceiver?
@@ -90,12 +91,27 @@ package final class PeerNetwork {
   /// Opens links to all other members, and closes those to removed ones.
   package func linkPeers() {
     transport.set(
-      member.stateMachine.membership.members.filter { $0.id != replica.id }.map { ($0.id, $0.peerEndpoints) })
+      member.stateMachine.membership.members.filter { $0.id != replica.id }.map { ($0.id, endpoints(of: $0)) })
+  }
+
+  /// With `--join`: the peer URLs at which members have replied. They override the membership, which cannot change without links.
+  package func setHolders(_ urls: [MemberID: [String]]) {
+    if exchange(&holders, with: urls) != urls { linkPeers() }
+  }
+
+  private func endpoints(of record: MemberRecord) -> [EndpointURL] {
+    MemberRecord(id: record.id, peerURLs: holders[record.id] ?? record.peerURLs).peerEndpoints
+  }
+
+  /// Whether a request in a member's name comes from another process than the one that this member is linked to. Two processes on clones
+  /// of a volume could otherwise vote or acknowledge in turn.
+  func isFromClone(_ id: MemberID, peerURLs: String?) -> Bool {
+    holders[id].map { $0 != (peerURLs ?? "").split(separator: ",").map(String.init).sorted() } ?? false
   }
 
   /// Follows an applied change of another member.
   package func changed(_ id: MemberID, _ record: MemberRecord?) {
-    if let record { transport.add(id, urls: record.peerEndpoints) } else { transport.remove(id) }
+    if let record { transport.add(id, urls: endpoints(of: record)) } else { transport.remove(id) }
   }
 
   /// Logs that the cluster has no quorum, and who is missing. Call about once a second.

@@ -164,7 +164,7 @@ extension Replica {
 
   /// Whether a member is fit and replicates, as this leader sees it. Go etcd and earlier releases do not report an impairment, so only
   /// their progress counts.
-  func isFit(_ progress: Progress) -> Bool {
+  package func isFit(_ progress: Progress) -> Bool {
     if progress.id == id.rawValue { return impairment == nil }
     return progress.isFit && progress.state != .snapshot && progress.catchUpIndex == nil
       && progress.silentTicks <= options.electionTicks

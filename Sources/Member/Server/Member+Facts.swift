@@ -5,6 +5,7 @@ import Config
 import Diagnosis
 import Event
 import Interfaces
+import JoinHost
 import Monitoring
 import Peers
 import Raft
@@ -89,6 +90,7 @@ extension Member {
     facts.unfitVoters = driver.isLeader ? driver.replica.voterFitness.filter { !$0.isFit }.map(\.id) : nil
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
     (facts.history, facts.conflicts) = (context.history.current?.name, checks.history.conflicts)
+    facts.joinPlan = join?.findings
     facts.quarantine = checks.repair.quarantine.copies.map { checks.repair.quarantine.notePath($0.stamp) }
     facts.leaderChanges = Int64(costs.activity.leaderChanges)
     facts.store = driver.isWitness ? nil : storeFacts

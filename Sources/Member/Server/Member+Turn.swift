@@ -3,6 +3,7 @@ import Base
 import Config
 import Event
 import Interfaces
+import JoinHost
 import Monitoring
 import Peers
 import Recovery
@@ -28,6 +29,7 @@ extension Member {
   func endTurn() {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
+    if let stage = join?.departure { stop(stage == .removed ? .removed : .cloned) }
     if checks.history.mustStop { stop(.failure) }
     if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {

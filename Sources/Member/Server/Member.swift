@@ -5,6 +5,7 @@ import Bootstrap
 import Config
 import Event
 import Interfaces
+import JoinHost
 import MemberPages
 import Monitoring
 import Peers
@@ -45,6 +46,8 @@ final class Member {
   let certificates: CertificateWatch
   /// Nil without `--backup-dir`.
   let backups: Backups?
+  /// Nil without `--join`, and before `start`.
+  private(set) var join: JoinAgent?
   /// The reason why the member stops; nil while it runs.
   private(set) var exit: MemberExit?
   /// Set while the member finishes its work before it ends.
@@ -112,17 +115,23 @@ final class Member {
   /// Binds the ports first, so that an address in use is reported at once. Then starts the links and the timers.
   ///
   /// - Parameter isForced: `--force-new-cluster` has taken effect.
-  func start(_ tls: MemberTLS, isForced: Bool) throws(ListenError) {
+  func start(_ tls: MemberTLS, isForced: Bool) throws {
+    join = try JoinAgent(
+      context, driver.replica, peers, clients: ports.clients, journal, recorder,
+      propose: members.requests.propose)
     changeLog.started()
     let pages: MemberPages = MemberPages(
       context, driver.replica, costs, peers.transport, requests.authorizer, hashes, recorder?.events,
       facts: { [unowned self] in facts },
       metricsSnapshot: { [unowned self] in metricsSnapshot })
     let peerPort: PeerPortHandler = PeerPortHandler(
-      peers, changes: members, snapshots: driver.files.snapshots, pages: pages.peers(with: checks.pages)
+      peers, changes: members, snapshots: driver.files.snapshots,
+      pages: pages.peers(with: checks.pages.merging(join?.peerPages ?? [:]) { $1 })
     ) { [hashes] in hashes.add(at: $0, $1) }
+    let joinPages = join?.clientPages(requireRoot: requests.authorizer.requireRoot) ?? [:]
     try ports.listen(
-      services, clientPages: pages.client(v2API), peerPages: peerPort, metricsPages: pages.metrics(), tls)
+      services, clientPages: pages.client(v2API, with: joinPages), peerPages: peerPort,
+      metricsPages: pages.metrics(), tls)
     recorder?.started(isForced: isForced)
     if !settings.isWitness { costs.activity.keep(in: journal, unixSeconds: loop.wallSeconds) }
     peers.linkPeers()
@@ -152,6 +161,8 @@ final class Member {
     guard self.exit == nil else { return }
     self.exit = exit
     if case .removed = exit { logRemoval() }
+    if nextStage != nil { ListeningSockets.keep() }
+    join?.stop()
     driver.replica.stop(.stopped)
     // No graceful exit, which would serve on. A successor that has the whole log still saves the others an election timeout.
     if exit == .damaged, driver.isLeader, members.passLeadership(), driver.replica.advance(now: loop.now) {
@@ -169,9 +180,15 @@ final class Member {
     loop.stop()
   }
 
+  /// With `--join`, the process goes on in the lobby when it is no longer this member.
+  var nextStage: JoinStage? {
+    join == nil || gracefulExit != nil ? nil : exit == .removed ? .removed : exit == .cloned ? .lobby : nil
+  }
+
   private func logRemoval() {
     let reason = "the member has been permanently removed from the cluster"
     log(.error, reason, zap: ZapLine(.warning, "server error", LogField("error", reason)))
+    if join != nil { return }
     if let advice: String = checks.history.removalAdvice { return log(.critical, advice) }
     log(
       .info, "the data-dir used by this member must be removed.",
@@ -188,6 +205,8 @@ enum MemberExit {
   case signal
   /// The member no longer belongs to its cluster.
   case removed
+  /// Another process runs as this member.
+  case cloned
   /// An error that the member cannot survive. It is logged already.
   case failure
   /// Its data must be repaired: see `SelfRepair`.

@@ -7,6 +7,7 @@ import Config
 import Discovery
 import Event
 import Glibc
+import JoinHost
 import Peers
 import Recovery
 import Storage
@@ -55,6 +56,8 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     let tokens = try TokenProvider(settings, log.named("auth"))
     let backupKeys: BackupKeyFile? = try BackupKeyFile(path: settings.backup.keyFile)
     var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
+    let joinFiles = JoinFiles(SystemDisk(), settings.directory)
+    bootstrap.assignment = joinFiles.assignment
     bootstrap.seed = seed
     bootstrap.tokens = tokens.kind
     bootstrap.hashPassword = { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) }
@@ -62,6 +65,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     let isForced: Bool = bootstrap.isForced
     if bootstrap.repairFiles.cluster != nil, !isForced { Restart.onDamage() }
     let start: MemberStart = try bootstrap.openOrRepair(found: restartReason?.damage)
+    if !settings.join.isOn { try joinFiles.removeRecord() }
     if case .crash? = restartReason {
       reportCrash(restartReason?.text ?? "", isRepaired: start.isRepaired, main)
     }
@@ -98,7 +102,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     main(.critical, "\(damage.reason). The next start repairs this member")
   }
   if member.exit == .failure || member.exit == .damaged { return .ended(.code(1)) }
-  return .ended(signals.end)
+  return .ended(member.nextStage?.enter() ?? signals.end)
 }
 
 /// A damaged page of the mapped store can cause a crash, and so can a bug. The start has verified the store, which tells the two apart.

@@ -2,6 +2,7 @@ import API
 import Base
 import Bootstrap
 import Config
+import JoinHost
 import Peers
 import Storage
 import Transport
@@ -18,6 +19,7 @@ package func obstaclesToMember(_ settings: Settings) -> [String] {
   var peers = PeerTLS()
   attempt { peers = try makePeerTLS(settings.withoutAutomaticPairs, .silent) }
   attempt { _ = try TokenProvider(settings, .silent) }
+  if settings.join.isOn { attempt { _ = try JoinCredentials(settings) } }
   let directory = settings.directory
   let own = [directory.path, directory.member, directory.snap].lazy.compactMap(
     StartChecks.obstacle(toWritingIn:))

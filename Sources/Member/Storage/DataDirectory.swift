@@ -21,6 +21,8 @@ package struct DataDirectory: Sendable {
   package var snap: String { member + "/snap" }
   /// The names of the journal's files in `snap` begin with this. They get no folder: a data directory has the folders of Go etcd's.
   package static let journalPrefix: String = "journal."
+  /// The directories with data that `--join` has set aside begin with this.
+  package static let removedPrefix: String = "removed."
 
   /// What the directory was used for.
   package enum Use: String, Sendable {
@@ -36,7 +38,8 @@ package struct DataDirectory: Sendable {
       if error.isMissing { return .nothing }
       throw .disk(error)
     }
-    for name in names where !["member", "proxy", "witness"].contains(name) {
+    for name in names
+    where !["member", "proxy", "witness"].contains(name) && !name.hasPrefix(Self.removedPrefix) {
       log(
         .warning,
         "found invalid file/dir \(name) under data dir \(path) (Ignore this if you are upgrading etcd)")

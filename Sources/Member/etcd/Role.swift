@@ -1,5 +1,6 @@
 import Base
 import Config
+import JoinHost
 import Proxy
 import Server
 import Storage
@@ -17,13 +18,16 @@ func run(_ settings: Settings, _ log: Log, seed: UInt64) -> ProgramEnd {
   }
   switch use {
   case .member, .proxy, .witness:
-    announceUse(use, settings, log.named("etcdmain"))
+    if !settings.join.isOn { announceUse(use, settings, log.named("etcdmain")) }
     return use == .proxy && !settings.isWitness ? proxy() : member()
   case .nothing: return settings.proxy == "off" ? member() : proxy()
   }
 
   func member() -> ProgramEnd {
-    switch runMember(settings, log: log, seed: seed) {
+    if let end = runLobby(settings, log: log, runProxy: { runProxy($0, log: log, seed: seed, companion: $1) }) {
+      return end
+    }
+    return switch runMember(settings, log: log, seed: seed) {
     case .ended(let end): end
     case .clusterIsFull: proxy()
     }

@@ -3,6 +3,7 @@ import Config
 import Discovery
 import Event
 import Glibc
+import JoinHost
 import Platform
 import Proxy
 import TCPGateway
@@ -70,7 +71,10 @@ case .token(let settings):
   }
 case .run(let settings, let notes):
   do throws(LogSinkFailure) {
-    end(run(settings, try openLog(settings, notes: notes), seed: randomNumbers.next()))
+    end(
+      run(
+        settings, try openLog(settings, notes: JoinStage.current == nil ? notes : []),
+        seed: randomNumbers.next()))
   } catch {
     complain(error.text)
     exit(1)

@@ -132,6 +132,9 @@ package enum RouteTable {
     "/diagnosis/events": (.reads, .allKeys),
     "/diagnosis/revision": (.reads, .namespace),
 
+    "/cluster": (.reads, .cluster),
+    "/cluster/init": (.writes, .cluster),
+    "/cluster/size": (.writes, .cluster),
     "/config/local/log": (.writes, .cluster),
     "/debug/vars": (.debugs, .cluster),
     "/debug/pprof": (.debugs, .cluster),

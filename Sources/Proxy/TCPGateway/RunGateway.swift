@@ -28,14 +28,22 @@ private final class GatewayProgram: ProxyProgram {
   private let pages: DownstreamServer?
   /// nil where the endpoints are named by `--endpoints`.
   private let discovery: EndpointDiscovery?
+  /// nil without `--join`.
+  private let joined: JoinedEndpoints?
 
   init(_ loop: EventLoop, _ settings: GatewaySettings, seed: UInt64, log: Log) throws {
     discovery = try Self.discovery(settings, loop, log)
     let found = try discovery?.waitForFirst(serviceName: settings.discoveryServiceName)
-    let plan = try GatewayPlan(settings, discovered: found?.map { EndpointChoice.Endpoint($0) })
+    joined = try JoinedEndpoints(settings.join, loop, log: log)
+    let plan = try GatewayPlan(
+      settings,
+      discovered: found?.map { EndpointChoice.Endpoint($0) }
+        ?? joined?.waitForFirst().compactMap(EndpointChoice.Endpoint.init))
+
     let endpoints = GatewayEndpoints(
       loop, plan.endpoints, retryDelay: settings.retryDelay, prefersNearest: settings.preference.prefersNearest,
       seed: seed, log: log)
+    joined?.onChange = { endpoints.replace($0.compactMap(EndpointChoice.Endpoint.init)) }
     endpoints.probeRoles(tls: try Self.probeTLS(settings), sendsProxyProtocol: settings.sendsProxyProtocol)
     let gateway = TCPGateway(
       loop, endpoints, sendsProxyProtocol: settings.sendsProxyProtocol,
@@ -99,6 +107,11 @@ private final class GatewayProgram: ProxyProgram {
 }
 
 extension EndpointChoice.Endpoint {
+  fileprivate init?(url: EndpointURL) {
+    guard !url.scheme.isUnix, let port = url.portNumber else { return nil }
+    self.init(host: url.host, port: port)
+  }
+
   fileprivate init(_ found: SRVEndpoints.Endpoint) {
     self.init(host: found.host, port: found.port, priority: found.priority, weight: found.weight)
   }

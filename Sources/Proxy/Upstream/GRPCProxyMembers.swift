@@ -13,6 +13,8 @@ package final class GRPCProxyMembers {
   private let settings: GRPCProxySettings
   /// nil where the members are named by `--endpoints`.
   private let discovery: EndpointDiscovery?
+  /// nil without `--join`.
+  private let joined: JoinedEndpoints?
   private var syncTimer: Timer?
   /// The endpoints at the start.
   private let first: [String]
@@ -26,7 +28,12 @@ package final class GRPCProxyMembers {
     self.settings = settings
     self.log = log
     let files = Self.tls(settings, log: log)
-    if settings.discoveryDomain.isEmpty {
+    joined = try JoinedEndpoints(settings.join, loop, log: log)
+    if let joined {
+      var files = files
+      files?.sharedName = settings.join.target?.dnsName ?? ""
+      (discovery, first, tls) = (nil, joined.waitForFirst().map(\.text), files)
+    } else if settings.discoveryDomain.isEmpty {
       (discovery, first, tls) = (nil, settings.endpoints.filter { !$0.isEmpty }, files)
     } else {
       let checked = EndpointDiscovery.settings(files ?? TLSSettings(), domain: settings.discoveryDomain)
@@ -64,6 +71,7 @@ package final class GRPCProxyMembers {
       logsAsHTTPProxy: settings.forwardsPages)
     members.install(endpoints)
     discovery?.onChange = { [unowned self] in members.install($0.compactMap { endpoint($0.url) }) }
+    joined?.onChange = { [unowned self] in members.install($0.compactMap { endpoint($0.text) }) }
     if settings.endpointSyncInterval > .zero {
       let client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
       syncTimer = Timer(loop, after: settings.endpointSyncInterval) { [unowned self] in sync(members, client) }

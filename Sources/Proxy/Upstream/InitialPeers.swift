@@ -21,6 +21,10 @@ package struct InitialPeers {
       return
     }
     isFromFile = false
+    if settings.join.isOn {
+      urls = []
+      return
+    }
     if let found = try discover() {
       urls = found
     } else {

@@ -19,7 +19,7 @@ final class MemberListSource {
   private var writer: Thread?
   private let unwritten: Mailbox<[EndpointURL]> = Mailbox()
   private var survey: PeerSurvey?
-  /// nil without `--discovery-srv`.
+  /// nil without `--discovery-srv` and `--join`.
   private var discovery: PeerDiscovery?
   private var isFailing: Bool = false
 
@@ -50,7 +50,9 @@ final class MemberListSource {
   /// While no saved peer gives a usable list, logs once why a restart with other flags would not help.
   func noteSurvey(hasFailed: Bool) {
     let path: String = ClusterFile(dataDirectory: settings.dataDirectory).path
-    guard !exchange(&isFailing, with: hasFailed), hasFailed, access(path, F_OK) == 0 else { return }
+    guard !exchange(&isFailing, with: hasFailed), hasFailed, !settings.join.isOn, access(path, F_OK) == 0 else {
+      return
+    }
     log(
       .warning,
       "proxy: none of the peers saved in \(goQuoted(path)) can be used. That file overrides --initial-cluster and discovery: "
@@ -64,8 +66,11 @@ final class MemberListSource {
     }
   }
 
-  /// Follows the peer URLs that DNS names, where `--discovery-srv` is given.
+  /// Follows the peer URLs that DNS names, where `--discovery-srv` or `--join` is given.
   func followDNS(_ changed: @escaping ([EndpointURL]) -> Void) {
+    if let target = settings.join.target {
+      discovery = PeerDiscovery(loop, joining: target, proxy: settings.discoveryProxy, log: log, changed)
+    }
     guard !settings.discoveryDomain.isEmpty else { return }
     discovery = PeerDiscovery(
       loop, domain: settings.discoveryDomain, serviceName: settings.discoveryServiceName, log: log, changed)

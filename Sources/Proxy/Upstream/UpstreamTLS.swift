@@ -30,12 +30,14 @@ package final class UpstreamTLS {
     var endpoints: TLSSettings = Self.client(files, settings, trustsAll: settings.clientTLS.isAutomatic)
     // Calls that clients share cannot be marked as anonymous.
     endpoints.requiresEmptyCN = settings.proxyFeatures.handlesCalls
+    endpoints.sharedName = settings.join.target?.dnsName ?? ""
     endpointSettings = endpoints
     var peers = Self.client(settings.peerTLS, settings, trustsAll: settings.peerTLS.isAutomatic)
     // As between members: without an authority of their own, peers' certificates must name the domain.
     if !settings.discoveryDomain.isEmpty, peers.trustedCAFile.isEmpty {
       peers.serverName = settings.discoveryDomain
     }
+    peers.sharedName = endpoints.sharedName
     peerSettings = peers
     try checkFiles()
   }

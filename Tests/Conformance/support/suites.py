@@ -10,7 +10,7 @@ SPLIT = [
     "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
     "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
-    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night"]
+    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -29,7 +29,8 @@ DEFERRED = [
     "stop_checks", "false_alarms", "random_damage", "repair_restarts", "events", "undelete", "failing_disks", "kubernetes_calls", "leasing lost",
     "http_proxy kills", "http_proxy crowds", "http_proxy limits", "grpc_proxy keepalives", "grpc_proxy leaderless", "srv_records gateway_moves",
     "srv_records grpcproxy", "membership learner", "membership mixed", "witness beside_34", "witness two_places", "self_repair tables",
-    "self_repair pages", "auth methods", "auth streams", "auth etcdctl"]
+    "self_repair pages", "auth methods", "auth streams", "auth etcdctl", "join addresses", "join resize", "join replacement", "join returning",
+    "join all_volumes", "join adoption", "join other_names", "join silent_address", "join lost_majority"]
 
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
@@ -57,6 +58,7 @@ LONG = [
     "live_fuzzing --seconds 2", "random_workloads 1200 12", "doctor changes", "grpc_services @3.5", "upgrades rolling", "upgrades under_load",
     "upgrades with_witness", "auth guessing load", "grpc_proxy profiles", "followers cost long_entry", "grpc_upstream paces", "witness losses",
     "hanging_disks leader leader_beside_witness follower_beside_witness blocked_log"]
+LONG += ["join large_volume", "join_manifests"]
 LONG += MIXED + MATRIX + SHORT_MATRIX
 
 # `make proof` runs these one at a time. They count system calls or memory, flood the machine, or run several clusters.
@@ -72,7 +74,7 @@ BUDGETS = [
     "witness losses costs", "leader_priority once_a_minute", "peer_links probes", "backups away moments", "self_repair large", "crashes 200",
     "http_proxy v2 failures slow_calls crowds drain kills", "grpc_proxy leases keepalives profiles closing leaving", "grpc_upstream paces",
     "leasing owned lost", "mirror reads outage v2", "tcp_gateway choice service", "srv_records gateway gateway_moves grpcproxy httpproxy",
-    "undelete accident", "etcdctl_cluster causes",
+    "undelete accident", "etcdctl_cluster causes", "join bootstrap large_volume",
     "migration from_34 from_35 leaders", "failing_disks"]
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.

@@ -4,7 +4,8 @@ import Base
 /// the key in the configuration file, `docs/flags.md` and `configs/etcd.conf.yml` follow from the row.
 extension MemberFlag {
   package static let all: [MemberFlag] =
-    memberFlags + backupFlags + socketFlags + clusteringFlags + registryFlags + securityFlags + servingFlags
+    memberFlags + backupFlags + socketFlags + clusteringFlags + joinFlags + registryFlags + securityFlags
+    + servingFlags
     + Settings.clientPortFlags.map { MemberFlag($0, .clientPorts) } + proxyFlags + experimentalFlags
     + unbuiltFlags + startupFlags
     + ignoredFlags
@@ -95,6 +96,28 @@ extension MemberFlag {
       "Defragment the store at startup if that frees at least this many megabytes. 0 disables this. Since 3.5."),
   ]
 
+  private static let joinFlags: [MemberFlag] = [
+    MemberFlag(
+      "join", .text(\.join.text), "", .clustering,
+      "Bootstrap, join and heal the cluster automatically. The value is a DNS name with SRV or address records, comma-separated peer URLs, or a discovery URL. Not in Go etcd."
+    ),
+    MemberFlag(
+      "cluster-size", .int(\.join.clusterSize), "3", .clustering,
+      "Initial number of voters with --join. To change it later, use `etcdctl cluster resize`. Not in Go etcd."),
+    MemberFlag(
+      "join-secret-file", .text(\.join.secretFile), "", .clustering,
+      "File with a secret that all members share. Required with --join unless peers authenticate by certificate. Not in Go etcd."
+    ),
+    MemberFlag(
+      "join-bootstrap", .choice(\.join.bootstrap, ["auto", "manual"]), "auto", .clustering,
+      "Whether empty members with --join bootstrap a cluster by themselves ('auto'), or only after `etcdctl cluster init` ('manual'). Not in Go etcd."
+    ),
+    MemberFlag(
+      "join-replace-after", .duration(\.join.replaceAfter), "5m0s", .clustering,
+      "Time for which a voter must be unreachable before a member with another name replaces it. Not in Go etcd."
+    ),
+  ]
+
   private static let backupFlags: [MemberFlag] = [
     MemberFlag(
       "backup-dir", .text(\.backup.target), "", .backup,
@@ -177,7 +200,8 @@ extension MemberFlag {
     MemberFlag(
       "discovery-fallback", .choice(\.discoveryFallback, ["proxy", "exit"]), "proxy", .clustering,
       file: .proxy,
-      "Behavior if the discovered cluster is already full: 'proxy' (v2 API only) or 'exit'."),
+      "Behavior if the discovered cluster is already full: 'proxy' (v2 API only) or 'exit'. With --join, a standby serves as a proxy only if 'proxy' is set explicitly."
+    ),
     MemberFlag(
       "discovery-proxy", .text(\.discoveryProxy), "", .clustering,
       "HTTP proxy for requests to the discovery service."),

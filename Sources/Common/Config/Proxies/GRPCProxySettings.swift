@@ -7,6 +7,7 @@ package struct GRPCProxySettings: ProxySettings, ClientPortOwner {
   package var discoveryDomain = ""
   package var discoveryServiceName = ""
   package var insecureDiscovery = false
+  package var join: ProxyJoinSettings = ProxyJoinSettings()
 
   /// URL of a second listener for metrics. Empty: none.
   package var metricsURL = ""
@@ -202,7 +203,7 @@ extension GRPCProxySettings {
     }
     let weights = settings.features.preference
     return tlsConflict(settings)
-      ?? weights.fault(among: settings.endpoints, inDNS: !settings.discoveryDomain.isEmpty)
+      ?? settings.faultOfEndpoints(weights)
       ?? settings.features.fault(flagPrefix: "") ?? settings.clientPorts.fault
   }
 

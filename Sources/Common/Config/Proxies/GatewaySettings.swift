@@ -7,6 +7,7 @@ package struct GatewaySettings: ProxySettings {
   package var discoveryDomain = ""
   package var discoveryServiceName = ""
   package var insecureDiscovery = false
+  package var join: ProxyJoinSettings = ProxyJoinSettings()
 
   /// CA that verifies members found by DNS.
   package var trustedCAFile = ""
@@ -57,6 +58,6 @@ extension GatewaySettings {
     if settings.certificateFile.isEmpty != settings.keyFile.isEmpty {
       return "--cert and --key must be given together"
     }
-    return settings.preference.fault(among: settings.endpoints, inDNS: !settings.discoveryDomain.isEmpty)
+    return settings.faultOfEndpoints(settings.preference)
   }
 }

@@ -8,9 +8,19 @@ package protocol ProxySettings: Sendable {
   var discoveryDomain: String { get set }
   var discoveryServiceName: String { get set }
   var insecureDiscovery: Bool { get set }
+  var join: ProxyJoinSettings { get set }
 }
 
 extension ProxySettings {
+  /// Why the flags that name the members do not fit together; nil if they do.
+  func faultOfEndpoints(_ preference: EndpointSettings) -> String? {
+    if join.target != nil, !preference.weightTexts.isEmpty {
+      return "--endpoint-weights cannot be used with --join"
+    }
+    return join.fault(usesSRV: !discoveryDomain.isEmpty)
+      ?? preference.fault(among: endpoints, inDNS: !discoveryDomain.isEmpty)
+  }
+
   static var addressFlags: [Flag<Self>] {
     [
       Flag(
@@ -18,7 +28,7 @@ extension ProxySettings {
       ),
       Flag(
         "endpoints", .list(\.endpoints), "127.0.0.1:2379",
-        "Comma-separated client addresses of the members. Ignored with --discovery-srv."),
+        "Comma-separated client addresses of the members. Ignored with --discovery-srv or --join."),
       Flag(
         "discovery-srv", .text(\.discoveryDomain), "",
         "DNS domain whose SRV records list the members. Records are refreshed when their TTL expires."),
@@ -28,6 +38,17 @@ extension ProxySettings {
       Flag(
         "insecure-discovery", .bool(\.insecureDiscovery), "false",
         "Accept SRV records of members without TLS, and skip verification of discovered members."),
+      Flag(
+        "join", .text(\.join.text), "",
+        "Find the members as `etcd --join` does, and follow their changes. The member list is read from their peer ports."
+      ),
+      Flag(
+        "peer-trusted-ca-file", .text(\.join.peerTLS.trustedCAFile), "",
+        "CA bundle used to verify peer ports, with --join."),
+      Flag(
+        "peer-cert-file", .text(\.join.peerTLS.certificateFile), "",
+        "Client certificate for peer ports, with --join."),
+      Flag("peer-key-file", .text(\.join.peerTLS.keyFile), "", "Private key for --peer-cert-file."),
     ]
   }
 }

@@ -133,6 +133,9 @@ package final class EventRecorder {
   /// The member's backups have begun to fail, or work again.
   package func backupsChanged(_ text: String) { events.record(own(.backup, text)) }
 
+  /// This member has made a decision of `--join`.
+  package func decided(_ text: String) { events.record(own(.member, text)) }
+
   /// Call it about once a second.
   package func tick(now: Instant, repair: RepairFacts?) {
     placeStart()

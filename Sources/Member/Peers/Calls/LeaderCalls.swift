@@ -57,7 +57,8 @@ package final class LeaderCalls: LeaderClient {
   private func sendNext() {
     while underWay.count < Limits.Peer.leaderConnections, !waiting.isEmpty {
       let (request, done): (LeaderPost, Completion) = waiting.removeFirst()
-      if let peer = transport.peers[MemberID(status.leaderID)] {
+      // Without a stream, the address may belong to another cluster, whose Go members would report every lease as expired.
+      if let peer = transport.peers[MemberID(status.leaderID)], peer.hasStream {
         send(request, to: peer.url, done)
       } else {
         done(.noAnswer("no leader"))

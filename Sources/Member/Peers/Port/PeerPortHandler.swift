@@ -188,7 +188,9 @@ package final class PeerPortHandler: ExchangeHandler {
     if let clusterID: String = headers["x-etcd-cluster-id"], !identity.isOfCluster(headers) {
       transport.warnings.refusedOtherCluster(clusterID, sender: headers["x-server-from"] ?? "")
     }
-    return identity.refusal(headers)
+    if let refusal = identity.refusal(headers) { return refusal }
+    let isClone = sender(of: exchange).map { network.isFromClone($0, peerURLs: headers["x-peerurls"]) } ?? false
+    return isClone ? "another process has this member ID" : nil
   }
 
   // MARK: Streams

@@ -20,7 +20,8 @@ extension Invocation {
   ///   - token: the `Authorization` header for an endpoint; empty for none.
   ///   - received: called with an endpoint as soon as its request has ended.
   func fetch(
-    _ path: String, from endpoints: [String], timeout: TimeSpan, token: (String) -> String = { _ in "" },
+    _ path: String, method: String = "GET", from endpoints: [String], timeout: TimeSpan,
+    token: (String) -> String = { _ in "" },
     received: @escaping (String) -> Void = { _ in }
   ) throws(Failure) -> [FetchedPage] {
     var targets: [ClientSettings] = []
@@ -30,7 +31,7 @@ extension Invocation {
       let endpoint = endpoints[index]
       do throws(ClientError) {
         fetches[index] = try PageFetch(
-          loop, targets[index], endpoint, path, token: token(endpoint), timeout: timeout
+          loop, targets[index], endpoint, path, token: token(endpoint), method: method, timeout: timeout
         ) { body in
           received(endpoint)
           done(body)

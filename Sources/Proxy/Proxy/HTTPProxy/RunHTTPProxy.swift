@@ -1,6 +1,7 @@
 import Base
 import Config
 import Downstream
+import Event
 import Glibc
 import Telemetry
 import Transport
@@ -9,7 +10,10 @@ import Upstream
 /// Runs `etcd --proxy on|readonly` until a signal. As etcd 3.4: etcdmain/etcd.go, startProxy.
 ///
 /// - Parameter seed: for the random waits between connection attempts.
-package func runProxy(_ settings: Settings, log: Log, seed: UInt64) -> ProgramEnd {
+/// - Parameter companion: starts something else on the proxy's loop.
+package func runProxy(
+  _ settings: Settings, log: Log, seed: UInt64, companion: (EventLoop) throws -> Void = { _ in }
+) -> ProgramEnd {
   signal(SIGUSR1, SIG_IGN)
   let log = log.named("etcdmain")
   if let problem = HTTPServer.tooFewDescriptors() {
@@ -38,6 +42,7 @@ package func runProxy(_ settings: Settings, log: Log, seed: UInt64) -> ProgramEn
           zap: ZapLine(.info, "v2 proxy started listening on client requests", LogField("host", url.text)))
       }
     }
+    try companion(loop)
     return proxy.engine
   }
 }

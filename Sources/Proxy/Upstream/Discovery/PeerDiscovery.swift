@@ -1,11 +1,13 @@
 import Base
+import Config
 import Discovery
 import Event
 import Platform
 
 /// Follows the peer URLs that DNS names, for the HTTP proxy.
 final class PeerDiscovery {
-  private let domain: String
+  /// For the log.
+  private let source: String
   private let log: Log
   private let replies: Mailbox<SRVWatcher.LookupResult>
   private let wake = Wake()
@@ -16,14 +18,33 @@ final class PeerDiscovery {
   private var queryFailure = ""
 
   /// Calls `changed` when DNS names other peers. Never with none: a missing record does not prove that the peers are gone.
-  init(
+  convenience init(
     _ loop: EventLoop, domain: String, serviceName: String, log: Log,
     _ changed: @escaping ([EndpointURL]) -> Void
   ) {
-    self.domain = domain
+    let look: @Sendable () -> SRVWatcher.LookupResult = {
+      Result { () throws(SRVFailure) in try .lookUp(.members, domain: domain, serviceName: serviceName) }
+    }
+    self.init(loop, source: "SRV records of \(domain)", look, log, changed)
+  }
+
+  convenience init(
+    _ loop: EventLoop, joining target: JoinTarget, proxy: String = "", log: Log,
+    _ changed: @escaping ([EndpointURL]) -> Void
+  ) {
+    self.init(
+      loop, source: "the addresses of --join", { .success(JoinLookup(target, proxy: proxy).run()) }, log,
+      changed)
+  }
+
+  private init(
+    _ loop: EventLoop, source: String, _ look: @escaping @Sendable () -> SRVWatcher.LookupResult, _ log: Log,
+    _ changed: @escaping ([EndpointURL]) -> Void
+  ) {
+    self.source = source
     self.log = log
     replies = Mailbox { [wake] in wake.signal() }
-    watcher = SRVWatcher(.members, domain: domain, serviceName: serviceName) { [replies] in
+    watcher = SRVWatcher(look: look) { [replies] in
       replies.post($0)
     }
     watch = wake.watch(on: loop) { [unowned self] in
@@ -38,9 +59,9 @@ final class PeerDiscovery {
       // An incomplete reply removes no peer.
       if let failure = records.partialFailure, !peers.isEmpty { return keep(failure) }
       let urls = Self.urls(records)
-      guard !urls.isEmpty else { return keep("there are no records") }
+      guard !urls.isEmpty else { return keep(records.partialFailure ?? "there are no records") }
       if !queryFailure.isEmpty {
-        log(.info, "SRV records of \(domain) can be read again")
+        log(.info, "\(source) can be read again")
         queryFailure = ""
       }
       guard urls != peers else { return }
@@ -60,6 +81,6 @@ final class PeerDiscovery {
   private func keep(_ reason: String) {
     guard reason != queryFailure else { return }
     queryFailure = reason
-    log(.warning, "SRV records of \(domain) cannot be used, those known before stay in use: \(reason)")
+    log(.warning, "\(source) cannot be used, those known before stay in use: \(reason)")
   }
 }

@@ -2,6 +2,7 @@
 import contextlib
 import math
 import os
+import pathlib
 import time
 
 from harness.bucket import Bucket
@@ -21,6 +22,8 @@ class Cluster:
         self.ctl, self.utl = plan.tools
         self.backup_folder, self.tool_state = scratch("backups"), scratch("state")
         os.mkdir(self.backup_folder)
+        self.secret_file = scratch("secret")
+        pathlib.Path(self.secret_file).write_text(os.urandom(32).hex())
         self.bucket = Bucket(self.backup_folder, plan.bucket) if plan.bucket else None
         self.backup_target = self.bucket.target if self.bucket else self.backup_folder
         if self.bucket:
@@ -57,6 +60,10 @@ class Cluster:
     @property
     def initial(self):
         return ",".join("%s=%s" % (member.name, member.peer_url) for member in self.members)
+
+    @property
+    def join_flags(self):
+        return ["--join", ",".join(member.peer_url for member in self.members)] if self.plan.joins else []
 
     def url(self, port):
         return "%s://127.0.0.1:%d" % ("https" if self.certificates else "http", port)

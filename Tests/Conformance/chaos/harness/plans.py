@@ -3,7 +3,7 @@ import dataclasses
 import functools
 import random
 
-from harness import backup_faults, faults, maintenance, mistakes, restores, volumes
+from harness import backup_faults, faults, joining, maintenance, mistakes, restores, volumes
 from harness.processes import FRONTS, PATIENCE_SECONDS
 from support import originals
 from support.lib import OURCTL, OURS, OURUTL
@@ -11,6 +11,9 @@ from support.lib import OURCTL, OURS, OURUTL
 # `versions/upgrades.py build` makes this program.
 LAST_RELEASE = originals.EARLIER
 STEPS_PER_RUN = 8
+# These steps, and the restores, use `--initial-cluster` or change the membership by hand.
+MANUAL_STEPS = [maintenance.add_and_remove_member, maintenance.replace_member, volumes.emptied_volume, volumes.emptied_majority, volumes.stranger,
+                mistakes.unannounced_members]
 
 
 @dataclasses.dataclass
@@ -20,6 +23,8 @@ class Plan:
     members: int = 3
     witness: bool = False
     go_member: bool = False
+    # Members and proxies run with `--join`.
+    joins: bool = False
     tls: bool = False
     users: bool = False
     backups: bool = False
@@ -111,6 +116,9 @@ def catalog(plan):
         mistakes.deletion_loop: 0.5,
         mistakes.bad_deployment: 0.5,
     }
+    if plan.joins:
+        weights = {step: 0 if step in MANUAL_STEPS or step.__module__ == restores.__name__ else weight for step, weight in weights.items()}
+    weights |= dict.fromkeys(joining.STEPS, 5 * plan.joins)
     steps = {fault.__name__: (functools.partial(faults.in_minority, fault), 1) for fault in faults.FAULTS}
     return steps | {step.__name__: (step, weight) for step, weight in weights.items()}
 
@@ -129,6 +137,7 @@ def from_seed(seed):
         plan.from_go = not plan.witness and dice.random() < 0.2
         plan.config_files = dice.random() < 0.2
     plan.socket_activation = dice.random() < 0.2
+    plan.joins = seed % 2 == 1 and members > 2 and not (plan.go_member or plan.from_go or upgrades)
     steps = catalog(plan)
     plan.steps = dice.choices(list(steps), [weight for _, weight in steps.values()], k=STEPS_PER_RUN)
     # The upgrade comes first, because the last release has known bugs.

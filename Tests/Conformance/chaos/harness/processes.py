@@ -99,8 +99,14 @@ class Member(Process):
         super().__init__(cluster, name, binary)
         self.flags, self.peer_port, self.is_witness = list(flags), free_port(), "--witness" in flags
         self.state = "new"
-        self.advertised = stands_in_for.advertised if stands_in_for else [free_port(), free_port()]
-        self.client_url, self.peer_url = map(cluster.url, self.advertised)
+        self.advertised = []
+        self.advertise_anew(stands_in_for and stands_in_for.advertised)
+
+    def advertise_anew(self, ports=None):
+        # The former ports lead nowhere.
+        self.route(*(free_port() for _ in self.advertised))
+        self.advertised = ports or [free_port(), free_port()]
+        self.client_url, self.peer_url = map(self.cluster.url, self.advertised)
 
     def start(self, *flags):
         self.route(self.port, self.peer_port)
@@ -121,8 +127,14 @@ class Member(Process):
     def identity_flags(self):
         return ["--name", self.name, "--data-dir", self.data, "--initial-advertise-peer-urls", self.peer_url, "--initial-cluster", self.cluster.initial]
 
+    def membership_flags(self):
+        if not self.cluster.plan.joins or "--initial-cluster" in self.flags:
+            return [*self.identity_flags(), "--initial-cluster-state", self.state]
+        return [*self.identity_flags()[:-2], *self.cluster.join_flags, "--cluster-size", str(self.cluster.plan.members), "--join-replace-after", "8s",
+                *([] if self.cluster.certificates else ["--join-secret-file", self.cluster.secret_file])]
+
     def arguments(self):
-        flags = [*self.identity_flags(), "--initial-cluster-state", self.state, "--listen-client-urls", self.url, "--advertise-client-urls", self.client_url,
+        flags = [*self.membership_flags(), "--listen-client-urls", self.url, "--advertise-client-urls", self.client_url,
                  "--listen-peer-urls", self.cluster.url(self.peer_port), "--bcrypt-cost", "4", *self.flags]
         if tls := self.cluster.certificates:
             flags += [*tls.server_flags(), "--client-cert-auth", *tls.server_flags("--peer-"), "--peer-client-cert-auth"]
@@ -142,9 +154,11 @@ class Front(Process):
         if "mirror" in self.name and self.cluster.plan.users:
             flags = [*flags, "--proxy-mirror-user" if command == "http" else "--mirror-user", "root:" + PASSWORD]
         if command == "http":
-            return [*flags, "--data-dir", self.data, "--listen-client-urls", self.url, "--initial-cluster", self.cluster.initial,
+            return [*flags, "--data-dir", self.data, "--listen-client-urls", self.url, *(self.cluster.join_flags or ["--initial-cluster", self.cluster.initial]),
                     "--proxy-refresh-interval", "2000", *(tls.server_flags() + tls.server_flags("--peer-") if tls else [])]
         start = ["start", "--listen-addr", "127.0.0.1:%d" % self.port, "--endpoints", ",".join(member.client_url for member in self.cluster.data_members)]
+        if self.cluster.plan.joins:
+            start[-2:] = [*self.cluster.join_flags, *(tls.server_flags("--peer-") if tls else [])]
         if command == "gateway":
             return ["gateway", *start, "--retry-delay", "2s", *(["--cert", tls.pair_file, "--key", tls.pair_file] if tls else [])]
         return ["grpc-proxy", *start, *flags, "--data-dir", self.data, *(tls.server_flags() + tls.client_flags() if tls else [])]

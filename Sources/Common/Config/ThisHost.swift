@@ -1,0 +1,35 @@
+import Base
+import Glibc
+
+/// The facts about this machine from which `--join` derives its defaults.
+enum ThisHost {
+  static var name: String? {
+    var buffer = [CChar](repeating: 0, count: 256)
+    guard gethostname(&buffer, buffer.count - 1) == 0, buffer[0] != 0 else { return nil }
+    return String(utf8: buffer.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)))
+  }
+
+  /// For a host without an IPv4 default route: its only IPv4 address, or else its only IPv6 address. Loopback and link-local addresses do
+  /// not count. Nil if the choice would be a guess.
+  static var onlyAddress: String? {
+    var list: UnsafeMutablePointer<ifaddrs>?
+    guard getifaddrs(&list) == 0, let first = list else { return nil }
+    defer { freeifaddrs(first) }
+    let found = sequence(first: first) { $0.pointee.ifa_next }
+      .filter { $0.pointee.ifa_flags & UInt32(IFF_UP | IFF_LOOPBACK) == UInt32(IFF_UP) }
+      .compactMap { $0.pointee.ifa_addr.flatMap { bytes(of: $0) } }
+      .filter { !$0.starts(with: $0.count == 4 ? [169, 254] : [0xFE, 0x80]) }
+    let preferred = found.contains { $0.count == 4 } ? found.filter { $0.count == 4 } : found
+    return preferred.count == 1 ? addressText(preferred[0]) : nil
+  }
+
+  private static func bytes(of address: UnsafePointer<sockaddr>) -> Bytes? {
+    switch Int32(address.pointee.sa_family) {
+    case AF_INET:
+      withUnsafeBytes(of: UnsafeRawPointer(address).load(as: sockaddr_in.self).sin_addr) { Bytes($0) }
+    case AF_INET6:
+      withUnsafeBytes(of: UnsafeRawPointer(address).load(as: sockaddr_in6.self).sin6_addr) { Bytes($0) }
+    default: nil
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import Base
+import Diagnosis
+
+// The bootstrap is a two-phase commit. The candidate with the first name coordinates: it proposes a roster, and each of the others stores it
+// as its pledge. When all have pledged, the coordinator creates its WAL, which is the commit point. The others follow when they see a
+// member of that cluster. A pledge is withdrawn only on evidence that its cluster cannot exist, never after a timeout.
+//
+// With more candidates than the size, two coordinators may propose at once. Each commits only on replies to requests that it sent after its
+// proposal, and a request makes its sender known, so at least one of them sees the other.
+
+extension Candidate {
+  mutating func bootstrap(_ survey: Survey, now: Instant) -> Step {
+    let others = survey.others(now: now)
+    let all = (others.map(\.presence) + [presence(now: now)]).sorted { precedes($0.name, $1.name) }
+    let isForced = all.contains { $0.consent == .forced }
+    if let pledge = record.roster, let coordinator = pledge.seats.first, coordinator.id != record.id {
+      guard isVoid(pledge, others, isForced: isForced, now: now) else {
+        return .wait(
+          "this member has agreed to bootstrap a cluster, and waits for \(coordinator.name) to begin. If that machine is gone for good, "
+            + "run `etcdctl cluster init --force`")
+      }
+      record.roster = nil
+    }
+    if let reason = doubt(survey, all, isForced: isForced, now: now) ?? disagreement(all, others) {
+      record.roster = nil
+      return .wait(reason)
+    }
+    let seats = all.prefix(size).map(Seat.init)
+    guard seats[0].id == record.id else {
+      let isAsked = all[0].pledge?.seats == seats && seats.contains { $0.id == record.id }
+      (record.roster, pledgedAt) = (isAsked ? all[0].pledge : nil, now)
+      return .wait("\(seats[0].name) is about to bootstrap the cluster")
+    }
+    return coordinate(seats, others, now: now)
+  }
+
+  private mutating func coordinate(_ seats: [Seat], _ others: [Survey.Sighting], now: Instant) -> Step {
+    if record.roster?.seats != seats {
+      (record.roster, pledgedAt) = (
+        Roster(cluster: max(1, random.next()), seats: seats, isNewCluster: true), now
+      )
+    }
+    let missing = others.filter { other in
+      let expected = seats.contains { $0.id == other.presence.id } ? record.roster : nil
+      return other.askedAt <= pledgedAt || other.presence.pledge != expected
+    }
+    guard missing.isEmpty else {
+      return .wait("the bootstrap needs the agreement of \(ClusterFacts.list(missing.map(\.presence.name)))")
+    }
+    record.events = ["bootstrapped the cluster of \(ClusterFacts.list(seats.map(\.name)))"]
+    return .start
+  }
+
+  /// Whether the coordinator has given up this roster, or has lost its volume before anybody followed it.
+  private mutating func isVoid(_ pledge: Roster, _ others: [Survey.Sighting], isForced: Bool, now: Instant)
+    -> Bool
+  {
+    if let coordinator = others.first(where: { $0.presence.id == pledge.seats[0].id }) {
+      orphanedSince = nil
+      return coordinator.askedAt > pledgedAt && coordinator.presence.pledge != pledge
+    }
+    let areAllEmpty = pledge.seats.allSatisfy { seat in
+      seat.id == record.id || others.contains { $0.presence.id == seat.id || $0.presence.name == seat.name }
+    }
+    // Another candidate may still act on a reply that the coordinator sent as a member.
+    orphanedSince = areAllEmpty ? orphanedSince ?? now : nil
+    return isForced || orphanedSince.map { now - $0 > Limits.Join.replyLifetime * 2 } == true
+  }
+
+  /// Why a cluster may exist already.
+  private func doubt(_ survey: Survey, _ all: [Presence], isForced: Bool, now: Instant) -> String? {
+    for candidate in all {
+      if let veto = candidate.veto { return "\(candidate.name) will not bootstrap a cluster: \(veto)" }
+    }
+    if survey.isFull {
+      return "there are more than \(Limits.Join.addresses - 1) addresses, and not all can be asked"
+    }
+    let replies = survey.replies(now: now)
+    for case (let address, .foreign(let reason)) in replies { return "\(address) may have data: \(reason)" }
+    if isForced, survey.isComplete { return nil }
+    if let witness = all.first(where: { $0.knownCluster != nil }) {
+      return
+        "\(witness.name) has seen the cluster \(witness.knownCluster ?? ""), and none of its members replies. Start them, or restore a "
+        + "backup. To give up its data and start empty, run `etcdctl cluster init --force`"
+    }
+    if let failure = survey.lookupFailure { return failure }
+    for case (let address, .silent(let reason)) in replies {
+      return
+        "\(address) does not reply (\(reason)). It may have data, so no cluster is bootstrapped while it is listed"
+    }
+    return nil
+  }
+
+  /// Why these candidates cannot form a cluster.
+  private func disagreement(_ all: [Presence], _ others: [Survey.Sighting]) -> String? {
+    if let hidden = others.first(where: { !$0.isReachable }) {
+      return "\(hidden.presence.title) cannot be reached at that URL. Check its --initial-advertise-peer-urls"
+    }
+    if let (one, other) = zip(all, all.dropFirst()).first(where: { $0.name == $1.name }) {
+      return "\(one.title) and \(other.title) have the same name. Give each its own --name"
+    }
+    if Set(all.map(\.id)).count < all.count {
+      return "two candidates have started from a copy of the same volume"
+    }
+    if let other = all.first(where: { $0.size != ClusterSize(size) }) {
+      return "\(other.name) has --cluster-size \(other.size?.voters ?? 0), and this member has \(size)"
+    }
+    if all.count < size {
+      return "\(all.count) of \(size) members have started: \(ClusterFacts.list(all.map(\.name)))"
+    }
+    if all.contains(where: \.needsConsent), all.allSatisfy({ $0.consent == nil }) {
+      return
+        "all members are empty. If this is a new cluster, run `etcdctl cluster init`; otherwise restore a backup"
+    }
+    return nil
+  }
+}

@@ -1,0 +1,26 @@
+// Join: the decisions of `--join`, by which a cluster bootstraps, grows and replaces its members without an operator. It does no I/O.
+//
+// Every process polls all addresses that it has heard of (`Survey`), and gets each one's `Presence`. A request only tells the receiver
+// where to ask back; all decisions rest on replies. A process without data is a `Candidate`, one with data passes the `StartCheck`, and the
+// leader changes the membership as its `Autopilot` decides.
+//
+// Fault model. Processes crash, pause, lose their volumes and change their addresses. Volumes may be cloned. The network may partition, and
+// DNS may be late, partial, or different for each process. Processes do not lie.
+//
+// Invariants:
+//
+// 1. A cluster is bootstrapped only by exactly `--cluster-size` candidates that have stored the same `Roster`. None of them has ever seen
+//    a member with data, and every address that any of them has heard of has replied that it is empty.
+// 2. A member ID belongs to one data directory. An empty directory always gets a new ID.
+// 3. Data is set aside only if a leader of the same history, with a quorum, reports that the cluster no longer uses it. It is never deleted.
+// 4. The autopilot never has more voters than the size, and never lowers the failure tolerance unless the size was lowered.
+//
+// A second cluster therefore needs `--cluster-size` new candidates that hear of no address outside their group. That cannot be told from a
+// first start, and only `--join-bootstrap manual` excludes it.
+//
+// An example: A, B and C are voters, and C restarts with an empty volume. C finds data at A and asks to join that history under a new ID. The
+// leader sees that the old C is unreachable, frees its peer URL and adds the learner. When the learner has caught up, the leader removes the
+// old C and promotes the new one. If the old volume is mounted again later, the leader reports its ID as removed, and C sets it aside.
+
+/// Orders names so that `etcd-9` precedes `etcd-10`. A StatefulSet shrinks from its highest ordinal, and so must the cluster.
+func precedes(_ name: String, _ other: String) -> Bool { (name.utf8.count, name) < (other.utf8.count, other) }

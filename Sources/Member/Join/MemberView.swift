@@ -1,0 +1,70 @@
+import Base
+
+/// What a running member concludes from the survey about the other members of its cluster.
+package struct MemberView {
+  package let own: Presence
+  package let peers: [Presence]
+  /// The process that each member ID stands for, including this one. Peer links use its URLs, even before the cluster has recorded them.
+  package let holders: [MemberID: Presence]
+  /// The candidates that ask to join this cluster and can be reached, ordered by name.
+  let candidates: [Presence]
+  /// Members whose address replies but does not take part, with the reason.
+  let foreigners: [MemberID: String]
+
+  package init(_ own: Presence, _ survey: Survey, now: Instant) {
+    let reachable = survey.others(now: now).filter(\.isReachable).map(\.presence)
+    self.own = own
+    peers = reachable.filter { $0.stage == .member && $0.belongs(with: own) }
+    candidates = reachable.filter { $0.stage == .empty && $0.cluster == own.cluster && own.seat($0.id) == nil }
+    var holders = Dictionary(peers.map { ($0.id, $0) }) { $1.peerURLs == own.seat($1.id)?.peerURLs ? $1 : $0 }
+    holders[own.id] = own
+    self.holders = holders
+    var foreigners: [MemberID: String] = [:]
+    for seat in own.seats where holders[seat.id] == nil {
+      for case .foreign(let reason) in seat.peerURLs.map({ survey.reply(at: $0, now: now) }) {
+        foreigners[seat.id] = reason
+      }
+    }
+    self.foreigners = foreigners
+  }
+
+  package var leader: Presence? { own.leads ? own : peers.first(where: \.leads) }
+
+  /// A peer of the same history has applied this member's removal. It may be one that this member has no link to.
+  package var isRemoved: Bool { peers.contains { $0.removed == own.id } }
+
+  /// Whether another process runs on a clone of this member's volume, and this one must stop.
+  package var yieldsToTwin: Bool {
+    peers.contains { twin in
+      guard twin.id == own.id else { return false }
+      guard !(own.leads && twin.leads), let holder = leader?.seat(own.id)?.holder else {
+        return twin.outranks(own)
+      }
+      return holder == twin.process
+    }
+  }
+
+  /// The size that this member should store.
+  ///
+  /// - Parameter configured: `--cluster-size`. The leader uses it if no member has a size, but never to shrink a cluster.
+  package func latestSize(configured: Int) -> ClusterSize? {
+    let known = ([own] + peers.filter { $0.cluster == own.cluster }).compactMap(\.size).filter { $0.voters > 0 }
+      .max()
+    return known ?? (own.leads ? ClusterSize(max(configured, own.seats.count(where: \.isDataVoter))) : nil)
+  }
+
+  /// Whether a resize may be acknowledged: every quorum contains a voter that has stored it.
+  package func isDurable(_ size: ClusterSize) -> Bool {
+    let voters = own.seats.filter(\.isDataVoter)
+    return voters.count { holders[$0.id]?.size ?? ClusterSize() >= size } > voters.count / 2
+  }
+
+  /// The size that a quorum reports. A witness stores none, and `isDurable` allows for that.
+  var agreedSize: Int? {
+    let voters = own.seats.filter { !$0.isLearner }
+    guard let size = own.size,
+      voters.count(where: { $0.isWitness || holders[$0.id]?.size == size }) > voters.count / 2
+    else { return nil }
+    return Int(size.voters)
+  }
+}

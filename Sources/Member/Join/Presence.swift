@@ -1,0 +1,99 @@
+import Base
+import Diagnosis
+
+/// What a process with `--join` reports about itself on its peer port.
+package struct Presence: Equatable, Sendable {
+  package enum Stage: String, Sendable, JSONConvertible {
+    /// It has no data.
+    case empty
+    /// It has data, and is checking whether it may start.
+    case starting
+    /// It has data with which it will not start. Also stands for a stage of a later release.
+    case sidelined
+    /// It takes part in Raft.
+    case member
+  }
+
+  /// What an operator has allowed with `etcdctl cluster init`.
+  package enum Consent: String, Sendable, JSONConvertible { case given, forced }
+
+  package var stage: Stage = .sidelined
+  package var name: String = ""
+  package var peerURLs: [String] = []
+  /// A random number for each start. It tells two holders of a cloned volume apart.
+  package var process: UInt64 = 0
+  /// Of a candidate: the ID that it will have as a member.
+  package var id: MemberID = .none
+  /// The addresses that this process has found under the name or has reached.
+  package var addresses: [String] = []
+  /// Of a candidate: the cluster that it asks to join.
+  package var cluster: ClusterKey?
+  /// Of a candidate: its `--cluster-size`.
+  package var size: ClusterSize?
+
+  // Candidates
+  package var pledge: Roster?
+  package var needsConsent: Bool = false
+  package var consent: Consent?
+  /// The name of a cluster that this candidate has seen at any time.
+  package var knownCluster: String?
+  /// Why it must not bootstrap, whatever the operator allows.
+  package var veto: String?
+
+  // Processes with data
+  package var seats: [Seat] = []
+  /// Its peer URLs are not those that the cluster has recorded.
+  package var hasMoved: Bool = false
+  package var hasLeader: Bool = false
+  /// It is the leader, and a quorum is responding to it.
+  package var leads: Bool = false
+  /// The ID of the process that asked, if that member was removed.
+  package var removed: MemberID?
+  package var lastTerm: UInt64 = 0
+  package var lastIndex: UInt64 = 0
+  /// Of the leader: what the autopilot is waiting for.
+  package var plan: [Finding] = []
+
+  package init() {}
+
+  package init(name: String, peerURLs: [String], process: UInt64) {
+    (self.name, self.peerURLs, self.process) = (name, peerURLs, process)
+  }
+
+  var title: String { "\(name) (\(peerURLs.joined(separator: ",")))" }
+  package func seat(_ id: MemberID) -> Seat? { seats.first { $0.id == id } }
+
+  /// Whether both have data, and nothing shows that it belongs to different histories.
+  package func belongs(with other: Presence) -> Bool {
+    guard stage != .empty, other.stage != .empty, let cluster, let theirs = other.cluster else { return false }
+    return cluster.id == theirs.id && (cluster.history == nil || theirs.history == nil || cluster == theirs)
+  }
+}
+
+extension Presence: JSONRecord {
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("stage", \.stage), JSONField("name", \.name), JSONField("peerURLs", \.peerURLs),
+      JSONField("process", \.process), JSONField("id", \.id), JSONField("addresses", \.addresses),
+      JSONField("cluster", \.cluster), JSONField("size", \.size), JSONField("pledge", \.pledge),
+      JSONField("needsConsent", \.needsConsent), JSONField("consent", \.consent),
+      JSONField("knownCluster", \.knownCluster), JSONField("veto", \.veto), JSONField("members", \.seats),
+      JSONField("hasMoved", \.hasMoved), JSONField("hasLeader", \.hasLeader), JSONField("leads", \.leads),
+      JSONField("removed", \.removed), JSONField("lastTerm", \.lastTerm), JSONField("lastIndex", \.lastIndex),
+      JSONField("plan", \.plan),
+    ]
+  }
+}
+
+/// Identifies a cluster. The ID alone does not, because a forced or restored cluster may keep it.
+package struct ClusterKey: Hashable, Sendable, JSONRecord {
+  package var id: UInt64 = 0
+  /// `History.name`. Nil until a new member has learned it.
+  package var history: String?
+
+  package init() {}
+  package init(id: UInt64, history: String?) { (self.id, self.history) = (id, history) }
+
+  package var name: String { ClusterID(id).hex }
+  package static var fields: [JSONField<Self>] { [JSONField("id", \.id), JSONField("history", \.history)] }
+}

@@ -1,0 +1,81 @@
+import Base
+
+/// Decides whether a process with data may take part in Raft. It may not if its member was removed, or if another process runs on a clone of
+/// its volume. Without evidence of either it starts, because a whole cluster must be able to restart.
+package struct StartCheck {
+  package enum Step: Equatable {
+    case wait(String)
+    case start
+    /// Move the data aside for this reason, and go on as a candidate.
+    case setAside(String)
+  }
+
+  package private(set) var presence: Presence
+  /// The member has never caught up, so it may not have learned its history.
+  private let isNew: Bool
+  private let deadline: Instant
+  private var wasRemoved: Bool
+  private var twinTitle: String?
+
+  /// - Parameter wasRemoved: the member has just stopped because a peer said so.
+  package init(_ base: Presence, _ record: JoinRecord, wasRemoved: Bool, now: Instant) {
+    presence = base
+    (presence.stage, presence.id) = (.starting, record.id)
+    presence.cluster = record.cluster ?? record.roster.map { ClusterKey(id: $0.cluster, history: nil) }
+    presence.hasMoved = record.peerURLs != base.peerURLs
+    isNew = record.roster != nil && record.cluster?.history == nil
+    deadline = now + Limits.Join.startCheckTime
+    self.wasRemoved = wasRemoved
+  }
+
+  package mutating func step(_ survey: Survey, now: Instant) -> Step {
+    let others = survey.others(now: now).map(\.presence)
+    let peers = others.filter(presence.belongs)
+    let leader = peers.first {
+      $0.leads && $0.cluster?.history != nil && (isNew || $0.cluster == presence.cluster)
+    }
+    if let leader, leader.removed == presence.id {
+      return .setAside("the leader \(leader.name) confirmed that member \(presence.id.hex) was removed")
+    }
+    let seat = leader?.seat(presence.id)
+    let twins = peers.filter { $0.id == presence.id }
+    if let twin = twins.first(where: { $0.process == seat?.holder }) {
+      return .setAside("it is a clone of the volume of \(twin.title), which is running and up to date")
+    }
+    // The twin may acknowledge writes that this copy lacks, so this copy must not take over when the twin stops.
+    twinTitle =
+      twins.first { $0.stage == .member || $0.stage == .starting && $0.outranks(presence) }?.title ?? twinTitle
+    wasRemoved = wasRemoved || peers.contains { $0.removed == presence.id }
+    if let reason = reasonToStayOut(others) {
+      presence.stage = .sidelined
+      return .wait(reason)
+    }
+    if let seat, seat.holder != nil, seat.peerURLs != presence.peerURLs {
+      return .wait(
+        "the leader still reaches this member at \(seat.peerURLs.joined(separator: ",")), so this volume may be a clone"
+      )
+    }
+    return survey.isComplete || now >= deadline ? .start : .wait("asking the other members")
+  }
+
+  private func reasonToStayOut(_ others: [Presence]) -> String? {
+    if let twinTitle {
+      return
+        "this volume is a clone: \(twinTitle) has the same member ID. Its data is kept until a leader confirms that the other copy "
+        + "is up to date. If the other copy is gone for good, restart this member"
+    }
+    guard wasRemoved else { return nil }
+    guard let other = others.first(where: { $0.leads && $0.cluster != presence.cluster }) else {
+      return
+        "this member was removed. Its data is kept until a leader of its cluster that runs with --join confirms the removal"
+    }
+    return
+      "this member was removed, but \(other.title) leads another history, which may lack writes that this member has. To join that "
+      + "cluster, stop this member, move its data directory aside, and start it again"
+  }
+}
+
+extension Presence {
+  /// Which of two holders of a cloned volume stays when no leader has chosen: the one at the recorded address.
+  func outranks(_ twin: Presence) -> Bool { hasMoved == twin.hasMoved ? process < twin.process : !hasMoved }
+}

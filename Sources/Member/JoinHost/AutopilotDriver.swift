@@ -1,0 +1,106 @@
+import Base
+import Config
+import Diagnosis
+import Interfaces
+import Join
+import Raft
+import Replica
+import StateMachine
+import Wire
+
+/// Feeds the `Autopilot` with what Raft shows, and proposes its changes one at a time.
+///
+/// A change is proposed only when Raft can append it at once, and it is never retried. A change that waited might reach the log after another
+/// one, or under another leader, when the reasons for it no longer hold.
+package final class AutopilotDriver {
+  package typealias Proposal = (ConfChange, @escaping (ApplyResult) -> Void) -> Void
+
+  private let replica: Replica
+  private let propose: Proposal
+  private let report: (String) -> Void
+  private let initial: Autopilot
+  private let electionTicks: Int
+  private let log: Log
+  private var autopilot: Autopilot
+  private var term: UInt64 = 0
+  private var isChanging: Bool = false
+  private var pausedUntil: Instant = Instant(nanoseconds: 0)
+  /// A learner has caught up if it has `goal`, the commit index of one to two intervals ago.
+  private var commits: (goal: UInt64, next: UInt64, at: Instant) = (0, 0, Instant(nanoseconds: 0))
+
+  /// - Parameter report: gets the description of each change that has taken effect.
+  init(
+    _ member: MemberContext, _ replica: Replica, propose: @escaping Proposal, report: @escaping (String) -> Void
+  ) {
+    self.replica = replica
+    self.propose = propose
+    self.report = report
+    log = member.log.named("join")
+    initial = Autopilot(
+      replaceAfter: member.settings.join.replaceAfter, maxLearners: member.settings.maxLearners)
+    autopilot = initial
+    electionTicks = member.settings.electionTicks
+  }
+
+  /// This member leads, has applied all changes of earlier leaders, and a quorum is responding.
+  var hasQuorum: Bool {
+    guard replica.isLeader, replica.node.log.term(at: replica.node.log.applied) == replica.node.term else {
+      return false
+    }
+    let voters = replica.confState.voters
+    return voters.count { vitals(of: MemberID($0)).isHeard } > voters.count / 2
+  }
+
+  func vitals(of id: MemberID) -> Autopilot.Vitals {
+    var vitals = Autopilot.Vitals(isFit: false, isHeard: false)
+    if let progress = replica.node.progress.first(where: { $0.id == id.rawValue }) {
+      vitals.isHeard = id == replica.id || progress.silentTicks <= electionTicks
+      vitals.isFit = replica.isFit(progress) && progress.match >= max(1, commits.goal)
+    }
+    vitals.isEarlierRelease = replica.releases.told[id].map { $0.level < .third } ?? false
+    vitals.leaderPriority = replica.releases.role(of: id).leaderPriority
+    return vitals
+  }
+
+  func plan(_ view: MemberView) -> [Finding] { term == replica.node.term ? autopilot.plan(view) : [] }
+
+  func step(_ view: MemberView, now: Instant) {
+    if now - commits.at >= Limits.Join.idleInterval {
+      commits = (commits.next, replica.node.log.committed, now)
+    }
+    guard replica.isLeader else { return }
+    if exchange(&term, with: replica.node.term) != term { autopilot = initial }
+    autopilot.observe(view, now: now, vitals: vitals)
+    guard !isChanging, now >= pausedUntil, !replica.node.refusesChanges, replica.node.transferee == 0,
+      let decision = autopilot.decide(view)
+    else { return }
+    isChanging = true
+    carryOut(decision.change, now: now) { [unowned self] failure in
+      isChanging = false
+      guard let failure else { return report(decision.text) }
+      log(.warning, "this change was not confirmed (\(failure)): \(decision.text)")
+      pausedUntil = now + Limits.Join.stableTime
+    }
+  }
+
+  private func carryOut(_ change: Autopilot.Change, now: Instant, _ done: @escaping (String?) -> Void) {
+    func configure(_ type: ConfChangeType, _ id: MemberID, _ context: Bytes?) {
+      propose(ConfChange(id: 0, type: type, nodeID: id.rawValue, context: context)) {
+        if case .failed(let status) = $0 { done(status.message) } else { done(nil) }
+      }
+    }
+    switch change {
+    case .addLearner(let seat):
+      let record = MemberRecord(id: seat.id, peerURLs: seat.peerURLs, isLearner: true, name: seat.name)
+      configure(
+        .addLearnerNode, seat.id,
+        record.additionContext(maxLearners: replica.stateMachine.membership.maxLearners))
+    case .promote(let id):
+      configure(.addNode, id, MemberRecord(id: id, peerURLs: []).changeContext(isPromotion: true))
+    case .remove(let id): configure(.removeNode, id, nil)
+    case .setPeerURLs(let id, let urls): configure(.updateNode, id, MemberRecord(id: id, peerURLs: urls).json)
+    case .transferLeadership(let id):
+      replica.transferLeadership(to: id, now: now) { done($0 ? nil : "timeout") }
+    }
+  }
+}

@@ -1,0 +1,56 @@
+import Backup
+import Base
+import Config
+import Diagnosis
+import Platform
+import Storage
+
+/// Checks whether `--backup-dir` holds a history. If it does, empty members are more likely a cluster that has lost its volumes than a new one.
+final class BackupVeto {
+  private let backup: BackupSettings
+  private let advice: String
+  private let results: Mailbox<String?> = Mailbox()
+  private var thread: Thread?
+  private var nextCheck: Instant = Instant(nanoseconds: 0)
+  private var veto: String? = "it is checking --backup-dir"
+
+  /// Nil without `--backup-dir`.
+  init?(_ settings: Settings) {
+    if settings.backup.target.isEmpty { return nil }
+    backup = settings.backup
+    let flags = [
+      ("from", backup.target), ("s3-endpoint", backup.endpoint), ("s3-region", backup.region),
+      ("s3-credentials-file", backup.credentialsFile), ("encryption-key-file", backup.keyFile),
+      ("data-dir", settings.dataDirectory), ("wal-dir", settings.walDirectory),
+    ]
+    let command = EtcdctlCall()(["snapshot", "restore"] + flags.filter { !$1.isEmpty }.map { "--\($0)=\($1)" })
+    advice =
+      "\(backup.target) holds backups of an earlier cluster. To restore it, run `\(command)` on the machine of \(settings.name) only; the "
+      + "others then join. To start empty instead, use another --backup-dir"
+  }
+
+  /// The reason not to bootstrap, as of the last check; nil if the location was empty.
+  func current(now: Instant) -> String? {
+    for result in results.takeAll() {
+      thread.take()?.join()
+      (veto, nextCheck) = (result, now + Limits.Join.backupCheckInterval)
+    }
+    guard thread == nil, now >= nextCheck else { return veto }
+    thread = Thread(name: "etcd-join") { [backup, advice, results] in
+      do { results.post(try Self.hasBackups(backup) ? advice : nil) } catch {
+        results.post("--backup-dir may hold an earlier cluster, and cannot be read: \(error)")
+      }
+    }
+    return veto
+  }
+
+  private static func hasBackups(_ backup: BackupSettings) throws -> Bool {
+    let location = try BackupLocation(
+      backup.target, endpoint: backup.endpoint, region: backup.region, credentialsFile: backup.credentialsFile,
+      addressing: backup.addressing)
+    if case .directory(let path) = location, try !SystemDisk().exists(path) {
+      throw JoinFailure("\(path) does not exist: mount or create it")
+    }
+    return try BackupChain.chains(of: location.open(keys: nil).list("").map(\.path)).contains { !$0.isEmpty }
+  }
+}

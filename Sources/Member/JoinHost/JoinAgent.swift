@@ -1,0 +1,162 @@
+import Base
+import Config
+import Diagnosis
+import Event
+import Interfaces
+import Join
+import Monitoring
+import Peers
+import Raft
+import Recovery
+import Replica
+import StateMachine
+import Telemetry
+import Transport
+
+/// The part of a running member that takes part in `--join`. It follows the addresses of its peers, stores the cluster size, and runs the
+/// autopilot while the member leads.
+package final class JoinAgent {
+  /// Set when the member must stop and return to the lobby.
+  package private(set) var departure: JoinStage?
+  let member: MemberContext
+  let surveyor: Surveyor
+  let keeper: RecordKeeper
+  private let replica: Replica
+  private let peers: PeerNetwork
+  private let pilot: AutopilotDriver
+  private let recorder: EventRecorder?
+  private let clients: HTTPServer
+  private let log: Log
+  private var timers: [Timer] = []
+  private var outage: Outage = Outage()
+  private(set) var lostQuorum: Finding?
+  private var waiting: WaitLog = WaitLog()
+  /// As of the last tick.
+  private(set) var view: MemberView?
+  /// Resizes that wait for a majority to store them.
+  var resizes: [(size: ClusterSize, deadline: Instant, request: PageRequest)] = []
+
+  /// Nil without `--join`.
+  package init?(
+    _ member: MemberContext, _ replica: Replica, _ peers: PeerNetwork, clients: HTTPServer, _ journal: Journal,
+    _ recorder: EventRecorder?, propose: @escaping AutopilotDriver.Proposal
+  ) throws {
+    guard let target = member.settings.join.target else { return nil }
+    self.member = member
+    self.replica = replica
+    self.peers = peers
+    self.clients = clients
+    self.recorder = recorder
+    log = member.log.named("join")
+    surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true)
+    keeper = RecordKeeper(member, journal)
+    pilot = AutopilotDriver(member, replica, propose: propose) { [log] text in
+      log(.notice, text)
+      recorder?.decided(text)
+    }
+    timers = [
+      Timer(member.loop, every: Limits.Join.busyInterval) { [unowned self] in tick() },
+      // Until then clients wait in the backlog, so that an ordinary restart refuses none.
+      Timer(member.loop, after: member.settings.electionTimeout * 2) { [unowned self] in answerProbes() },
+    ]
+  }
+
+  package func stop() {
+    timers = []
+    surveyor.stop()
+    // The lobby needs the identity, even if the member has run for less than a tick.
+    keeper.record.cluster = presence.cluster
+    keeper.save(isLast: true)
+  }
+
+  package var peerPages: [String: Route] {
+    [
+      Surveyor.path: surveyor.route { [unowned self] asker in
+        var own = presence
+        own.removed = member.stateMachine.membership.isRemoved(asker) ? asker : nil
+        own.plan = own.leads ? view.map(pilot.plan) ?? [] : []
+        return own
+      }
+    ]
+  }
+
+  /// The leader's plan, as far as this member knows it.
+  var plan: [Finding] {
+    guard let view else { return [] }
+    if let lostQuorum { return [lostQuorum] }
+    if view.own.leads { return pilot.plan(view) }
+    if let leader = view.leader { return leader.plan }
+    let reason = view.own.seat(MemberID(replica.node.lead)).map {
+      "the leader \($0.title) does not run with the same --join settings"
+    }
+    return [
+      Finding(.warning, .join, "automatic membership is paused, because " + (reason ?? "there is no leader"))
+    ]
+  }
+
+  private func answerProbes() {
+    guard !clients.isServing else { return }
+    let pages = WaitingPages { [unowned self] in
+      lostQuorum?.line
+        ?? (replica.node.lead == 0
+          ? "this member has data, and waits for a leader" : "this member is catching up")
+    }
+    clients.start(standIn: pages.context(log: log))
+  }
+
+  private var presence: Presence {
+    var own = surveyor.base
+    let cluster = ClusterKey(id: member.status.clusterID.rawValue, history: member.history.current?.name)
+    (own.stage, own.id, own.cluster, own.size) = (.member, replica.id, cluster, keeper.stored.size)
+    (own.hasLeader, own.leads) = (replica.node.lead != 0, pilot.hasQuorum)
+    own.lastIndex = replica.node.log.lastIndex
+    own.lastTerm = replica.node.log.term(at: own.lastIndex)
+    own.seats = replica.releases.members.map { record in
+      var seat = Seat(id: record.id, name: record.name, peerURLs: record.peerURLs.sorted())
+      (seat.isLearner, seat.isWitness, seat.hasServed) = (
+        record.isLearner, record.isWitness, !record.clientURLs.isEmpty
+      )
+      seat.holder = own.leads && pilot.vitals(of: record.id).isFit ? view?.holders[record.id]?.process : nil
+      return seat
+    }
+    own.hasMoved = own.seat(own.id)?.peerURLs != own.peerURLs
+    return own
+  }
+
+  private func tick() {
+    let now = member.loop.clock
+    let view = MemberView(presence, surveyor.survey, now: now)
+    self.view = view
+    surveyor.poll(as: replica.id, known: keeper.record.addresses + view.own.seats.flatMap(\.peerURLs))
+    peers.setHolders(view.holders.mapValues(\.peerURLs))
+    if view.yieldsToTwin {
+      log(.error, "another process runs on a clone of this member's volume, so this one stops")
+      departure = .lobby
+    } else if view.isRemoved {
+      departure = .removed
+    }
+    remember(view)
+    settleResizes(view, now: now)
+    pilot.step(view, now: now)
+    lostQuorum = outage.step([view.own] + view.peers, now: now)
+    if let problem = plan.first(where: { $0.severity != .note }) {
+      waiting.note(problem.sentence, now: now, .warning, log)
+    } else {
+      waiting = WaitLog()
+    }
+  }
+
+  private func remember(_ view: MemberView) {
+    keeper.record.cluster = view.own.cluster
+    keeper.record.size = [keeper.record.size, view.latestSize(configured: member.settings.join.clusterSize)]
+      .compactMap(\.self).max()
+    // Before the member serves, its membership may be one of the past.
+    if clients.isServing {
+      for text in exchange(&keeper.record.events, with: []) { recorder?.decided(text) }
+      keeper.record.roster = nil
+      keeper.record.addresses = view.own.seats.flatMap(\.peerURLs).sorted()
+      keeper.record.peerURLs = view.own.seat(replica.id)?.peerURLs ?? []
+    }
+    keeper.save()
+  }
+}

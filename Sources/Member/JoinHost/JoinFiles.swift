@@ -1,0 +1,102 @@
+import Base
+import Bootstrap
+import Diagnosis
+import Join
+import StateMachine
+import Storage
+
+/// `member/join`, which holds the `JoinRecord`, and the directories `removed.TIME` with data that was set aside.
+package struct JoinFiles {
+  private let disk: any Disk
+  private let directory: DataDirectory
+
+  package init(_ disk: any Disk, _ directory: DataDirectory) { (self.disk, self.directory) = (disk, directory) }
+
+  /// It is inside `member`, so that it goes wherever an operator moves the data.
+  private var path: String { directory.member + "/join" }
+
+  /// Remains count too: a store without its WAL means a volume that is not mounted, not an empty member.
+  package var hasData: Bool {
+    WAL.exists(disk, in: directory.wal)
+      || [directory.snap + "/db", directory.member + "/damage"].contains { (try? disk.exists($0)) != false }
+  }
+
+  /// An empty record if there is no file.
+  func read() throws -> JoinRecord {
+    guard try disk.exists(path) else { return JoinRecord() }
+    guard let json = try? JSONValue(parsing: disk.contents(of: path)), let content = json["record"],
+      json["crc"]?.uint64 == UInt64(CRC32C.of(content.serialized())), let record = JoinRecord(json: content)
+    else { throw JoinFailure("\(path) cannot be read. Remove it to start as a new member") }
+    return record
+  }
+
+  /// The record, if it describes the data beside it. Somebody may have moved a restored store and WAL into the directory.
+  var recordOfData: JoinRecord? {
+    guard let record = try? read(), record.cluster != nil || record.roster != nil else { return nil }
+    let history = HistoryFile(disk, member: directory.member).history?.name
+    return record.roster != nil || record.cluster?.history == history ? record : nil
+  }
+
+  /// Durable when it returns.
+  func write(_ record: JoinRecord) throws(DiskError) {
+    let json = JSONValue(["record": record.json, "crc": .integer(CRC32C.of(record.json.serialized()))])
+    try disk.writeAtomically(json.serialized() + "\n".bytes, to: path)
+  }
+
+  /// For a member that runs without `--join`. Its cluster may be resized by hand, and must not shrink to the old size later.
+  package func removeRecord() throws(DiskError) { if try disk.exists(path) { try disk.remove(path) } }
+
+  /// The membership with which the lobby has let this member start.
+  package var assignment: Bootstrap.Membership? {
+    guard let record = try? read(), let roster = record.roster else { return nil }
+    let members = roster.seats.sorted { $0.id < $1.id }.map { seat in
+      var member = MemberRecord(
+        id: seat.id, peerURLs: seat.peerURLs, isLearner: seat.isLearner, name: seat.name)
+      member.isWitness = seat.isWitness
+      return member
+    }
+    return members.first { $0.id == record.id }.map {
+      Bootstrap.Membership(
+        own: $0, members: members, clusterID: ClusterID(roster.cluster), isNewCluster: roster.isNewCluster)
+    }
+  }
+
+  // MARK: Data that was set aside
+
+  var copies: [String] {
+    ((try? disk.names(in: directory.path)) ?? []).filter { $0.hasPrefix(DataDirectory.removedPrefix) }.sorted()
+      .map { directory.path + "/" + $0 }
+  }
+
+  /// Moves the data into a new directory that is a data directory itself, and returns its path. A separate WAL stays on its own volume.
+  /// The record moves last, so the next start repeats the decision after a crash.
+  func setAside(unixSeconds: Int64) throws -> String {
+    guard copies.count < Limits.Join.copiesSetAside else {
+      throw JoinFailure(
+        "\(copies.count) earlier copies are kept already. Remove those that you do not need: \(copies.joined(separator: " "))"
+      )
+    }
+    let lock = try directory.lock(disk)
+    defer { lock.close() }
+    let name =
+      DataDirectory.removedPrefix
+      + CivilTime(unixSeconds: Int(unixSeconds)).text(decimals: 0).filter { $0 != "-" && $0 != ":" }
+    if !directory.wal.hasPrefix(directory.member + "/"), try disk.exists(directory.wal) {
+      try move(
+        try disk.names(in: directory.wal).filter { $0.hasSuffix(".wal") || $0 == ".history" },
+        in: directory.wal, to: name)
+    }
+    try move([lastPart(of: directory.member)], in: directory.path, to: name)
+    return directory.path + "/" + name
+  }
+
+  private func move(_ names: [String], in parent: String, to folder: String) throws(DiskError) {
+    let target = parent + "/" + folder
+    try disk.makeDirectory(target)
+    // This succeeds only if nothing was moved.
+    defer { try? disk.remove(target) }
+    for name in names { try disk.rename(parent + "/" + name, to: target + "/" + name) }
+    try disk.syncDirectory(target)
+    try disk.syncDirectory(parent)
+  }
+}

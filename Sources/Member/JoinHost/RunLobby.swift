@@ -1,0 +1,77 @@
+import Base
+import Config
+import Event
+import Glibc
+import Peers
+import Storage
+import Telemetry
+import Transport
+
+/// Runs a proxy with these settings. `companion` is called with its loop before it starts.
+package typealias ProxyRunner = (Settings, _ companion: (EventLoop) throws -> Void) -> ProgramEnd
+
+/// It lives until the process exits or executes the next stage. Only the main thread uses it.
+private nonisolated(unsafe) var lobby: Lobby?
+
+/// Runs the lobby until the process is to end or to change its stage. Returns nil at once if it should run as a member.
+package func runLobby(_ settings: Settings, log: Log, runProxy: ProxyRunner) -> ProgramEnd? {
+  guard let target = settings.join.target else { return nil }
+  let files = JoinFiles(SystemDisk(), settings.directory)
+  if JoinStage.current == .member, files.hasData || files.assignment != nil { return nil }
+  if JoinStage.current == .removed, files.hasData, files.recordOfData == nil {
+    log(
+      .critical,
+      "this member was removed, and cannot write to \(settings.dataDirectory). Move its data aside, and it joins again"
+    )
+    return .code(1)
+  }
+  // The first start with `--join` has nothing to check. A forced start leaves its cluster anyway.
+  if files.hasData, files.recordOfData == nil || settings.forceNewCluster && JoinStage.current == nil {
+    return nil
+  }
+  let log = log.named("join")
+  var outcome: Result<JoinStage, any Error>?
+  func open(_ loop: EventLoop) throws {
+    lobby = try Lobby(settings, target, loop, log: log) {
+      outcome = $0
+      // A proxy drains its clients as it does for an upgrade.
+      if JoinStage.current == .proxy { return _ = kill(getpid(), SIGUSR2) }
+      ListeningSockets.keep()
+      loop.stop()
+    }
+  }
+  do {
+    if let obstacle = StartChecks.obstacle(toWritingIn: settings.directory.path), !files.hasData {
+      throw JoinFailure(obstacle)
+    }
+    let end = JoinStage.current == .proxy ? runProxy(settings.ofStandbyProxy, open) : try runAlone(log, open)
+    return [.code(0), .upgrade].contains(end) ? try outcome?.get().enter() ?? end : end
+  } catch {
+    log.markFailedStart()
+    log(.critical, "\(error)")
+    return .code(1)
+  }
+}
+
+private func runAlone(_ log: Log, _ open: (EventLoop) throws -> Void) throws -> ProgramEnd {
+  signal(SIGPIPE, SIG_IGN)
+  signal(SIGUSR1, SIG_IGN)
+  ProgramSignals.hold()
+  let loop = EventLoop()
+  try open(loop)
+  let signals = ProgramSignals(loop, nil, log) { name, _ in
+    log(.notice, "received \(name) signal, shutting down...")
+    loop.stop()
+  }
+  loop.run()
+  return signals.end
+}
+
+extension Settings {
+  /// The proxy's files are inside `member`, because a `proxy` directory beside it would make every later start a proxy.
+  fileprivate var ofStandbyProxy: Settings {
+    var proxy = self
+    (proxy.proxy, proxy.dataDirectory) = ("on", directory.member)
+    return proxy
+  }
+}

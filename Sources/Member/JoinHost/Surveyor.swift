@@ -1,0 +1,118 @@
+import Base
+import Config
+import Diagnosis
+import Discovery
+import Event
+import HTTP
+import Join
+import Platform
+import TLS
+import Telemetry
+import Transport
+
+/// Carries out a `Survey`: resolves the name, polls `/join` at each address, and serves that endpoint to the others.
+final class Surveyor {
+  static let path: String = "/join"
+  private static let signatureField: String = "x-join-signature"
+
+  var survey: Survey
+  /// The part of this process's presence that never changes.
+  let base: Presence
+  private let credentials: JoinCredentials
+  private let dialer: PeerCall.Dialer
+  private let lookups: Mailbox<SRVEndpoints> = Mailbox()
+  private let watcher: SRVWatcher
+  private var fetches: [String: PeerFetch] = [:]
+
+  init(_ settings: Settings, _ target: JoinTarget, _ dialer: PeerCall.Dialer, hasData: Bool) throws {
+    credentials = try JoinCredentials(settings)
+    base = Presence(
+      name: settings.name, peerURLs: settings.advertisePeerURLs.map(\.text).sorted(),
+      process: .random(in: 1 ... .max))
+    survey = Survey(base, now: dialer.loop.clock)
+    self.dialer = dialer
+    let lookup = JoinLookup(
+      target, proxy: settings.discoveryProxy,
+      registration: .init(name: settings.name, urls: settings.advertisePeerURLs, hasData: hasData))
+    watcher = SRVWatcher(look: { .success(lookup.run()) }) { [lookups] in
+      if case .success(let found) = $0 { lookups.post(found) }
+    }
+  }
+
+  /// Sends the requests that are due.
+  ///
+  /// - Parameter known: addresses to ask even if the name does not list them.
+  func poll(as id: MemberID, known: [String]) {
+    let now = dialer.loop.clock
+    for found in lookups.takeAll() {
+      survey.resolved(found.endpoints.map(\.url), failure: found.partialFailure, now: now)
+    }
+    survey.mention(known, now: now)
+    for address in survey.takeDue(now: now) { ask(address, as: id) }
+  }
+
+  func stop() { for fetch in exchange(&fetches, with: [:]).values { fetch.cancel() } }
+
+  private func ask(_ address: String, as id: MemberID) {
+    guard let url = try? EndpointURL(parsing: address), !url.scheme.isUnix,
+      url.scheme.isSecure ? dialer.tls != nil : !credentials.requiresTLS
+    else {
+      return survey.received(
+        .foreign("the URL does not fit this member's peer TLS settings"), from: address, now: dialer.loop.now)
+    }
+    let body = JSONValue([
+      "id": id.json, "peerURLs": base.peerURLs.json, "nonce": .string(hex(secureRandomBytes(16))),
+    ]).serialized()
+    let request = Request(
+      "PUT", Self.path, authority: url.authority, scheme: url.scheme.rawValue,
+      headers: [Self.signatureField: credentials.signature(of: body)], body: .bytes(body))
+    fetches[address] = PeerFetch(
+      dialer, url, request, timeout: Limits.Join.replyTimeout, limit: Limits.Join.presenceBytes,
+      isRepeatable: true
+    ) { [unowned self] result in
+      withExtendedLifetime(fetches.removeValue(forKey: address)) {
+        survey.received(reply(result, to: body), from: address, now: dialer.loop.now)
+      }
+    }
+  }
+
+  private func reply(_ result: Result<PeerFetch.Reply, PeerFetchFailure>, to request: Bytes) -> Survey.Reply {
+    switch result.outcome {
+    case .noAnswer(let reason): return .silent(reason)
+    case .notUnderstood: return .foreign("it runs without --join")
+    case .refused(_, let reason): return .foreign(ClusterEvent.printable(reason))
+    case .answered(let body):
+      guard credentials.verifies(try? result.get().headers[Self.signatureField], of: body, replyingTo: request),
+        let presence = (try? JSONValue(parsing: body)).flatMap({ Presence(json: $0) })
+      else { return .foreign("its reply has no valid signature") }
+      return .present(presence)
+    }
+  }
+
+  /// - Parameter presence: what to tell the process with this ID; nil while this one is changing its stage.
+  func route(_ presence: @escaping (_ asker: MemberID) -> Presence?) -> Route {
+    Route(
+      method: .put,
+      answer: .form(limit: Limits.Page.bodyBytes) { [unowned self] request, body in
+        let exchange = request.exchange
+        guard credentials.verifies(exchange.headers[Self.signatureField], of: body),
+          let json = try? JSONValue(parsing: body)
+        else {
+          return PlainText.reply(
+            exchange, 403, "its --join name, --join-secret-file or --initial-cluster-token differs\n")
+        }
+        survey.heard(from: json["peerURLs"]?.strings ?? [], now: dialer.loop.now)
+        guard var own = presence(json["id"].flatMap { MemberID(json: $0) } ?? .none) else {
+          return PlainText.reply(exchange, 503, "it is restarting\n")
+        }
+        own.addresses = survey.addressesToShare(now: dialer.loop.now)
+        let reply = own.json.serialized()
+        exchange.respond(
+          200,
+          [
+            "content-type": "application/json",
+            Self.signatureField: credentials.signature(of: reply, replyingTo: body),
+          ], body: reply)
+      })
+  }
+}

@@ -1,0 +1,133 @@
+import Base
+import CLI
+import Client
+import Config
+import Diagnosis
+import Event
+
+// cluster: the commands for a cluster that runs with `--join`. Go etcd has none of them.
+
+extension Command {
+  static let cluster: Command = Command(
+    use: "cluster <subcommand>", short: "Commands for a cluster that runs with --join",
+    commands: [
+      Command(
+        use: "init", short: "Lets empty members bootstrap a new cluster",
+        long: """
+          Lets members with --join-bootstrap manual bootstrap a cluster, and waits until it serves clients.
+          If the cluster exists already, the command changes nothing and succeeds.
+          """,
+        flags: [
+          .bool("force", "Bootstrap even if an address does not reply, or a member has seen an earlier cluster")
+        ],
+        run: initialize),
+      Command(
+        use: "resize <SIZE>", short: "Sets the number of voters",
+        long: """
+          Stores the new size. The leader then adds or removes one voter at a time; `etcdctl cluster status` shows the progress.
+          """, run: resize),
+      Command(
+        use: "status", short: "Shows the size, the voters and the pending changes",
+        long:
+          "Shows the size, the voters and the pending changes. If no endpoint is a member, it prints why and fails.",
+        run: status),
+    ], isOurs: true)
+}
+
+private func status(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "cluster status accepts no arguments")
+  try invocation.printer().require(.simple, .json)
+  try show(findMember(invocation).status, invocation)
+}
+
+private func resize(_ invocation: Invocation) throws(Failure) {
+  let usage = "cluster resize needs the number of voters, from 1 to \(Limits.Join.voters)"
+  guard let size = Int(try invocation.expectArguments(1, usage)[0]), (1...Limits.Join.voters).contains(size)
+  else {
+    throw .badArguments(usage)
+  }
+  try invocation.printer().require(.simple, .json)
+  let member = try findMember(invocation)
+  let reply = try request(
+    "PUT", "/cluster/size?voters=\(size)", at: member.endpoint, token: member.token, invocation)
+  guard case .answered(let json) = reply else { throw Failure(.error, explanation(reply)) }
+  try show(json, invocation)
+}
+
+/// Only one process gets the consent, so that two groups that cannot reach each other do not both bootstrap.
+private func initialize(_ invocation: Invocation) throws(Failure) {
+  try invocation.expectArguments(0, "cluster init accepts no arguments")
+  let printer = try invocation.printer()
+  try printer.require(.simple, .json)
+  let deadline = invocation.longDeadline ?? invocation.loop.clock + Limits.Join.restartTime
+  var endpoints = try invocation.endpoints()
+  var (hasWaited, reason) = (false, "")
+  repeat {
+    for endpoint in endpoints {
+      let reply = try request(
+        "PUT", "/cluster/init?force=\(invocation.flags.bool("force"))", at: endpoint, invocation)
+      reason = "\(endpoint): \(explanation(reply))"
+      if case .noAnswer = reply { continue }
+      guard case .answered(let json) = reply else { throw Failure(.error, reason) }
+      if json["waiting"] == nil, let id = json["cluster"]?.string {
+        return try printer.show(json: json.serialized()) {
+          Output.line("Cluster \(id) " + (hasWaited ? "is running" : "was running already"))
+        }
+      }
+      (hasWaited, endpoints) = (true, [endpoint])
+      break
+    }
+    invocation.loop.pause(Limits.Join.busyInterval)
+  } while invocation.loop.clock < deadline
+  throw Failure(.error, reason)
+}
+
+/// The first endpoint that is a member. It authenticates only when asked to, because a waiting process serves no gRPC.
+private func findMember(_ invocation: Invocation) throws(Failure) -> (
+  endpoint: String, token: String, status: JSONValue
+) {
+  var reasons: [String] = []
+  for endpoint in try invocation.endpoints() {
+    var (token, reply) = ("", try request("GET", "/cluster", at: endpoint, invocation))
+    if case .refused(status: 401, _) = reply {
+      token = try invocation.client(for: [endpoint]).token
+      reply = try request("GET", "/cluster", at: endpoint, token: token, invocation)
+    }
+    if case .answered(let json) = reply, json["waiting"] == nil { return (endpoint, token, json) }
+    reasons.append("\(endpoint): \(explanation(reply))")
+  }
+  throw Failure(.error, reasons.joined(separator: "\n"))
+}
+
+private func request(
+  _ method: String, _ path: String, at endpoint: String, token: String = "", _ invocation: Invocation
+) throws(Failure)
+  -> CallOutcome<JSONValue>
+{
+  try invocation.fetch(
+    path, method: method, from: [endpoint], timeout: invocation.flags.duration("command-timeout"),
+    token: { _ in token })[0].json
+}
+
+private func explanation(_ reply: CallOutcome<JSONValue>) -> String {
+  switch reply {
+  case .answered(let json): "waiting: " + (json["waiting"]?.string ?? "")
+  case .refused(status: 401, _): "authentication is on: give --user root"
+  case .refused(_, let reason), .noAnswer(let reason): reason
+  case .notUnderstood: "this is not a member that runs with --join"
+  }
+}
+
+private func show(_ status: JSONValue, _ invocation: Invocation) throws(Failure) {
+  try invocation.printer().show(json: status.serialized()) {
+    Output.line("Size: " + (status["size"]?.int64.map { String($0) } ?? "not set yet"))
+    for (title, field) in [("Voters", "voters"), ("Learners", "learners")] {
+      if let names = status[field]?.strings, !names.isEmpty {
+        Output.line("\(title): \(names.joined(separator: ", "))")
+      }
+    }
+    for finding in status["plan"].flatMap({ [Finding](json: $0) }) ?? [] {
+      Output.line("- " + finding.sentence)
+    }
+  }
+}

@@ -1,0 +1,80 @@
+import Base
+import Config
+import Event
+import ProxyHistory
+import TLS
+import Transport
+
+/// Follows the client URLs of the voters, for `--join` of the gateway and the gRPC proxy.
+///
+/// It asks the peers that the name lists and those of the last member list, so it keeps up when all addresses change at once, and also when
+/// the name lists only machines that have been replaced.
+package final class JoinedEndpoints {
+  /// Called with the client URLs when they change. They are never empty.
+  package var onChange: ([EndpointURL]) -> Void = { _ in }
+  private let loop: EventLoop
+  private let dialer: PeerCall.Dialer
+  private let tls: UpstreamTLS
+  private let log: Log
+  private var discovery: PeerDiscovery?
+  private var named: [EndpointURL] = []
+  private var known: [EndpointURL] = []
+  private var followed: Set<ClusterIdentity> = []
+  private var endpoints: [EndpointURL] = []
+  private var survey: PeerSurvey?
+  private var timer: Timer?
+  private var lastFailure: String = ""
+
+  /// Nil without `--join`.
+  package init?(_ settings: ProxyJoinSettings, _ loop: EventLoop, log: Log) throws {
+    guard let target = settings.target else { return nil }
+    self.loop = loop
+    self.log = log
+    let files = settings.peerTLS
+    var peers = TLSSettings(
+      certFile: files.certificateFile, keyFile: files.keyFile, trustedCAFile: files.trustedCAFile)
+    peers.sharedName = target.dnsName ?? ""
+    tls = UpstreamTLS(endpoints: peers, log)
+    dialer = PeerCall.Dialer(
+      loop: loop, resolver: Resolver(loop), tls: try tls.context(.peers), dialTimeout: Limits.Join.replyTimeout)
+    timer = Timer(loop) { [unowned self] in ask() }
+    discovery = PeerDiscovery(loop, joining: target, log: log) { [unowned self] in
+      if exchange(&named, with: $0).isEmpty { ask() }
+    }
+  }
+
+  /// Turns the loop until the cluster has a member that serves clients.
+  package func waitForFirst() -> [EndpointURL] {
+    while endpoints.isEmpty { loop.turn(waits: true) }
+    return endpoints
+  }
+
+  private func ask() {
+    let peers = Set(named + known).filter { !$0.scheme.isUnix }.sorted()
+    survey = PeerSurvey(peers, dialer, tls, loop: loop, isUsable: { _ in true }) { [unowned self] results in
+      timer?.once(after: Limits.Join.idleInterval)
+      adopt(results)
+    }
+  }
+
+  /// If there are several histories, all are passed on, and `HistoryChoice` decides between them.
+  private func adopt(_ results: PeerSurvey.Results) {
+    // The address of a former member may belong to another cluster by now. Only the name can introduce one.
+    let replies = results.compactMap { peer, result -> PeerSurvey.Reply? in
+      guard case .success(let reply) = result, !reply.list.nonVoterPeers.contains(peer) else { return nil }
+      return named.contains(peer) || followed.contains { !$0.conflicts(with: reply.identity) } ? reply : nil
+    }
+    let found = Set(replies.flatMap { $0.list.roles.filter { $0.value == .voter }.keys }).sorted()
+    guard !found.isEmpty else { return report(results) }
+    (known, followed, lastFailure) = (replies.flatMap(\.list.peerURLs), Set(replies.map(\.identity)), "")
+    if exchange(&endpoints, with: found) != found { onChange(found) }
+  }
+
+  private func report(_ results: PeerSurvey.Results) {
+    var failure = "no member serves clients yet"
+    for case (let peer, .failure(let error)) in results { failure += "; \(peer.text): \(error)" }
+    if exchange(&lastFailure, with: failure) != failure {
+      log(.warning, "waiting for the cluster", LogField("error", failure))
+    }
+  }
+}

@@ -1,0 +1,49 @@
+import Base
+import Testing
+
+@testable import Config
+
+@Suite struct JoinSettingsTests {
+  private func outcome(_ line: String) -> ConfigOutcome {
+    var input = ConfigInput(
+      arguments: line.split(separator: " ").map(String.init), environment: [],
+      now: WallTime(nanoseconds: 0, offsetSeconds: 0),
+      readFile: { _ in .success([]) }, defaultHost: { .none(reason: "") })
+    (input.hostName, input.hostAddress) = ({ "host-1" }, { "fd00::1" })
+    return configure(input)
+  }
+
+  @Test(arguments: [
+    ("", "http://0.0.0.0:2380", "http://[fd00::1]:2380"),
+    ("--listen-peer-urls http://10.0.0.1:7", "http://10.0.0.1:7", "http://10.0.0.1:7"),
+    ("--initial-advertise-peer-urls http://a:7", "http://0.0.0.0:7", "http://a:7"),
+    ("--peer-cert-file c --peer-key-file k", "https://0.0.0.0:2380", "https://[fd00::1]:2380"),
+  ])
+  func `the name and the URLs come from the host`(flags: String, listen: String, advertise: String) {
+    guard case .run(let settings, _) = outcome("--join e --join-secret-file s " + flags) else {
+      Issue.record("refused")
+      return
+    }
+    #expect(
+      [settings.name, settings.dataDirectory, settings.initialCluster] == ["host-1", "default.etcd", ""])
+    #expect([settings.listenPeerURLs.text, settings.advertisePeerURLs.text] == [listen, advertise])
+  }
+
+  @Test(arguments: [
+    ("--join e", "--join needs --join-secret-file"),
+    ("--join e --peer-auto-tls", "--join needs --join-secret-file"),
+    ("--cluster-size 3", "needs --join"), ("--join e --cluster-size 0", "from 1 to 9"),
+    ("--join a,b", "invalid --join"),
+    ("--join http://a", "invalid --join"), ("--join e --witness", "cannot be used with --witness"),
+    ("--join e --initial-cluster a=http://a:1", "cannot be used with --initial-cluster"),
+    ("--join e --join-replace-after 1s", "at least 3s"), ("gateway start --join e:x", "invalid --join"),
+    ("grpc-proxy start --peer-cert-file c", "need --join"),
+  ])
+  func `a mistake is refused with its reason`(line: String, reason: String) {
+    guard case .exit(let code, let output, let errors) = outcome(line) else {
+      Issue.record("accepted")
+      return
+    }
+    #expect(code != 0 && (output + errors).contains(reason), "\(errors)")
+  }
+}

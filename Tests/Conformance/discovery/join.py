@@ -1,0 +1,302 @@
+"""Clusters whose members all have the same `--join` command line: bootstrap, lost volumes and machines, new addresses, resizing.
+
+usage: join.py [CASE ...]
+"""
+import json
+import pathlib
+import re
+import shlex
+import signal
+import subprocess
+import time
+
+from cryptography import x509
+
+from support import bulk, pki, zones
+from support.fleet import JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
+from support.lib import GO, Score, scratch, until
+
+QUICK = ["--join-replace-after", "4s"]
+
+
+def members(host):
+    return {member.get("name"): member for member in json.loads(host.must("member", "list", "-w", "json"))["members"]}
+
+
+def timed(score, what, began, limit):
+    seconds = time.monotonic() - began
+    print("   %s in %.1f s" % (what, seconds))
+    score.budget("%s within %d s" % (what, limit), seconds <= limit, seconds)
+
+
+def bootstrap(score):
+    fleet = Fleet()
+    a, b, c = fleet.add("m0", "m1", "m2", starts=False)
+    fleet.publish([])
+    a.start()
+    a.await_text("cannot be resolved")
+    fleet.publish([a])
+    b.start()
+    a.await_text("2 of 3 members have started")
+    score.equal("a waiting member is live, but neither ready nor healthy", [a.get(path)[0] for path in ("/livez", "/readyz", "/health")], [200, 503, 503])
+    score.equal("it closes other connections", a.get("/version")[0], 0)
+    code, text = a.ctl("cluster", "status")
+    score.check("cluster status fails with the reason", code == 1 and "2 of 3" in text, text)
+    c.start()
+    began = time.monotonic()
+    await_voters([a, b, c])
+    timed(score, "three members formed a cluster", began, 3)
+    score.equal("the URLs come from the host", members(a)["m2"]["clientURLs"], ["http://" + c.endpoint])
+    score.check("the bootstrap is an event", until(lambda: "bootstrapped the cluster of m0, m1 and m2" in b.must("events")))
+
+
+def silent_address(score):
+    fleet = Fleet()
+    *hosts, silent = fleet.add(*("m%d" % number for number in range(7)), starts=False)
+    for host in hosts:
+        host.start()
+    for host in hosts:
+        host.await_text(silent.address + ":2380 does not reply")
+    silent.start("--initial-cluster-token", "other")
+    hosts[0].await_text("--initial-cluster-token differs")
+    score.check("neither silence nor a stranger is consent", not any(host.has_data() for host in hosts))
+    silent.kill()
+    silent.start()
+    await_voters(hosts[:3])
+    for host in hosts[3:]:
+        host.await_text("is a standby")
+    for host in fleet.hosts:
+        host.kill()
+    fleet.publish(hosts[3:])
+    for host in hosts[3:]:
+        host.start()
+    hosts[3].await_text("has seen the cluster")
+    score.check("standbys that have lost their cluster bootstrap no other", not any(host.has_data() for host in hosts[3:]))
+    hosts[4].must("cluster", "init", "--force")
+    await_voters(hosts[3:])
+
+
+def lost_volume(score, keys=1000):
+    hosts = Fleet("--max-txn-ops", "1000").form()
+    load = Load()
+    bulk.put_keys(hosts[0], range(keys), b"v" * 256)
+    old = members(hosts[1])["m0"]["ID"]
+    hosts[0].wipe()
+    hosts[0].start()
+    began = time.monotonic()
+    await_voters(hosts)
+    timed(score, "a member with a lost volume and %d keys voted again" % keys, began, 15)
+    score.check("it has a new ID", members(hosts[1])["m0"]["ID"] != old)
+    score.check("the event gives the reason", until(lambda: "returned with a new data directory" in hosts[1].must("events")))
+    load.check(score, hosts)
+
+
+def large_volume(score):
+    lost_volume(score, 100_000)
+
+
+def addresses(score):
+    fleet = Fleet()
+    hosts, load = fleet.form(), Load()
+    ids = {name: member["ID"] for name, member in members(hosts[0]).items()}
+
+    def move(moved, is_swap=False):
+        for host, number in [(host, moved[place - 1].number) for place, host in enumerate(moved)]:
+            host.kill(signal.SIGTERM)
+            host.number = number
+            if not is_swap:
+                host.new_address()
+        fleet.publish()
+        for host in moved:
+            host.start()
+        await_voters(hosts)
+        expected = {(ids[host.name], "http://%s:2380" % host.address) for host in hosts}
+        score.check("%s keep their IDs at the new addresses" % moved,
+                    until(lambda: {(member["ID"], *member["peerURLs"]) for member in members(hosts[0]).values()} == expected))
+        load.await_progress()
+    for host in hosts:
+        move([host])
+    move(hosts)
+    move(hosts, is_swap=True)
+    load.check(score, hosts)
+
+
+def resize(score):
+    fleet = Fleet("--discovery-fallback", "proxy")
+    hosts, load = fleet.form(), Load()
+    extra = fleet.add("m9", "m10")
+    score.check("a standby serves as a proxy", until(lambda: extra[0].get("/version")[0] == 200) and not extra[0].has_data())
+    hosts[1].must("cluster", "resize", "5")
+    await_voters(hosts + extra)
+    for host in hosts + extra:
+        host.kill()
+    for host in hosts + extra:
+        host.start()
+    await_voters(hosts + extra)
+    score.equal("the size outlasts a restart with the old flag", hosts[2].status()["size"], 5)
+    successor = "%x" % members(hosts[0])["m10"]["ID"]
+    hosts[0].must("--endpoints", ",".join(host.endpoint for host in fleet.hosts), "move-leader", successor)
+    hosts[2].must("cluster", "resize", "3")
+    await_voters(hosts)
+    score.check("the removed members keep their data", until(lambda: all(len(host.copies()) == 1 for host in extra)))
+    for host in [*extra, hosts[0]]:
+        host.kill()
+    load.check(score, hosts[1:])
+
+
+def replacement(score, rounds=1):
+    fleet = Fleet(*QUICK)
+    fleet.form()
+    load = Load()
+    for number in range(3, 3 + 3 * rounds):
+        fleet.destroy(fleet.hosts[0])
+        fleet.add("m%d" % number)
+        await_voters(fleet.hosts)
+        load.await_progress()
+    load.check(score, fleet.hosts)
+
+
+def ten_generations(score):
+    replacement(score, 10)
+
+
+def returning(score):
+    fleet = Fleet()
+    a, b, c = fleet.form()
+    a.must("put", "key", "value")
+    c.kill(signal.SIGTERM)
+    spare, = fleet.add("m3")
+    a.await_text("will be replaced in")
+    score.equal("a new name waits as a learner", (a.status()["voters"], a.status()["learners"]), (["m0", "m1", "m2"], ["m3"]))
+    score.check("the doctor shows the plan", "will be replaced in" in a.ctl("doctor")[1])
+    a.must("member", "remove", "%x" % members(a)["m2"]["ID"])
+    await_voters([a, b, spare])
+    b.kill()
+    spare.kill()
+    a.await_text("there is no leader")
+    c.start()
+    c.await_text("this member was removed")
+    score.check("without a quorum, the removed member leaves its data in place", c.has_data() and not c.copies())
+    b.start()
+    spare.start()
+    c.await_text("is a standby")
+    c.must("snapshot", "restore", str(c.copies()[0] / "member/snap/db"), "--salvage", "--data-dir", scratch("recovered"))
+
+
+def clone(score):
+    fleet = Fleet()
+    hosts, load = fleet.form(), Load()
+    twin, = fleet.add("twin", starts=False)
+    hosts[1].kill(signal.SIGTERM)
+    subprocess.run(["cp", "-a", "--sparse=always", hosts[1].volume / "member", twin.volume], check=True)
+    hosts[1].start()
+    await_voters(hosts)
+    twin.start()
+    twin.await_text("is a standby")
+    score.check("the clone has set its copy aside, and the original has not", twin.copies() and not hosts[1].copies())
+    twin.kill()
+    twin.start("--name", "m1")
+    twin.await_text("runs under the same name")
+    load.check(score, await_voters(hosts))
+
+
+def lost_majority(score):
+    a, b, c = Fleet(*QUICK).form()
+    c.must("put", "key", "value")
+    c.kill(signal.SIGTERM)
+    for host in (a, b):
+        host.wipe()
+    for host in (a, b, c):
+        host.start()
+    for host in (a, b, c):
+        host.await_text("start m2 once as `etcd --force-new-cluster`")
+    score.equal("the survivor is live but not ready", [c.get("/livez")[0], c.get("/readyz")[0]], [200, 503])
+    code, text = a.ctl("cluster", "init", "--force", "--command-timeout=3s")
+    score.check("not even a forced init bootstraps beside it", code == 1 and not a.has_data(), text)
+    c.kill()
+    c.start("--force-new-cluster")
+    await_voters([a, b, c])
+    score.equal("after the recovery command, the others join", a.must("get", "key"), "key\nvalue\n")
+
+
+def all_volumes(score):
+    backups = scratch("backups")
+    hosts = Fleet("--join-bootstrap", "manual", "--backup-dir", backups).add("m0", "m1", "m2")
+    hosts[0].await_text("does not exist: mount or create it")
+    pathlib.Path(backups).mkdir()
+    hosts[0].await_text("run `etcdctl cluster init`")
+    hosts[2].must("cluster", "init")
+    await_voters(hosts)
+    score.check("a second init changes nothing", "already" in hosts[1].must("cluster", "init"))
+    hosts[0].must("put", "key", "value")
+    assert until(lambda: hosts[0].ctl("snapshot", "restore", "--from", backups, "--revision", "2", "--data-dir", scratch("trial"))[0] == 0, PATIENCE_SECONDS)
+    for host in hosts:
+        host.wipe()
+    for host in hosts:
+        host.start()
+    hosts[0].await_text("holds backups of an earlier cluster")
+    code, text = hosts[0].ctl("cluster", "init", "--force", "--command-timeout=3s")
+    score.check("backups prevent a bootstrap", code == 1 and not hosts[0].has_data(), text)
+    hosts[0].must(*shlex.split(re.search("`etcdctl (.*?)`", text)[1]))
+    await_voters(hosts)
+    score.equal("the printed command restores the cluster", hosts[2].must("get", "key"), "key\nvalue\n")
+
+
+def adoption(score):
+    fleet = Fleet("--cluster-size", "1")
+    hosts = fleet.add("m0", "m1", "m2", starts=False)
+    initial = ",".join("%s=http://%s:2380" % (host, host.address) for host in hosts)
+    for host, program in zip(hosts, ["etcd", "etcd", GO]):
+        host.command = [program, "--name", host.name, "--initial-cluster", initial, "--listen-peer-urls", "http://0.0.0.0:2380",
+                        "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://" + host.endpoint]
+        host.start()
+    load = Load()
+    spare, = fleet.add("m3")
+    spare.await_text("it runs without --join")
+    for host in hosts:
+        if host is not hosts[0]:
+            hosts[0].await_text("automatic membership is paused")
+        host.kill(signal.SIGTERM)
+        host.command = fleet.command
+        host.start()
+        assert until(lambda: host.get("/readyz")[0] == 200, PATIENCE_SECONDS)
+    spare.await_text("is a standby, because the cluster size is 3")
+    load.check(score, await_voters(hosts))
+
+
+def certificates(score):
+    authority, ca, pair = pki.root(), pathlib.Path(scratch("ca")), pathlib.Path(scratch("pair"))
+    made = pki.make("/CN=peer", authority, names=[x509.DNSName(NAME)])
+    ca.write_bytes(authority.pem)
+    pair.write_bytes(made.pem + made.key_pem())
+    hosts = Fleet("--peer-cert-file", str(pair), "--peer-key-file", str(pair), "--peer-trusted-ca-file", str(ca), "--peer-client-cert-auth",
+                  command=JOIN[:-2]).form()
+    hosts[0].must("user", "add", "root:secret")
+    hosts[0].must("auth", "enable")
+    code, text = hosts[0].ctl("cluster", "resize", "1")
+    score.check("a resize needs root", code == 1 and "--user root" in text, text)
+    score.check("root may resize", "Size: 5" in hosts[0].must("--user", "root:secret", "cluster", "resize", "5"))
+    hosts[1].wipe()
+    hosts[1].start()
+    score.check("a member rejoins by its certificate", until(lambda: hosts[1].get("/readyz")[0] == 200, PATIENCE_SECONDS), hosts[1].status())
+
+
+def other_names(score):
+    fleet = Fleet(records=zones.services("etcd-server", "srv.test", ["m0"]) + ["cname=m0.srv.test,m0.test"])
+    service = Host("service", ["etcd", "--serve-discovery", "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://localhost:2379"])
+    service.start()
+    assert until(lambda: service.get("/health")[0] == 200)
+    hosts = fleet.add("m0", "m1", "m2", starts=False)
+    for target in ("srv.test", "http://m0.test:2380,http://m1.test:2380", service.get("/new?size=3")[1]):
+        for host in hosts:
+            host.wipe()
+        for host in hosts:
+            host.command = ["etcd", "--join", target, "--join-secret-file", SECRET]
+            host.start()
+        Load(target).check(score, await_voters(hosts))
+
+
+if __name__ == "__main__":
+    enter()
+    Score("join").run([bootstrap, silent_address, lost_volume, addresses, resize, replacement, returning, clone, lost_majority, all_volumes, adoption,
+                       certificates, other_names], also={"large_volume": large_volume, "ten_generations": ten_generations})

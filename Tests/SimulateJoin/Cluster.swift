@@ -1,0 +1,161 @@
+import Base
+import Join
+
+/// A model of Raft: a voter that is linked to a quorum leads, and its changes commit at once. Checks every decision against the true state.
+final class Cluster {
+  let world: World
+  let id: UInt64
+  var usedIDs: Set<MemberID> = []
+  private(set) var seats: [Seat]
+  private(set) var removed: Set<MemberID> = []
+  private(set) var leader: Machine?
+  private(set) var term = 0
+  private var autopilot = Autopilot(replaceAfter: .zero, maxLearners: 1)
+  /// When a leader last replicated to each member, and to each machine as that member.
+  private var contacts: [MemberID: [String: Instant]] = [:]
+  private var resizes: [(size: ClusterSize, machine: Machine)] = []
+  private var acknowledged = (size: ClusterSize(), at: Instant(nanoseconds: 0))
+
+  init(_ world: World, _ roster: Roster) {
+    (self.world, id, seats) = (world, roster.cluster, roster.seats)
+  }
+
+  func register() {
+    world.note("bootstrap of \(seats.map(\.name))", counting: "bootstraps")
+    world.expect(
+      seats.count == world.size && world.pledges[id] == Set(seats.map(\.id)),
+      "a bootstrap lacks the agreement of all founders")
+    world.clusters.append(self)
+  }
+
+  private var voters: [Seat] { seats.filter(\.isDataVoter) }
+  func follower(_ seat: Seat) -> Machine? { leader.flatMap { link(from: $0, to: seat) } }
+
+  private func link(from machine: Machine, to seat: Seat) -> Machine? {
+    let urls = machine.view?.holders[seat.id]?.peerURLs ?? seat.peerURLs
+    return world.machines.first {
+      urls.contains($0.address) && $0.side == machine.side && $0.volume.data?.id == seat.id
+        && $0.volume.data?.cluster === self && $0.view != nil
+    }
+  }
+
+  private func canLead(_ machine: Machine) -> Bool {
+    machine.view != nil && machine.volume.data?.cluster === self
+      && voters.contains { $0.id == machine.volume.data?.id }
+      && voters.count { link(from: machine, to: $0) != nil } > voters.count / 2
+  }
+
+  private func isFit(_ seat: Seat) -> Bool {
+    follower(seat).map { world.now >= $0.volume.data!.catchesUpAt } ?? false
+  }
+
+  private func elect(_ machine: Machine?) {
+    leader = machine
+    guard let machine else { return }
+    world.expect(world.served == nil || world.served === self, "a second cluster has elected a leader")
+    term += 1
+    autopilot = Autopilot(replaceAfter: world.replaceAfter, maxLearners: 1)
+    world.note("\(machine.name) leads")
+  }
+
+  func step() {
+    if leader.map(canLead) != true {
+      elect(world.machines.shuffled(using: &world.random).first(where: canLead))
+    }
+    guard let leader else { return }
+    replicate()
+    for resize in resizes
+    where resize.size > acknowledged.size && resize.machine.view?.isDurable(resize.size) == true {
+      acknowledged = (resize.size, world.now)
+    }
+    let view = MemberView(leader.presence!, leader.process!.survey, now: world.now)
+    autopilot.observe(view, now: world.now) { id in
+      let seat = seats.first { $0.id == id }!
+      var vitals = Autopilot.Vitals(isFit: isFit(seat), isHeard: follower(seat) != nil)
+      vitals.isEarlierRelease = follower(seat)?.isEarlierRelease == true
+      return vitals
+    }
+    guard let decision = autopilot.decide(view) else { return }
+    world.note("\(leader.name) \(decision.text)", counting: "changes")
+    check(decision.change, size: view.own.size ?? ClusterSize())
+    apply(decision.change)
+    replicate()
+  }
+
+  private func replicate() {
+    let followers = seats.map(follower)
+    for (place, machine) in followers.enumerated() {
+      seats[place].holder = isFit(seats[place]) ? leader?.view?.holders[seats[place].id]?.process : nil
+      guard let machine else { continue }
+      contacts[seats[place].id, default: [:]][machine.name] = world.now
+      (seats[place].hasServed, seats[place].name) = (true, machine.name)
+    }
+    for case let machine? in followers {
+      machine.volume.data?.seats = seats
+      machine.volume.data?.removed = removed
+      machine.volume.data?.knowsHistory = true
+    }
+  }
+
+  private func apply(_ change: Autopilot.Change) {
+    switch change {
+    case .addLearner(var seat):
+      seat.isLearner = true
+      if !removed.contains(seat.id) { seats.append(seat) }
+    case .promote(let id): seats[seats.firstIndex { $0.id == id }!].isLearner = false
+    case .remove(let id):
+      seats.removeAll { $0.id == id }
+      removed.insert(id)
+    case .setPeerURLs(let id, let urls): seats[seats.firstIndex { $0.id == id }!].peerURLs = urls
+    case .transferLeadership(let id): elect(seats.first { $0.id == id }.flatMap(follower))
+    }
+    world.expect(Set(seats.flatMap(\.peerURLs)).count == seats.count, "two members have the same peer URL")
+    world.expect(seats.count - voters.count <= 1, "there are more learners than --max-learners")
+  }
+
+  func resize(to count: Int, at machine: Machine) {
+    guard count <= world.machines.count, seats.contains(where: { follower($0) === machine }) else { return }
+    resizes.append((ClusterSize(count, edition: UInt64(resizes.count + 1)), machine))
+    machine.volume.record.size = resizes.last?.size
+    world.note("resize to \(count) at \(machine.name)", counting: "resizes")
+  }
+
+  // MARK: Checks
+
+  private func check(_ change: Autopilot.Change, size: ClusterSize) {
+    world.expect(
+      !seats.contains { follower($0)?.isEarlierRelease == true }, "a change was made beside an earlier release")
+    world.expect(
+      size >= acknowledged.size || world.now - acknowledged.at <= Limits.Join.replyLifetime,
+      "the leader acts on an outdated size")
+    switch change {
+    case .promote(let id):
+      world.expect(seats.contains { $0.id == id && isFit($0) }, "a learner that is not fit was promoted")
+      world.expect(voters.count < size.voters, "there are more voters than the size")
+    case .remove(let id):
+      guard let seat = voters.first(where: { $0.id == id }) else { return }
+      guard voters.count <= size.voters else {
+        return world.expect(
+          !isFit(seat) || voters.allSatisfy(isFit), "a fit voter was removed before an unfit one")
+      }
+      let successors = seats.filter { $0.isLearner && isFit($0) }
+      world.expect(
+        !isFit(seat) && !successors.isEmpty,
+        "a removal has lowered the failure tolerance, or has no replacement")
+      let silence = contacts[id]?.values.max().map { world.now - $0 } ?? world.replaceAfter
+      world.expect(
+        silence >= world.replaceAfter || successors.contains { $0.name == seat.name },
+        "\(seat.name) was replaced too early")
+    default: break
+    }
+  }
+
+  func checkSettingAside(_ machine: Machine) {
+    let id = machine.volume.data!.id
+    let hasTwin = (contacts[id] ?? [:]).contains {
+      $0.key != machine.name && world.now - $0.value < .seconds(10)
+    }
+    world.expect(
+      removed.contains(id) || hasTwin, "\(machine.name) has set aside data that its cluster still uses")
+  }
+}

@@ -1,0 +1,24 @@
+# A three-member cluster behind a proxy on 127.0.0.1:2379, without TLS or authentication. See docs/join.md.
+#
+#   openssl rand -hex 32 > join.secret
+#   docker compose up --scale etcd=3
+services:
+  etcd:
+    image: etcd:3.7.1
+    command: [etcd, "--join=etcd:2380", --cluster-size=3, --join-secret-file=/run/secrets/join]
+    deploy: {replicas: 3}
+    restart: unless-stopped
+    secrets: [join]
+    # Each replica needs a volume of its own, so it must be anonymous. After `docker compose down`, new containers do not get the old ones.
+    volumes: [/var/lib/etcd]
+    healthcheck:
+      test: [CMD, etcdctl, endpoint, health]
+      interval: 5s
+  proxy:
+    image: etcd:3.7.1
+    command: [etcd, --proxy=on, "--join=etcd:2380", "--listen-client-urls=http://0.0.0.0:2379"]
+    restart: unless-stopped
+    ports: ["127.0.0.1:2379:2379"]
+secrets:
+  join:
+    file: ./join.secret
