@@ -127,6 +127,17 @@ import Wire
     #expect(new.historyChanges.count == 1 && isEqual(new))
   }
 
+  @Test(arguments: [(0, ""), (0, Mirror.historyChangedReason), (1, Mirror.historyChangedReason)])
+  func `a restore is noticed when the watch ends as compacted`(writes: Int, reason: String) {
+    let (old, new) = fork(keys: 3)
+    old.put("k1", "undone")
+    settle(old)
+    for _ in 0..<writes { new.put("k1", "other") }
+    new.replace(old, cancelReason: reason)
+    settle(new)
+    #expect(new.historyChanges.count == 1 && isEqual(new))
+  }
+
   @Test func `a stored copy of another timeline is dropped before any comparison`() {
     func history(_ timeline: UInt64) -> History {
       History(system: RandomID(1), timeline: RandomID(timeline), origin: .restored)

@@ -48,6 +48,13 @@ final class MirroredStore {
     mirror.memberConnected(now: now)
   }
 
+  /// Takes the place of another cluster behind a proxy, which keeps the connection and cancels the watch as compacted.
+  func replace(_ other: MirroredStore, cancelReason: String) {
+    (mirror, now) = (other.mirror, other.now)
+    let reply = WatchResponse(canceled: true, compactRevision: 1, cancelReason: cancelReason)
+    for number in other.streams.keys { mirror.receive(reply, from: number, now: now) }
+  }
+
   // MARK: Writes
 
   @discardableResult func put(_ key: String, _ value: String = "v") -> Int64 {

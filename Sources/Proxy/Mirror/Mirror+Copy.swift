@@ -79,6 +79,11 @@ extension Mirror {
       return beginCopy(now: now, pauses: true)
     }
     if !copy.isBegun {
+      // Watchers would otherwise wait at their old revision, and miss every event below it.
+      guard header.revision >= store.currentRevision else {
+        return leaveHistory(
+          because: "the cluster no longer has the mirror's revision \(store.currentRevision)", now: now)
+      }
       copy.store.beginCopy(at: header.revision)
       lastHeader = header
       lineage.isDoubted = false

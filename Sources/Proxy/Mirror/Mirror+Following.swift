@@ -41,6 +41,8 @@ extension Mirror {
       retries.succeeded()
       applyComplete(now: now)
       requestProgressIfNeeded(now: now)
+    case .compacted where reply.cancelReason == Self.historyChangedReason:
+      leaveHistory(because: "the proxy behind this one has reported it", now: now)
     case .compacted: beginCopy(now: now)
     case .failed:
       closeWatch()

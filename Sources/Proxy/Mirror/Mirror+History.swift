@@ -22,6 +22,10 @@ struct Lineage {
 }
 
 extension Mirror {
+  /// The reason with which a proxy cancels its clients' watches. A proxy in front of it compares the text.
+  package static let historyChangedReason: String =
+    "etcdproxy: the cluster was restored or replaced; read the keys again before you watch them"
+
   /// The history of the copy; nil while it is unknown.
   package var history: History? { lineage.history }
 

@@ -269,10 +269,10 @@ final class DownstreamWatch: PendingRequest, WatchOwner {
     for watcher in watches.keys.sorted() where proxy.watches.table.wasCreated(watcher) {
       proxy.watches.cancel(watcher)
       let reply = WatchResponse(
-        header: proxy.watches.header, compactRevision: 1, cancelReason: SharedWatches.historyChanged)
+        header: proxy.watches.header, compactRevision: 1, cancelReason: Mirror.historyChangedReason)
       watchEnded(watcher, reply, wasCreated: true)
     }
-    if hasUnconfirmed { fail(RPCStatus(.unavailable, SharedWatches.historyChanged)) }
+    if hasUnconfirmed { fail(RPCStatus(.unavailable, Mirror.historyChangedReason)) }
   }
 
   override func clientDrained() {

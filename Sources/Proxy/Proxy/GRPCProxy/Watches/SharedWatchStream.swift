@@ -1,5 +1,6 @@
 import Base
 import Event
+import Mirror
 import Policy
 import Upstream
 import Wire
@@ -105,7 +106,7 @@ final class SharedWatchStream: SharedStream {
     guard var reply = try? WatchResponse(decoding: message) else { return }
     if !proxy.namespace.isEmpty { proxy.namespace.out(&reply) }
     if reply.created { return confirmed(reply) }
-    if reply.cancelReason == SharedWatches.historyChanged, groups.contains(reply.watchID) {
+    if reply.cancelReason == Mirror.historyChangedReason, groups.contains(reply.watchID) {
       return proxy.members.history.reset(because: "the proxy behind this one has reported it")
     }
     if reply.watchID == -1, !reply.canceled { return progressed(reply.header) }

@@ -1,4 +1,5 @@
 import Base
+import Mirror
 import Policy
 import Upstream
 import Wire
@@ -88,10 +89,6 @@ final class SharedWatches {
 
   // MARK: The history
 
-  /// The reason with which watches are cancelled. A proxy in front of this one compares it.
-  static let historyChanged: String =
-    "etcdproxy: the cluster was restored or replaced; read the keys again before you watch them"
-
   private var facts: [ResumeCheck.Fact] {
     func fact(_ pair: KeyValue?, isDeletion: Bool) -> ResumeCheck.Fact? {
       guard var pair, !isDeletion || pair.modRevision >= last.put?.modRevision ?? 0 else { return nil }
@@ -120,7 +117,7 @@ final class SharedWatches {
   /// Ends the proxy's own watches, and forgets all revisions. The clients' watches must have ended before.
   func dropState() {
     (memberHeader, last) = (ResponseHeader(), (nil, nil))
-    endAll(RPCStatus(.unavailable, Self.historyChanged), ownToo: true)
+    endAll(RPCStatus(.unavailable, Mirror.historyChangedReason), ownToo: true)
     mirrored?.renewStream()
     for stream in streams { stream.restart() }
   }
