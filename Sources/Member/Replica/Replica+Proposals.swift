@@ -88,7 +88,9 @@ extension Replica {
   func newLeaderHasCommitted(now: Instant) {
     // A lost leader that still runs may forward them late. It is silent if the witness stands in for it.
     let mayPassOn = isLinked(MemberID(leadership.lostLeader)) && !node.reliesOnWitness
-    proposals.hastenOrphans(to: mayPassOn ? now + options.heartbeatInterval : now)
+    // After a leadership transfer it is known to run, and a slow commit must not fail the writes that it has held.
+    let grace = node.transferTerm == node.term ? options.electionTimeout : options.heartbeatInterval
+    proposals.hastenOrphans(to: mayPassOn ? now + grace : now)
     failOrphans(now: now)
   }
 

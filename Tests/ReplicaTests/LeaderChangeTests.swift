@@ -1,0 +1,23 @@
+import Base
+import Raft
+import Testing
+import Wire
+
+@testable import Replica
+
+@Suite struct LeaderChangeTests {
+  @Test(arguments: [false, true])
+  func `a write fails early after an election, but not after a leadership transfer`(isTransfer: Bool) throws {
+    let (replica, now) = (LoneReplica().replica, Instant(nanoseconds: 1))
+    var vote = RaftMessage(type: .vote, to: 1, from: 2, term: replica.node.term + 1)
+    vote.context = isTransfer ? "CampaignTransfer".bytes : nil
+    try replica.node.step(vote)
+    replica.proposals.add(1, RecordingCaller(), deadline: now + .seconds(7))
+    replica.proposals.orphan(until: now + .seconds(1)) { _ in false }
+    replica.newLeaderHasCommitted(now: now)
+    replica.failLateProposals(now: now + .milliseconds(500))
+    #expect(replica.proposals.contains(1) == isTransfer)
+    replica.failLateProposals(now: now + .seconds(1))
+    #expect(replica.output.failures.count == 1)
+  }
+}
