@@ -43,7 +43,6 @@ final class DataChecks {
   ///
   /// - Parameter isServing: the log of earlier runs is applied.
   func step(now: Instant, isServing: Bool) {
-    if isServing { repair.noteMembers() }
     history.retryFailedSave()
     digest.step()
     corruption.step(now: now)

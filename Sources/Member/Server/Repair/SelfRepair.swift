@@ -17,6 +17,7 @@ final class SelfRepair {
   private let log: Log
   /// As in `files`.
   private var cluster: RepairFiles.Cluster?
+  private var nextAttempt: Instant = Instant(nanoseconds: 0)
   /// The member looks at it after each turn, and ends.
   private(set) var damage: Damage?
   private(set) var last: RepairFacts?
@@ -37,8 +38,9 @@ final class SelfRepair {
   /// Whether an intact copy could be kept if this member were outvoted.
   func canQuarantine() -> Bool { isPossible && quarantine.hasRoom(for: .intact) }
 
-  /// Notes the members on disk when they have changed. Call it about once a second, once the log of earlier runs is applied.
-  func noteMembers() {
+  /// Notes the members on disk when they have changed. Call it at each tick, once the log of earlier runs is applied.
+  func noteMembers(now: Instant) {
+    guard now >= nextAttempt else { return }
     let members: [MemberRecord] = releases.members
     let hasSource: Bool =
       history.current != nil
@@ -49,7 +51,7 @@ final class SelfRepair {
       hasSource ? RepairFiles.Cluster(id: status.clusterID, own: status.id, members: members) : nil
     guard present != cluster else { return }
     // A full disk is logged elsewhere. The next second tries again.
-    guard (try? files.write(cluster: present)) != nil else { return }
+    guard (try? files.write(cluster: present)) != nil else { return nextAttempt = now + .seconds(1) }
     cluster = present
     if hasSource { Restart.onDamage() }
   }
