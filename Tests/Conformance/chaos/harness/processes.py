@@ -28,6 +28,8 @@ FRONTS = {
     "grpc-prefix-mirror": ("grpc", ["--mirror", PREFIX]),
     "grpc-leasing": ("grpc", ["--experimental-leasing-prefix", LEASING_PREFIX]),
 }
+# Go etcd can hang after SIGTERM, with its Raft loop stopped. A supervisor would kill it.
+GO_STOP_SECONDS = 20
 
 
 class Process:
@@ -82,8 +84,11 @@ class Process:
         self.should_run = False
         self.process.terminate()
         try:
-            self.process.wait(PATIENCE_SECONDS)
+            self.process.wait(GO_STOP_SECONDS if self.is_go else PATIENCE_SECONDS)
         except subprocess.TimeoutExpired:
+            if self.is_go:
+                self.cluster.note("  %s, a Go member, hangs in its shutdown and is killed" % self)
+                return self.kill()
             raise Violation("recovery", "%s does not exit after SIGTERM" % self) from None
 
     def log_text(self):
