@@ -231,8 +231,10 @@ extension Bootstrap {
   /// The other members know the addresses for clients.
   func repairAdvice() -> String {
     if settings.join.isOn {
+      let paths =
+        directory.member + (settings.walDirectory.isEmpty ? "" : " and everything in \(directory.wal)")
       return
-        "Put the right data directory back, or, if the other members have a quorum, move this one aside so that the member rejoins"
+        "Put the right data back, or, if the other members have a quorum, move \(paths) aside so that the member rejoins"
     }
     let cluster = try? InitialCluster(parsing: settings.initialCluster)
     let others = cluster.map(otherURLs) ?? []

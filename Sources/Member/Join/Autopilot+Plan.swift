@@ -33,7 +33,9 @@ extension Autopilot {
     }
     return Finding(
       .note, .standby, member: candidate.name,
-      "is a standby, because the cluster size is \(size). It joins if a voter fails, or after `etcdctl cluster resize`"
+      "is a standby, because the cluster size is \(size). It joins "
+        + (members.count(where: { !$0.seat.isLearner }) > 2 ? "if a voter fails, or " : "")
+        + "after `etcdctl cluster resize`"
     )
   }
 
@@ -70,7 +72,12 @@ extension Autopilot {
 
   private func sizeMismatch(_ size: Int, _ view: MemberView) -> [Finding] {
     let fact = "the cluster size is \(size), and the number of voters is \(voters.count)"
-    if voters.count > size { return [Finding(.note, .join, fact + ". Voters are removed one at a time")] }
+    if voters.count > size {
+      let awaited = members.first { !$0.seat.isLearner && !$0.vitals.isFit }.map {
+        ", and no fit one while \($0.seat.title) is unfit"
+      }
+      return [Finding(.note, .join, fact + ". Voters are removed one at a time" + (awaited ?? ""))]
+    }
     guard voters.count + learners.count + view.candidates.count < size else { return [] }
     return [
       Finding(

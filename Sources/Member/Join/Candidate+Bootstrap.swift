@@ -79,6 +79,7 @@ extension Candidate {
     for case (let address, .foreign(let reason)) in replies { return "\(address) may have data: \(reason)" }
     if isForced, survey.isComplete { return nil }
     if let witness = all.first(where: { $0.knownCluster != nil }) {
+      guard survey.isComplete else { return "asking the other members" }
       return
         "\(witness.name) has seen the cluster \(witness.knownCluster ?? ""), and none of its members replies. Start them, or restore a "
         + "backup. To give up its data and start empty, run `etcdctl cluster init --force`"

@@ -1,4 +1,5 @@
 import Base
+import Diagnosis
 
 /// What a running member concludes from the survey about the other members of its cluster.
 package struct MemberView {
@@ -10,10 +11,13 @@ package struct MemberView {
   let candidates: [Presence]
   /// Members whose address replies but does not take part, with the reason.
   let foreigners: [MemberID: String]
+  /// The leader of another cluster or history under the same name.
+  private let rival: Presence?
 
   package init(_ own: Presence, _ survey: Survey, now: Instant) {
     let reachable = survey.others(now: now).filter(\.isReachable).map(\.presence)
     self.own = own
+    rival = reachable.first { $0.leads && !$0.belongs(with: own) }
     peers = reachable.filter { $0.stage == .member && $0.belongs(with: own) }
     candidates = reachable.filter { $0.stage == .empty && $0.cluster == own.cluster && own.seat($0.id) == nil }
     var holders = Dictionary(peers.map { ($0.id, $0) }) { $1.peerURLs == own.seat($1.id)?.peerURLs ? $1 : $0 }
@@ -29,6 +33,17 @@ package struct MemberView {
   }
 
   package var leader: Presence? { own.leads ? own : peers.first(where: \.leads) }
+
+  /// Set if another cluster accepts writes under the same name. Only an operator can tell which one has the right data.
+  package var rivalry: Finding? {
+    rival.map {
+      Finding(
+        .problem, .join, "\($0.title) leads another cluster or history under the same --join name",
+        remedy: Finding.Step(
+          "decide which data to keep. Stop the members of the other side, move their data directories aside, and start them again"
+        ))
+    }
+  }
 
   /// A peer of the same history has applied this member's removal. It may be one that this member has no link to.
   package var isRemoved: Bool { peers.contains { $0.removed == own.id } }

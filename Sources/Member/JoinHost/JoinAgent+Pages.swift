@@ -57,7 +57,8 @@ extension JoinAgent {
       JSONValue([
         "cluster": .string(member.status.clusterID.hex), "size": keeper.stored.size?.voters.json,
         "voters": seats.filter(\.isDataVoter).map(\.title).json,
-        "learners": seats.filter(\.isLearner).map(\.title).json, "plan": plan.json,
+        "learners": seats.filter(\.isLearner).map(\.title).json,
+        "witnesses": seats.filter(\.isWitness).map(\.title).json, "plan": plan.json,
       ]))
   }
 
@@ -67,6 +68,11 @@ extension JoinAgent {
     else {
       return PlainText.reply(
         request.exchange, 400, "the size must be a number from 1 to \(Limits.Join.voters)\n")
+    }
+    if voters == 1, let witness = view?.own.seats.first(where: \.isWitness) {
+      return PlainText.reply(
+        request.exchange, 400,
+        "a single voter would depend on the witness \(witness.title): remove that first\n")
     }
     member.proposer.proposeOwn(LostLog.barrier) { [unowned self] result in
       if case .failed(let status) = result {

@@ -83,7 +83,7 @@ package final class JoinAgent {
   /// The leader's plan, as far as this member knows it.
   var plan: [Finding] {
     guard let view else { return [] }
-    if let lostQuorum { return [lostQuorum] }
+    if let problem = view.rivalry ?? lostQuorum { return [problem] }
     if view.own.leads { return pilot.plan(view) }
     if let leader = view.leader { return leader.plan }
     let reason = view.own.seat(MemberID(replica.node.lead)).map {
@@ -138,7 +138,7 @@ package final class JoinAgent {
     remember(view)
     settleResizes(view, now: now)
     pilot.step(view, now: now)
-    lostQuorum = outage.step([view.own] + view.peers, now: now)
+    lostQuorum = outage.step([view.own] + view.peers, now: now).map { view.rivalry ?? $0 }
     if let problem = plan.first(where: { $0.severity != .note }) {
       waiting.note(problem.sentence, now: now, .warning, log)
     } else {

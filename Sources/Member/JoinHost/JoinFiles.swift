@@ -21,6 +21,21 @@ package struct JoinFiles {
       || [directory.snap + "/db", directory.member + "/damage"].contains { (try? disk.exists($0)) != false }
   }
 
+  /// `snapshot restore` has created a cluster of one here, which has never started. The index of its snapshot is the number of members.
+  var isRestoredAlone: Bool {
+    guard hasData, let history = HistoryFile(disk, member: directory.member).read() else { return false }
+    return history["branch"] != nil && history["directory"] == nil
+      && SnapStore(disk, directory: directory.snap, log: .silent).hasSnapshot(from: 2) == false
+  }
+
+  /// For a start without `--join`. A standby that has lost its flags would bootstrap an empty cluster at an address that clients use.
+  package func refuseBootstrap() throws {
+    guard !hasData, let cluster = (try? read())?.knownCluster else { return }
+    throw JoinFailure(
+      "this data directory has waited to join the cluster \(cluster). Start with --join, or remove \(path) to bootstrap a new cluster"
+    )
+  }
+
   /// An empty record if there is no file.
   func read() throws -> JoinRecord {
     guard try disk.exists(path) else { return JoinRecord() }

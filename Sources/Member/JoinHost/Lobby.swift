@@ -13,6 +13,7 @@ final class Lobby {
   private enum Machine {
     case candidate(Candidate)
     case check(StartCheck)
+    case restored(RestoreCheck)
   }
 
   private let settings: Settings
@@ -41,7 +42,7 @@ final class Lobby {
     self.log = log
     self.leave = leave
     files = JoinFiles(SystemDisk(), settings.directory)
-    record = try files.read()
+    record = files.isRestoredAlone ? JoinRecord() : try files.read()
     let tls = try makePeerTLS(settings, log)
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: Resolver(loop), tls: tls.client, dialTimeout: Limits.Join.replyTimeout,
@@ -50,9 +51,13 @@ final class Lobby {
     backups = BackupVeto(settings)
     ports = LobbyPorts(settings, loop, log: log)
     machine =
-      files.hasData
-      ? .check(StartCheck(surveyor.base, record, wasRemoved: JoinStage.current == .removed, now: loop.clock))
-      : newCandidate()
+      if files.isRestoredAlone {
+        .restored(RestoreCheck(surveyor.base))
+      } else if files.hasData {
+        .check(StartCheck(surveyor.base, record, wasRemoved: JoinStage.current == .removed, now: loop.clock))
+      } else {
+        newCandidate()
+      }
     try ports.servePeers(surveyor.route { [unowned self] _ in presence }, tls: tls.server)
     if JoinStage.current != .proxy {
       let pages = WaitingPages(
@@ -75,6 +80,7 @@ final class Lobby {
     switch machine {
     case .candidate(let candidate): candidate.presence(now: loop.now)
     case .check(let check): check.presence
+    case .restored(let check): check.presence
     case nil: nil
     }
   }
@@ -91,6 +97,7 @@ final class Lobby {
       switch machine {
       case .candidate(let candidate): try step(candidate)
       case .check(let check): try step(check)
+      case .restored(let check): step(check)
       case nil: break
       }
     } catch { finish(.failure(error)) }
@@ -125,7 +132,9 @@ final class Lobby {
     try save(candidate.record)
     machine = .candidate(candidate)
     switch step {
-    case .wait(let reason): waiting.note(reason, now: loop.now, .warning, log)
+    case .wait(let reason):
+      let copy = isRunning ? nil : files.copies.last.map { ". This member keeps earlier data in \($0)" }
+      waiting.note(reason + (copy ?? ""), now: loop.now, .warning, log)
     case .standBy(let reason): standBy(reason)
     case .start:
       let names = (record.roster?.seats ?? []).map(\.title).sorted().joined(separator: ", ")
@@ -142,6 +151,13 @@ final class Lobby {
     guard !exchange(&hasStoodBy, with: true), JoinStage.current != .proxy else { return }
     // `systemctl start` would otherwise block until a voter fails.
     if settings.isStandbyProxy { finish(.success(.proxy)) } else { Notify.ready() }
+  }
+
+  private func step(_ former: RestoreCheck) {
+    var check = former
+    guard let reason = check.step(surveyor.survey, now: loop.clock) else { return finish(.success(.member)) }
+    machine = .restored(check)
+    waiting.note(reason, now: loop.now, .warning, log)
   }
 
   private func step(_ former: StartCheck) throws {

@@ -26,7 +26,9 @@ package func runLobby(_ settings: Settings, log: Log, runProxy: ProxyRunner) -> 
     return .code(1)
   }
   // The first start with `--join` has nothing to check. A forced start leaves its cluster anyway.
-  if files.hasData, files.recordOfData == nil || settings.forceNewCluster && JoinStage.current == nil {
+  if files.hasData, !files.isRestoredAlone,
+    files.recordOfData == nil || settings.forceNewCluster && JoinStage.current == nil
+  {
     return nil
   }
   let log = log.named("join")

@@ -14,7 +14,7 @@ from cryptography import x509
 
 from support import bulk, pki, zones
 from support.fleet import JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
-from support.lib import GO, Score, scratch, until
+from support.lib import GO, Score, run, scratch, until
 
 QUICK = ["--join-replace-after", "4s"]
 
@@ -67,6 +67,7 @@ def silent_address(score):
         host.await_text("is a standby")
     for host in fleet.hosts:
         host.kill()
+    score.equal("a standby without its flags bootstraps nothing", run(hosts[3].inside(["etcd"]))[0], 1)
     fleet.publish(hosts[3:])
     for host in hosts[3:]:
         host.start()
@@ -242,6 +243,45 @@ def all_volumes(score):
     score.equal("the printed command restores the cluster", hosts[2].must("get", "key"), "key\nvalue\n")
 
 
+def restores(score):
+    a, b, c = Fleet().form()
+    snapshot = scratch("snapshot")
+    a.must("put", "key", "saved")
+    a.must("snapshot", "save", snapshot)
+    a.must("put", "key", "later")
+
+    def restore(*hosts):
+        for host in hosts:
+            host.wipe()
+            host.must("snapshot", "restore", snapshot, "--data-dir", "/var/lib/etcd")
+        for host in hosts:
+            host.start()
+    restore(a)
+    a.await_text("would form a second cluster")
+    score.check("the doctor says why a restored member waits", "would form a second cluster" in a.ctl("doctor")[1])
+    for host in (a, b, c):
+        host.kill()
+    restore(a, b)
+    assert until(lambda: all("voters" in (state := host.status()) or "second cluster" in str(state) for host in (a, b)), PATIENCE_SECONDS)
+    score.check("at most one of two restored members starts", not all("voters" in host.status() for host in (a, b)))
+    b.wipe()
+    a.kill()
+    for host in (a, b):
+        host.start()
+    await_voters([a, b])
+    c.start()
+    c.await_text("leads another cluster or history")
+    score.check("a former member keeps its data, and advises no forced start", c.has_data() and "--force-new-cluster" not in str(c.status()))
+    c.kill()
+    c.start("--force-new-cluster")
+    for host in (a, c):
+        host.await_text("leads another cluster or history")
+    c.wipe()
+    c.start()
+    await_voters([a, b, c])
+    score.equal("the others join the restored member", c.must("get", "key"), "key\nsaved\n")
+
+
 def adoption(score):
     fleet = Fleet("--cluster-size", "1")
     hosts = fleet.add("m0", "m1", "m2", starts=False)
@@ -299,4 +339,4 @@ def other_names(score):
 if __name__ == "__main__":
     enter()
     Score("join").run([bootstrap, silent_address, lost_volume, addresses, resize, replacement, returning, clone, lost_majority, all_volumes, adoption,
-                       certificates, other_names], also={"large_volume": large_volume, "ten_generations": ten_generations})
+                       restores, certificates, other_names], also={"large_volume": large_volume, "ten_generations": ten_generations})

@@ -114,14 +114,14 @@ private func explanation(_ reply: CallOutcome<JSONValue>) -> String {
   case .answered(let json): "waiting: " + (json["waiting"]?.string ?? "")
   case .refused(status: 401, _): "authentication is on: give --user root"
   case .refused(_, let reason), .noAnswer(let reason): reason
-  case .notUnderstood: "this is not a member that runs with --join"
+  case .notUnderstood: "this is a proxy that does not forward the request, or a member without --join"
   }
 }
 
 private func show(_ status: JSONValue, _ invocation: Invocation) throws(Failure) {
   try invocation.printer().show(json: status.serialized()) {
-    Output.line("Size: " + (status["size"]?.int64.map { String($0) } ?? "not set yet"))
-    for (title, field) in [("Voters", "voters"), ("Learners", "learners")] {
+    Output.line("Size: " + (status["size"]?.int64.map { String($0) } ?? "unknown"))
+    for (title, field) in [("Voters", "voters"), ("Learners", "learners"), ("Witness", "witnesses")] {
       if let names = status[field]?.strings, !names.isEmpty {
         Output.line("\(title): \(names.joined(separator: ", "))")
       }

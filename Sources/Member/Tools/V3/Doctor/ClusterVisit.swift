@@ -198,7 +198,15 @@ final class ClusterVisit {
     if let survey: ClusterFacts = try survey(at: given.filter { passwordField(for: $0) != nil }).answers.first {
       return survey.members.map(ClusterMember.init)
     }
-    let reasons = zip(endpoints, replies).map { endpoint, reply in "\n  \(endpoint): \(reply.reason ?? "")" }
+    // A process that waits to join serves no gRPC.
+    let pages = try invocation.fetch("/cluster", from: endpoints, timeout: Limits.Join.startCheckTime)
+    let reasons = zip(zip(endpoints, replies), pages).map { asked, page in
+      let (endpoint, reply) = asked
+      if case .answered(let json) = page.json, let reason = json["waiting"]?.string {
+        return "\n  \(endpoint): waiting: \(reason)"
+      }
+      return "\n  \(endpoint): \(reply.reason ?? "")"
+    }
     throw Failure(.error, "no endpoint replies, so the cluster cannot be checked" + reasons.joined())
   }
 

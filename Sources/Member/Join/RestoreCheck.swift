@@ -1,0 +1,31 @@
+import Base
+
+/// Decides whether a freshly restored single member may start. It is its own quorum, so it would accept writes beside any other cluster
+/// under the same name. Two such processes both listen before they ask, so at least one of them sees the other.
+package struct RestoreCheck {
+  package private(set) var presence: Presence
+  /// Remembered, so that a restart of the other cluster does not let this one begin.
+  private var rivalTitle: String?
+
+  package init(_ base: Presence) {
+    presence = base
+    presence.stage = .starting
+  }
+
+  /// Why the member must wait; nil if it may start.
+  package mutating func step(_ survey: Survey, now: Instant) -> String? {
+    let rival = survey.others(now: now).first { [.starting, .member].contains($0.presence.stage) }
+    rivalTitle = rivalTitle ?? rival?.presence.title
+    if let rivalTitle {
+      presence.stage = .sidelined
+      return
+        "this member has restored data, and would form a second cluster beside \(rivalTitle). To use the restored data, stop the other "
+        + "members, move their data directories aside, and restart this one. To join them instead, do the same with this member"
+    }
+    let reason = "this member has restored data, and checks that no other cluster is running"
+    for case (let address, .foreign(let text)) in survey.replies(now: now) {
+      return "\(reason). \(address) may have data: \(text)"
+    }
+    return survey.lookupFailure.map { "\(reason): \($0)" } ?? (survey.isComplete ? nil : reason)
+  }
+}
