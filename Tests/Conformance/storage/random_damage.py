@@ -202,7 +202,8 @@ class Rounds:
             self.put_back(name, member, copy)
         for other in self.everyone:
             if other is not member:
-                self.score.equal(name + ": %s is not named" % other.name, ACCUSED.findall(log_of(other)[self.starts[other]:]), [])
+                lines = [line for line in log_of(other)[self.starts[other]:].splitlines() if ACCUSED.search(line)]
+                self.score.check(name + ": %s is not named" % other.name, not lines, lines)
         self.score.check(name + ": all values are back", until(lambda: self.read(name, member)), member.tail())
         self.outcomes[change.__name__] += 1
 

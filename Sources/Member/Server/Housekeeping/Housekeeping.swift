@@ -57,7 +57,7 @@ final class Housekeeping {
       requests.admission.recallAlarm()
       member.history.beganServing()
       checks.history.save()
-      checks.repair.noteMembers(now: member.loop.now)
+      checks.noteMembers(now: member.loop.now)
       recorder?.caughtUp()
       ports.openToClients()
       Notify.ready()
@@ -111,7 +111,7 @@ final class Housekeeping {
     services.tick(now: now, lacksLeader: isLeaderLost || driver.isStalledFollower)
     peers.leader.tick()
     checks.history.tick(now: now)
-    if publisher.isPublished { checks.repair.noteMembers(now: now) }
+    if publisher.isPublished { checks.noteMembers(now: now) }
     compactions.tick(now: now)
     publish()
   }

@@ -39,6 +39,12 @@ final class DataChecks {
     disk.isDue = true
   }
 
+  /// As soon as a repair is possible, the store must stop skipping damaged rows. Otherwise peers would get a digest without them.
+  func noteMembers(now: Instant) {
+    repair.noteMembers(now: now)
+    disk.watchStore()
+  }
+
   /// Call it about once a second.
   ///
   /// - Parameter isServing: the log of earlier runs is applied.

@@ -65,7 +65,7 @@ final class DiskCheck {
     begin()
   }
 
-  private func watchStore() {
+  func watchStore() {
     driver.store.isolatesDamage = !repair.isPossible
     if let rule: String = driver.store.takeDamage() { storeIsDamaged(rule) }
   }
