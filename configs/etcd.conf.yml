@@ -175,7 +175,8 @@ advertise-client-urls: 'http://localhost:2379'
 # Discovery token URL used to bootstrap the cluster.
 discovery:
 
-# Behavior if the discovered cluster is already full: 'proxy' (v2 API only) or 'exit'.
+# Behavior if the discovered cluster is already full: 'proxy' (v2 API only) or 'exit'. With
+# --join, a standby serves as a proxy only if 'proxy' is set explicitly.
 discovery-fallback: 'proxy'
 
 # HTTP proxy for requests to the discovery service.
@@ -231,6 +232,26 @@ v2-deprecation: 'not-yet'
 # Allow joining a cluster of the next minor version, to downgrade from 3.5. Since 3.4.31.
 # Not supported: the member does not serve it yet.
 next-cluster-version-compatible: false
+
+# Bootstrap, join and heal the cluster automatically. The value is a DNS name with SRV or address
+# records, comma-separated peer URLs, or a discovery URL. Not in Go etcd.
+join:
+
+# Initial number of voters with --join. To change it later, use `etcdctl cluster resize`. Not in
+# Go etcd.
+cluster-size: 3
+
+# File with a secret that all members share. Required with --join unless peers authenticate by
+# certificate. Not in Go etcd.
+join-secret-file:
+
+# Whether empty members with --join bootstrap a cluster by themselves ('auto'), or only after
+# `etcdctl cluster init` ('manual'). Not in Go etcd.
+join-bootstrap: 'auto'
+
+# Time for which a voter must be unreachable before a member with another name replaces it. Not in
+# Go etcd.
+join-replace-after: 300000000000
 
 # Token for v3 discovery, which bootstraps the cluster through another etcd cluster. Requires
 # --discovery-endpoints. Since 3.6.

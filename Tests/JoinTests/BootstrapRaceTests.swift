@@ -33,7 +33,7 @@ import Testing
       return candidates[name]!.step(survey, now: now)
     }
 
-    func pledge(of name: String) -> [String]? { candidates[name]?.record.roster?.seats.map(\.name) }
+    func pledge(of name: String) -> [String]? { candidates[name]?.record.membership?.seats.map(\.name) }
   }
 
   private let group = Group("a", "b", "c", "d", "e", "f")
@@ -69,7 +69,7 @@ import Testing
     #expect(group.pledge(of: "b") == nil)
   }
 
-  @Test func `a coordinator waits while a candidate outside its roster has a pledge`() {
+  @Test func `a coordinator waits while a candidate outside its membership has a pledge`() {
     group.step("c", seeing: "a", "b")
     group.step("d", seeing: "e", "f")
     #expect(group.step("a", seeing: "b", "c", "d") != .start)

@@ -22,6 +22,7 @@ import Testing
   ]
   /// Only the peer port serves these, and no proxy forwards to it.
   private static let ofPeerPort: Set<String> = [
+    "Surveyor.path",
     "/downgrade/enabled", "/members", "/raft/probing", "/members/events", "/members/revision",
   ]
 

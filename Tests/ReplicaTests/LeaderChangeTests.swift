@@ -8,7 +8,10 @@ import Wire
 @Suite struct LeaderChangeTests {
   @Test(arguments: [false, true])
   func `a write fails early after an election, but not after a leadership transfer`(isTransfer: Bool) throws {
-    let (replica, now) = (LoneReplica().replica, Instant(nanoseconds: 1))
+    let lone = LoneReplica()
+    _ = try lone.addLearner(2)
+    lone.run()
+    let (replica, now) = (lone.replica, Instant(nanoseconds: 1))
     var vote = RaftMessage(type: .vote, to: 1, from: 2, term: replica.node.term + 1)
     vote.context = isTransfer ? "CampaignTransfer".bytes : nil
     try replica.node.step(vote)

@@ -16,8 +16,8 @@ final class Cluster {
   private var resizes: [(size: ClusterSize, machine: Machine)] = []
   private var acknowledged = (size: ClusterSize(), at: Instant(nanoseconds: 0))
 
-  init(_ world: World, _ roster: Roster) {
-    (self.world, id, seats) = (world, roster.cluster, roster.seats)
+  init(_ world: World, _ membership: InitialMembership) {
+    (self.world, id, seats) = (world, membership.cluster, membership.seats)
   }
 
   func register() {
@@ -67,7 +67,9 @@ final class Cluster {
     for resize in resizes
     where resize.size > acknowledged.size && resize.machine.view?.isDurable(resize.size) == true {
       acknowledged = (resize.size, world.now)
+      if world.chance(50) { resize.machine.kill(for: world.span(upTo: 90)) }
     }
+    guard leader.isRunning else { return }
     let view = MemberView(leader.presence!, leader.process!.survey, now: world.now)
     autopilot.observe(view, now: world.now) { id in
       let seat = seats.first { $0.id == id }!

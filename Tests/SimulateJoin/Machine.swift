@@ -142,24 +142,26 @@ final class Machine {
     (process.role, volume.record) = (.candidate(candidate), candidate.record)
     volume.hasSeenData =
       volume.hasSeenData || process.survey.others(now: world.now).contains { $0.presence.stage != .empty }
-    if let pledge = volume.record.roster { world.pledges[pledge.cluster, default: []].insert(volume.record.id) }
+    if let pledge = volume.record.membership {
+      world.pledges[pledge.cluster, default: []].insert(volume.record.id)
+    }
     switch step {
     case .wait(let text), .standBy(let text): wait(text)
     // The process dies before it has created its WAL.
     case .start where !world.isHealed && world.chance(10): kill(for: world.span(upTo: 3))
-    case .start: createData(volume.record.roster!)
+    case .start: createData(volume.record.membership!)
     }
   }
 
-  private func createData(_ roster: Roster) {
-    let cluster = world.clusters.first { $0.id == roster.cluster } ?? Cluster(world, roster)
+  private func createData(_ membership: InitialMembership) {
+    let cluster = world.clusters.first { $0.id == membership.cluster } ?? Cluster(world, membership)
     if cluster.usedIDs.isEmpty { cluster.register() }
     world.expect(
       cluster.usedIDs.insert(volume.record.id).inserted,
       "\(name) starts empty with the ID of an earlier data directory")
-    let catchUp = roster.isNewCluster ? .zero : world.span(upTo: 8)
+    let catchUp = membership.isNewCluster ? .zero : world.span(upTo: 8)
     volume.data = Volume.Data(
-      cluster: cluster, id: volume.record.id, seats: roster.seats, catchesUpAt: world.now + catchUp)
+      cluster: cluster, id: volume.record.id, seats: membership.seats, catchesUpAt: world.now + catchUp)
     volume.hasSeenData = true
     world.note("\(name) starts as \(volume.record.id.hex)")
     execute()
@@ -186,7 +188,7 @@ final class Machine {
     (volume.record.cluster, volume.record.size) = (view.own.cluster, view.latestSize(configured: world.size))
     volume.record.addresses = view.own.seats.flatMap(\.peerURLs)
     if let seat = view.own.seat(view.own.id), seat.hasServed {
-      (volume.record.roster, volume.record.peerURLs) = (nil, seat.peerURLs)
+      (volume.record.membership, volume.record.peerURLs) = (nil, seat.peerURLs)
     }
     if view.yieldsToTwin || view.isRemoved { start(wasRemoved: view.isRemoved) }
   }

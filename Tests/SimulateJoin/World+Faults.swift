@@ -23,6 +23,7 @@ extension World {
     // As by a member that was forced into a cluster of its own.
     case 17 where machine.view != nil: machine.start(wasRemoved: true)
     case 18 where chance(15): for machine in machines { wipe(machine, mayLoseQuorum: true) }
+    case 18 where assumption == .completeDNS: wipeAllButStandbys()
     default: break
     }
   }
@@ -66,6 +67,18 @@ extension World {
     machine.kill(for: span(upTo: 3))
     machine.volume = Volume()
     note("\(machine.name) loses its volume", counting: "lost volumes")
+  }
+
+  /// Only the memory of a standby then prevents a second cluster.
+  private func wipeAllButStandbys() {
+    guard machines.contains(where: { $0.volume.data == nil && !$0.volume.record.addresses.isEmpty }) else {
+      return
+    }
+    for machine in machines where machine.volume.data != nil {
+      machine.kill(for: span(upTo: 3))
+      machine.volume = Volume()
+    }
+    note("all members lose their volumes", counting: "total losses")
   }
 
   private func replace(_ machine: Machine) {

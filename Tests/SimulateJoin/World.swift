@@ -17,7 +17,7 @@ final class World {
   var now = Instant(nanoseconds: 0)
   var machines: [Machine] = []
   var clusters: [Cluster] = []
-  /// The candidates that have ever stored each roster.
+  /// The candidates that have ever stored each membership.
   var pledges: [UInt64: Set<MemberID>] = [:]
   var counts: [String: Int] = [:]
   var isHealed = false

@@ -1,7 +1,7 @@
 import Base
 import Diagnosis
 
-// The bootstrap is a two-phase commit. The candidate with the first name coordinates: it proposes a roster, and each of the others stores it
+// The bootstrap is a two-phase commit. The candidate with the first name coordinates: it proposes a membership, and each of the others stores it
 // as its pledge. When all have pledged, the coordinator creates its WAL, which is the commit point. The others follow when they see a
 // member of that cluster. A pledge is withdrawn only on evidence that its cluster cannot exist, never after a timeout.
 //
@@ -13,35 +13,35 @@ extension Candidate {
     let others = survey.others(now: now)
     let all = (others.map(\.presence) + [presence(now: now)]).sorted { precedes($0.name, $1.name) }
     let isForced = all.contains { $0.consent == .forced }
-    if let pledge = record.roster, let coordinator = pledge.seats.first, coordinator.id != record.id {
+    if let pledge = record.membership, let coordinator = pledge.seats.first, coordinator.id != record.id {
       guard isVoid(pledge, others, isForced: isForced, now: now) else {
         return .wait(
           "this member has agreed to bootstrap a cluster, and waits for \(coordinator.name) to begin. If that machine is gone for good, "
             + "run `etcdctl cluster init --force`")
       }
-      record.roster = nil
+      record.membership = nil
     }
     if let reason = doubt(survey, all, isForced: isForced, now: now) ?? disagreement(all, others) {
-      record.roster = nil
+      record.membership = nil
       return .wait(reason)
     }
     let seats = all.prefix(size).map(Seat.init)
     guard seats[0].id == record.id else {
       let isAsked = all[0].pledge?.seats == seats && seats.contains { $0.id == record.id }
-      (record.roster, pledgedAt) = (isAsked ? all[0].pledge : nil, now)
+      (record.membership, pledgedAt) = (isAsked ? all[0].pledge : nil, now)
       return .wait("\(seats[0].name) is about to bootstrap the cluster")
     }
     return coordinate(seats, others, now: now)
   }
 
   private mutating func coordinate(_ seats: [Seat], _ others: [Survey.Sighting], now: Instant) -> Step {
-    if record.roster?.seats != seats {
-      (record.roster, pledgedAt) = (
-        Roster(cluster: max(1, random.next()), seats: seats, isNewCluster: true), now
+    if record.membership?.seats != seats {
+      (record.membership, pledgedAt) = (
+        InitialMembership(cluster: max(1, random.next()), seats: seats, isNewCluster: true), now
       )
     }
     let missing = others.filter { other in
-      let expected = seats.contains { $0.id == other.presence.id } ? record.roster : nil
+      let expected = seats.contains { $0.id == other.presence.id } ? record.membership : nil
       return other.askedAt <= pledgedAt || other.presence.pledge != expected
     }
     guard missing.isEmpty else {
@@ -51,8 +51,10 @@ extension Candidate {
     return .start
   }
 
-  /// Whether the coordinator has given up this roster, or has lost its volume before anybody followed it.
-  private mutating func isVoid(_ pledge: Roster, _ others: [Survey.Sighting], isForced: Bool, now: Instant)
+  /// Whether the coordinator has given up this membership, or has lost its volume before anybody followed it.
+  private mutating func isVoid(
+    _ pledge: InitialMembership, _ others: [Survey.Sighting], isForced: Bool, now: Instant
+  )
     -> Bool
   {
     if let coordinator = others.first(where: { $0.presence.id == pledge.seats[0].id }) {

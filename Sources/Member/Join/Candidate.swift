@@ -8,7 +8,7 @@ package struct Candidate {
     case wait(String)
     /// The cluster has all its voters.
     case standBy(String)
-    /// Create the WAL from `record.roster`. The candidate must not reply to anybody afterwards.
+    /// Create the WAL from `record.membership`. The candidate must not reply to anybody afterwards.
     case start
   }
 
@@ -32,7 +32,7 @@ package struct Candidate {
     random = SeededRandom(seed: seed)
     record = stored
     // Only a pledge survives a restart. Any other ID may belong to a WAL that has been lost since.
-    guard stored.cluster != nil || stored.roster?.isNewCluster != true else { return }
+    guard stored.cluster != nil || stored.membership?.isNewCluster != true else { return }
     record = stored.withoutData
     record.events = stored.events
     drawID()
@@ -41,7 +41,7 @@ package struct Candidate {
   package func presence(now: Instant) -> Presence {
     var own = base
     (own.stage, own.id, own.cluster, own.size) = (.empty, record.id, wanted, ClusterSize(size))
-    (own.pledge, own.knownCluster, own.veto) = (record.roster, record.knownCluster, veto)
+    (own.pledge, own.knownCluster, own.veto) = (record.membership, record.knownCluster, veto)
     (own.needsConsent, own.consent) = (needsConsent, consent.flatMap { now < $0.until ? $0.kind : nil })
     return own
   }
@@ -65,10 +65,10 @@ package struct Candidate {
       || other.id == record.id && (other.stage != .empty || other.process < base.process)
   }
 
-  private mutating func drawID() { (record.id, record.roster) = (MemberID(max(1, random.next())), nil) }
+  private mutating func drawID() { (record.id, record.membership) = (MemberID(max(1, random.next())), nil) }
 
   private mutating func join(_ withData: [Presence], now: Instant) -> Step {
-    if let pledge = record.roster, withData.contains(where: { $0.cluster?.id == pledge.cluster }) {
+    if let pledge = record.membership, withData.contains(where: { $0.cluster?.id == pledge.cluster }) {
       return .start
     }
     let leaders = withData.filter { $0.leads && $0.cluster?.history != nil }
@@ -85,7 +85,7 @@ package struct Candidate {
     }
     (wanted, record.addresses) = (cluster, leader.seats.flatMap(\.peerURLs).sorted())
     if leader.seat(record.id) != nil {
-      record.roster = Roster(cluster: cluster.id, seats: leader.seats, isNewCluster: false)
+      record.membership = InitialMembership(cluster: cluster.id, seats: leader.seats, isNewCluster: false)
       return .start
     }
     guard

@@ -9,7 +9,7 @@
 //
 // Invariants:
 //
-// 1. A cluster is bootstrapped only by exactly `--cluster-size` candidates that have stored the same `Roster`. None of them has ever seen
+// 1. A cluster is bootstrapped only by exactly `--cluster-size` candidates that have stored the same `InitialMembership`. None of them has ever seen
 //    a member with data, and every address that any of them has heard of has replied that it is empty.
 // 2. A member ID belongs to one data directory. An empty directory always gets a new ID.
 // 3. Data is set aside only if a leader of the same history, with a quorum, reports that the cluster no longer uses it. It is never deleted.

@@ -9,7 +9,7 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   /// The peer URLs of that cluster, which are polled even if DNS does not list them.
   package var addresses: [String] = []
   /// The bootstrap that a candidate has agreed to, or the cluster that has admitted it. Kept until the member first serves.
-  package var roster: Roster?
+  package var membership: InitialMembership?
   /// Set once the directory has a WAL.
   package var cluster: ClusterKey?
   /// This member's peer URLs, as the cluster has recorded them.
@@ -30,7 +30,7 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("id", \.id), JSONField("knownCluster", \.knownCluster), JSONField("addresses", \.addresses),
-      JSONField("roster", \.roster), JSONField("cluster", \.cluster), JSONField("peerURLs", \.peerURLs),
+      JSONField("membership", \.membership), JSONField("cluster", \.cluster), JSONField("peerURLs", \.peerURLs),
       JSONField("size", \.size), JSONField("events", \.events),
     ]
   }

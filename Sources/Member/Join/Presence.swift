@@ -32,7 +32,7 @@ package struct Presence: Equatable, Sendable {
   package var size: ClusterSize?
 
   // Candidates
-  package var pledge: Roster?
+  package var pledge: InitialMembership?
   package var needsConsent: Bool = false
   package var consent: Consent?
   /// The name of a cluster that this candidate has seen at any time.

@@ -21,9 +21,9 @@ package struct StartCheck {
   package init(_ base: Presence, _ record: JoinRecord, wasRemoved: Bool, now: Instant) {
     presence = base
     (presence.stage, presence.id) = (.starting, record.id)
-    presence.cluster = record.cluster ?? record.roster.map { ClusterKey(id: $0.cluster, history: nil) }
+    presence.cluster = record.cluster ?? record.membership.map { ClusterKey(id: $0.cluster, history: nil) }
     presence.hasMoved = record.peerURLs != base.peerURLs
-    isNew = record.roster != nil && record.cluster?.history == nil
+    isNew = record.membership != nil && record.cluster?.history == nil
     deadline = now + Limits.Join.startCheckTime
     self.wasRemoved = wasRemoved
   }

@@ -153,7 +153,7 @@ package final class JoinAgent {
     // Before the member serves, its membership may be one of the past.
     if clients.isServing {
       for text in exchange(&keeper.record.events, with: []) { recorder?.decided(text) }
-      keeper.record.roster = nil
+      keeper.record.membership = nil
       keeper.record.addresses = view.own.seats.flatMap(\.peerURLs).sorted()
       keeper.record.peerURLs = view.own.seat(replica.id)?.peerURLs ?? []
     }

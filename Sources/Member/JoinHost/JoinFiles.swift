@@ -47,9 +47,9 @@ package struct JoinFiles {
 
   /// The record, if it describes the data beside it. Somebody may have moved a restored store and WAL into the directory.
   var recordOfData: JoinRecord? {
-    guard let record = try? read(), record.cluster != nil || record.roster != nil else { return nil }
+    guard let record = try? read(), record.cluster != nil || record.membership != nil else { return nil }
     let history = HistoryFile(disk, member: directory.member).history?.name
-    return record.roster != nil || record.cluster?.history == history ? record : nil
+    return record.membership != nil || record.cluster?.history == history ? record : nil
   }
 
   /// Durable when it returns.
@@ -63,8 +63,8 @@ package struct JoinFiles {
 
   /// The membership with which the lobby has let this member start.
   package var assignment: Bootstrap.Membership? {
-    guard let record = try? read(), let roster = record.roster else { return nil }
-    let members = roster.seats.sorted { $0.id < $1.id }.map { seat in
+    guard let record = try? read(), let membership = record.membership else { return nil }
+    let members = membership.seats.sorted { $0.id < $1.id }.map { seat in
       var member = MemberRecord(
         id: seat.id, peerURLs: seat.peerURLs, isLearner: seat.isLearner, name: seat.name)
       member.isWitness = seat.isWitness
@@ -72,7 +72,8 @@ package struct JoinFiles {
     }
     return members.first { $0.id == record.id }.map {
       Bootstrap.Membership(
-        own: $0, members: members, clusterID: ClusterID(roster.cluster), isNewCluster: roster.isNewCluster)
+        own: $0, members: members, clusterID: ClusterID(membership.cluster),
+        isNewCluster: membership.isNewCluster)
     }
   }
 

@@ -112,7 +112,9 @@ final class Lobby {
 
   private func save(_ new: JoinRecord) throws {
     // A directory that has nothing to remember stays empty, so that a backup can be restored into it.
-    guard new != record, new.knownCluster != nil || new.roster != nil || record.roster != nil else { return }
+    guard new != record, new.knownCluster != nil || new.membership != nil || record.membership != nil else {
+      return
+    }
     try SystemDisk().makeDirectories(settings.directory.member)
     try files.write(new)
     record = new
@@ -137,10 +139,10 @@ final class Lobby {
       waiting.note(reason + (copy ?? ""), now: loop.now, .warning, log)
     case .standBy(let reason): standBy(reason)
     case .start:
-      let names = (record.roster?.seats ?? []).map(\.title).sorted().joined(separator: ", ")
+      let names = (record.membership?.seats ?? []).map(\.title).sorted().joined(separator: ", ")
       log(
         .notice,
-        record.roster?.isNewCluster == true
+        record.membership?.isNewCluster == true
           ? "bootstrapping a cluster of \(names)" : "joining the cluster of \(names) as a learner")
       finish(.success(.member))
     }

@@ -2,7 +2,7 @@ import Base
 import Diagnosis
 
 /// A cluster ID and the members with which a new data directory starts.
-package struct Roster: Equatable, Sendable, JSONRecord {
+package struct InitialMembership: Equatable, Sendable, JSONRecord {
   /// Each attempt to bootstrap draws a new one.
   package var cluster: UInt64 = 0
   /// In a bootstrap, the first one coordinates.
