@@ -35,15 +35,7 @@ package struct MemberView {
   package var leader: Presence? { own.leads ? own : peers.first(where: \.leads) }
 
   /// Set if another cluster accepts writes under the same name. Only an operator can tell which one has the right data.
-  package var rivalry: Finding? {
-    rival.map {
-      Finding(
-        .problem, .join, "\($0.title) leads another cluster or history under the same --join name",
-        remedy: Finding.Step(
-          "decide which data to keep. Stop the members of the other side, move their data directories aside, and start them again"
-        ))
-    }
-  }
+  package var rivalry: Finding? { rival?.asRival }
 
   /// A peer of the same history has applied this member's removal. It may be one that this member has no link to.
   package var isRemoved: Bool { peers.contains { $0.removed == own.id } }

@@ -63,6 +63,15 @@ package struct Presence: Equatable, Sendable {
   var title: String { "\(name) (\(peerURLs.joined(separator: ",")))" }
   package func seat(_ id: MemberID) -> Seat? { seats.first { $0.id == id } }
 
+  /// What the members of another cluster report about this leader.
+  var asRival: Finding {
+    Finding(
+      .problem, .join, "\(title) leads another cluster or history under the same --join name",
+      remedy: Finding.Step(
+        "decide which data to keep. Stop the members that have the other data, move their data directories aside, and start them again"
+      ))
+  }
+
   /// Whether both have data, and nothing shows that it belongs to different histories.
   package func belongs(with other: Presence) -> Bool {
     guard stage != .empty, other.stage != .empty, let cluster, let theirs = other.cluster else { return false }

@@ -1,4 +1,5 @@
 import Base
+import Diagnosis
 
 /// Decides whether a process with data may take part in Raft. It may not if its member was removed, or if another process runs on a clone of
 /// its volume. Without evidence of either it starts, because a whole cluster must be able to restart.
@@ -49,6 +50,12 @@ package struct StartCheck {
     if let reason = reasonToStayOut(others) {
       presence.stage = .sidelined
       return .wait(reason)
+    }
+    // After a restore, the former members could still form a quorum of their own.
+    if !peers.contains(where: \.hasLeader),
+      let rival = others.first(where: { $0.leads && !presence.belongs(with: $0) })
+    {
+      return .wait(rival.asRival.line)
     }
     if let seat, seat.holder != nil, seat.peerURLs != presence.peerURLs {
       return .wait(

@@ -261,6 +261,18 @@ def restores(score):
     score.check("the doctor says why a restored member waits", "would form a second cluster" in a.ctl("doctor")[1])
     for host in (a, b, c):
         host.kill()
+    a.start()
+    await_voters([a])
+    for host in (b, c):
+        host.start()
+    for host in (b, c):
+        host.await_text("leads another cluster or history")
+    score.check("the former majority waits beside a restored member", all("waiting" in host.status() for host in (b, c)))
+    a.kill()
+    assert until(lambda: b.get("/readyz")[0] == 200, PATIENCE_SECONDS)
+    score.equal("and has kept its data", b.must("get", "key"), "key\nlater\n")
+    for host in (b, c):
+        host.kill()
     restore(a, b)
     assert until(lambda: all("voters" in (state := host.status()) or "second cluster" in str(state) for host in (a, b)), PATIENCE_SECONDS)
     score.check("at most one of two restored members starts", not all("voters" in host.status() for host in (a, b)))

@@ -49,7 +49,8 @@ extension EndpointFailure.Cause {
     case .unknownHost: "this host has no address: check its name, and DNS"
     case .malformed: "an endpoint is written HOST:PORT, with http:// or https:// in front"
     case .wantsTLS: "the server wants TLS there: write https:// in front, and name its CA with --cacert"
-    case .notGRPC: "no member of etcd answers there: name a URL of --listen-client-urls"
+    case .notGRPC:
+      "no member of etcd answers there: name a URL of --listen-client-urls. If it is waiting to join, `etcdctl cluster status` says why"
     case .silent:
       "the port is open, but nothing responds: a member serves only once it has a leader, so start the others too"
     case .hungUp: "the server hung up at once: it may be stopping, or a proxy that reaches no member"
