@@ -159,7 +159,8 @@ class Front(Process):
         if "mirror" in self.name and self.cluster.plan.users:
             flags = [*flags, "--proxy-mirror-user" if command == "http" else "--mirror-user", "root:" + PASSWORD]
         if command == "http":
-            return [*flags, "--data-dir", self.data, "--listen-client-urls", self.url, *(self.cluster.join_flags or ["--initial-cluster", self.cluster.initial]),
+            return [*flags, "--data-dir", self.data, "--listen-client-urls", self.url,
+                    *(self.cluster.join_flags or ["--initial-cluster", self.cluster.initial]),
                     "--proxy-refresh-interval", "2000", *(tls.server_flags() + tls.server_flags("--peer-") if tls else [])]
         start = ["start", "--listen-addr", "127.0.0.1:%d" % self.port, "--endpoints", ",".join(member.client_url for member in self.cluster.data_members)]
         if self.cluster.plan.joins:
