@@ -118,6 +118,14 @@ private struct Greeted {
     #expect(sent.contains { $0.type == 1 } && sent.contains { $0.type == 3 } == isReset)
   }
 
+  @Test func `a body that ends after its response is followed by a window update`() {
+    let bench = Bench(.http2)
+    bench.recorder.began = { $0.respond(400) }
+    let head = block(get.with(":method", "POST") + [("content-length", "2")])
+    _ = bench.feed(preface + frame(4, 0, 0) + frame(1, 4, 1, head))
+    #expect(frames(bench.feed(frame(0, 1, 1, [1, 2]))).map(\.type) == [8])
+  }
+
   @Test(arguments: malformed.indices)
   func `a malformed head is reset unheard, and the connection lives on`(index: Int) {
     let (name, fields) = Self.malformed[index]

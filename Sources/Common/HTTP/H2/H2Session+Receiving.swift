@@ -284,7 +284,12 @@ extension H2Session {
       if !data.hadBody { noteIdleFrame() }
       return
     }
-    guard let stream = streams.find(data.stream), !stream.didReceiveAll, !stream.h2.isResetting else { return }
+    guard let stream = streams.find(data.stream), !stream.didReceiveAll, !stream.h2.isResetting else {
+      // After an early response, curl 7.88 notices that its stream has closed only when another frame arrives.
+      let increment = role == .server ? receiveWindow.open(0, of: 0) : 0
+      if increment > 0 { writer.windowUpdate(0, increment) }
+      return
+    }
     if stream.h2.bodyRemaining > 0 { return refuse(stream) }
     stream.didReceiveAll = true
     ended(stream)
