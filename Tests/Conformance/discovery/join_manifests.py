@@ -92,4 +92,4 @@ if __name__ == "__main__":
     if "--list" not in sys.argv:
         kubernetes.need_kubernetes()
     enter()
-    Score("join manifests").run([validation, pods, compose])
+    Score("join_manifests").run([validation, pods, compose])
