@@ -2,7 +2,7 @@ import Base
 import Diagnosis
 
 /// Decides whether a process with data may take part in Raft. It may not if its member was removed, or if another process runs on a clone of
-/// its volume. Without evidence of either it starts, because a whole cluster must be able to restart.
+/// its volume. It also waits while only another history has a leader. Otherwise it starts, because a whole cluster must be able to restart.
 package struct StartCheck {
   package enum Step: Equatable {
     case wait(String)

@@ -39,8 +39,7 @@ package struct JoinFiles {
   /// An empty record if there is no file.
   func read() throws -> JoinRecord {
     guard try disk.exists(path) else { return JoinRecord() }
-    guard let json = try? JSONValue(parsing: disk.contents(of: path)), let content = json["record"],
-      json["crc"]?.uint64 == UInt64(CRC32C.of(content.serialized())), let record = JoinRecord(json: content)
+    guard let json = try? JSONValue(checksummed: disk.contents(of: path)), let record = JoinRecord(json: json)
     else { throw JoinFailure("\(path) cannot be read. Remove it to start as a new member") }
     return record
   }
@@ -54,8 +53,7 @@ package struct JoinFiles {
 
   /// Durable when it returns.
   func write(_ record: JoinRecord) throws(DiskError) {
-    let json = JSONValue(["record": record.json, "crc": .integer(CRC32C.of(record.json.serialized()))])
-    try disk.writeAtomically(json.serialized() + "\n".bytes, to: path)
+    try disk.writeAtomically(record.json.checksummed, to: path)
   }
 
   /// For a member that runs without `--join`. Its cluster may be resized by hand, and must not shrink to the old size later.
@@ -99,7 +97,7 @@ package struct JoinFiles {
       + CivilTime(unixSeconds: Int(unixSeconds)).text(decimals: 0).filter { $0 != "-" && $0 != ":" }
     if !directory.wal.hasPrefix(directory.member + "/"), try disk.exists(directory.wal) {
       try move(
-        try disk.names(in: directory.wal).filter { $0.hasSuffix(".wal") || $0 == ".history" },
+        try disk.names(in: directory.wal).filter { $0.hasSuffix(".wal") || $0 == HistoryFile.nameInWAL },
         in: directory.wal, to: name)
     }
     try move([lastPart(of: directory.member)], in: directory.path, to: name)

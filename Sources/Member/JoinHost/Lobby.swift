@@ -42,7 +42,8 @@ final class Lobby {
     self.log = log
     self.leave = leave
     files = JoinFiles(SystemDisk(), settings.directory)
-    record = files.isRestoredAlone ? JoinRecord() : try files.read()
+    let isRestored = files.isRestoredAlone
+    record = isRestored ? JoinRecord() : try files.read()
     let tls = try makePeerTLS(settings, log)
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: Resolver(loop), tls: tls.client, dialTimeout: Limits.Join.replyTimeout,
@@ -51,7 +52,7 @@ final class Lobby {
     backups = BackupVeto(settings)
     ports = LobbyPorts(settings, loop, log: log)
     machine =
-      if files.isRestoredAlone {
+      if isRestored {
         .restored(RestoreCheck(surveyor.base))
       } else if files.hasData {
         .check(StartCheck(surveyor.base, record, wasRemoved: JoinStage.current == .removed, now: loop.clock))

@@ -182,7 +182,12 @@ final class Member {
 
   /// With `--join`, the process goes on in the lobby when it is no longer this member.
   var nextStage: JoinStage? {
-    join == nil || gracefulExit != nil ? nil : exit == .removed ? .removed : exit == .cloned ? .lobby : nil
+    guard join != nil, gracefulExit == nil else { return nil }
+    return switch exit {
+    case .removed: .removed
+    case .cloned: .lobby
+    default: nil
+    }
   }
 
   private func logRemoval() {

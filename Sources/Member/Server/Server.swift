@@ -57,7 +57,7 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     let backupKeys: BackupKeyFile? = try BackupKeyFile(path: settings.backup.keyFile)
     var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
     let joinFiles = JoinFiles(SystemDisk(), settings.directory)
-    if !settings.join.isOn, settings.initialClusterState != "existing" { try joinFiles.refuseBootstrap() }
+    if !settings.join.isOn, settings.isNewCluster { try joinFiles.refuseBootstrap() }
     bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
     bootstrap.seed = seed
     bootstrap.tokens = tokens.kind

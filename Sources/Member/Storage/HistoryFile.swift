@@ -7,7 +7,7 @@ import Base
 package struct HistoryFile {
   private let disk: any Disk
   package let path: String
-  static let nameInWAL: String = ".history"
+  package static let nameInWAL: String = ".history"
 
   /// - Parameter member: the `member` or `witness` folder of a data directory.
   package init(_ disk: any Disk, member: String) {
@@ -22,17 +22,11 @@ package struct HistoryFile {
   }
 
   /// Nil if the file is missing or damaged. The identity is then unknown, which is safe: it never counts as a match.
-  package func read() -> JSONValue? {
-    guard let json = (try? disk.contents(of: path)).flatMap({ try? JSONValue(parsing: $0) }),
-      let record = json["record"], json["crc"]?.uint64 == Self.checksum(record)
-    else { return nil }
-    return record
-  }
+  package func read() -> JSONValue? { try? JSONValue(checksummed: disk.contents(of: path)) }
 
   /// Durable when it returns.
   package func write(_ record: JSONValue) throws(DiskError) {
-    let json = JSONValue(["record": record, "crc": .integer(Self.checksum(record))])
-    try disk.writeAtomically(json.serialized() + "\n".bytes, to: path)
+    try disk.writeAtomically(record.checksummed, to: path)
   }
 
   /// For tools that read a stopped member's directory. Nil if the history is unknown.
@@ -40,6 +34,4 @@ package struct HistoryFile {
 
   /// For tools that create a data directory from a snapshot or a backup. Its first start continues from here.
   package func write(branch: Branch) throws(DiskError) { try write(JSONValue(["branch": branch.json])) }
-
-  private static func checksum(_ record: JSONValue) -> UInt64 { UInt64(CRC32C.of(record.serialized())) }
 }
