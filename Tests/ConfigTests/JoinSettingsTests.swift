@@ -4,9 +4,9 @@ import Testing
 @testable import Config
 
 @Suite struct JoinSettingsTests {
-  private func outcome(_ line: String) -> ConfigOutcome {
+  private func outcome(_ line: String, environment: [String] = []) -> ConfigOutcome {
     var input = ConfigInput(
-      arguments: line.split(separator: " ").map(String.init), environment: [],
+      arguments: line.split(separator: " ").map(String.init), environment: environment,
       now: WallTime(nanoseconds: 0, offsetSeconds: 0),
       readFile: { _ in .success([]) }, defaultHost: { .none(reason: "") })
     (input.hostName, input.hostAddress) = ({ "host-1" }, { "fd00::1" })
@@ -27,6 +27,14 @@ import Testing
     #expect(
       [settings.name, settings.dataDirectory, settings.initialCluster] == ["host-1", "default.etcd", ""])
     #expect([settings.listenPeerURLs.text, settings.advertisePeerURLs.text] == [listen, advertise])
+  }
+
+  @Test func `a script's own ETCD_CLUSTER_SIZE does not stop a member`() {
+    guard case .run(let settings, _) = outcome("--name a", environment: ["ETCD_CLUSTER_SIZE=5"]) else {
+      Issue.record("refused")
+      return
+    }
+    #expect(!settings.join.isOn)
   }
 
   @Test(arguments: [

@@ -7,7 +7,11 @@ extension ConfigReader {
       isSet($0) || settings.origins[$0] == .flag
     }
     guard settings.join.isOn else {
-      if let flag = memberFlags.first { throw .verifying("--\(flag) needs --join") }
+      for flag in memberFlags {
+        // Start scripts may use a variable such as ETCD_CLUSTER_SIZE for their own purposes.
+        guard settings.origins[flag] != .flag else { throw .verifying("--\(flag) needs --join") }
+        note(.warning, "etcdmain", "--\(flag) has no effect without --join")
+      }
       return
     }
     let rivals = [
