@@ -392,6 +392,7 @@ def quiet(score):
     leader, witness = cluster.settle(), cluster.witness
     until(lambda: "not_decided" not in witness.get("/version"))
     until(lambda: log_of(witness).count("established a TCP streaming connection") >= 8)
+    assert until(lambda: "data belongs to history" in log_of(witness)), "the witness has no history identity"
     before = log_of(witness)
     # It keeps two files, so a third must begin. A file ends after some 31,000 entries, but only with its last batch: so the batches are small.
     # All stay below the 100,000 entries after which the leader cuts its log, and may send a snapshot.
