@@ -252,6 +252,10 @@ def summarise(jobs, uncovered, seconds):
     failed, skipped = [job for job in jobs if job.failed], [job for job in jobs if job.is_skipped]
     for job in failed:
         print("in %s:" % job.name, *job.failures[:10], sep="\n  ")
+        # CI keeps only the end of a long log, so the summary repeats the last exception.
+        _, heading, trace = job.output.rpartition("Traceback (most recent call last):")
+        for line in (heading + trace).splitlines()[:50] if heading else []:
+            print("    " + line[:200])
     if uncovered:
         print("FAILED: no check passed for the acceptance rows " + ", ".join(uncovered))
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
