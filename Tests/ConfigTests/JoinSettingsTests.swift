@@ -4,11 +4,11 @@ import Testing
 @testable import Config
 
 @Suite struct JoinSettingsTests {
-  private func outcome(_ line: String, environment: [String] = []) -> ConfigOutcome {
+  private func outcome(_ line: String, environment: [String] = [], file: String = "") -> ConfigOutcome {
     var input = ConfigInput(
       arguments: line.split(separator: " ").map(String.init), environment: environment,
       now: WallTime(nanoseconds: 0, offsetSeconds: 0),
-      readFile: { _ in .success([]) }, defaultHost: { .none(reason: "") })
+      readFile: { _ in .success(file.bytes) }, defaultHost: { .none(reason: "") })
     (input.hostName, input.hostAddress) = ({ "host-1" }, { "fd00::1" })
     return configure(input)
   }
@@ -29,12 +29,32 @@ import Testing
     #expect([settings.listenPeerURLs.text, settings.advertisePeerURLs.text] == [listen, advertise])
   }
 
-  @Test func `a script's own ETCD_CLUSTER_SIZE does not stop a member`() {
-    guard case .run(let settings, _) = outcome("--name a", environment: ["ETCD_CLUSTER_SIZE=5"]) else {
-      Issue.record("refused")
-      return
+  @Test(arguments: ["5", "large"])
+  func `a script's own cluster size does not stop a member`(value: String) {
+    for result in [
+      outcome("--name a", environment: ["ETCD_CLUSTER_SIZE=" + value]),
+      outcome("--config-file f", file: "cluster-size: " + value),
+    ] {
+      guard case .run(_, let notes) = result else {
+        Issue.record("refused")
+        continue
+      }
+      #expect(notes.count { $0.message == "--cluster-size has no effect without --join" } == 1)
     }
-    #expect(!settings.join.isOn)
+  }
+
+  @Test func `with --join, the cluster size must be a number`() {
+    for result in [
+      outcome("--join-secret-file s", environment: ["ETCD_CLUSTER_SIZE=large", "ETCD_JOIN=e"]),
+      outcome("--join e --join-secret-file s", environment: ["ETCD_CLUSTER_SIZE=large"]),
+      outcome("--config-file f", file: "{cluster-size: large, join: e, join-secret-file: s}"),
+    ] {
+      guard case .exit(1, _, let errors) = result else {
+        Issue.record("accepted")
+        continue
+      }
+      #expect(errors.contains("for ETCD_CLUSTER_SIZE") || errors.contains(".cluster-size"), "\(errors)")
+    }
   }
 
   @Test(arguments: [

@@ -33,7 +33,13 @@ struct ConfigFile {
       return pair.key.lowercased() != later && keys.contains(later)
     }
     let isProxyKey = { (pair: Pair) in MemberFlag.named(pair.key.lowercased())?.file == .proxy }
-    for pair in pairs where !isProxyKey(pair) { try read(pair) }
+    let joins = pairs.contains { $0.key.lowercased() == "join" && $0.value.string?.isEmpty == false }
+    for pair in pairs where !isProxyKey(pair) {
+      do throws(ConfigFailure) { try read(pair) } catch {
+        guard !joins, JoinSettings.memberFlags.contains(pair.key.lowercased()) else { throw error }
+        notes.append(JoinSettings.noteOfUnused(pair.key))
+      }
+    }
     for pair in pairs where isProxyKey(pair) { try read(pair) }
     if settings.initialClusterState.isEmpty { settings.initialClusterState = "new" }
   }

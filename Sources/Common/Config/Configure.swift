@@ -123,11 +123,18 @@ struct ConfigReader {
   private mutating func readEnvironment() throws(ConfigFailure) {
     var failure: ConfigFailure?
     var used: Set<String> = []
+    let joins = settings.join.isOn || input.variable("ETCD_JOIN")?.isEmpty == false
     for flag in MemberFlag.all.sorted(by: { $0.name < $1.name }) where !given.contains(flag.name) {
       // If a flag has two names, the one of 3.6 comes last and counts.
       for variable in flag.variables {
         guard let text = input.variable(variable), !text.isEmpty else { continue }
         used.insert(variable)
+        if !joins, JoinSettings.memberFlags.contains(flag.name) {
+          if text != Settings.defaults.text(ofFlag: flag.name) {
+            notes.append(JoinSettings.noteOfUnused(flag.name))
+          }
+          continue
+        }
         do throws(InvalidFlagValue) { try use(text, of: variable, for: flag) } catch {
           failure = .verifying(
             "invalid value \(goQuoted(text)) for \(variable): \(error.reason)" + flag.flag.valueHint)

@@ -1,16 +1,27 @@
 import Base
 
+extension JoinSettings {
+  /// The flags that depend on `--join`. Without it, their variables and keys may have any value, because start scripts use names such as
+  /// `ETCD_CLUSTER_SIZE` for their own purposes.
+  static let memberFlags: [String] = [
+    "cluster-size", "join-secret-file", "join-bootstrap", "join-replace-after",
+  ]
+
+  static func noteOfUnused(_ flag: String) -> ConfigNote {
+    ConfigNote(level: .warning, package: "etcdmain", message: "--\(flag) has no effect without --join")
+  }
+}
+
 extension ConfigReader {
   /// Checks the settings of `--join`, and derives those that differ between machines from the host.
   mutating func prepareJoin() throws(ConfigFailure) {
-    let memberFlags = ["cluster-size", "join-secret-file", "join-bootstrap", "join-replace-after"].filter {
+    let memberFlags = JoinSettings.memberFlags.filter {
       isSet($0) || settings.origins[$0] == .flag
     }
     guard settings.join.isOn else {
       for flag in memberFlags {
-        // Start scripts may use a variable such as ETCD_CLUSTER_SIZE for their own purposes.
         guard settings.origins[flag] != .flag else { throw .verifying("--\(flag) needs --join") }
-        note(.warning, "etcdmain", "--\(flag) has no effect without --join")
+        notes.append(JoinSettings.noteOfUnused(flag))
       }
       return
     }
