@@ -327,7 +327,7 @@ let package = Package(
       uses: [
         "Base", "Wire", "Config", "Diagnosis", "Event", "Raft", "Storage", "V2Tree", "StateMachine", "Replica",
         "Backup", "Monitoring", "Interfaces", "API", "Bootstrap", "Server", "MemoryNetwork", "MemoryStore",
-        "MemoryMember",
+        "MemoryMember", "Join", "JoinHost",
       ]),
     tests(
       "ProxyTests",

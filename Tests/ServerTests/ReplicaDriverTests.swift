@@ -16,11 +16,11 @@ import Wire
 @testable import Server
 
 /// A member alone with its threads, on a disk and a store in memory.
-private final class DriverBench {
+final class DriverBench {
   let driver: ReplicaDriver
   private(set) var hasFailed = false
   let engine = MemoryEngine()
-  private let loop = EventLoop()
+  let loop = EventLoop()
   private let requests: OwnRequests
   private var watch: WakeWatch?
 
@@ -67,13 +67,18 @@ private final class DriverBench {
     return isApplied
   }
 
-  /// Another member joins, leads a later term, and sends a snapshot of an empty store.
-  func receiveSnapshot(at index: UInt64) throws {
+  /// Its ID is 2.
+  func addLearner() throws {
     let other = MemberRecord(id: MemberID(2), peerURLs: ["http://b:1"], isLearner: true)
     var change = ConfChange()
     (change.type, change.nodeID, change.context) = (.addLearnerNode, 2, other.json)
     try driver.replica.propose(change, by: Unheard(), now: loop.now)
     wait { driver.memberCount == 2 }
+  }
+
+  /// Another member joins, leads a later term, and sends a snapshot of an empty store.
+  func receiveSnapshot(at index: UInt64) throws {
+    try addLearner()
     engine.offer(MemoryStore().frozenView(), as: driver.files.snapshots.databasePath(index: index))
     let metadata = SnapshotMetadata(
       confState: ConfState(voters: [2, driver.id.rawValue]), index: index, term: 9)

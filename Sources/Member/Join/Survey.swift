@@ -27,6 +27,8 @@ package struct Survey {
     var askedAt: Instant?
     var isPending: Bool = false
     var reply: (value: Reply, askedAt: Instant)?
+    /// Outlasts timeouts. Otherwise each late reply of an overloaded machine would count as a change, and speed up the polling.
+    var lastPresence: Presence?
   }
 
   private let own: Presence
@@ -88,7 +90,8 @@ package struct Survey {
     // A learner that replays the log lists members of the distant past.
     let members = found.leads ? found.seats.flatMap(\.peerURLs) : []
     mention(found.peerURLs + found.addresses + members, now: now)
-    if case .present(let former)? = site.reply?.value, former.process == found.process,
+    sites[address]?.lastPresence = found
+    if let former = site.lastPresence, former.process == found.process,
       former.pledge == found.pledge, former.consent == found.consent, former.size == found.size
     {
       return

@@ -42,19 +42,22 @@ package final class AutopilotDriver {
     electionTicks = member.settings.electionTicks
   }
 
-  /// This member leads, has applied all changes of earlier leaders, and a quorum is responding.
+  /// This member leads, has applied all changes of earlier leaders, and a quorum is making progress.
   var hasQuorum: Bool {
     guard replica.isLeader, replica.node.log.term(at: replica.node.log.applied) == replica.node.term else {
       return false
     }
     let voters = replica.confState.voters
-    return voters.count { vitals(of: MemberID($0)).isHeard } > voters.count / 2
+    let active = replica.node.progress.count {
+      voters.contains($0.id) && ($0.id == replica.id.rawValue || $0.silentTicks <= electionTicks)
+    }
+    return active > voters.count / 2
   }
 
   func vitals(of id: MemberID) -> Autopilot.Vitals {
     var vitals = Autopilot.Vitals(isFit: false, isHeard: false)
     if let progress = replica.node.progress.first(where: { $0.id == id.rawValue }) {
-      vitals.isHeard = id == replica.id || progress.silentTicks <= electionTicks
+      vitals.isHeard = id == replica.id || progress.ticksSinceContact <= electionTicks
       vitals.isFit = replica.isFit(progress) && progress.match >= max(1, commits.goal)
     }
     vitals.isEarlierRelease = replica.releases.told[id].map { $0.level < .third } ?? false

@@ -141,6 +141,7 @@ extension Node {
         id: old.id, match: old.id == id ? ownMatch : 0, next: log.lastIndex + 1,
         inflightMessages: config.maxInflightMessages, isLearner: old.isLearner)
       tracker.members[place].silentTicks = old.silentTicks
+      tracker.members[place].ticksSinceContact = old.ticksSinceContact
     }
     reliesOnWitness = false
     pendingChangeIndex = 0

@@ -12,6 +12,7 @@ extension Node {
   mutating func tickWitness() {
     for place in tracker.members.indices where tracker.members[place].id != id {
       tracker.members[place].silentTicks += 1
+      tracker.members[place].ticksSinceContact += 1
     }
     findLaggards()
   }

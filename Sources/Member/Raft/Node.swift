@@ -170,8 +170,9 @@ package struct Node {
     if message.type.isLocal { throw .localMessage }
     if !message.isValid { throw .malformed }
     try checkSender(of: message)
-    if role != .leader, let place: Int = tracker.place(of: message.from) {
-      tracker.members[place].silentTicks = 0
+    if let place: Int = tracker.place(of: message.from) {
+      tracker.members[place].ticksSinceContact = 0
+      if role != .leader { tracker.members[place].silentTicks = 0 }
     }
     try receive(message)
   }

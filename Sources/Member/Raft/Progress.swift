@@ -27,6 +27,8 @@ package struct Progress: Equatable, Sendable {
   package var isLearner: Bool
   /// Ticks without a message of the member. On a leader: without progress.
   package var silentTicks: Int = 0
+  /// Ticks since the last message of any kind. A member that waits for a snapshot makes no progress, but still answers heartbeats.
+  package var ticksSinceContact: Int = 0
   /// Set while the member is silent or catching up: it keeps up again when it has this index. Only in a cluster with a witness.
   package var catchUpIndex: UInt64?
   /// The member has answered a heartbeat of this leader, and has not reported that it is unfit.

@@ -1,0 +1,32 @@
+import Base
+import Config
+import Event
+import Join
+import MemoryStore
+import Raft
+import Replica
+import Testing
+import Wire
+
+@testable import JoinHost
+@testable import MemoryMember
+@testable import Server
+
+@Suite struct AutopilotDriverTests {
+  @Test(arguments: [true, false])
+  func `a learner that makes no progress is reachable if it answers heartbeats`(answers: Bool) throws {
+    let (bench, member) = (try DriverBench(MemoryDisk()), MemoryReplica())
+    defer { withExtendedLifetime(member) { bench.driver.close(keepsStore: false) } }
+    let replica = bench.driver.replica
+    let pilot = AutopilotDriver(
+      member.context(loop: bench.loop), replica, propose: { _, _ in }, report: { _ in })
+    try bench.addLearner()
+    let answer = RaftMessage(type: .heartbeatResp, to: replica.id.rawValue, from: 2, term: replica.node.term)
+    for _ in 0..<3 * Settings.defaults.electionTicks {
+      replica.tick(now: bench.loop.now)
+      if answers { try replica.receive(answer, now: bench.loop.now) }
+    }
+    let vitals = pilot.vitals(of: MemberID(2))
+    #expect(vitals.isHeard == answers && !vitals.isFit)
+  }
+}
