@@ -10,7 +10,7 @@ package struct MemberView {
   /// The candidates that ask to join this cluster and can be reached, ordered by name.
   let candidates: [Presence]
   /// Members whose address replies but does not take part, with the reason.
-  let foreigners: [MemberID: String]
+  package let foreigners: [MemberID: String]
   /// The leader of another cluster or history under the same name.
   private let rival: Presence?
 

@@ -38,7 +38,7 @@ extension JoinAgent {
     let shared =
       view?.own.leads == true || view?.leader == nil && (view?.own.hasLeader == true || lostQuorum != nil)
       ? plan : []
-    let copies = JoinFiles(SystemDisk(), member.settings.directory).copies
+    let copies = setAside.paths
     guard !copies.isEmpty else { return shared }
     return shared + [
       Finding(

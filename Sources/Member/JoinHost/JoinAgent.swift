@@ -21,6 +21,7 @@ package final class JoinAgent {
   let member: MemberContext
   let surveyor: Surveyor
   let keeper: RecordKeeper
+  let setAside: SetAsideCopies
   private let replica: Replica
   private let peers: PeerNetwork
   private let pilot: AutopilotDriver
@@ -50,12 +51,14 @@ package final class JoinAgent {
     log = member.log.named("join")
     surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true)
     keeper = RecordKeeper(member, journal)
+    setAside = SetAsideCopies(member.settings.directory, journal)
     pilot = AutopilotDriver(member, replica, propose: propose) { [log] text in
       log(.notice, text)
       recorder?.decided(text)
     }
     timers = [
       Timer(member.loop, every: Limits.Join.busyInterval) { [unowned self] in tick() },
+      Timer(member.loop, every: Limits.Join.idleInterval) { [setAside] in setAside.refresh() },
       // Until then clients wait in the backlog, so that an ordinary restart refuses none.
       Timer(member.loop, after: member.settings.electionTimeout * 2) { [unowned self] in answerProbes() },
     ]
@@ -86,12 +89,15 @@ package final class JoinAgent {
     if let problem = view.rivalry ?? lostQuorum { return [problem] }
     if view.own.leads { return pilot.plan(view) }
     if let leader = view.leader { return leader.plan }
-    let reason = view.own.seat(MemberID(replica.node.lead)).map {
-      "the leader \($0.title) does not run with the same --join settings"
-    }
-    return [
-      Finding(.warning, .join, "automatic membership is paused, because " + (reason ?? "there is no leader"))
-    ]
+    let paused = "automatic membership is paused, because "
+    let text =
+      switch view.own.seat(MemberID(replica.node.lead)) {
+      case nil: paused + "there is no leader"
+      case let seat? where view.foreigners[seat.id] != nil:
+        paused + "the leader \(seat.title) does not run with the same --join settings"
+      case let seat?: "waiting for the leader \(seat.title) to report its pending membership changes"
+      }
+    return [Finding(.warning, .join, text)]
   }
 
   private func answerProbes() {
