@@ -2,7 +2,7 @@ import Base
 import Diagnosis
 
 /// Decides whether a process with data may take part in Raft. It may not if its member was removed, or if another process runs on a clone of
-/// its volume. It also waits while only another history has a leader. Otherwise it starts, because a whole cluster must be able to restart.
+/// its volume. It also waits if only another history has had a leader. Otherwise it starts, because a whole cluster must be able to restart.
 package struct StartCheck {
   package enum Step: Equatable {
     case wait(String)
@@ -17,6 +17,8 @@ package struct StartCheck {
   private let deadline: Instant
   private var wasRemoved: Bool
   private var twinTitle: String?
+  /// The leader of another history. Remembered, so that its restart or an election does not let the former members begin.
+  private var rival: Presence?
 
   /// - Parameter wasRemoved: the member has just stopped because a peer said so.
   package init(_ base: Presence, _ record: JoinRecord, wasRemoved: Bool, now: Instant) {
@@ -52,10 +54,13 @@ package struct StartCheck {
       return .wait(reason)
     }
     // After a restore, the former members could still form a quorum of their own.
-    if !peers.contains(where: \.hasLeader),
-      let rival = others.first(where: { $0.leads && !presence.belongs(with: $0) })
-    {
-      return .wait(rival.asRival.line)
+    let present = others.first { $0.leads && !presence.belongs(with: $0) }
+    rival = present ?? rival
+    if let rival, !peers.contains(where: \.hasLeader) {
+      return .wait(
+        present?.asRival.line
+          ?? "\(rival.title) led another cluster or history under the same name. If that cluster is gone for good, restart this member"
+      )
     }
     if let seat, seat.holder != nil, seat.peerURLs != presence.peerURLs {
       return .wait(

@@ -6,6 +6,7 @@ import json
 import pathlib
 import re
 import shlex
+import shutil
 import signal
 import subprocess
 import time
@@ -182,6 +183,11 @@ def returning(score):
     spare.start()
     c.await_text("is a standby")
     c.must("snapshot", "restore", str(c.copies()[0] / "member/snap/db"), "--salvage", "--data-dir", scratch("recovered"))
+    a.must("cluster", "resize", "4")
+    await_voters([a, b, c, spare])
+    score.check("the doctor lists the copy", "keeps data that it has set aside" in a.ctl("doctor")[1])
+    shutil.rmtree(c.copies()[0])
+    score.check("until it is deleted", until(lambda: "keeps data that it has set aside" not in a.ctl("doctor")[1], PATIENCE_SECONDS))
 
 
 def clone(score):
@@ -269,6 +275,11 @@ def restores(score):
         host.await_text("leads another cluster or history")
     score.check("the former majority waits beside a restored member", all("waiting" in host.status() for host in (b, c)))
     a.kill()
+    for host in (b, c):
+        host.await_text("If that cluster is gone for good, restart this member")
+    for host in (b, c):
+        host.kill()
+        host.start()
     assert until(lambda: b.get("/readyz")[0] == 200, PATIENCE_SECONDS)
     score.equal("and has kept its data", b.must("get", "key"), "key\nlater\n")
     for host in (b, c):
@@ -316,6 +327,38 @@ def adoption(score):
     load.check(score, await_voters(hosts))
 
 
+def static_command(host):
+    return ["etcd", "--name", host.name, "--listen-peer-urls", "http://0.0.0.0:2380", "--initial-advertise-peer-urls", "http://%s:2380" % host.address,
+            "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://" + host.endpoint]
+
+
+def leaving(score):
+    hosts = Fleet().form()
+    before, load = members(hosts[0]), Load()
+    for host in hosts:
+        host.kill(signal.SIGTERM)
+        host.command = static_command(host)
+        host.start()
+        assert until(lambda: host.get("/readyz")[0] == 200, PATIENCE_SECONDS)
+    score.equal("restarts without --join keep the members", members(hosts[0]), before)
+    score.equal("no member keeps the cluster size", [host for host in hosts if (host.volume / "member/join").exists()], [])
+    load.check(score, hosts)
+
+
+def with_witness(score):
+    a, b = await_voters(Fleet("--cluster-size", "2").add("m0", "m1"))
+    witness = Host("w", [])
+    # A cluster refuses a new voter until its members have been connected for five seconds.
+    assert until(lambda: a.ctl("member", "add", "w", "--witness", "--peer-urls", "http://%s:2380" % witness.address)[0] == 0, PATIENCE_SECONDS)
+    witness.command = static_command(witness)
+    witness.start("--witness", "--initial-cluster-state", "existing", "--initial-cluster",
+                  ",".join("%s=http://%s:2380" % (host, host.address) for host in (a, b, witness)))
+    assert until(lambda: a.status().get("witnesses") == ["w"], PATIENCE_SECONDS), a.status()
+    code, text = a.ctl("cluster", "resize", "1")
+    score.check("a single voter beside a witness is refused", code == 1 and "would depend on the witness w" in text, text)
+    score.equal("and the size is unchanged", a.status()["size"], 2)
+
+
 def certificates(score):
     authority, ca, pair = pki.root(), pathlib.Path(scratch("ca")), pathlib.Path(scratch("pair"))
     made = pki.make("/CN=peer", authority, names=[x509.DNSName(NAME)])
@@ -351,4 +394,4 @@ def other_names(score):
 if __name__ == "__main__":
     enter()
     Score("join").run([bootstrap, silent_address, lost_volume, addresses, resize, replacement, returning, clone, lost_majority, all_volumes, adoption,
-                       restores, certificates, other_names], also={"large_volume": large_volume, "ten_generations": ten_generations})
+                       leaving, with_witness, restores, certificates, other_names], also={"large_volume": large_volume, "ten_generations": ten_generations})

@@ -1,0 +1,58 @@
+import Base
+import Testing
+
+@testable import Join
+
+/// A restored member and the former members must not both accept writes.
+@Suite struct RestoreTests {
+  private let now = Instant(nanoseconds: 0)
+  private let own = Presence(name: "a", peerURLs: ["a"], process: 1)
+
+  private func survey(_ reply: Survey.Reply?, lookupFailure: String? = nil) -> Survey {
+    var survey = Survey(own, now: now)
+    survey.resolved(["b"], failure: lookupFailure, now: now)
+    for address in survey.takeDue(now: now) { if let reply { survey.received(reply, from: address, now: now) } }
+    return survey
+  }
+
+  private func leader(of history: String) -> Survey.Reply {
+    var other = Presence(name: "b", peerURLs: ["b"], process: 2)
+    (other.stage, other.id, other.cluster) = (.member, MemberID(2), ClusterKey(id: 7, history: history))
+    (other.leads, other.hasLeader) = (true, true)
+    return .present(other)
+  }
+
+  private func formerMember() -> StartCheck {
+    var record = JoinRecord()
+    (record.id, record.cluster) = (MemberID(1), ClusterKey(id: 7, history: "old"))
+    return StartCheck(own, record, wasRemoved: false, now: now)
+  }
+
+  @Test func `a restored member starts only after it has asked every address`() {
+    var check = RestoreCheck(own)
+    #expect(check.step(survey(nil), now: now) != nil)
+    #expect(check.step(survey(.silent("refused"), lookupFailure: "no such host"), now: now) != nil)
+    #expect(check.step(survey(.foreign("another secret")), now: now) != nil)
+    #expect(check.step(survey(.silent("refused")), now: now) == nil)
+  }
+
+  @Test func `a restored member keeps waiting while the former cluster restarts`() {
+    var check = RestoreCheck(own)
+    #expect(check.step(survey(leader(of: "old")), now: now) != nil)
+    #expect(check.step(survey(.silent("refused")), now: now) != nil)
+  }
+
+  @Test func `a former member keeps waiting while the restored cluster restarts`() {
+    var check = formerMember()
+    #expect(check.step(survey(leader(of: "new")), now: now) != .start)
+    #expect(check.step(survey(.silent("refused")), now: now) != .start)
+    check = formerMember()
+    #expect(check.step(survey(.silent("refused")), now: now) == .start)
+  }
+
+  @Test func `a former member starts when its own history has a leader again`() {
+    var check = formerMember()
+    #expect(check.step(survey(leader(of: "new")), now: now) != .start)
+    #expect(check.step(survey(leader(of: "old")), now: now) == .start)
+  }
+}
