@@ -11,8 +11,8 @@ from support.lib import HERE, Score, run, scratch
 PASSES = 'print("stand_in: 30 passed, 0 failed")'
 
 
-def verdict(script, uncovered=(), arguments=()):
-    """The runner's exit code and last line."""
+def output(script, uncovered=(), arguments=()):
+    """The runner's exit code and output."""
     root = pathlib.Path(scratch("suite"))
     files = {"cases/stand_in.py": script,
              "support/originals.py": "",
@@ -22,7 +22,12 @@ def verdict(script, uncovered=(), arguments=()):
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
     code, out, err = run([sys.executable, shutil.copy(HERE + "/../run.py", root), *arguments], timeout=120)
-    return code, (out + err).splitlines()[-1]
+    return code, out + err
+
+
+def verdict(script, uncovered=(), arguments=()):
+    code, text = output(script, uncovered, arguments)
+    return code, text.splitlines()[-1]
 
 
 def passing(score):
@@ -38,6 +43,8 @@ def failing(score):
         "crashes after its checks": PASSES + "; raise SystemExit(3)"}
     for name, script in scripts.items():
         score.equal("a scenario that %s fails the run" % name, verdict(script), (1, "scenarios: 0 passed, 1 failed, 0 skipped"))
+    summary = output("raise OSError('no port')")[1].partition("slowest: ")[2]
+    score.check("the summary repeats an exception", "OSError: no port" in summary, summary)
     score.equal("an acceptance row without a check fails the run", verdict(PASSES, ["some row"])[0], 1)
     score.equal("a word that selects nothing fails the run", verdict("", arguments=["-k", "typo"]), (1, "FAILED: no scenario matches"))
 
