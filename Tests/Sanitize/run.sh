@@ -13,9 +13,18 @@ toolchain=$(dirname "$(realpath "$(command -v swift)")")
 mkdir -p "$out"
 "$toolchain/clang" -c -fPIC Tests/Sanitize/options.c -o "$out/options.o" -DREPORTS="\"$reports\"" \
   -DSYMBOLIZER="\"$toolchain/llvm-symbolizer\"" -DSUPPRESSIONS="\"$PWD/Tests/Sanitize/suppressions.txt\""
+wrappers=()
+if [ "$kind" = thread ]; then
+  "$toolchain/clang" -c -fPIC Tests/Sanitize/mutex.c -o "$out/mutex.o"
+  wrappers=(-Xlinker "$out/mutex.o")
+  for symbol in $(nm "$out/mutex.o" | sed -n 's/.* __wrap_//p'); do wrappers+=(-Xlinker "--wrap=$symbol"); done
+  swiftc -O -sanitize=thread "${wrappers[@]}" Tests/Sanitize/SelfTest.swift -o "$out/self-test"
+  "$out/self-test"
+  [[ $("$out/self-test" racy 2>&1) = *"data race"* ]] || { echo "FAILED: ThreadSanitizer missed a deliberate race"; exit 1; }
+fi
 # Linking the Swift runtime statically would hide the sanitizer's allocator from the C libraries.
 SANITIZED=1 ONLY_TARGETS=etcd swift build -c release --scratch-path "$out" --sanitize "$kind" \
-  -debug-info-format none -Xlinker "$out/options.o"
+  -debug-info-format none -Xlinker "$out/options.o" "${wrappers[@]}"
 [ "${1:-}" != --build ] || exit 0
 
 rm -rf "$reports"
