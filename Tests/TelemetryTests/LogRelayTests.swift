@@ -1,4 +1,5 @@
 import Base
+import Glibc
 import Platform
 import Testing
 
@@ -21,5 +22,18 @@ import Testing
     #expect(lines == ["line 1 after 0", "line 2 after 0"])
     relay.submit(byteCount: 1) { written.post("line 6 after \($0)") }
     #expect(written.waitForAll() == ["line 6 after 3"])
+  }
+
+  @Test func `a caller stops waiting for an output that is slow at every line`() {
+    let (relay, written) = (LogRelay(), AtomicCount())
+    relay.start()
+    let firstQueued = (1...200).first { number in
+      relay.submit(byteCount: 1) { _ in
+        usleep(50_000)
+        written.add(1)
+      }
+      return written.value < number
+    }
+    #expect(firstQueued != nil)
   }
 }

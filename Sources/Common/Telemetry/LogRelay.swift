@@ -6,10 +6,15 @@ import Platform
 /// Writes log lines on a thread of its own, so that a blocked log output cannot stop an event loop.
 ///
 /// A write to a log blocks when the disk stalls or nobody reads the pipe. On a leader's event loop, that would stop the heartbeats and
-/// cause an election. A caller normally waits until its line is written, so a crash loses no line. If that takes longer than
-/// `Limits.Input.logStallTime`, the output counts as stalled, and lines are queued without waiting until the queue is empty again.
+/// cause an election. A caller normally waits until its line is written, so a crash loses no line. When these waits have used up
+/// their budget, the output counts as stalled, and lines are queued without waiting until the queue is empty again.
+///
+/// The budget covers all lines together. With a limit for each line only, a slow output would delay a leader's heartbeats, and the
+/// warnings about those would delay the next ones, without end.
 package final class LogRelay: @unchecked Sendable {
   package static let shared: LogRelay = LogRelay()
+  /// The budget regains one part in this many of the elapsed time, so an event loop keeps most of its time for its work.
+  private static let refillDivisor: Int64 = 4
 
   private let writes: Mailbox<@Sendable () -> Void> = Mailbox()
   // `@unchecked` is safe: the variables are only used while `mutex` is held.
@@ -19,6 +24,9 @@ package final class LogRelay: @unchecked Sendable {
   private var isStalled: Bool = false
   private var queuedBytes: Int = 0
   private var droppedCount: Int = 0
+  /// How long callers may still wait, as of `refilledAt`. Both are in nanoseconds.
+  private var budget: Int64 = Limits.Input.logStallTime.nanoseconds
+  private var refilledAt: Int64 = cshim_monotonic_now()
 
   init() {
     var attributes = pthread_condattr_t()
@@ -59,7 +67,7 @@ package final class LogRelay: @unchecked Sendable {
         write(dropped)
         wrote(byteCount)
       }
-      if !isStalled { isStalled = !waitUntilDrained(Limits.Input.logStallTime) }
+      if !isStalled { isStalled = !waitWithinBudget() }
     }
   }
 
@@ -70,6 +78,16 @@ package final class LogRelay: @unchecked Sendable {
       isStalled = false
       pthread_cond_broadcast(drained)
     }
+  }
+
+  private func waitWithinBudget() -> Bool {
+    let began = cshim_monotonic_now()
+    let refill = (began - exchange(&refilledAt, with: began)) / Self.refillDivisor
+    budget = min(budget + refill, Limits.Input.logStallTime.nanoseconds)
+    guard budget > 0 else { return false }
+    // On a busy machine, a thread wakes up long after its timeout. That time counts too, as a debt.
+    defer { budget = max(-Limits.Input.logStallTime.nanoseconds, budget - (cshim_monotonic_now() - began)) }
+    return waitUntilDrained(TimeSpan(nanoseconds: budget))
   }
 
   private func waitUntilDrained(_ timeout: TimeSpan) -> Bool {
