@@ -12,6 +12,9 @@ from support.lib import OURS
 GAP = re.compile("moments are missing|entries are missing|there is no snapshot")
 # A member cannot back up entries that it has no room for, has lost, or has skipped with a Raft snapshot.
 CAUSES_OF_GAPS = re.compile("full_disk|damaged|rolled_back|overwritten|emptied_backup_target|slow_multipart_upload|replacement|addition")
+# A folder that ends while its member's clock is ahead looks newer than the folders that follow it.
+CLOCK_AHEAD = re.compile(r"clock_jump of \[(.*)\]\n.* by \d+ s")
+FOLDER_AHEAD = re.compile(r"/([^/\s]+)/[^/\s]+ was written after .*A clock was wrong")
 
 
 def await_snapshots(cluster):
@@ -39,14 +42,20 @@ def restore_newest(cluster):
     return cluster.wait("a backup of revision %d" % acknowledged, attempt, "backups", pause_seconds=5), cluster.backed_up_through
 
 
+def explained_problems(report, timeline, has_short_log):
+    """Counts the problems in a report of `backup verify` that the faults have really caused."""
+    gaps = GAP.findall(report) if has_short_log or CAUSES_OF_GAPS.search(timeline) else []
+    ahead = {name for names in CLOCK_AHEAD.findall(timeline) for name in names.split(", ")}
+    return len(gaps) + sum(name in ahead for name in FOLDER_AHEAD.findall(report))
+
+
 def restorable_revision(cluster, random, log):
-    """Any revision, unless `backup verify` reports gaps that the faults explain. Snapshots must be restorable even then."""
+    """Any revision, unless `backup verify` reports problems that the faults explain. Snapshots must be restorable even then."""
     try:
         cluster.tool(cluster.ctl, "backup", "verify", cluster.backup_target, *history_flags(cluster))
         return random.randint(cluster.backed_up_from, cluster.backed_up_through)
     except Failed as error:
-        has_only_gaps = "Error: %d problem" % len(GAP.findall(str(error))) in str(error)
-        if not (has_only_gaps and (cluster.plan.short_log or CAUSES_OF_GAPS.search(" ".join(cluster.timeline)))):
+        if "Error: %d problem" % explained_problems(str(error), "\n".join(cluster.timeline), cluster.plan.short_log) not in str(error):
             raise Violation("backups", "backup verify: %s" % error) from None
     return random.choice([cluster.backed_up_through, *(each for each in snapshot_revisions(cluster) if cluster.backed_up_from <= each <= log.revision)])
 
