@@ -19,6 +19,8 @@ final class MemberListSource {
   private var writer: Thread?
   private let unwritten: Mailbox<[EndpointURL]> = Mailbox()
   private var survey: PeerSurvey?
+  /// Holds the idle connections between two surveys.
+  private var lastDialer: PeerCall.Dialer?
   /// nil without `--discovery-srv` and `--join`.
   private var discovery: PeerDiscovery?
   private var isFailing: Bool = false
@@ -42,9 +44,13 @@ final class MemberListSource {
     } catch {
       return loop.post { done(peers.map { ($0, .failure(ProxyFailure("\(error)"))) }) }
     }
-    let dialer = PeerCall.Dialer(
-      loop: loop, resolver: resolver, tls: context, dialTimeout: settings.proxyDialTimeout)
-    survey = PeerSurvey(peers, dialer, tls, loop: loop, isUsable: isUsable, done)
+    let dialer =
+      lastDialer.flatMap { $0.tls === context ? $0 : nil }
+      ?? PeerCall.Dialer(
+        loop: loop, resolver: resolver, tls: context, dialTimeout: settings.proxyDialTimeout)
+    lastDialer = dialer
+    survey = PeerSurvey(
+      peers, dialer, tls, loop: loop, reusesConnections: settings.join.isOn, isUsable: isUsable, done)
   }
 
   /// While no saved peer gives a usable list, logs once why a restart with other flags would not help.

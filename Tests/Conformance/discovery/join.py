@@ -376,6 +376,27 @@ def certificates(score):
     score.check("a member rejoins by its certificate", until(lambda: hosts[1].get("/readyz")[0] == 200, PATIENCE_SECONDS), hosts[1].status())
 
 
+def opened_connections(host):
+    names, values = (line.split() for line in pathlib.Path("/proc/%d/net/snmp" % host.process.pid).read_text().splitlines() if line.startswith("Tcp:"))
+    return int(values[names.index("ActiveOpens")])
+
+
+def idle_connections(score):
+    """With TLS, each new connection costs both sides a handshake."""
+    hosts = Fleet().form()
+    for kind, flags in Load.PROXIES.items():
+        hosts.append(Host(kind, ["etcd", *flags, "--join", NAME]))
+        hosts[-1].start()
+        assert until(lambda: hosts[-1].get("/health")[0] == 200, PATIENCE_SECONDS)
+
+    def has_each_been_quiet():
+        before = {host: opened_connections(host) for host in hosts}
+        time.sleep(3)
+        hosts[:] = [host for host in hosts if opened_connections(host) > before[host]]
+        return not hosts
+    score.check("members and proxies poll over connections that they keep", until(has_each_been_quiet), hosts)
+
+
 def other_names(score):
     fleet = Fleet(records=zones.services("etcd-server", "srv.test", ["m0"]) + ["cname=m0.srv.test,m0.test"])
     service = Host("service", ["etcd", "--serve-discovery", "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://localhost:2379"])
@@ -394,4 +415,5 @@ def other_names(score):
 if __name__ == "__main__":
     enter()
     Score("join").run([bootstrap, silent_address, lost_volume, addresses, resize, replacement, returning, clone, lost_majority, all_volumes, adoption,
-                       leaving, with_witness, restores, certificates, other_names], also={"large_volume": large_volume, "ten_generations": ten_generations})
+                       leaving, with_witness, restores, certificates, idle_connections, other_names],
+                      also={"large_volume": large_volume, "ten_generations": ten_generations})

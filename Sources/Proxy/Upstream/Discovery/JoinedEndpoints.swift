@@ -51,7 +51,8 @@ package final class JoinedEndpoints {
 
   private func ask() {
     let peers = Set(named + known).filter { !$0.scheme.isUnix }.sorted()
-    survey = PeerSurvey(peers, dialer, tls, loop: loop, isUsable: { _ in true }) { [unowned self] results in
+    survey = PeerSurvey(peers, dialer, tls, loop: loop, reusesConnections: true, isUsable: { _ in true }) {
+      [unowned self] results in
       timer?.once(after: Limits.Join.idleInterval)
       adopt(results)
     }

@@ -17,6 +17,7 @@ final class PeerSurvey {
   private let dialer: PeerCall.Dialer
   private let tls: UpstreamTLS
   private let peers: [EndpointURL]
+  private let reusesConnections: Bool
   private let isUsable: (ClusterIdentity) -> Bool
   private var fetches: [EndpointURL: PeerFetch] = [:]
   private var results: [EndpointURL: Result<Reply, ProxyFailure>] = [:]
@@ -24,11 +25,15 @@ final class PeerSurvey {
   private var done: ((Results) -> Void)?
 
   /// Calls `done` once, after `init` has returned: when all peers have answered or failed, or shortly after the first usable answer.
+  ///
+  /// - Parameter reusesConnections: set it if surveys follow each other closely. Otherwise each costs every peer two TLS handshakes.
   init(
     _ peers: [EndpointURL], _ dialer: PeerCall.Dialer, _ tls: UpstreamTLS, loop: EventLoop,
+    reusesConnections: Bool,
     isUsable: @escaping (ClusterIdentity) -> Bool, _ done: @escaping (Results) -> Void
   ) {
     (self.peers, self.dialer, self.tls, self.isUsable, self.done) = (peers, dialer, tls, isUsable, done)
+    self.reusesConnections = reusesConnections
     timer = Timer(loop) { [weak self] in self?.finish() }
     for peer in Set(peers) { askForMembers(peer) }
     if peers.isEmpty { timer?.once(after: .zero) }
@@ -60,8 +65,9 @@ final class PeerSurvey {
     _ path: String, from peer: EndpointURL, _ read: @escaping (PeerFetch.Reply) throws(ProxyFailure) -> Void
   ) {
     let request: Request = Request("GET", path, authority: peer.authority, scheme: peer.scheme.rawValue)
-    fetches[peer] = PeerFetch(dialer, peer, request, timeout: Limits.HTTPProxy.memberListTimeout) {
-      [weak self] result in
+    fetches[peer] = PeerFetch(
+      dialer, peer, request, timeout: Limits.HTTPProxy.memberListTimeout, isRepeatable: reusesConnections
+    ) { [weak self] result in
       guard let self else { return }
       switch result {
       case .success(let reply):
