@@ -35,10 +35,11 @@ import Testing
       outcome("--name a", environment: ["ETCD_CLUSTER_SIZE=" + value]),
       outcome("--config-file f", file: "cluster-size: " + value),
     ] {
-      guard case .run(_, let notes) = result else {
+      guard case .run(let settings, let notes) = result else {
         Issue.record("refused")
         continue
       }
+      #expect(!settings.join.isOn)
       #expect(notes.count { $0.message == "--cluster-size has no effect without --join" } == 1)
     }
   }

@@ -10,10 +10,10 @@ import Platform
 /// their budget, the output counts as stalled, and lines are queued without waiting until the queue is empty again.
 ///
 /// The budget covers all lines together. With a limit for each line only, a slow output would delay a leader's heartbeats, and the
-/// warnings about those would delay the next ones, without end.
+/// warnings about those would delay the next ones.
 package final class LogRelay: @unchecked Sendable {
   package static let shared: LogRelay = LogRelay()
-  /// The budget regains one part in this many of the elapsed time, so an event loop keeps most of its time for its work.
+  /// The budget is refilled by the elapsed time divided by this number, so callers spend at most a quarter of their time waiting.
   private static let refillDivisor: Int64 = 4
 
   private let writes: Mailbox<@Sendable () -> Void> = Mailbox()

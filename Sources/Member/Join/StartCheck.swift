@@ -2,7 +2,8 @@ import Base
 import Diagnosis
 
 /// Decides whether a process with data may take part in Raft. It may not if its member was removed, or if another process runs on a clone of
-/// its volume. It also waits if only another history has had a leader. Otherwise it starts, because a whole cluster must be able to restart.
+/// its volume. Once it has seen the leader of another history, it also waits until its own history has a leader. Otherwise it starts,
+/// because a whole cluster must be able to restart.
 package struct StartCheck {
   package enum Step: Equatable {
     case wait(String)

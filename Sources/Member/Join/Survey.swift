@@ -27,7 +27,7 @@ package struct Survey {
     var askedAt: Instant?
     var isPending: Bool = false
     var reply: (value: Reply, askedAt: Instant)?
-    /// Outlasts timeouts. Otherwise each late reply of an overloaded machine would count as a change, and speed up the polling.
+    /// Kept after a timeout. Otherwise each late reply from an overloaded machine would count as a change, and speed up the polling.
     var lastPresence: Presence?
   }
 
