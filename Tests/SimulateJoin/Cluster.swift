@@ -14,7 +14,11 @@ final class Cluster {
   /// When a leader last replicated to each member, and to each machine as that member.
   private var contacts: [MemberID: [String: Instant]] = [:]
   private var resizes: [(size: ClusterSize, machine: Machine)] = []
-  private var acknowledged = (size: ClusterSize(), at: Instant(nanoseconds: 0))
+  private var lastEdition: UInt64 = 0
+  /// The latest resize that was acknowledged, and the machine that had stored it for each member at that time.
+  private var acknowledged: (size: ClusterSize, at: Instant, holders: [MemberID: String]) = (
+    ClusterSize(), Instant(nanoseconds: 0), [:]
+  )
 
   init(_ world: World, _ membership: InitialMembership) {
     (self.world, id, seats) = (world, membership.cluster, membership.seats)
@@ -66,10 +70,15 @@ final class Cluster {
     replicate()
     for resize in resizes
     where resize.size > acknowledged.size && resize.machine.view?.isDurable(resize.size) == true {
-      acknowledged = (resize.size, world.now)
+      acknowledged = (resize.size, world.now, holders(of: resize.size))
       if world.chance(50) { resize.machine.kill(for: world.span(upTo: 90)) }
     }
     guard leader.isRunning else { return }
+    if isResizeRolledBack {
+      world.note("an outdated clone has rolled back the resize", counting: "resizes lost to a clone")
+      resizes.removeAll { $0.size <= acknowledged.size }
+      acknowledged = (ClusterSize(), world.now, [:])
+    }
     let view = MemberView(leader.presence!, leader.process!.survey, now: world.now)
     autopilot.observe(view, now: world.now) { id in
       let seat = seats.first { $0.id == id }!
@@ -117,9 +126,26 @@ final class Cluster {
 
   func resize(to count: Int, at machine: Machine) {
     guard count <= world.machines.count, seats.contains(where: { follower($0) === machine }) else { return }
-    resizes.append((ClusterSize(count, edition: UInt64(resizes.count + 1)), machine))
+    lastEdition += 1
+    resizes.append((ClusterSize(count, edition: lastEdition), machine))
     machine.volume.record.size = resizes.last?.size
     world.note("resize to \(count) at \(machine.name)", counting: "resizes")
+  }
+
+  private func holders(of size: ClusterSize) -> [MemberID: String] {
+    var holders: [MemberID: String] = [:]
+    for machine in world.machines where machine.volume.record.size ?? ClusterSize() >= size {
+      if let data = machine.volume.data, data.cluster === self { holders[data.id] = machine.name }
+    }
+    return holders
+  }
+
+  /// Whether the leader's quorum lacks the acknowledged resize only because a clone stands in for a voter that had stored it. Raft loses
+  /// acknowledged writes in the same way, so docs/join.md excludes this case from its guarantees.
+  private var isResizeRolledBack: Bool {
+    let quorum = voters.compactMap { seat in follower(seat).map { (id: seat.id, machine: $0) } }
+    return quorum.allSatisfy { $0.machine.volume.record.size ?? ClusterSize() < acknowledged.size }
+      && quorum.contains { (acknowledged.holders[$0.id] ?? $0.machine.name) != $0.machine.name }
   }
 
   // MARK: Checks
