@@ -50,6 +50,22 @@ import Testing
     #expect(check.step(survey(.silent("refused")), now: now) == .start)
   }
 
+  @Test func `a removed member keeps its data in place if the leader's log has forked from it`() {
+    var remover = Presence(name: "b", peerURLs: ["b"], process: 2)
+    (remover.stage, remover.leads, remover.cluster) = (.member, true, ClusterKey(id: 7, history: "old"))
+    remover.removed = MemberID(1)
+    var check = formerMember()
+    guard case .wait = check.step(survey(.present(remover)), now: now, isForked: { _ in true }) else {
+      Issue.record("the member does not wait")
+      return
+    }
+    #expect(check.step(survey(.silent("refused")), now: now) != .start)
+    check = formerMember()
+    #expect(
+      check.step(survey(.present(remover)), now: now)
+        == .setAside("the leader b confirmed that member 1 was removed"))
+  }
+
   @Test func `a former member starts when its own history has a leader again`() {
     var check = formerMember()
     #expect(check.step(survey(leader(of: "new")), now: now) != .start)

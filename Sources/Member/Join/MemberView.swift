@@ -14,11 +14,12 @@ package struct MemberView {
   /// The leader of another cluster or history under the same name.
   private let rival: Presence?
 
-  package init(_ own: Presence, _ survey: Survey, now: Instant) {
+  /// - Parameter isForked: whether the committed log of a process contradicts that of this member. Such a process belongs to another cluster.
+  package init(_ own: Presence, _ survey: Survey, now: Instant, isForked: (Presence) -> Bool = { _ in false }) {
     let reachable = survey.others(now: now).filter(\.isReachable).map(\.presence)
     self.own = own
-    rival = reachable.first { $0.leads && !$0.belongs(with: own) }
-    peers = reachable.filter { $0.stage == .member && $0.belongs(with: own) }
+    rival = reachable.first { $0.leads && (!$0.belongs(with: own) || isForked($0)) }
+    peers = reachable.filter { $0.stage == .member && $0.belongs(with: own) && !isForked($0) }
     candidates = reachable.filter { $0.stage == .empty && $0.cluster == own.cluster && own.seat($0.id) == nil }
     var holders = Dictionary(peers.map { ($0.id, $0) }) { $1.peerURLs == own.seat($1.id)?.peerURLs ? $1 : $0 }
     holders[own.id] = own

@@ -51,6 +51,8 @@ package struct Presence: Equatable, Sendable {
   package var removed: MemberID?
   package var lastTerm: UInt64 = 0
   package var lastIndex: UInt64 = 0
+  /// Of a member: its encoded `LogLineage`, which shows whether two committed logs of one history have forked.
+  package var lineage: String?
   /// Of the leader: what the autopilot is waiting for.
   package var plan: [Finding] = []
 
@@ -89,7 +91,7 @@ extension Presence: JSONRecord {
       JSONField("knownCluster", \.knownCluster), JSONField("veto", \.veto), JSONField("members", \.seats),
       JSONField("hasMoved", \.hasMoved), JSONField("hasLeader", \.hasLeader), JSONField("leads", \.leads),
       JSONField("removed", \.removed), JSONField("lastTerm", \.lastTerm), JSONField("lastIndex", \.lastIndex),
-      JSONField("plan", \.plan),
+      JSONField("plan", \.plan), JSONField("lineage", \.lineage),
     ]
   }
 }

@@ -18,6 +18,7 @@ package struct StartCheck {
   private let deadline: Instant
   private var wasRemoved: Bool
   private var twinTitle: String?
+  private var forkReason: String?
   /// The leader of another history. Remembered, so that its restart or an election does not let the former members begin.
   private var rival: Presence?
 
@@ -32,18 +33,24 @@ package struct StartCheck {
     self.wasRemoved = wasRemoved
   }
 
-  package mutating func step(_ survey: Survey, now: Instant) -> Step {
+  /// - Parameter isForked: whether this directory has committed entries that the log of a leader contradicts. The answer requires reading
+  ///   the WAL, so it is requested only before the data would be set aside.
+  package mutating func step(_ survey: Survey, now: Instant, isForked: (Presence) -> Bool = { _ in false })
+    -> Step
+  {
     let others = survey.others(now: now).map(\.presence)
     let peers = others.filter(presence.belongs)
     let leader = peers.first {
       $0.leads && $0.cluster?.history != nil && (isNew || $0.cluster == presence.cluster)
     }
     if let leader, leader.removed == presence.id {
+      if isForked(leader) { return stayOut(forkedFrom: leader) }
       return .setAside("the leader \(leader.name) confirmed that member \(presence.id.hex) was removed")
     }
     let seat = leader?.seat(presence.id)
     let twins = peers.filter { $0.id == presence.id }
-    if let twin = twins.first(where: { $0.process == seat?.holder }) {
+    if let leader, let twin = twins.first(where: { $0.process == seat?.holder }) {
+      if isForked(leader) { return stayOut(forkedFrom: leader) }
       return .setAside("it is a clone of the volume of \(twin.title), which is running and up to date")
     }
     // The twin may acknowledge writes that this copy lacks, so this copy must not take over when the twin stops.
@@ -71,7 +78,18 @@ package struct StartCheck {
     return survey.isComplete || now >= deadline ? .start : .wait("asking the other members")
   }
 
+  private mutating func stayOut(forkedFrom leader: Presence) -> Step {
+    let reason =
+      "this member has committed writes that the cluster of \(leader.title) lacks, as happens when a clone of a volume starts during a "
+      + "network partition. Decide which data to keep. To keep this member's data, stop all members, move the other data directories "
+      + "aside, and start this member once with --force-new-cluster. To join that cluster instead, move this member's data directory "
+      + "aside and restart it"
+    (forkReason, presence.stage) = (reason, .sidelined)
+    return .wait(reason)
+  }
+
   private func reasonToStayOut(_ others: [Presence]) -> String? {
+    if let forkReason { return forkReason }
     if let twinTitle {
       return
         "this volume is a clone: \(twinTitle) has the same member ID. Its data is kept until a leader confirms that the other copy "

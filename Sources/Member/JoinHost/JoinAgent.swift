@@ -77,6 +77,7 @@ package final class JoinAgent {
       Surveyor.path: surveyor.route { [unowned self] asker in
         var own = presence
         own.removed = member.stateMachine.membership.isRemoved(asker) ? asker : nil
+        own.lineage = replica.history.record.lineage.text
         own.plan = own.leads ? view.map(pilot.plan) ?? [] : []
         return own
       }
@@ -131,7 +132,9 @@ package final class JoinAgent {
 
   private func tick() {
     let now = member.loop.clock
-    let view = MemberView(presence, surveyor.survey, now: now)
+    let view = MemberView(presence, surveyor.survey, now: now) {
+      LogLineage(text: $0.lineage)?.contradicts(replica.history.record.lineage) == true
+    }
     self.view = view
     surveyor.poll(as: replica.id, known: keeper.record.addresses + view.own.seats.flatMap(\.peerURLs))
     peers.setHolders(view.holders.mapValues(\.peerURLs))

@@ -2,6 +2,7 @@ import Base
 import Bootstrap
 import Diagnosis
 import Join
+import Recovery
 import StateMachine
 import Storage
 
@@ -49,6 +50,17 @@ package struct JoinFiles {
     guard let record = try? read(), record.cluster != nil || record.membership != nil else { return nil }
     let history = HistoryFile(disk, member: directory.member).history?.name
     return record.membership != nil || record.cluster?.history == history ? record : nil
+  }
+
+  /// What the data directory shows about its committed log. A WAL that cannot be read adds nothing to the history file.
+  func readLineage() -> LogLineage {
+    var lineage =
+      (try? RecordFiles(disk, directory).read()).flatMap { CopyRecord(json: $0) }?.lineage ?? LogLineage()
+    let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
+    if let log = try? LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions()).intactLog() {
+      lineage.catchUp(with: log, isComplete: true)
+    }
+    return lineage
   }
 
   /// Durable when it returns.

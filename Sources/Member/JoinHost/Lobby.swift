@@ -4,6 +4,7 @@ import Event
 import HTTP
 import Join
 import Peers
+import Recovery
 import Storage
 import Telemetry
 import Transport
@@ -29,6 +30,7 @@ final class Lobby {
   private var record: JoinRecord
   private var waiting: WaitLog = WaitLog()
   private var timer: Timer?
+  private lazy var lineage: LogLineage = files.readLineage()
   private var hasStoodBy: Bool = false
   /// Called once, with the next stage or the reason why the process must exit.
   private let leave: (Result<JoinStage, any Error>) -> Void
@@ -165,7 +167,9 @@ final class Lobby {
 
   private func step(_ former: StartCheck) throws {
     var check = former
-    let step = check.step(surveyor.survey, now: loop.clock)
+    let step = check.step(surveyor.survey, now: loop.clock) {
+      LogLineage(text: $0.lineage)?.contradicts(lineage) == true
+    }
     machine = .check(check)
     switch step {
     case .wait(let reason): waiting.note(reason, now: loop.now, .warning, log)

@@ -79,7 +79,7 @@ final class Surveyor {
   private func reply(_ result: Result<PeerFetch.Reply, PeerFetchFailure>, to request: Bytes) -> Survey.Reply {
     switch result.outcome {
     case .noAnswer(let reason): return .silent(reason)
-    case .notUnderstood: return .foreign("it runs without --join")
+    case .notUnderstood: return .foreign("it runs without --join, or this is not its peer port")
     case .refused(_, let reason): return .foreign(ClusterEvent.printable(reason))
     case .answered(let body):
       guard credentials.verifies(try? result.get().headers[Self.signatureField], of: body, replyingTo: request),

@@ -62,7 +62,7 @@ package struct LogLineage: Equatable, Sendable {
   }
 
   /// Notes what a stopped member's log holds beyond `end`.
-  mutating func catchUp(with log: IntactLog, isComplete: Bool) {
+  package mutating func catchUp(with log: IntactLog, isComplete: Bool) {
     if log.start.index > end.index { move(to: LogPoint(index: log.start.index, term: log.start.term)) }
     for entry in log.committed where entry.index > end.index { note(entry, isComplete: isComplete) }
   }
@@ -143,6 +143,14 @@ extension LogLineage {
         fingerprint: numbers.dropFirst(3).first.flatMap { UInt32(exactly: $0) })
     }
   }
+
+  /// Nil if the text is missing or is not JSON.
+  package init?(text: String?) {
+    guard let text, let json = try? JSONValue(parsing: text.bytes) else { return nil }
+    self.init(json: json)
+  }
+
+  package var text: String { String(utf8: json.serialized()) }
 
   var json: JSONValue {
     let rows: [JSONValue] = marks.map { mark in

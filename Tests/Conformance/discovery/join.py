@@ -13,7 +13,7 @@ import time
 
 from cryptography import x509
 
-from support import bulk, pki, zones
+from support import bulk, machines, pki, zones
 from support.fleet import JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
 from support.lib import GO, Score, run, scratch, until
 
@@ -205,6 +205,44 @@ def clone(score):
     twin.start("--name", "m1")
     twin.await_text("runs under the same name")
     load.check(score, await_voters(hosts))
+
+
+def split_by_clone(score):
+    fleet = Fleet()
+    a, b, original = fleet.form()
+    a.must("--endpoints", ",".join(host.endpoint for host in fleet.hosts), "move-leader", "%x" % members(a)["m0"]["ID"])
+    twin, = fleet.add("twin", starts=False)
+    original.kill(signal.SIGTERM)
+    subprocess.run(["cp", "-a", "--sparse=always", original.volume / "member", twin.volume], check=True)
+    original.start()
+    await_voters([a, b, original])
+
+    def connect(bridge):
+        for host in (b, twin):
+            machines.command(["ip", "link", "set", "h%d" % host.number, "master", bridge])
+    machines.command(["ip", "link", "add", "island", "up", "type", "bridge"])
+    connect("island")
+    twin.start("--name", "m2")
+    assert until(lambda: b.ctl("put", "side", "clone")[0] == 0, PATIENCE_SECONDS)
+    for number in range(5):
+        a.must("put", "key%d" % number, "original")
+    connect("switch")
+    for host in (a, b, original, twin):
+        host.await_text("leads another cluster or history")
+    text = a.ctl("doctor")[1]
+    score.check("the doctor names a clone as a cause, and no manual membership change", "clone" in text and "member add" not in text, text)
+    original.kill(signal.SIGTERM)
+    original.start()
+    original.await_text("has committed writes that the cluster of")
+    score.check("the original keeps its data in place", original.has_data() and not original.copies())
+    for host in (a, b, twin):
+        host.wipe()
+    original.kill()
+    original.start("--force-new-cluster")
+    for host in (a, b):
+        host.start()
+    await_voters([a, b, original])
+    score.equal("the printed steps bring back its writes", b.must("get", "key4"), "key4\noriginal\n")
 
 
 def lost_majority(score):
@@ -415,5 +453,5 @@ def other_names(score):
 if __name__ == "__main__":
     enter()
     Score("join").run([bootstrap, silent_address, lost_volume, addresses, resize, replacement, returning, clone, lost_majority, all_volumes, adoption,
-                       leaving, with_witness, restores, certificates, idle_connections, other_names],
+                       split_by_clone, leaving, with_witness, restores, certificates, idle_connections, other_names],
                       also={"large_volume": large_volume, "ten_generations": ten_generations})

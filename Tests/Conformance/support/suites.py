@@ -31,7 +31,7 @@ DEFERRED = [
     "srv_records grpcproxy", "membership learner", "membership mixed", "witness beside_34", "witness two_places", "self_repair tables",
     "self_repair pages", "auth methods", "auth streams", "auth etcdctl", "join addresses", "join resize", "join replacement", "join returning",
     "join all_volumes", "join adoption", "join other_names", "join silent_address", "join lost_majority", "join restores",
-    "join leaving", "join with_witness", "join idle_connections"]
+    "join leaving", "join split_by_clone", "join with_witness", "join idle_connections"]
 
 # The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
 MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]

@@ -18,11 +18,14 @@ struct HistoryAdvice {
   private let replica: Replica
   private let name: String
   private let directory: String
+  /// With `--join`, an empty member joins by itself, and a clone of a volume can have caused the conflict.
+  private let isAutomatic: Bool
 
   init(_ replica: Replica, _ settings: Settings) {
     self.replica = replica
     name = settings.name
     directory = settings.dataDirectory
+    isAutomatic = settings.join.target != nil
   }
 
   private var keeper: HistoryKeeper { replica.history }
@@ -150,11 +153,18 @@ struct HistoryAdvice {
   private func cause(_ conflicts: [HistoryConflict]) -> String {
     conflicts.allSatisfy { $0 == .forked }
       ? "their committed logs contradict each other, as happens when most volumes of a cluster are rolled back"
+        + (isAutomatic ? ", or when a clone of a volume starts during a network partition" : "")
       : "the cluster was bootstrapped again, restored or forced without all of its members, or they were restored from different snapshots"
   }
 
   private func keeping(_ member: String, against others: String) -> String {
-    "stop \(others), start \(member) once with --force-new-cluster, and add the others again with `etcdctl member add` "
+    if isAutomatic {
+      return
+        "stop all members and any clones, move all data directories except that of \(member) aside, start \(member) once with "
+        + "--force-new-cluster, and start the others as usual"
+    }
+    return
+      "stop \(others), start \(member) once with --force-new-cluster, and add the others again with `etcdctl member add` "
       + "and empty data directories"
   }
 
@@ -162,6 +172,9 @@ struct HistoryAdvice {
     let hasTakenPart = winners.contains { $0.record.participants[loser.member] != nil }
     if loser.isWitness, !hasTakenPart {
       return "move the data directory of the witness \(member) away and start it again: it holds no keys"
+    }
+    if isAutomatic, !loser.isWitness {
+      return "stop \(member) and any clones, move their data directories aside, and start them again"
     }
     let urls = clientURLs(of: loser.member == replica.id ? winners.map(\.member) : compatibleMembers)
     if !hasTakenPart, winners.contains(where: \.isRestored) {
