@@ -4,6 +4,21 @@ import PackageDescription
 // Four folders, each holding a few small modules. The build refuses an import that is not declared here
 // (`--explicit-target-dependency-import-check error`), so this file shows every dependency between modules.
 
+/// SwiftPM requires target names to be unique among all packages of a build, so every target gets a prefix: this file says `Wire`, and the
+/// sources import `EtcdWire`. C modules follow the convention of `CEtcdShim`.
+func prefixed(_ name: String) -> String {
+  switch name {
+  case "etcd", "etcdctl", "etcdutl": name
+  // `EtcdClient` is the public library.
+  case "Client", "ClientTests": "EtcdInternal" + name
+  case "CShim", "CLibevent", "COpenSSL", "CLMDB", "CLibyaml", "CCrypt", "CZlib", "CResolver", "CLibcurl":
+    "CEtcd" + name.dropFirst()
+  default: "Etcd" + name
+  }
+}
+
+func dependencies(_ names: [String]) -> [Target.Dependency] { names.map { .target(name: prefixed($0)) } }
+
 /// `make sanitize` sets this. The programs are optimized as in a release, but keep the run-time checks of a debug build.
 let isSanitized: Bool = Context.environment["SANITIZED"] != nil
 
@@ -41,26 +56,26 @@ func module(_ name: String, _ path: String, uses: [String] = [], exclude: [Strin
     (cold.contains(name) ? ["-Osize"] : [])
     + (awaited.contains(name) ? [] : ["-Xfrontend", "-enable-single-module-llvm-emission"])
   return .target(
-    name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Sources/\(path)",
+    name: prefixed(name), dependencies: dependencies(uses), path: "Sources/\(path)",
     exclude: exclude, swiftSettings: settings + [.unsafeFlags(flags, .when(configuration: .release))])
 }
 
 func program(_ name: String, _ path: String, uses: [String]) -> Target {
   .executableTarget(
-    name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Sources/\(path)",
+    name: prefixed(name), dependencies: dependencies(uses), path: "Sources/\(path)",
     swiftSettings: settings)
 }
 
 /// Code that tests share.
 func support(_ name: String, uses: [String]) -> Target {
   .target(
-    name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Tests/Support/\(name)",
+    name: prefixed(name), dependencies: dependencies(uses), path: "Tests/Support/\(name)",
     swiftSettings: settings)
 }
 
 func tests(_ name: String, uses: [String]) -> Target {
   .testTarget(
-    name: name, dependencies: uses.map { .init(stringLiteral: $0) }, path: "Tests/\(name)",
+    name: prefixed(name), dependencies: dependencies(uses), path: "Tests/\(name)",
     swiftSettings: settings)
 }
 
@@ -70,7 +85,7 @@ func system(_ name: String, in folder: String = "Common/System", pkgConfig: Stri
   -> Target
 {
   .systemLibrary(
-    name: name, path: "Sources/\(folder)/\(name)", pkgConfig: pkgConfig,
+    name: prefixed(name), path: "Sources/\(folder)/\(name)", pkgConfig: pkgConfig,
     providers: [.apt([apt])])
 }
 
@@ -80,6 +95,10 @@ let package = Package(
     .executable(name: "etcd", targets: ["etcd"]),
     .executable(name: "etcdctl", targets: ["etcdctl"]),
     .executable(name: "etcdutl", targets: ["etcdutl"]),
+    .executable(name: "wiregen", targets: [prefixed("WireGenerator")]),
+    .executable(name: "fuzz", targets: [prefixed("Fuzzer")]),
+    .executable(name: "simulate", targets: [prefixed("Simulator")]),
+    .executable(name: "simulate-join", targets: [prefixed("JoinSimulator")]),
   ],
   targets: [
     system("CLibevent", pkgConfig: "libevent_core", apt: "libevent-dev"),
@@ -90,8 +109,8 @@ let package = Package(
     system("CZlib", apt: "zlib1g-dev"),
     system("CResolver", apt: "libc6-dev"),
     // Loads libcurl at run time, when the first fetch needs it.
-    .target(name: "CLibcurl", path: "Sources/Common/System/CLibcurl"),
-    .target(name: "CShim", path: "Sources/Common/System/CShim", cSettings: [.define("_GNU_SOURCE")]),
+    .target(name: prefixed("CLibcurl"), path: "Sources/Common/System/CLibcurl"),
+    .target(name: prefixed("CShim"), path: "Sources/Common/System/CShim", cSettings: [.define("_GNU_SOURCE")]),
 
     module("Base", "Common/Base", uses: ["CShim"]),
     module("Platform", "Common/Platform", uses: ["Base", "CShim"]),
@@ -239,7 +258,7 @@ let package = Package(
       ]),
     program("etcdctl", "Member/etcdctl", uses: ["Platform", "Config", "CLI", "V2Commands", "V3Commands"]),
     program("etcdutl", "Member/etcdutl", uses: ["Config", "CLI", "OfflineCommands"]),
-    program("wiregen", "Common/wiregen", uses: ["Base", "Platform"]),
+    program("WireGenerator", "Common/wiregen", uses: ["Base", "Platform"]),
 
     tests("BaseTests", uses: ["Base", "CShim"]),
     tests("PlatformTests", uses: ["Base", "Platform"]),
@@ -340,25 +359,27 @@ let package = Package(
       uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine", "Mirror", "MemoryStore"]),
     tests("ProjectTests", uses: []),
     .target(
-      name: "FuzzTargets",
-      dependencies: [
+      name: prefixed("FuzzTargets"),
+      dependencies: dependencies([
         "Base", "Wire", "Config", "HTTP", "Storage", "V2Tree", "StateMachine", "Discovery", "KeyIndexCheck",
         "MemoryStore",
-      ],
+      ]),
       path: "Tests/Fuzz/Targets", swiftSettings: settings),
     .executableTarget(
-      name: "fuzz", dependencies: ["Base", "FuzzTargets"], path: "Tests/Fuzz/Program", swiftSettings: settings),
+      name: prefixed("Fuzzer"), dependencies: dependencies(["Base", "FuzzTargets"]), path: "Tests/Fuzz/Program",
+      swiftSettings: settings),
     tests("FuzzTests", uses: ["Base", "FuzzTargets"]),
     .executableTarget(
-      name: "simulate",
-      dependencies: [
+      name: prefixed("Simulator"),
+      dependencies: dependencies([
         "Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Mirror",
         "MemoryStore", "Recovery", "ProxyHistory",
-      ],
+      ]),
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),
     .executableTarget(
-      name: "simulate-join", dependencies: ["Base", "Join"], path: "Tests/SimulateJoin", swiftSettings: settings
+      name: prefixed("JoinSimulator"), dependencies: dependencies(["Base", "Join"]), path: "Tests/SimulateJoin",
+      swiftSettings: settings
     ),
   ],
   swiftLanguageModes: [.v6]
@@ -368,14 +389,14 @@ let package = Package(
 // or spaces. Everything that they do not depend on is left out of the build.
 if let roots = Context.environment["ONLY_TARGETS"]?.split(whereSeparator: ", ".contains), !roots.isEmpty {
   var kept: Set<String> = []
-  var pending = roots.map(String.init)
+  var pending = roots.map { prefixed(String($0)) }
   while let name = pending.popLast() {
     guard let target = package.targets.first(where: { $0.name == name }) else {
       fatalError("no target is named \(name)")
     }
     guard kept.insert(name).inserted else { continue }
-    for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+    for case .targetItem(let dependency, _) in target.dependencies { pending.append(dependency) }
   }
   package.targets.removeAll { !kept.contains($0.name) }
-  package.products.removeAll { !kept.contains($0.name) }
+  package.products.removeAll { ($0 as? Product.Executable)?.targets.allSatisfy(kept.contains) != true }
 }

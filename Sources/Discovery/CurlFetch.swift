@@ -1,5 +1,5 @@
-import Base
-import Fetch
+import EtcdBase
+import EtcdFetch
 
 /// Sends requests to a discovery service, one at a time. Blocks its thread.
 ///

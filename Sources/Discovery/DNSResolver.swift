@@ -1,6 +1,6 @@
-import Base
-import CShim
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
 import Glibc
 
 /// Queries the name servers of `/etc/resolv.conf` through glibc's resolver, which applies the search list and the

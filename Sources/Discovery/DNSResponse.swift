@@ -1,5 +1,5 @@
-import Base
-import CResolver
+import CEtcdResolver
+import EtcdBase
 
 /// One service record (RFC 2782).
 package struct SRVRecord: Hashable, Sendable {

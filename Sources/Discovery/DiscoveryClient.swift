@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Finds the members of a cluster through a token. Blocks its thread, possibly for days. A signal ends the process.
 struct DiscoveryClient {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Why discovery failed. The texts are those of etcd 3.4, with details in brackets added.
 /// As etcd 3.4: etcdserver/api/v2discovery/discovery.go.

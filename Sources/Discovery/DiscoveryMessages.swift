@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The result of one request to a discovery service.
 package enum FetchResponse: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// The client side of the discovery protocol, as a state machine: receives responses and returns the next step. It has
 /// no socket and no clock.

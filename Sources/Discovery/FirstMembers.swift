@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// Finds the first members by the token of the settings: at a discovery service, or in v3 keys of another cluster. Blocks its
 /// thread.

@@ -1,6 +1,6 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
 
 /// Finds the peer URLs that `--join` stands for. Blocks its thread.
 package struct JoinLookup: Sendable {

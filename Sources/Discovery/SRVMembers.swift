@@ -1,5 +1,5 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
 
 /// Finds the first members by service records. Blocks its thread.
 package struct SRVMembers {

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// Looks service records up on its own thread, again each time that they expire. After failures it tries again with
 /// growing pauses.

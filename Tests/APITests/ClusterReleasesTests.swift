@@ -1,12 +1,12 @@
-import Base
-import Interfaces
-import Monitoring
-import StateMachine
+import EtcdBase
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import API
-@testable import MemoryMember
+@testable import EtcdAPI
+@testable import EtcdMemoryMember
 
 @Suite struct ClusterReleasesTests {
   private static let other = MemberID(2)

@@ -1,5 +1,5 @@
-import Event
-import Interfaces
+import EtcdEvent
+import EtcdInterfaces
 import Testing
 
 @Suite struct CompletionsTests {

@@ -1,13 +1,13 @@
-import Base
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import StateMachine
+import EtcdBase
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import API
-@testable import MemoryMember
+@testable import EtcdAPI
+@testable import EtcdMemoryMember
 
 /// A follower whose leader is the test.
 @Suite struct LeaderCallTests {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import API
+@testable import EtcdAPI
 
 /// The state machine of one Observe call.
 @Suite struct ObserverTests {

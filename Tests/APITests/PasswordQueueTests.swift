@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import API
+@testable import EtcdAPI
 
 @Suite struct PasswordQueueTests {
   private typealias Queue = PasswordQueue<String>

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import API
+@testable import EtcdAPI
 
 @Suite struct PasswordTests {
   @Test func `a hash is the one of etcd: 2a, its cost, 60 bytes`() throws {

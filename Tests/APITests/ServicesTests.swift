@@ -1,19 +1,19 @@
-import Base
-import Event
-import HTTP
-import MemoryNetwork
-import Monitoring
-import Platform
-import Services
-import StateMachine
-import Telemetry
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdServices
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWatchers
+import EtcdWire
 import Testing
-import Watchers
-import Wire
 
-@testable import API
-@testable import Interfaces
-@testable import MemoryMember
+@testable import EtcdAPI
+@testable import EtcdInterfaces
+@testable import EtcdMemoryMember
 
 /// Calls through dispatcher and services. In JSON, bytes are base64: `YQ==` is "a", `YS8=` is "a/", `YTA=` is "a0".
 @Suite struct ServicesTests {
@@ -21,7 +21,7 @@ import Wire
   init() throws { bench = try ServiceBench() }
 
   private func count(_ method: String) -> CallMetrics.Line? {
-    Wire.Method.all.first { $0.name == method }.map { bench.metrics.calls.lines[$0.id] }
+    EtcdWire.Method.all.first { $0.name == method }.map { bench.metrics.calls.lines[$0.id] }
   }
 
   // MARK: Dispatcher

@@ -1,20 +1,20 @@
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import Platform
-import Services
-import StateMachine
-import Telemetry
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdServices
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import API
-@testable import MemoryMember
+@testable import EtcdAPI
+@testable import EtcdMemoryMember
 
 /// Changes of members, remembered and not made.
 private final class MemberChanges: ClusterChanges {

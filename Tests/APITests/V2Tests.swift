@@ -1,9 +1,9 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
+import EtcdWire
 import Testing
-import Wire
 
-@testable import API
+@testable import EtcdAPI
 
 @Suite struct V2Tests {
   // MARK: Bodies and headers

@@ -1,9 +1,9 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
+import EtcdWatchers
 import Testing
-import Watchers
 
-@testable import API
+@testable import EtcdAPI
 
 /// The order of keys below a prefix, and whose turn it is.
 @Suite struct WaitQueueTests {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Backup
+@testable import EtcdBackup
 
 private func at(_ seconds: Int64) -> BackupTime { BackupTime(milliseconds: seconds * 1_000) }
 

@@ -1,11 +1,11 @@
-import Base
-import Diagnosis
-import Platform
-import Storage
+import EtcdBase
+import EtcdDiagnosis
+import EtcdPlatform
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Backup
+@testable import EtcdBackup
 
 private func seconds(_ count: Int64) -> BackupTime { BackupTime(milliseconds: count * 1_000) }
 

@@ -1,10 +1,10 @@
-import Base
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 import Foundation
-import Storage
 import Testing
-import Wire
 
-@testable import Backup
+@testable import EtcdBackup
 
 /// A directory that is removed at the end of a test.
 final class TemporaryDirectory {

@@ -1,10 +1,10 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Backup
+@testable import EtcdBackup
 
 /// A target in memory, which can fail.
 final class MemoryTarget: BackupTarget {

@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Foundation
-import Platform
 import Testing
 
-@testable import Backup
+@testable import EtcdBackup
 
 @Suite struct EncryptionTests {
   private let home: TemporaryDirectory = TemporaryDirectory()

@@ -1,10 +1,10 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Backup
+@testable import EtcdBackup
 
 private func at(_ seconds: Int64) -> BackupTime { BackupTime(milliseconds: seconds * 1_000) }
 

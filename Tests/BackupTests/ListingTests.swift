@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Backup
+@testable import EtcdBackup
 
 @Suite struct XMLTests {
   @Test(arguments: [

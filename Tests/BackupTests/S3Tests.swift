@@ -1,8 +1,8 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 import Testing
 
-@testable import Backup
+@testable import EtcdBackup
 
 @Suite struct S3Tests {
   @Test func `keys are read from a file as AWS's tools write it`() {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Testing
 
 @Suite struct GoNumberTests {

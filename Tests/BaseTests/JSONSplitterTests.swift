@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Testing
 
 /// What comes out of `text` cut into pieces of `size` bytes, and how it ended.

@@ -1,13 +1,13 @@
-import Base
-import Config
-import MemoryStore
-import Raft
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdConfig
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Bootstrap
+@testable import EtcdBootstrap
 
 /// A member alone, on a disk and a store in memory.
 @Suite struct BootstrapTests {

@@ -1,11 +1,11 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Client
-@testable import MemoryNetwork
+@testable import EtcdInternalClient
+@testable import EtcdMemoryNetwork
 
 @Suite struct CallTests {
   private let loop = EventLoop()

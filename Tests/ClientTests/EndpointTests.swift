@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Client
+@testable import EtcdInternalClient
 
 @Suite struct EndpointTests {
   @Test func `an endpoint is read with and without a scheme`() {

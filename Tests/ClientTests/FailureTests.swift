@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Client
+@testable import EtcdInternalClient
 
 @Suite struct FailureTests {
   @Test func `etcd's own texts are printed bare, others with their code, a deadline as Go's context`() {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 @Suite struct ArgumentTests {
   @Test func `every form of a flag that Go accepts sets the value`() throws {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 @Suite struct AuthTokenTypeTests {
   private func choice(_ text: String) -> AuthTokenType? {

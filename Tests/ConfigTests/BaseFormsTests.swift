@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Base
+@testable import EtcdBase
 
 @Suite struct BaseFormsTests {
   @Test(

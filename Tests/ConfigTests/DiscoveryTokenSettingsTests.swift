@@ -1,11 +1,11 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 @Suite struct DiscoveryTokenSettingsTests {
   private func outcome(_ words: String...) -> ConfigOutcome {
-    ConfigTests.outcome(["discovery-token"] + words)
+    EtcdConfigTests.outcome(["discovery-token"] + words)
   }
 
   @Test func `size and endpoints, in either form of a flag`() throws {
@@ -24,7 +24,7 @@ import Testing
     ["--endpoints", "ftp://x:1"], ["--endpoints", "http://x:1/path"], ["---size=3"],
   ])
   func `mistakes end with 2 and the usage`(words: [String]) throws {
-    guard case .exit(2, "", let errors) = ConfigTests.outcome(["discovery-token"] + words) else {
+    guard case .exit(2, "", let errors) = EtcdConfigTests.outcome(["discovery-token"] + words) else {
       throw Missing()
     }
     #expect(errors.contains("Usage:"))

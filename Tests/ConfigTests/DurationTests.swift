@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 @Suite struct DurationTests {
   private let withFile: [String] = ["--config-file", "f"]

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 @Suite struct EnvironmentTests {
   @Test(arguments: MemberFlag.all.filter { $0.support == .full })

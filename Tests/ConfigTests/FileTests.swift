@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal "
 

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 @Suite struct JoinSettingsTests {
   private func outcome(_ line: String, environment: [String] = [], file: String = "") -> ConfigOutcome {

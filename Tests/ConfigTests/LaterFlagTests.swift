@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 /// Flags of etcd 3.5 and 3.6.
 @Suite struct LaterFlagTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 @Suite struct ManualPageTests {
   @Test func `the manual page names every flag, and can be copied from`() {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 /// The same mistakes made to etcd 3.4 itself, where it is installed: exit code and sentence must agree.
 @Suite(.enabled(if: FileManager.default.isExecutableFile(atPath: original), "needs etcd 3.4"))

@@ -1,4 +1,4 @@
-@testable import Config
+@testable import EtcdConfig
 
 /// The text of `docs/flags.md`, made from the table of flags.
 enum ReferencePage {

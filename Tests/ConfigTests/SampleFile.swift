@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
 
-@testable import Config
+@testable import EtcdConfig
 
 /// The text of `configs/etcd.conf.yml`, made from the table of flags.
 enum SampleFile {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 /// The files that are shipped under `configs`, which people copy.
 @Suite struct ShippedFileTests {

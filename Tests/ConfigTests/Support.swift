@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
 
-@testable import Config
+@testable import EtcdConfig
 
 /// 2026-11-23 09:25:40.117796 UTC, the time that stands in etcd's own example.
 let exampleTime = WallTime(nanoseconds: 1_795_425_940_117_796_000)

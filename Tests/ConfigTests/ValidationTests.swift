@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Config
+@testable import EtcdConfig
 
 private func verifying(_ text: String) -> String {
   "E | etcdmain: error verifying flags, \(text). See 'etcd --help'."
@@ -132,7 +132,7 @@ private func verifying(_ text: String) -> String {
     #expect(settings.initialCluster == "abc=http://localhost:2380")
     #expect(settings.dataDirectory == "abc.etcd")
     #expect(settings.origin(of: "data-dir") == .derived("--name"))
-    let given = try ConfigTests.settings(["--name", "abc", "--initial-cluster", "x=http://a:1"])
+    let given = try EtcdConfigTests.settings(["--name", "abc", "--initial-cluster", "x=http://a:1"])
     #expect(given.initialCluster == "x=http://a:1")
   }
 

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Diagnosis
+@testable import EtcdDiagnosis
 
 @Suite struct BackupFindingsTests {
   private func cluster(age: Int64?, failure: String? = nil) -> ClusterFacts {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Diagnosis
+@testable import EtcdDiagnosis
 
 @Suite struct CertificateTests {
   private let day: Int64 = 86_400

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
 
-@testable import Diagnosis
+@testable import EtcdDiagnosis
 
 /// A healthy cluster of three, m1 the leader, to be spoiled by tests.
 func healthyCluster(members count: Int = 3) -> ClusterFacts {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Diagnosis
+@testable import EtcdDiagnosis
 
 @Suite struct FindingsTests {
   @Test func `a healthy cluster has no findings, and says so in one line`() {

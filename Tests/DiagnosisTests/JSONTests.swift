@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Diagnosis
+@testable import EtcdDiagnosis
 
 @Suite struct JSONTests {
   @Test func `what a member says is the same after a way through JSON`() throws {

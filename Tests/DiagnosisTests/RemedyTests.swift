@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Diagnosis
+@testable import EtcdDiagnosis
 
 @Suite struct RemedyTests {
   private var cluster: ClusterFacts = healthyCluster()

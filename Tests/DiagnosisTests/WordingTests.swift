@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Diagnosis
+@testable import EtcdDiagnosis
 
 struct WordingTests {
   @Test func `a small store is not blamed for the space that the WAL needs`() {

@@ -1,10 +1,10 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 import Testing
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 /// An HTTP server that says what it is told to, connection by connection.
 private final class ScriptedService: Sendable {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 /// Builds a name server's response byte by byte.
 struct DNSMessageBuilder {

@@ -1,8 +1,8 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 import Testing
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 /// A conversation with a service that answers from a script.
 private struct Talk {

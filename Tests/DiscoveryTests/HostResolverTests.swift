@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 @Suite struct HostResolverTests {
   @Test(arguments: [

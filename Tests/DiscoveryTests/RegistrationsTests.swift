@@ -1,9 +1,9 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 @Suite struct RegistrationsTests {
   private func pair(_ key: String, _ value: String, created: Int64) -> KeyValue {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 @Suite struct SRVEndpointsTests {
   private func services(_ hosts: [String], _ seconds: Int64) -> Result<DNSResolver.Services, DNSFailure> {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 @Suite struct SRVPlanTests {
   private let hosts: [String: Set<String>] = [

@@ -1,8 +1,8 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 import Testing
 
-@testable import Discovery
+@testable import EtcdDiscovery
 
 /// A name server that answers from a list, the last answer for ever.
 private final class FalseResolver: Sendable {

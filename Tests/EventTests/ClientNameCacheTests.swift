@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Event
+@testable import EtcdEvent
 
 @Suite struct ClientNameCacheTests {
   /// A cache whose look-ups the test completes.

@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 import Testing
 
-@testable import Event
+@testable import EtcdEvent
 
 /// Keeps what arrives and stops the loop when `until` is satisfied.
 final class Peer: SocketDelegate {

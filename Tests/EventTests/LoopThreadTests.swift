@@ -1,6 +1,6 @@
-import Base
-import Event
-import Platform
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 import Testing
 
 @Suite struct LoopThreadTests {

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdFuzzTargets
 import Foundation
-import FuzzTargets
 import Testing
 
 /// A trap ends the test process: the last line printed names the target, and `fuzz run` with the same seed finds the

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 import Testing
 
 @Suite struct ForwardedFieldsTests {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 @Suite struct GRPCTests {
   @Test func `messages are found wherever the body is cut`() throws {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 private let greeting = preface + frame(4, 0, 0)
 private let bandwidthPing = frame(6, 0, 0, [2, 4, 16, 16, 9, 14, 7, 7])

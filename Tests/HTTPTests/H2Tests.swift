@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 /// Writes down what becomes of calls.
 final class Caller: CallHandler {

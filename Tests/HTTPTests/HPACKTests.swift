@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 /// Header compression. The examples are those of RFC 7541, appendix C.
 @Suite struct HPACKTests {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 /// A handler that writes down what it hears and answers as it was told.
 final class Recorder: ExchangeHandler {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 @Suite struct HeaderRemovalTests {
   @Test func `removing a name keeps all other fields, and the list can grow again`() {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 private let greeting = preface + frame(4, 0, 0)
 private let postFields: Bytes = [0x83, 0x86, 0x84, 0x41, 0x01, 0x68]
@@ -285,7 +285,7 @@ private func goAway(_ output: Bytes) -> String? {
       // One read of the socket, which TLS gives out record by record.
       for start in stride(from: 0, to: many.count, by: cut) {
         many[start..<min(start + cut, many.count)].withUnsafeBytes {
-          bench.connection.receive($0, at: HTTPTests.start)
+          bench.connection.receive($0, at: EtcdHTTPTests.start)
         }
       }
       var turns = 1

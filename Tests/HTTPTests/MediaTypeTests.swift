@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 /// As Go: mime/mediatype_test.go, in the parts that matter to a form.
 @Suite struct MediaTypeTests {

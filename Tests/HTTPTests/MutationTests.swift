@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 /// Good input, damaged at random but the same way every time: nothing may stop the process, and every exchange that
 /// began must end.

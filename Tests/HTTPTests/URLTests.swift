@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 extension RequestTarget {
   fileprivate var query: Query { Query(rawQuery) }

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import HTTP
+@testable import EtcdHTTP
 
 private func masked(_ first: UInt8, _ payload: Bytes, mask: [UInt8] = [1, 2, 3, 4]) -> Bytes {
   var frame: Bytes = [first]

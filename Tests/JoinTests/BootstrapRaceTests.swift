@@ -1,8 +1,8 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 import Testing
 
-@testable import Join
+@testable import EtcdJoin
 
 /// Sequences that the random faults of `simulate-join` rarely produce.
 @Suite struct BootstrapRaceTests {

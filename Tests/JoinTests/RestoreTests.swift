@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Join
+@testable import EtcdJoin
 
 /// A restored member and the former members must not both accept writes.
 @Suite struct RestoreTests {

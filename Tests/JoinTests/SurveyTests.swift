@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Join
+@testable import EtcdJoin
 
 @Suite struct SurveyTests {
   @Test(arguments: [(2, false), (3, true)])

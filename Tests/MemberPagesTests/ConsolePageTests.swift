@@ -1,9 +1,9 @@
-import Base
-import Console
-import HTTP
+import EtcdBase
+import EtcdConsole
+import EtcdHTTP
 import Testing
 
-@testable import Telemetry
+@testable import EtcdTelemetry
 
 @Suite struct ConsolePageTests {
   /// What a port replies to a request with these fields.

@@ -1,16 +1,16 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import StateMachine
-import Telemetry
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWire
 import Testing
-import Wire
 
-@testable import MemberPages
-@testable import MemoryMember
+@testable import EtcdMemberPages
+@testable import EtcdMemoryMember
 
 @Suite struct HealthPagesTests {
   private let replica = MemoryReplica()

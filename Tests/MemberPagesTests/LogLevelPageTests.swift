@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import MemberPages
+@testable import EtcdMemberPages
 
 @Suite struct LogLevelPageTests {
   @Test(arguments: [

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import MemberPages
-@testable import Monitoring
+@testable import EtcdMemberPages
+@testable import EtcdMonitoring
 
 @Suite struct TopPrefixesPageTests {
   @Test func `the table quotes each prefix`() {

@@ -1,8 +1,8 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 import Testing
 
-@testable import Mirror
+@testable import EtcdMirror
 
 @Suite struct CoverageTests {
   @Test func `overlapping and touching ranges are one`() {

@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Mirror
+@testable import EtcdMirror
 
 /// A mirror whose cluster is replaced by a fork: two stores with a common beginning.
 @Suite struct MirrorHistoryTests {

@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Mirror
+@testable import EtcdMirror
 
 @Suite struct MirrorTests {
   @Test func `the mirror replies with the bytes of a member`() {

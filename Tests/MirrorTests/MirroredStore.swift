@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
-@testable import Mirror
+@testable import EtcdMirror
 
 /// A cluster of one store, and a mirror of it. What the mirror asks for is done when the test calls `run`.
 final class MirroredStore {

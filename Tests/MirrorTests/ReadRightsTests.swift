@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Mirror
+@testable import EtcdMirror
 
 @Suite struct ReadRightsTests {
   private final class Caller: RightsCaller {

@@ -1,10 +1,10 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import Mirror
+@testable import EtcdMirror
 
 /// A cluster's v2 store, and a mirror of it.
 private final class V2Cluster {

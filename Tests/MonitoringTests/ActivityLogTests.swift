@@ -1,14 +1,14 @@
-import Base
-import Telemetry
+import EtcdBase
+import EtcdTelemetry
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Monitoring
-@testable import Services
+@testable import EtcdMonitoring
+@testable import EtcdServices
 
 @Suite struct ActivityLogTests {
-  private let range = Wire.Method.at("/etcdserverpb.KV/Range")?.id ?? 0
-  private let put = Wire.Method.at("/etcdserverpb.KV/Put")?.id ?? 0
+  private let range = EtcdWire.Method.at("/etcdserverpb.KV/Range")?.id ?? 0
+  private let put = EtcdWire.Method.at("/etcdserverpb.KV/Put")?.id ?? 0
 
   @Test func `a step holds what was counted since the one before`() {
     let metrics = Metrics()

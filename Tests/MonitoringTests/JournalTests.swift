@@ -1,12 +1,12 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
+import EtcdMemoryStore
+import EtcdPlatform
+import EtcdStorage
 import Glibc
-import MemoryStore
-import Platform
-import Storage
 import Testing
 
-@testable import Monitoring
+@testable import EtcdMonitoring
 
 @Suite struct EventListTests {
   private func event(_ index: UInt64, second: Int64 = 0, rank: Int64 = 0) -> ClusterEvent {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Monitoring
+@testable import EtcdMonitoring
 
 @Suite struct LeaseClientsTests {
   private let now: Instant = Instant(nanoseconds: 1)

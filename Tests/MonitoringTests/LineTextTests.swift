@@ -1,10 +1,10 @@
-import Base
-import MemoryNetwork
-import StateMachine
+import EtcdBase
+import EtcdMemoryNetwork
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Monitoring
+@testable import EtcdMonitoring
 
 /// Lines that programs wait for: etcd's own test harness among them.
 @Suite struct LineTextTests {

@@ -1,12 +1,12 @@
-import Base
-import Services
-import StateMachine
+import EtcdBase
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Monitoring
-@testable import Telemetry
-@testable import Transport
+@testable import EtcdMonitoring
+@testable import EtcdTelemetry
+@testable import EtcdTransport
 
 @Suite struct MetricsTests {
   @Test func `the tables name each metric once, as Prometheus allows`() {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Monitoring
+@testable import EtcdMonitoring
 
 @Suite struct PresentLoadTests {
   @Test func `a flood is on top within seconds, whatever came before`() {

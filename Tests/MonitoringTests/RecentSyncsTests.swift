@@ -1,8 +1,8 @@
-import Base
-import Telemetry
+import EtcdBase
+import EtcdTelemetry
 import Testing
 
-@testable import Monitoring
+@testable import EtcdMonitoring
 
 @Suite struct RecentSyncsTests {
   @Test func `a slow sync is remembered for five to ten minutes`() {

@@ -1,9 +1,9 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
+import EtcdV2Tree
 import Testing
-import V2Tree
 
-@testable import Peers
+@testable import EtcdPeers
 
 /// What a member learns about its links to the others.
 @Suite struct LinkTests {

@@ -1,8 +1,8 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 import Testing
 
-@testable import Peers
+@testable import EtcdPeers
 
 @Suite struct OutageNoticeTests {
   private let start = Instant(nanoseconds: 1_000_000_000_000)

@@ -1,19 +1,19 @@
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import MemoryNetwork
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Transport
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdTransport
+import EtcdWire
 
-@testable import MemoryMember
-@testable import Peers
+@testable import EtcdMemoryMember
+@testable import EtcdPeers
 
 /// Members 1 and 2 with their links and peer ports, on a network in memory. Their replicas only receive.
 final class PeerBench {

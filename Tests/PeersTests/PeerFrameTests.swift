@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Peers
+@testable import EtcdPeers
 
 /// The streams between members, byte for byte as Go's members write them.
 @Suite struct PeerFrameTests {

@@ -1,20 +1,20 @@
-import Base
-import Diagnosis
-import Event
-import HTTP
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import Raft
-import Recovery
-import Replica
-import StateMachine
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdTransport
+import EtcdWire
 import Testing
-import Transport
-import Wire
 
-@testable import MemoryMember
-@testable import Peers
+@testable import EtcdMemoryMember
+@testable import EtcdPeers
 
 @Suite struct PeerNetworkTests {
   private func heartbeat(commit: UInt64 = 0) -> RaftMessage {

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 import Testing
 
 /// A number that threads may count up; letters to a mailbox are the counting.

@@ -21,6 +21,10 @@ import Testing
     }
   }
 
+  @Test func `imports are recognized under their prefix`() {
+    #expect(Set(Project.files(of: "Proxy").flatMap(Project.imports)).isSuperset(of: ["Base", "Client"]))
+  }
+
   @Test(arguments: [
     ("Base", ["Platform"]), ("Services", ["Raft", "Replica"]), ("API", ["Raft", "Peers", "Bootstrap"]),
     ("Peers", ["API"]),
@@ -51,10 +55,11 @@ import Testing
   }
 
   @Test(arguments: [
-    ("CLibevent", ["Sources/Common/Event/"]),
-    ("COpenSSL", ["Sources/Common/TLS/", "Sources/Member/Storage/"]), ("CLibcurl", ["Sources/Common/Fetch/"]),
-    ("CLMDB", ["Sources/Member/Storage/LMDB/"]), ("CLibyaml", ["Sources/Common/Config/"]),
-    ("CCrypt", ["Sources/Member/API/Auth/"]), ("CZlib", ["Sources/Common/Compression/"]),
+    ("CEtcdLibevent", ["Sources/Common/Event/"]),
+    ("CEtcdOpenSSL", ["Sources/Common/TLS/", "Sources/Member/Storage/"]),
+    ("CEtcdLibcurl", ["Sources/Common/Fetch/"]),
+    ("CEtcdLMDB", ["Sources/Member/Storage/LMDB/"]), ("CEtcdLibyaml", ["Sources/Common/Config/"]),
+    ("CEtcdCrypt", ["Sources/Member/API/Auth/"]), ("CEtcdZlib", ["Sources/Common/Compression/"]),
   ])
   func `a C library is imported by one module`(library: String, folders: [String]) {
     for file in Project.sources

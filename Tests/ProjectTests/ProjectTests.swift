@@ -66,9 +66,11 @@ enum Project {
 
   static func files(of module: String) -> [File] { filesByModule[module] ?? [] }
 
-  /// The modules that a file imports.
+  /// The modules that a file imports, named as in `Package.swift`.
   static func imports(_ file: File) -> [String] {
-    file.lines.prefix(40).filter { $0.hasPrefix("import ") }.map { String($0.dropFirst(7)) }
+    file.lines.prefix(40).filter { $0.hasPrefix("import ") }.map {
+      String($0.dropFirst(7).replacing(/Etcd(Internal)?/, with: ""))
+    }
   }
 
   /// The line without its comment.

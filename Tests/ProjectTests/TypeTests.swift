@@ -70,8 +70,8 @@ import Testing
       Project.files(of: module.name).map { (module.name, $0) }
     })
     where !file.isGenerated {
+      imports[module, default: []].formUnion(Project.imports(file).map { $0[...] })
       for line in file.lines {
-        if line.hasPrefix("import ") { imports[module, default: []].insert(line.dropFirst(7)) }
         guard let type = TypeDeclaration(line) else { continue }
         declared[module, default: []].append((type.name, file.path))
         if type.isPackage { visible[Substring(module), default: []].insert(type.name) }

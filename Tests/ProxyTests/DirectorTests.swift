@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Upstream
+@testable import EtcdUpstream
 
 private func url(_ text: String) -> EndpointURL {
   do { return try EndpointURL(parsing: text) } catch { fatalError(error.text) }

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Discovery
-@testable import Upstream
+@testable import EtcdDiscovery
+@testable import EtcdUpstream
 
 private typealias Endpoint = SRVEndpoints.Endpoint
 private typealias Effect = DiscoveredEndpoints.Effect

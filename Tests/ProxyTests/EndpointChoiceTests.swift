@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import TCPGateway
+@testable import EtcdTCPGateway
 
 @Suite struct EndpointChoiceTests {
   private func endpoint(_ host: String, priority: UInt16 = 0, weight: UInt16 = 0) -> EndpointChoice.Endpoint {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Upstream
+@testable import EtcdUpstream
 
 @Suite struct EndpointPreferenceTests {
   private func choices(

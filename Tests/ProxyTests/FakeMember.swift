@@ -1,12 +1,12 @@
-import Base
-import Client
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdProxyHistory
+import EtcdTransport
+import EtcdWire
 import Glibc
-import HTTP
-import ProxyHistory
 import Testing
-import Transport
-import Wire
 
 /// A data directory, removed with this object.
 final class TemporaryDirectory {

@@ -1,12 +1,12 @@
-import Base
-import Client
-import Config
-import Event
-import MemoryNetwork
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdMemoryNetwork
+import EtcdUpstream
 import Testing
-import Upstream
 
-@testable import Proxy
+@testable import EtcdProxy
 
 /// gRPC proxies as their command lines make them, with their members and clients on one event loop.
 final class GRPCProxies {

@@ -1,12 +1,12 @@
-import Base
-import Client
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Proxy
-@testable import Upstream
+@testable import EtcdProxy
+@testable import EtcdUpstream
 
 /// The gRPC proxy as its command line makes it, and a member, on one event loop.
 @Suite struct GRPCProxyCommandTests {

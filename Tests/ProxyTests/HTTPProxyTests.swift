@@ -1,16 +1,16 @@
-import Base
-import Client
-import Event
-import HTTP
-import MemoryNetwork
-import Policy
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdMemoryNetwork
+import EtcdPolicy
+import EtcdTransport
+import EtcdWire
 import Testing
-import Transport
-import Wire
 
-@testable import Config
-@testable import Proxy
-@testable import Upstream
+@testable import EtcdConfig
+@testable import EtcdProxy
+@testable import EtcdUpstream
 
 /// The HTTP proxy, two members and a client on one event loop.
 @Suite struct HTTPProxyTests {

@@ -1,5 +1,5 @@
-import Base
-import ProxyHistory
+import EtcdBase
+import EtcdProxyHistory
 import Testing
 
 @Suite struct HistoryChoiceTests {

@@ -1,10 +1,10 @@
-import Base
-import Client
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Proxy
+@testable import EtcdProxy
 
 /// Two proxies with the same leasing prefix, and one member.
 @Suite final class LeasingHubTests {

@@ -1,11 +1,11 @@
-import Base
-import Event
-import HTTP
-import StateMachine
-import Transport
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdTransport
+import EtcdWire
 
-@testable import Proxy
+@testable import EtcdProxy
 
 /// A member with what leasing needs: transactions, leases and watches, on a `LeasingStore`.
 final class LeasingMember: ExchangeHandler {

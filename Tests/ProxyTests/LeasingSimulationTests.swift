@@ -1,9 +1,9 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Proxy
+@testable import EtcdProxy
 
 /// Three proxies share one store. The network delivers in any order, and sometimes loses a reply. Every read that a proxy answers itself must
 /// match the store at that moment.

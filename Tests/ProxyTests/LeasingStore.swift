@@ -1,8 +1,8 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
-@testable import Proxy
+@testable import EtcdProxy
 
 /// A simple store with what leasing needs: transactions, leases that end, and all changes in order.
 final class LeasingStore {

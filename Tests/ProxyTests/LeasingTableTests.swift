@@ -1,9 +1,9 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Proxy
+@testable import EtcdProxy
 
 @Suite struct LeasingTableTests {
   private let now = Instant(nanoseconds: 1_000_000_000)

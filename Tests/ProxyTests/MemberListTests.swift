@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Glibc
 import Testing
 
-@testable import Upstream
+@testable import EtcdUpstream
 
 @Suite struct MemberListTests {
   private let body = """

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Downstream
+@testable import EtcdDownstream
 
 @Suite struct MetricsSumTests {
   @Test func `counts of all threads are added, those of the process are not`() {

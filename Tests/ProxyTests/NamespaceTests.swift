@@ -1,10 +1,10 @@
-import Base
-import Policy
-import StateMachine
+import EtcdBase
+import EtcdPolicy
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Proxy
+@testable import EtcdProxy
 
 @Suite struct NamespaceTests {
   private let space = Namespace("ns/".bytes)
@@ -16,13 +16,13 @@ import Wire
   }
 
   private func there<Query: WireMessage>(_ path: String, _ query: Query) throws -> Query {
-    let method = try #require(Wire.Method.at(path))
+    let method = try #require(EtcdWire.Method.at(path))
     let rewrite = try #require(space.rewriting(of: method).request)
     return try Query(decoding: query.encoded().withUnsafeBytes { bytes in try rewrite(bytes) })
   }
 
   private func upstream<Reply: WireMessage>(_ path: String, _ reply: Reply) throws -> Reply {
-    let method = try #require(Wire.Method.at(path))
+    let method = try #require(EtcdWire.Method.at(path))
     let rewrite = try #require(space.rewriting(of: method).reply)
     return try Reply(decoding: reply.encoded().withUnsafeBytes { bytes in try rewrite(bytes) })
   }
@@ -81,7 +81,7 @@ import Wire
   }
 
   @Test func `without a name space messages pass as they are`() throws {
-    let method = try #require(Wire.Method.at("/etcdserverpb.KV/Put"))
+    let method = try #require(EtcdWire.Method.at("/etcdserverpb.KV/Put"))
     let rewriting = Namespace([]).rewriting(of: method)
     #expect(rewriting.request == nil && rewriting.reply == nil)
   }

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Upstream
+@testable import EtcdUpstream
 
 @Suite struct PageSupportProbeTests {
   @Test func `only a member's version page shows that a connection answers requests that are no gRPC`() {

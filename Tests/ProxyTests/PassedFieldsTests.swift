@@ -1,9 +1,9 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 import Testing
 
-@testable import Proxy
-@testable import Upstream
+@testable import EtcdProxy
+@testable import EtcdUpstream
 
 @Suite struct PassedFieldsTests {
   @Test func `a proxy recognises its own mark among those of other proxies`() {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Discovery
-@testable import Upstream
+@testable import EtcdDiscovery
+@testable import EtcdUpstream
 
 @Suite struct PeerDiscoveryTests {
   @Test func `a peer with records of both kinds is called by https`() {

@@ -1,8 +1,8 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 import Testing
 
-@testable import Proxy
+@testable import EtcdProxy
 
 @Suite struct RangeCacheTests {
   private let now = Instant(nanoseconds: 1_000_000_000)

@@ -1,16 +1,16 @@
-import Base
-import Policy
+import EtcdBase
+import EtcdPolicy
+import EtcdWire
 import Testing
-import Wire
 
 @Suite struct ReadOnlyRulesTests {
   @Test func `every RPC is classified, and nothing else`() {
-    #expect(Set(Wire.Method.all.map(\.path)).symmetricDifference(RouteTable.calls.keys) == [])
+    #expect(Set(EtcdWire.Method.all.map(\.path)).symmetricDifference(RouteTable.calls.keys) == [])
   }
 
   @Test func `of all calls only those that read pass`() {
     func names(_ verdict: ReadOnlyRules.Verdict) -> [String] {
-      Wire.Method.all.filter { ReadOnlyRules.verdict(call: $0.path) == verdict }.map(\.name).sorted()
+      EtcdWire.Method.all.filter { ReadOnlyRules.verdict(call: $0.path) == verdict }.map(\.name).sorted()
     }
     // The second method called Watch belongs to the health service.
     #expect(
@@ -39,7 +39,7 @@ import Wire
   }
 
   @Test func `an alarm request passes only if it lists the alarms`() throws {
-    let method = try #require(Wire.Method.at("/etcdserverpb.Maintenance/Alarm"))
+    let method = try #require(EtcdWire.Method.at("/etcdserverpb.Maintenance/Alarm"))
     #expect(try ReadOnlyRules.onlyReads(method, AlarmRequest(action: .get).encoded()) != nil)
     #expect(try ReadOnlyRules.onlyReads(method, AlarmRequest(action: .activate).encoded()) == nil)
     #expect(try ReadOnlyRules.onlyReads(method, AlarmRequest(action: .deactivate).encoded()) == nil)
@@ -110,7 +110,7 @@ import Wire
   }
 
   @Test func `a call may be sent twice only if it reads and has one request`() {
-    for method in Wire.Method.all {
+    for method in EtcdWire.Method.all {
       let reads: Bool = ReadOnlyRules.verdict(call: method.path) == .pass
       #expect(
         ReadOnlyRules.isSafe(call: method.path) == (reads && !method.kind.streamsRequests), "\(method.path)")

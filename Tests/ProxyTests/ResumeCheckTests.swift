@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Upstream
+@testable import EtcdUpstream
 
 @Suite struct ResumeCheckTests {
   private let pair = KeyValue(key: "k".bytes, createRevision: 4, modRevision: 9, version: 2, value: "v".bytes)

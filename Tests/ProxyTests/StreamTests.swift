@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Proxy
+@testable import EtcdProxy
 
 @Suite struct StreamTests {
   @Test(arguments: 1...7)

@@ -1,10 +1,10 @@
-import Base
-import Event
-import MemoryNetwork
+import EtcdBase
+import EtcdEvent
+import EtcdMemoryNetwork
+import EtcdTransport
 import Testing
-import Transport
 
-@testable import TCPGateway
+@testable import EtcdTCPGateway
 
 /// The gateway between a client and a server that sends everything back.
 @Suite struct TCPGatewayTests {

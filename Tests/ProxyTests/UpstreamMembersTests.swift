@@ -1,14 +1,14 @@
-import Base
-import Client
-import Config
-import Event
-import HTTP
-import MemoryNetwork
-import TLS
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdMemoryNetwork
+import EtcdTLS
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Upstream
+@testable import EtcdUpstream
 
 /// A proxy's standing connections to two members, and its own calls on them.
 @Suite final class UpstreamMembersTests {

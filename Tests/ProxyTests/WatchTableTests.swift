@@ -1,8 +1,8 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 import Testing
 
-@testable import Proxy
+@testable import EtcdProxy
 
 @Suite struct WatchTableTests {
   private let key = WatchTable.Range(keys: KeyRange("k".bytes, []), requiresLeader: false)

@@ -1,8 +1,8 @@
-import Golden
+import EtcdGolden
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 @Suite struct ConfigChangeScriptTests {
   @Test(GoScripts.installed, arguments: GoScripts.paths(in: "confchange/testdata"))

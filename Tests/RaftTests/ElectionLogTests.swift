@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Synchronization
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 /// Counts the lines that are written without `--log-level debug`.
 private final class CountingSink: LogSink {

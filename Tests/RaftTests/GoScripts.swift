@@ -1,4 +1,4 @@
-import Golden
+import EtcdGolden
 import Testing
 
 /// The test scripts of Go's raft, installed by the package `golang-etcd-server-dev`.

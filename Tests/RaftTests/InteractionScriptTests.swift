@@ -1,10 +1,10 @@
-import Base
-import Golden
+import EtcdBase
+import EtcdGolden
+import EtcdWire
 import Synchronization
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 @Suite struct InteractionScriptTests {
   @Test(GoScripts.installed, arguments: GoScripts.paths(in: "testdata"))

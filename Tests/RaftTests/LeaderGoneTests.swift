@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 /// If the leader's process is known to have ended, an election starts sooner than if it is only silent.
 @Suite struct LeaderGoneTests {

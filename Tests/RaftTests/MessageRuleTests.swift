@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 /// Messages from other members. Any client of the peer port can send anything.
 @Suite struct MessageRuleTests {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 /// A node in a chosen state, with a durable log of the given terms, for tests of single rules.
 func makeNode(

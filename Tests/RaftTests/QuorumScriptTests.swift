@@ -1,7 +1,7 @@
-import Golden
+import EtcdGolden
 import Testing
 
-@testable import Raft
+@testable import EtcdRaft
 
 @Suite struct QuorumScriptTests {
   @Test(GoScripts.installed, arguments: GoScripts.paths(in: "quorum/testdata"))

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 /// How a leader finds the place where a follower's log agrees with its own.
 @Suite struct RejectionTests {

@@ -1,7 +1,7 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
-@testable import Raft
+@testable import EtcdRaft
 
 // Values as the scripts of Go's raft print them (raft/util.go).
 

@@ -1,4 +1,4 @@
-import Golden
+import EtcdGolden
 import Testing
 
 @Suite struct TranscriptTests {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 /// Member 1 leads, 2 has the data too, and 3 is the witness.
 @Suite struct WitnessTests {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Raft
+@testable import EtcdRaft
 
 @Suite struct WritingBehindTests {
   @Test func `a lone voter commits only what is durable, while further writes are under way`() throws {

@@ -1,5 +1,5 @@
-import Base
-import Recovery
+import EtcdBase
+import EtcdRecovery
 import Testing
 
 @Suite struct AgreementTests {

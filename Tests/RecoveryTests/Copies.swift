@@ -1,9 +1,9 @@
-import Base
-import Recovery
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 let original = History(system: RandomID(1), timeline: RandomID(1), origin: .bootstrapped)
 let stranger = History(system: RandomID(2), timeline: RandomID(2), origin: .bootstrapped)

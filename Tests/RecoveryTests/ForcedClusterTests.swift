@@ -1,10 +1,10 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import Recovery
+@testable import EtcdRecovery
 
 /// The log of a member that goes on alone.
 @Suite struct ForcedClusterTests {

@@ -1,8 +1,8 @@
-import Base
-import Recovery
-import StateMachine
+import EtcdBase
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
 @Suite struct HistoryKeeperTests {
   @Test func `the first identity in the log wins`() {

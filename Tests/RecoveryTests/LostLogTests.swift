@@ -1,7 +1,7 @@
-import Base
-import Recovery
+import EtcdBase
+import EtcdRecovery
+import EtcdWire
 import Testing
-import Wire
 
 @Suite struct LostLogTests {
   private func obstacle(voters: [UInt64], terms: [UInt64: UInt64]) -> String? {

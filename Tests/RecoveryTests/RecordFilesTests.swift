@@ -1,7 +1,7 @@
-import Base
-import MemoryStore
-import Recovery
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRecovery
+import EtcdStorage
 import Testing
 
 @Suite struct RecordFilesTests {

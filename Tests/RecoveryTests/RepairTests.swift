@@ -1,10 +1,10 @@
-import Base
-import MemoryStore
-import Recovery
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
 @Suite struct RepairMachineTests {
   private let start = Instant(nanoseconds: 0)

@@ -1,11 +1,11 @@
-import Base
-import Raft
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct FitnessTests {
   private let lone = LoneReplica()

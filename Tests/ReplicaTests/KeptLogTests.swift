@@ -1,9 +1,9 @@
-import Base
-import Raft
+import EtcdBase
+import EtcdRaft
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct KeptLogTests {
   /// Counts the bytes anew, and checks the log's own count.

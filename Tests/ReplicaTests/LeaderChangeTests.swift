@@ -1,9 +1,9 @@
-import Base
-import Raft
+import EtcdBase
+import EtcdRaft
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct LeaderChangeTests {
   @Test(arguments: [false, true])

@@ -1,11 +1,11 @@
-import Base
-import Raft
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
-@testable import Replica
+@testable import EtcdReplica
 
 /// A replica that is the only voter of its cluster. Its disk writes at once.
 final class LoneReplica {

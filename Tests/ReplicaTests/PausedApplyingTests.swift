@@ -1,10 +1,10 @@
-import Base
-import Raft
-import StateMachine
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct PausedApplyingTests {
   private let lone = LoneReplica()

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct ProposalsTests {
   private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }

@@ -1,8 +1,8 @@
-import Base
-import Raft
+import EtcdBase
+import EtcdRaft
 import Testing
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct ReadsTests {
   private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }

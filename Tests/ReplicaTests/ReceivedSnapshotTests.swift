@@ -1,12 +1,12 @@
-import Base
-import Raft
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct ReceivedSnapshotTests {
   private let replica: Replica

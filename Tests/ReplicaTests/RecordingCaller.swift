@@ -1,7 +1,7 @@
-import StateMachine
-import Wire
+import EtcdStateMachine
+import EtcdWire
 
-@testable import Replica
+@testable import EtcdReplica
 
 /// Remembers what the replica's owner told it.
 final class RecordingCaller: ReplicaCaller {

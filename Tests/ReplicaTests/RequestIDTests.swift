@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct RequestIDTests {
   /// The layout that Go members use, so that numbers of a mixed cluster never meet: see pkg/idutil/id.go and its test.

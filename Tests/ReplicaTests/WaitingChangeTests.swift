@@ -1,7 +1,7 @@
-import Raft
+import EtcdRaft
 import Testing
 
-@testable import Replica
+@testable import EtcdReplica
 
 @Suite struct WaitingChangeTests {
   @Test func `changes of members that come together are applied one after another`() throws {

@@ -1,8 +1,8 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 import Testing
 
-@testable import Server
+@testable import EtcdServer
 
 @Suite struct AutoCompactorTests {
   private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }

@@ -1,16 +1,16 @@
-import Base
-import Config
-import Event
-import Join
-import MemoryStore
-import Raft
-import Replica
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdJoin
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdReplica
+import EtcdWire
 import Testing
-import Wire
 
-@testable import JoinHost
-@testable import MemoryMember
-@testable import Server
+@testable import EtcdJoinHost
+@testable import EtcdMemoryMember
+@testable import EtcdServer
 
 @Suite struct AutopilotDriverTests {
   @Test(arguments: [true, false])

@@ -1,9 +1,9 @@
-import Backup
-import Base
+import EtcdBackup
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Server
+@testable import EtcdServer
 
 @Suite struct ClearPasswordsTests {
   private func batch(_ body: InternalRaftRequest.Body) -> BackupBatch {

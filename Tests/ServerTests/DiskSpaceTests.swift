@@ -1,8 +1,8 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 import Testing
 
-@testable import Server
+@testable import EtcdServer
 
 @Suite struct DiskSpaceTests {
   private static let reserve = Limits.Store.diskReserveBytes

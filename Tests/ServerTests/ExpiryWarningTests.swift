@@ -1,8 +1,8 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 import Testing
 
-@testable import Server
+@testable import EtcdServer
 
 @Suite struct ExpiryWarningTests {
   @Test func `a certificate's end is warned of at each stage, and once a day after it`() {

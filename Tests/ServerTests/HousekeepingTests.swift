@@ -1,17 +1,17 @@
-import Base
-import Event
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import StateMachine
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import API
-@testable import Config
-@testable import MemoryMember
-@testable import Server
+@testable import EtcdAPI
+@testable import EtcdConfig
+@testable import EtcdMemoryMember
+@testable import EtcdServer
 
 @Suite struct PublisherTests {
   private let replica = MemoryReplica(members: [

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Server
+@testable import EtcdServer
 
 /// When the event loop writes to the log itself.
 @Suite struct LoneWritesTests {

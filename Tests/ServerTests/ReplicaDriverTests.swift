@@ -1,19 +1,19 @@
-import Base
-import Config
-import Event
-import Interfaces
-import MemoryStore
-import Monitoring
-import Raft
-import Replica
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMemoryStore
+import EtcdMonitoring
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import Bootstrap
-@testable import Server
+@testable import EtcdBootstrap
+@testable import EtcdServer
 
 /// A member alone with its threads, on a disk and a store in memory.
 final class DriverBench {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Server
+@testable import EtcdServer
 
 @Suite struct RestartTests {
   @Test func `the reason tells a crash from damage`() {

@@ -1,13 +1,13 @@
-import Base
-import Interfaces
-import Monitoring
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import MemoryMember
-@testable import Server
+@testable import EtcdMemoryMember
+@testable import EtcdServer
 
 /// A disk with as many free bytes as the test says.
 private final class FakeDisk: StorageSpace {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Services
+@testable import EtcdServices
 
 @Suite struct CallMetricsTests {
   @Test func `the number of client versions in the metrics is bounded`() {

@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Services
+@testable import EtcdServices
 
 /// Replies to unary calls with the number of requests, to streams with the number of each request. Fails if `failure` is set.
 private final class EchoService: Service {
@@ -48,7 +48,7 @@ private final class TestDispatcher: ExchangeHandler, CallOwner {
   func requestBegan(_ exchange: Exchange) {
     exchange.replyFields = replyFields
     var isSocket = false
-    var method: Wire.Method?
+    var method: EtcdWire.Method?
     if case .accepted(let head) = WebSocket.handshake(exchange) {
       guard gateway.openSocket(exchange, head) else { return }
       isSocket = true

@@ -1,13 +1,13 @@
-import Base
-import Event
-import HTTP
-import StateMachine
-import Storage
-import Telemetry
-import Watchers
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWatchers
+import EtcdWire
 
-@testable import Services
+@testable import EtcdServices
 
 /// The least that the services need: a store, a hub, and no users. A proxy with a copy of the keys is such a server.
 ///
@@ -46,7 +46,7 @@ final class KeySpaceServer: ServerStatus, RequestHandling, ReadAccounting {
     watch.deliver()
   }
 
-  func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? { nil }
+  func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus? { nil }
   let memberCount = 1
   func header() -> ResponseHeader { ResponseHeader(revision: store.currentRevision) }
   func propose(_ body: InternalRaftRequest.Body, for call: ServerCall) throws(RPCStatus) { throw .noLeader }

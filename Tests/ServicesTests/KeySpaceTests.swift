@@ -1,11 +1,11 @@
-import Base
-import HTTP
-import MemoryNetwork
-import StateMachine
+import EtcdBase
+import EtcdHTTP
+import EtcdMemoryNetwork
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Services
+@testable import EtcdServices
 
 @Suite struct KeySpaceTests {
   private let server = KeySpaceServer()

@@ -6,7 +6,7 @@
 //   simulate --proxies 3 --seeds 1-1000      each seed has proxies in front of the members, which mirror their keys
 //   simulate --accidents --seeds 1-1000      an operator empties, rolls back, restores and forces; also with --proxies
 //   simulate --scenes --seeds 1-40           each seed plays one of the scenes of World/Director, in turn
-import Base
+import EtcdBase
 import Glibc
 
 @main enum Simulate {

@@ -1,10 +1,10 @@
-import Base
-import MemoryStore
-import Raft
-import Recovery
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// One seed's run: faults, then healing, then the last look.
 final class SimulatedRun {

@@ -26,7 +26,7 @@ prepare() {
   done
   # The switch is in Base, which not every file imports.
   grep -rl 'isMutant' "$fresh/Sources/Member" "$fresh/Sources/Proxy" | while read -r file; do
-    grep -qx 'import Base' "$file" || sed -i '1i import Base' "$file"
+    grep -qx 'import EtcdBase' "$file" || sed -i '1i import EtcdBase' "$file"
   done
   (cd "$source" && find . -path ./.build -prune -o -type f -print) | while read -r file; do
     [ -e "$fresh/$file" ] || rm "$source/$file"

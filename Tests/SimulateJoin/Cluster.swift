@@ -1,5 +1,5 @@
-import Base
-import Join
+import EtcdBase
+import EtcdJoin
 
 /// A model of Raft: a voter that is linked to a quorum leads, and its changes commit at once. Checks every decision against the true state.
 final class Cluster {

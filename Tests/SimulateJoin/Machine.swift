@@ -1,5 +1,5 @@
-import Base
-import Join
+import EtcdBase
+import EtcdJoin
 
 struct Volume {
   /// A member's view of its cluster, as of the last time that a leader reached it.

@@ -1,5 +1,5 @@
-import Base
-import Join
+import EtcdBase
+import EtcdJoin
 
 extension World {
   func strike() {

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdJoin
 import Glibc
-import Join
 
 /// The machines, the network and DNS of one run.
 final class World {

@@ -1,7 +1,7 @@
 // Runs the decisions of `--join` on simulated machines, with faults that follow from a seed. See docs/simulation.md.
 //
 //   simulate-join --seeds 1-100 [--minutes M] [--loud]
-import Base
+import EtcdBase
 import Glibc
 
 let words = Array(CommandLine.arguments.dropFirst())

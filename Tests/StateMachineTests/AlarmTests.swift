@@ -1,9 +1,9 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 @Suite struct AlarmTests {
   @Test func `alarms are kept as keys and come back`() {

@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
-@testable import V2Tree
+@testable import EtcdStateMachine
+@testable import EtcdV2Tree
 
 /// A state machine that is fed with entries, as in a member.
 private final class Replica {

@@ -1,11 +1,11 @@
-import Base
-import Golden
-import Storage
+import EtcdBase
+import EtcdGolden
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
-@testable import V2Tree
+@testable import EtcdStateMachine
+@testable import EtcdV2Tree
 
 @Suite struct ClusterMembershipTests {
   private let tree = V2Store()

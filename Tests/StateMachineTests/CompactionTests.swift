@@ -1,12 +1,12 @@
-import Base
-import KeyIndexCheck
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdKeyIndexCheck
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 import Testing
-import Watchers
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 @Test func `compactions of the past and the future are refused`() throws {
   let test = TestStore()

@@ -1,10 +1,10 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 @Suite struct DigestTests {
   /// The digest of a member that applies the requests and then a compaction at revision 3.

@@ -1,10 +1,10 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
-@testable import V2Tree
+@testable import EtcdStateMachine
+@testable import EtcdV2Tree
 
 /// Entries that no member proposes. Any client of the peer port can put them into the log of all members, where they
 /// stay.

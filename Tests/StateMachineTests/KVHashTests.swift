@@ -1,10 +1,10 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// The history whose hashes were taken from etcd 3.4.23.
 private func goldenStore() throws -> TestStore {

@@ -1,8 +1,8 @@
-import Base
-import KeyIndexCheck
+import EtcdBase
+import EtcdKeyIndexCheck
 import Testing
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// The form of the keys in one run. Nodes must work with shared prefixes of any length, and with none.
 private func randomKey(_ random: inout SeededRandom, shape: Int) -> Bytes {

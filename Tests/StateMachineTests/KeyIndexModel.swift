@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// A simple model of the key index: a dictionary with lists of changes, read one by one.
 struct KeyIndexModel {

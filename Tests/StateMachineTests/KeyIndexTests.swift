@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdKeyIndexCheck
 import Glibc
-import KeyIndexCheck
 import Testing
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// One key's history as in the table of mvcc/key_index.go: put 1, put 2, tombstone 5, put 6, put 8, tombstone 10.
 private func exampleIndex() -> KeyIndex {

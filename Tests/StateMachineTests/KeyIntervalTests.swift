@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// Compares ranges with a model that lists every key of a small key space.
 @Suite struct KeyIntervalTests {

@@ -1,8 +1,8 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 import Testing
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }
 

@@ -1,11 +1,11 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 import Testing
-import Watchers
-import Wire
 
-@testable import StateMachine
-@testable import V2Tree
+@testable import EtcdStateMachine
+@testable import EtcdV2Tree
 
 /// A leader's store replaces that of a member.
 @Suite struct LoadedSnapshotTests {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 @Suite struct LockSearchTests {
   private func locks(_ store: Store, prefix: String = "") -> [LockSearch.Lock] {

@@ -1,10 +1,10 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 import Testing
-import V2Tree
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// No option may change what an entry writes. See `StateMachine.Options`.
 @Suite struct OptionTests {

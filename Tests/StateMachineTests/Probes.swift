@@ -1,7 +1,7 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 // Views of the state that only tests need.
 

@@ -1,7 +1,7 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// Makes random entries of every kind, on few enough keys, leases, users and members that they often meet and often fail.
 struct RandomLog {

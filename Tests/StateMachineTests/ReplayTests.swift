@@ -1,10 +1,10 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
-@testable import V2Tree
+@testable import EtcdStateMachine
+@testable import EtcdV2Tree
 
 /// The state after an entry depends on the log alone.
 @Suite struct ReplayTests {

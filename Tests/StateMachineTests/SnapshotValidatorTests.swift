@@ -1,10 +1,10 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
-@testable import V2Tree
+@testable import EtcdStateMachine
+@testable import EtcdV2Tree
 
 /// A snapshot of another member is checked before it is installed.
 @Suite struct SnapshotValidatorTests {

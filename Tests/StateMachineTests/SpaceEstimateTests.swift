@@ -1,9 +1,9 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
 import Testing
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 @Suite struct SpaceEstimateTests {
   private func estimate(_ store: Store, samples: Int) -> SpaceEstimate {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// k1 = d (version 2, created 2), k2 = a, k3 = b: revisions 2 to 5. The replies below are those of etcd 3.4.23.
 private func filled() -> TestStore {

@@ -1,10 +1,10 @@
-import Base
-import MemoryStore
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 /// A lessor for the store.
 final class TestLeases: KnownLeases {

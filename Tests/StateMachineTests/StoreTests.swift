@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 import Testing
-import Watchers
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 @Test func `an empty store is at revision 1 and its first write makes 2`() throws {
   let test = TestStore()

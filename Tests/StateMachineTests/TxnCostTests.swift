@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdWatchers
+import EtcdWire
 import Testing
-import Watchers
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 private func filled(_ keys: Int, valueBytes: Int = 1) -> TestStore {
   let test = TestStore()

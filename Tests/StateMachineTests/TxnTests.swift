@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdWatchers
+import EtcdWire
 import Testing
-import Watchers
-import Wire
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 private func compare(
   _ key: String, _ target: Compare.CompareTarget, _ result: Compare.CompareResult,

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import StateMachine
+@testable import EtcdStateMachine
 
 @Suite struct WebTokenTests {
   @Test func `a token is read as it was written`() throws {

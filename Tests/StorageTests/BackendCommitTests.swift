@@ -1,10 +1,10 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
+import EtcdPlatform
 import Foundation
-import MemoryStore
-import Platform
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct BackendCommitTests {
   @Test func `a killed process finds what was committed, together with its consistent index, and nothing else`()

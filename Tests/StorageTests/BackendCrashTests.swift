@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// Processes that are killed. Each test runs its body in a child process.
 struct BackendCrashTests {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct BackendDefragmentTests {
   @Test func `defragmenting shrinks the file while writes and commits go on, and loses none of them`() throws {

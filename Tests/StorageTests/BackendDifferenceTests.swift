@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// Compares the durable backend with the one in memory. After any order of writes, commits and reads, both must have
 /// the same content.

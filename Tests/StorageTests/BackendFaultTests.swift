@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct BackendFaultTests {
   @Test func `a commit to a full disk is reported, and earlier commits stay`() throws {

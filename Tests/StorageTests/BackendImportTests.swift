@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
 import Foundation
-import MemoryStore
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct BackendImportTests {
   private let image = Bytes(GoSnapshot.bytes.dropLast(32))

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// When rows are read one after another, the cursor moves to the next one instead of searching. All results must be
 /// the same.

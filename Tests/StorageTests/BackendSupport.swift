@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Glibc
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// A new directory, removed with its content when the value is destroyed.
 final class TemporaryFolder {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Foundation
 
 /// A snapshot of etcd 3.4.23: all ten buckets, some free pages, and the SHA-256 at its end.

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct BoltReaderTests {
   @Test func `a snapshot of the original shows its buckets and pairs`() throws {

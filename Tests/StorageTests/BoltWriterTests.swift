@@ -1,8 +1,8 @@
-import Base
-import MemoryStore
+import EtcdBase
+import EtcdMemoryStore
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct BoltWriterTests {
   @Test(arguments: [0, 1, 9, 10, 11, 300, 5_000])

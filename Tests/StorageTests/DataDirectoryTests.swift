@@ -1,10 +1,10 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Glibc
-import MemoryStore
-import Storage
 import Synchronization
 import Testing
-import Wire
 
 private final class Lines: LogSink {
   let lines = Mutex<[String]>([])

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
 import Glibc
-import MemoryStore
-import Storage
 import Testing
 
 @Suite struct DiskTests {

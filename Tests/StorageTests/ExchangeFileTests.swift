@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
 import Foundation
-import MemoryStore
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct ExchangeFileTests {
   @Test func `hashes and sums of the original's snapshot are the original's`() throws {

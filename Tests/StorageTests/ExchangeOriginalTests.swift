@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
 import Foundation
 import Glibc
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 @Suite(.enabled(if: Original.isInstalled, "etcd and etcdctl of the original are not installed"))
 struct ExchangeOriginalTests {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// The history in a snapshot file.
 struct HistoryStampTests {

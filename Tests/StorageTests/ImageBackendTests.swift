@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct ImageBackendTests {
   @Test func `a file read as a backend has the rows and pairs of the store made from it`() throws {

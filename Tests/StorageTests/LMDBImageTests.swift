@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// A store of ours, read as a file without LMDB.
 struct LMDBImageTests {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// Files of a release that does not exist yet. They are not damaged, and no remedy for damage may be proposed.
 struct LaterReleaseTests {

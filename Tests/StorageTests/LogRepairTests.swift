@@ -1,8 +1,8 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
 /// A log with the entries 1 to 5 of term 1, of which 2 are committed, and a vote for member 7 in term 2.
 @Suite struct LogRepairTests {

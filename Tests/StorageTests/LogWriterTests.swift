@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Glibc
-import MemoryStore
-import Storage
 import Testing
-import Wire
 
 /// Writes that a caller does itself, because it cannot wait for more than one write and one sync.
 @Suite struct LogWriterTests {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 struct OfflineStoreTests {
   @Test func `a store of ours is rewritten densely with the same content, and only while nobody has it open`()

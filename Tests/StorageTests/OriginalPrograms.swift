@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Glibc
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// Programs of the original etcd, if they are installed.
 enum Original {

@@ -1,9 +1,9 @@
-import Base
-import MemoryStore
+import EtcdBase
+import EtcdMemoryStore
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Storage
+@testable import EtcdStorage
 
 @Suite struct SnapTests {
   let disk = MemoryDisk(directories: ["/data", "/data/snap"])

@@ -1,10 +1,10 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
+import EtcdWire
 import Glibc
 import Testing
-import Wire
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// A store with the rows 1 to 300, which detects changes of its file.
 struct StoreChecksumTests {

@@ -1,8 +1,8 @@
-import Base
-import MemoryStore
+import EtcdBase
+import EtcdMemoryStore
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// What every engine must do. The one in memory stands in for the other in unit tests.
 @Suite struct StoreEngineTests {

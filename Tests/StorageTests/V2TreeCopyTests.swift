@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Storage
+@testable import EtcdStorage
 
 /// The v2 keys in a snapshot file.
 struct V2TreeCopyTests {

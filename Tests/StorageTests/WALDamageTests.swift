@@ -1,8 +1,8 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
 /// Damage that was tried on Go's etcd, and its results.
 @Suite struct WALDamageTests {

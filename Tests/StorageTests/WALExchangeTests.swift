@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Foundation
 import Testing
-import Wire
 
-@testable import Storage
+@testable import EtcdStorage
 
 @Suite(.enabled(if: Original.isInstalled, "etcd is not installed"))
 struct WALExchangeTests {

@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Glibc
-import MemoryStore
-import Storage
 import Testing
-import Wire
 
 /// What the log reported as durable.
 private struct Promise {

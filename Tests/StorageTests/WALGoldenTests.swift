@@ -1,8 +1,8 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
 /// The first records of a log of etcd 3.4.23, the first of three members: three members join, a leader is elected,
 /// names are published, three keys are put.

@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Glibc
-import MemoryStore
-import Storage
 import Testing
-import Wire
 
 /// A log with the entries 1 to 40, each synced on its own. Records that were durable and are gone must not pass for a torn end.
 struct WALLossTests {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 import Glibc
-import Storage
-import Wire
 
 let memberA: UInt64 = 0x6945_ef48_5cb4_4bfc
 let clusterA: UInt64 = 0xcf1f_a5b7_5c71_155a

@@ -1,8 +1,8 @@
-import Base
-import MemoryStore
-import Storage
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 import Testing
-import Wire
 
 @Suite struct WALTests {
   let disk = MemoryDisk()

@@ -1,6 +1,6 @@
-import COpenSSL
+import CEtcdOpenSSL
 
-@testable import TLS
+@testable import EtcdTLS
 
 /// Turns generated pairs into authorities and the certificates that they sign.
 struct CertificateMaker {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Glibc
 import Testing
 
-@testable import TLS
+@testable import EtcdTLS
 
 /// A fresh directory in the system's temporary one with an authority and what it signed; removed afterwards.
 final class Workshop {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Testing
 
-@testable import TLS
+@testable import EtcdTLS
 
 @Suite struct TokenKeyTests {
   /// A directory with keys made by OpenSSL's own program, so that nothing of ours is on both ends.

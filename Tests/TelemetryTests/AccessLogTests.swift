@@ -1,14 +1,14 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdMemoryNetwork
+import EtcdTransport
+import EtcdWire
 import Glibc
-import HTTP
-import MemoryNetwork
 import Testing
-import Transport
-import Wire
 
-@testable import Telemetry
+@testable import EtcdTelemetry
 
 @Suite struct AccessLogTests {
   // MARK: Lines

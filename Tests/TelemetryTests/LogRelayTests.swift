@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 import Testing
 
-@testable import Telemetry
+@testable import EtcdTelemetry
 
 @Suite struct LogRelayTests {
   @Test func `a blocked output blocks no caller, and dropped lines are counted`() {

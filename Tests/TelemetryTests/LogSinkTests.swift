@@ -1,10 +1,10 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
+import EtcdPlatform
 import Glibc
-import Platform
 import Testing
 
-@testable import Telemetry
+@testable import EtcdTelemetry
 
 private func zapSettings(_ outputs: [String]) -> Settings {
   var settings = Settings.defaults

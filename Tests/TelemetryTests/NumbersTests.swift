@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Telemetry
-@testable import Transport
+@testable import EtcdTelemetry
+@testable import EtcdTransport
 
 @Suite struct NumbersTests {
   @Test func `a histogram counts each value once and prints sums from below`() {

@@ -1,10 +1,10 @@
-import Base
-import Config
-import HTTP
+import EtcdBase
+import EtcdConfig
+import EtcdHTTP
 import Testing
 
-@testable import Telemetry
-@testable import Transport
+@testable import EtcdTelemetry
+@testable import EtcdTransport
 
 @Suite struct PagesTests {
   private func table(_ paths: String...) -> PageTable {

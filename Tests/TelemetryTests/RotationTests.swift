@@ -1,9 +1,9 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 import Foundation
 import Testing
 
-@testable import Telemetry
+@testable import EtcdTelemetry
 
 @Suite struct RotationTests {
   /// Removed with all files at the end of the test.

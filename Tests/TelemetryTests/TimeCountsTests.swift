@@ -1,5 +1,5 @@
-import Base
-import Telemetry
+import EtcdBase
+import EtcdTelemetry
 import Testing
 
 @Suite struct TimeCountsTests {

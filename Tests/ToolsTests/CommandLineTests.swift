@@ -1,10 +1,10 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 @Suite struct CommandLineTests {
   private func parse(_ words: Argument...) -> CommandLineParser.Outcome {

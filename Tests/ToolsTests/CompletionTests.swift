@@ -1,8 +1,8 @@
-import Config
+import EtcdConfig
 import Testing
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 @Suite struct CompletionTests {
   private func names(_ words: String...) -> [String] {

@@ -1,9 +1,9 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
+import EtcdWire
 import Testing
-import Wire
 
-@testable import V3Commands
+@testable import EtcdV3Commands
 
 @Suite struct DoctorTests {
   @Test func `the report has a line for each finding, its remedy below it, and a sum`() {

@@ -1,10 +1,10 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import Client
+@testable import EtcdCLI
+@testable import EtcdInternalClient
 
 /// Answers the first bytes of each connection with fixed ones, then hangs up.
 private final class BriefServer: SocketDelegate {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import CLI
+@testable import EtcdCLI
 
 @Suite struct InputLineTests {
   @Test func `a line ends with a line feed or CRLF, and the last one may have no end`() {

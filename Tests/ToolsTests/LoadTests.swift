@@ -1,12 +1,12 @@
-import Base
-import Client
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 /// What `check` says of a load, and how.
 @Suite struct LoadTests {

@@ -1,8 +1,8 @@
 import Testing
 
-@testable import CLI
-@testable import OfflineCommands
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdOfflineCommands
+@testable import EtcdV3Commands
 
 @Suite struct ManualPageTests {
   @Test func `the manual page of a tool has each visible command with its flags`() {

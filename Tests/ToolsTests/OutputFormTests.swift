@@ -1,9 +1,9 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 @Suite struct OutputFormTests {
   @Test func `a table centres its head, pushes rows right and breaks long cells evenly`() {

@@ -1,14 +1,14 @@
-import Base
-import Config
-import Event
-import HTTP
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import Client
-@testable import MemoryNetwork
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdInternalClient
+@testable import EtcdMemoryNetwork
+@testable import EtcdV3Commands
 
 /// Keys with their history, as slow and plain as can be.
 private struct History {

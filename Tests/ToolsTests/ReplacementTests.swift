@@ -1,10 +1,10 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 @Suite struct ReplacementTests {
   private static func member(_ number: Int, isLearner: Bool = false, id: UInt64? = nil, name: String? = nil)

@@ -1,12 +1,12 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import MemoryNetwork
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdMemoryNetwork
+@testable import EtcdV3Commands
 
 @Suite struct SpaceTests {
   @Test(arguments: [

@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
-import MemoryNetwork
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdMemoryNetwork
 import Synchronization
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 /// What a piece of code writes to standard output and standard error.
 ///

@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdWire
 import Testing
-import Wire
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 struct UndeleteTests {
   private func options(_ words: String...) throws -> UndeleteOptions {

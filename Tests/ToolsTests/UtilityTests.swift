@@ -1,8 +1,8 @@
-import Config
+import EtcdConfig
 import Testing
 
-@testable import CLI
-@testable import OfflineCommands
+@testable import EtcdCLI
+@testable import EtcdOfflineCommands
 
 struct UtilityTests {
   private func outcome(_ words: String...) -> CommandLineParser.Outcome {

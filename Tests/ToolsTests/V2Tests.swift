@@ -1,8 +1,8 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 import Testing
 
-@testable import V2Commands
+@testable import EtcdV2Commands
 
 private struct Outcome: Equatable {
   var code: Int32 = 0

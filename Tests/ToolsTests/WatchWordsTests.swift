@@ -1,9 +1,9 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 import Testing
 
-@testable import CLI
-@testable import V3Commands
+@testable import EtcdCLI
+@testable import EtcdV3Commands
 
 @Suite struct WatchWordsTests {
   /// The range and the command that a line asks for, or why it asks for none.

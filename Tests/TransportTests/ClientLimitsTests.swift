@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
-import HTTP
-import MemoryNetwork
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdMemoryNetwork
 import Testing
 
-@testable import Transport
+@testable import EtcdTransport
 
 @Suite struct ClientLimitsTests {
   /// Replies to `/quick` at once, and to others when it is told to.

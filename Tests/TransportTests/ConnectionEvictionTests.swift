@@ -1,7 +1,7 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdTransport
 import Testing
-import Transport
 
 /// A connection that has not sent anything yet.
 private final class Newcomer: EvictableConnection {

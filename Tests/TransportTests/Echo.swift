@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// Answers gRPC calls with their own message, and other requests with their body.
 final class Echo: ExchangeHandler {

@@ -1,13 +1,13 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 import Foundation
 import Glibc
-import HTTP
-import TLS
 import Testing
 
-@testable import Transport
+@testable import EtcdTransport
 
 /// Connections whose sockets change between the loop and I/O threads.
 @Suite struct IOThreadTests {
@@ -47,19 +47,19 @@ import Testing
     func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
       self.failure = "\(failure)"
     }
-    func callBegan(_ call: HTTP.Call) {}
-    func callBody(_ call: HTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+    func callBegan(_ call: EtcdHTTP.Call) {}
+    func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
       received.append(contentsOf: bytes)
       call.consumed(bytes.count)
     }
-    func callEnded(_ call: HTTP.Call) {
+    func callEnded(_ call: EtcdHTTP.Call) {
       if received != sent { failure = "\(received.count) bytes instead of \(sent.count), or others" }
       replies += 1
       // The connection takes the next call when this one is over.
       loop.post { [weak self] in if self?.failure == nil { self?.next() } }
     }
-    func callFailed(_ call: HTTP.Call, _ failure: CallFailure) { self.failure = "\(failure)" }
-    func callDrained(_ call: HTTP.Call) {}
+    func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) { self.failure = "\(failure)" }
+    func callDrained(_ call: EtcdHTTP.Call) {}
   }
 
   @Test(arguments: [false, true], [ClientConnection.Version.http1, .http2])
@@ -106,7 +106,7 @@ import Testing
     }
     let clients = (0..<6).map { Client($0, loop, port: port, version, clientTLS) }
     let end = loop.now + .seconds(60)
-    let ticker = Event.Timer(loop) {}
+    let ticker = EtcdEvent.Timer(loop) {}
     ticker.every(.milliseconds(10))
     while loop.now < end, clients.contains(where: { $0.replies < 60 }),
       clients.allSatisfy({ $0.failure == nil })
@@ -153,7 +153,7 @@ import Testing
       for connection in server.connections where !connection.isCarried { connection.move(to: thread) }
       thread.flush()
     }
-    let ticker = Event.Timer(loop) {}
+    let ticker = EtcdEvent.Timer(loop) {}
     ticker.every(.milliseconds(10))
     func runs(until isDone: () -> Bool) -> Bool {
       let end = loop.now + .seconds(10)

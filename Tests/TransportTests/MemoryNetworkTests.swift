@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import MemoryNetwork
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMemoryNetwork
+import EtcdTransport
 import Testing
-import Transport
 
 /// A server on a loop whose network is memory.
 final class MemoryServer {

@@ -1,13 +1,13 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdMemoryNetwork
+import EtcdTLS
 import Foundation
-import HTTP
-import MemoryNetwork
-import TLS
 import Testing
 
-@testable import Transport
+@testable import EtcdTransport
 
 @Suite struct OutgoingConnectionTests {
   private final class Owner: OutgoingConnectionOwner, CallHandler {
@@ -21,16 +21,16 @@ import Testing
     func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
       self.failure = failure
     }
-    func callBegan(_ call: HTTP.Call) {}
-    func callBody(_ call: HTTP.Call, _ bytes: UnsafeRawBufferPointer) {}
-    func callEnded(_ call: HTTP.Call) {}
-    func callFailed(_ call: HTTP.Call, _ failure: CallFailure) {}
-    func callDrained(_ call: HTTP.Call) {}
+    func callBegan(_ call: EtcdHTTP.Call) {}
+    func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {}
+    func callEnded(_ call: EtcdHTTP.Call) {}
+    func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {}
+    func callDrained(_ call: EtcdHTTP.Call) {}
   }
 
   private func turn(_ loop: EventLoop, until done: () -> Bool) {
     let deadline = loop.now + .seconds(5)
-    let ticker = Event.Timer(loop) {}
+    let ticker = EtcdEvent.Timer(loop) {}
     ticker.every(.milliseconds(10))
     while !done(), loop.now < deadline { loop.turn(waits: true) }
   }

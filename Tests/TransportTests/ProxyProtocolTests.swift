@@ -1,10 +1,10 @@
-import Base
-import Config
-import Event
-import HTTP
-import MemoryNetwork
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdMemoryNetwork
+import EtcdTransport
 import Testing
-import Transport
 
 @Suite struct ProxyHeaderTests {
   private static let client = SocketAddress.ip([192, 0, 2, 1], port: 40_022)

@@ -1,7 +1,7 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
+import EtcdTransport
 import Testing
-import Transport
 
 @Suite struct TLSSetupTests {
   @Test func `a secure port for metrics alone needs the pair of the client ports`() throws {

@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
+import EtcdTransport
 import Foundation
-import HTTP
-import TLS
 import Testing
-import Transport
 
 private let curl = "/usr/bin/curl"
 private let h2load = "/usr/bin/h2load"
@@ -34,7 +34,7 @@ private func output(
   process.standardOutput = pipe
   process.standardError = FileHandle.nullDevice
   try process.run()
-  let tick = Event.Timer(loop) {}
+  let tick = EtcdEvent.Timer(loop) {}
   tick.every(.milliseconds(10))
   withExtendedLifetime(tick) { while process.isRunning { loop.turn(waits: true) } }
   return String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import V2Tree
+@testable import EtcdV2Tree
 
 @Suite struct V2FormTests {
   private func form(_ texts: String...) -> V2Form {

@@ -1,8 +1,8 @@
-import Base
-import Golden
+import EtcdBase
+import EtcdGolden
 import Testing
 
-@testable import V2Tree
+@testable import EtcdV2Tree
 
 private let second: Int64 = 1_000_000_000
 

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import V2Tree
+@testable import EtcdV2Tree
 
 @Suite struct V2WatchTests {
   private let store = V2Store()

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Watchers
+@testable import EtcdWatchers
 
 @Suite struct WatchEncodingTests {
   private func record(_ key: String, _ value: Int, revision: Int64) -> KeyValue {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Watchers
+@testable import EtcdWatchers
 
 @Suite struct WatchHubTests {
   private let start = Instant(nanoseconds: 0)

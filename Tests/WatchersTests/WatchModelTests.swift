@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Testing
-import Wire
 
-@testable import Watchers
+@testable import EtcdWatchers
 
 /// The history as a simple list.
 final class ListedHistory: ChangeHistory {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Wire
+@testable import EtcdWire
 
 // Bodies recorded from the gateway of etcd 3.4.23 and from its `etcdctl -w json`.
 

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Wire
+@testable import EtcdWire
 
 // Bytes recorded from members of etcd 3.4.23 and from their files.
 

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
 
-@testable import Wire
+@testable import EtcdWire
 
 /// Messages with every kind of field, drawn from a seed.
 struct RandomMessages {

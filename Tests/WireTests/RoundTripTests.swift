@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 import Foundation
 import Testing
 
-@testable import Wire
+@testable import EtcdWire
 
 /// One drawing of each kind of message, with its name in the schema.
 private func drawing(_ seed: UInt64) -> [(file: String, name: String, message: any WireMessage)] {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Wire
+@testable import EtcdWire
 
 @Suite struct StatusTests {
   @Test func `texts and codes are those that clients of 3.4 compare`() {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Wire
+@testable import EtcdWire
 
 /// Bytes from hex with spaces anywhere.
 func unhex(_ text: String) -> Bytes {

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
 import Testing
 
-@testable import Wire
+@testable import EtcdWire
 
 @Suite struct TranscriptionTests {
   @Test func `a member that has no JSON is passed over`() throws {

@@ -1,4 +1,4 @@
-import CShim
+import CEtcdShim
 
 /// CRC-32C (Castagnoli), which the write-ahead log, snapshots and hashes use.
 package struct CRC32C: Sendable {

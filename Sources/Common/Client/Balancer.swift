@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import TLS
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
+import EtcdWire
 
 /// The connections to all endpoints of a cluster, one to each. Calls make the connections, and go to the ready ones in turn.
 package final class Balancer: CallRouter {

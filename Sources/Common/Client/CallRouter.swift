@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 
 /// Finds a connection for each call of a `Client`. Tools use a `Balancer`. A proxy uses the connections that it has to its members.
 package protocol CallRouter: AnyObject {

@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import TLS
-import Transport
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
+import EtcdTransport
 
 /// Receives the events of a channel.
 package protocol ChannelOwner: AnyObject {

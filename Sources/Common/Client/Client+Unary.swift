@@ -1,10 +1,10 @@
-import Base
-import Event
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdWire
 
 /// A method with one request and one reply, and its retry policy.
 package struct Unary<Query: WireMessage, Reply: WireMessage>: Sendable {
-  package let method: Wire.Method
+  package let method: EtcdWire.Method
   package let policy: RetryPolicy
 
   /// - Parameter path: `Service/Method`, in the package `etcdserverpb`.
@@ -34,7 +34,7 @@ extension Client {
 
   /// Makes one attempt of a unary call. Calls `done` once, after this method has returned.
   package func attempt(
-    _ method: Wire.Method, _ query: Bytes, _ options: RPCOptions,
+    _ method: EtcdWire.Method, _ query: Bytes, _ options: RPCOptions,
     _ done: @escaping (Result<Bytes, RPCFailure>) -> Void
   ) {
     var reply: Bytes?
@@ -93,7 +93,7 @@ extension Client {
 /// One unary call with its attempts. As etcd 3.4: clientv3/retry_interceptor.go, unaryClientInterceptor.
 private struct RetryingCall {
   let client: Client
-  let method: Wire.Method
+  let method: EtcdWire.Method
   let query: Bytes
   let policy: RetryPolicy
   let options: RPCOptions

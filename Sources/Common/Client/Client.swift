@@ -3,10 +3,10 @@
 //
 // It runs on one event loop and calls back on it. It may use sockets, timers, the files for TLS, and the resolver's thread. It
 // never prints, and never repeats a request that a member may have carried out.
-import Base
-import Event
-import TLS
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdTLS
+import EtcdWire
 
 /// Calls a cluster through its endpoints, with retries, sign-in and deadlines. Several clients may share a router.
 package final class Client {
@@ -50,7 +50,7 @@ package final class Client {
   /// Opens a call. `onMessage` gets the bytes of each reply, valid during the call only. `onEnd` is called once, after this
   /// method has returned, with nil for success. A unary call sends one message and receives one.
   package func open(
-    _ method: Wire.Method, _ options: RPCOptions = RPCOptions(),
+    _ method: EtcdWire.Method, _ options: RPCOptions = RPCOptions(),
     onMessage: @escaping (UnsafeRawBufferPointer) -> Void, onEnd: @escaping (RPCFailure?) -> Void
   ) -> RPC {
     var options = options

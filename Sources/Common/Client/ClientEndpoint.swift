@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An endpoint as an operator writes it: `host:port`, `http://host:port`, `https://host:port`, `unix://path`, `unix:path`.
 /// As etcd 3.5: client/v3/internal/endpoint/endpoint.go, translateEndpoint.

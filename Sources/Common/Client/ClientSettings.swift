@@ -1,5 +1,5 @@
-import Base
-import TLS
+import EtcdBase
+import EtcdTLS
 
 /// The settings of a client.
 package struct ClientSettings {

@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import TLS
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 
 /// Tries once to connect to each endpoint, to explain why calls over another protocol than gRPC failed.
 package final class ConnectCheck: ChannelOwner {

@@ -1,6 +1,6 @@
-import Event
+import EtcdEvent
+import EtcdTLS
 import Glibc
-import TLS
 
 /// The reason why an endpoint cannot be used.
 package struct EndpointFailure: Error, Equatable, Sendable {

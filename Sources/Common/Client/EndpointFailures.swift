@@ -1,5 +1,5 @@
-import Event
-import TLS
+import EtcdEvent
+import EtcdTLS
 
 /// Why endpoints cannot be used. A balancer keeps this for messages to a person, and to give up where waiting cannot help.
 final class EndpointFailures {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Chooses the endpoint for the next call, and the time to reconnect failed ones. Pure: no socket, no clock.
 ///

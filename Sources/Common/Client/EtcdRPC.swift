@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// etcd's methods, with their retry policies. As etcd 3.4: clientv3/retry.go.
 package enum EtcdRPC {
@@ -65,8 +65,8 @@ package enum EtcdRPC {
   package static let leaseKeepAlive = method("/etcdserverpb.Lease/LeaseKeepAlive")
 
   /// The method at a path that our own code names.
-  package static func method(_ path: String) -> Wire.Method {
-    guard let method = Wire.Method.at(path) else { broken("no method \(path)") }
+  package static func method(_ path: String) -> EtcdWire.Method {
+    guard let method = EtcdWire.Method.at(path) else { broken("no method \(path)") }
     return method
   }
 }

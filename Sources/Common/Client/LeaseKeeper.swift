@@ -1,6 +1,6 @@
-import Base
-import Event
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdWire
 
 /// Keeps one lease alive. Renews it three times per TTL, over a stream that is reopened when it breaks. As etcd 3.4:
 /// clientv3/lease.go.

@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import TLS
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 
 /// Fetches one page of a member over HTTP/1.1. Pages have values that no RPC returns.
 package final class PageFetch: ChannelOwner {

@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 
 /// The options of a call.
 package struct RPCOptions {
@@ -28,7 +28,7 @@ package struct RPCOptions {
 ///
 /// Waits for a connection until its deadline. Is repeated only if the server has certainly not seen it.
 package final class RPC {
-  package let method: Wire.Method
+  package let method: EtcdWire.Method
   package let options: RPCOptions
   private let onMessage: (UnsafeRawBufferPointer) -> Void
   /// Gets nil for success. Set to nil after the call.
@@ -45,7 +45,7 @@ package final class RPC {
   private var timer: Timer?
 
   init(
-    _ client: Client, _ method: Wire.Method, _ options: RPCOptions,
+    _ client: Client, _ method: EtcdWire.Method, _ options: RPCOptions,
     onMessage: @escaping (UnsafeRawBufferPointer) -> Void, onEnd: @escaping (RPCFailure?) -> Void
   ) {
     self.client = client

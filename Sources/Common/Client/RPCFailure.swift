@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// The failure of a call, as its caller sees it.
 package struct RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {

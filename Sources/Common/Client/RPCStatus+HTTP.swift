@@ -1,5 +1,5 @@
-import HTTP
-import Wire
+import EtcdHTTP
+import EtcdWire
 
 extension RPCStatus {
   package init(_ fault: GRPC.Fault) {

@@ -1,6 +1,6 @@
-import Base
-import Event
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdWire
 
 /// Several watches over one stream. If the stream breaks, it is reopened, and each watch continues after the last revision that
 /// it has seen. As etcd 3.4: clientv3/watch.go.

@@ -1,5 +1,5 @@
-import Base
-import CZlib
+import CEtcdZlib
+import EtcdBase
 import Glibc
 
 // Compression: gzip, for gRPC messages and for old log files.

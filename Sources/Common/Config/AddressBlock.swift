@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A network such as `10.0.0.0/8`, or a single address.
 package struct AddressBlock: Sendable, Equatable {

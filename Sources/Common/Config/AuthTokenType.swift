@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The value of `--auth-token`: `simple`, `jwt,pub-key=…,priv-key=…,sign-method=…,ttl=…`, or empty for no tokens.
 package enum AuthTokenType: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The backups that a member makes by itself.
 package struct BackupSettings: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Settings of the ports for clients, the same for members and proxies.
 package struct ClientPortSettings: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Why the settings were refused. Each case is printed in its own form, as etcd 3.4 does.
 package enum ConfigFailure: Error, Hashable, Sendable, CustomStringConvertible {

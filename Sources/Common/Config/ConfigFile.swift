@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Reads the configuration file: YAML or JSON with one key for each flag, and two maps for TLS.
 ///

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 extension ConfigInput {
   /// The input of this process. Reads the clock now; reads files and the default route only on demand.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The result of `configure`.
 package enum ConfigOutcome: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Reads arguments, variables and the configuration file. Returns settings, or the text to print instead of a start.
 ///

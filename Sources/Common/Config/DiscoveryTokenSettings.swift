@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Settings of `etcd discovery-token`, which creates a token for a new cluster on an etcd that serves the v2 API.
 package struct DiscoveryTokenSettings: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The value of `--feature-gates`.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Texts of `--help`, `--version` and `--check-config`, made from the table of flags.
 enum Help {

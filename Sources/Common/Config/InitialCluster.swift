@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The first members by name, parsed from `--initial-cluster`. As etcd 3.4: pkg/types/urlsmap.go.
 package struct InitialCluster: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The settings of automatic membership.
 package struct JoinSettings: Sendable {

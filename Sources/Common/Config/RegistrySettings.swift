@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// How the first members find each other by a token in v3 keys of another cluster (`--discovery-endpoints`).
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Builds a manual page for `man`.
 package struct Roff: Sendable {

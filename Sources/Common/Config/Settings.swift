@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// TLS settings of one side: towards clients, or between members.
 package struct TLSFiles: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// The facts about this machine from which `--join` derives its defaults.

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// How many threads serve clients.
 package struct ThreadSettings: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension JoinSettings {
   /// The flags that depend on `--join`. Without it, their variables and keys may have any value, because start scripts use names such as

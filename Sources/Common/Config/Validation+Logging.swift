@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Checks of the log's settings.
 extension ConfigReader {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension ConfigReader {
   /// Refuses the flags that contradict `--witness`, and gives a witness its small log.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Checks that the settings fit together. Uses neither network nor disk.
 ///

@@ -1,5 +1,5 @@
-import Base
-import CLibyaml
+import CEtcdLibyaml
+import EtcdBase
 
 /// A syntax error, worded as in the Go library, which uses libyaml's texts.
 struct YAMLFailure: Error {

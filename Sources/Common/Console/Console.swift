@@ -1,6 +1,6 @@
-import Base
-import CShim
-import HTTP
+import CEtcdShim
+import EtcdBase
+import EtcdHTTP
 
 // Console: the page for browsers at `/`, with its styles and scripts, as members and proxies serve it.
 //

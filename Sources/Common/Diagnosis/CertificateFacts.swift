@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A certificate that a member uses, and when it ends.
 package struct CertificateFacts: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Something that happened to a cluster, and that an operator wants to know later.
 ///

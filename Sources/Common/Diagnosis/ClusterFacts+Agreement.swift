@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // What should be equal in all members, and the time that certificates have left.
 

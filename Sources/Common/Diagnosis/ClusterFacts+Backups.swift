@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What a member has found in the target of its backups.
 package struct BackupFacts: Hashable, Sendable {

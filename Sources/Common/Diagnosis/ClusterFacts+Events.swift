@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // What has happened lately.
 

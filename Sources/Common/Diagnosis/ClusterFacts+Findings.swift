@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension ClusterFacts {
   /// What is wrong, worst first. Empty: all is well.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Which voters the cluster can count on, how many more may fail, and whether one may be stopped.
 
@@ -37,7 +37,8 @@ extension ClusterFacts {
 
   private func tolerance(counting isCounted: (Standing) -> Bool) -> Int {
     let fit: [Member] = voters.filter { isCounted(standing(of: $0)) }
-    return Base.failureTolerance(voters: voters.count, fit: fit.count, fitWithData: fit.count { !$0.isWitness })
+    return EtcdBase.failureTolerance(
+      voters: voters.count, fit: fit.count, fitWithData: fit.count { !$0.isWitness })
   }
 
   /// Members that reply, but do not do their work. Other findings cover a lack of a leader or of connections.
@@ -97,7 +98,8 @@ extension ClusterFacts {
 
   /// No voter of this cluster can ever stop without an outage.
   package var lacksRedundancy: Bool {
-    Base.failureTolerance(voters: voters.count, fit: voters.count, fitWithData: voters.count { !$0.isWitness })
+    EtcdBase.failureTolerance(
+      voters: voters.count, fit: voters.count, fitWithData: voters.count { !$0.isWitness })
       == 0
   }
 

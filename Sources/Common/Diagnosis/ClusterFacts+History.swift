@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Members whose data does not belong together.
 

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Who is there, who leads, who is behind.
 

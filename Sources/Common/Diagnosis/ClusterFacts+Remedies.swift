@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Steps that several findings share. None has a command that the cluster would refuse in its present state.
 

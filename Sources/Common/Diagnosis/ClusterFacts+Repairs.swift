@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Damage that a member has mended, and differences that none can mend.
 

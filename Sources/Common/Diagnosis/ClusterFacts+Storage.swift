@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Alarms, stores and disks.
 

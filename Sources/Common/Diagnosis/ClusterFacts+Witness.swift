@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // What a witness can and cannot make up for.
 

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What one program learned about all members: the JSON of `/diagnosis/cluster`, together with `findings`.
 package struct ClusterFacts: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Writes commands of `etcdctl` that run as they are.
 package struct EtcdctlCall: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A value that JSON can hold.
 package protocol JSONConvertible {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What one member says about itself: the JSON of `/diagnosis`. Nil: unknown, as most is of members of Go etcd.
 package struct MemberFacts: Hashable, Sendable {

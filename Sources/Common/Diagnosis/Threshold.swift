@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// From when on a fact is worth a finding.
 enum Threshold {

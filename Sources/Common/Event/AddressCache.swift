@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Caches the results of name look-ups for `Limits.Resolver.cacheTime`, failures included. While no name server replies, the last
 /// good result stays in use, as RFC 8767 suggests.

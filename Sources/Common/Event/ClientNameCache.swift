@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Checks by DNS that the holder of a certificate connects from an address that the certificate names. Results are cached, and
 /// one look-up serves all callers that wait for it: a client that is refused and reconnects at once causes no further look-up.

@@ -1,5 +1,5 @@
-import Base
-import CLibevent
+import CEtcdLibevent
+import EtcdBase
 import Glibc
 
 /// Connects without blocking, trying addresses one after the other.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// This process's soft limit of a resource, such as `RLIMIT_NOFILE`; nil if the kernel gives none.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// A system call that failed.

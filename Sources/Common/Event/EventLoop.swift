@@ -1,6 +1,6 @@
-import Base
-import CLibevent
-import CShim
+import CEtcdLibevent
+import CEtcdShim
+import EtcdBase
 
 /// The event loop of one thread. A turn waits for events, runs their callbacks, then the posted work, then `onTurnEnd`.
 package final class EventLoop {

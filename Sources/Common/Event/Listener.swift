@@ -1,6 +1,6 @@
-import Base
-import CLibevent
-import CShim
+import CEtcdLibevent
+import CEtcdShim
+import EtcdBase
 import Glibc
 
 /// The number of connections that may be open at once, over all listeners that share the budget.

@@ -1,5 +1,5 @@
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// Listening sockets that outlive a program, so that no connection is refused while its next version starts. Connections wait in the
 /// kernel meanwhile.

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// Looks up names on a thread of its own, because glibc's resolver blocks. Results arrive on the loop. `AddressCache` keeps them
 /// for a moment, and longer while no name server replies.

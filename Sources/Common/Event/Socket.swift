@@ -1,6 +1,6 @@
-import Base
-import CLibevent
-import CShim
+import CEtcdLibevent
+import CEtcdShim
+import EtcdBase
 import Glibc
 
 /// Receives the events of a socket.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// The address of a socket: an IP address and port, or a path.

@@ -1,4 +1,4 @@
-import Platform
+import EtcdPlatform
 
 /// Messages between a loop and a thread with a loop of its own. The first message for a side wakes it.
 package struct ThreadMailboxes<Task: Sendable, Report: Sendable>: Sendable {

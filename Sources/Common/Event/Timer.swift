@@ -1,5 +1,5 @@
-import Base
-import CLibevent
+import CEtcdLibevent
+import EtcdBase
 
 /// Calls back after a time, once or repeatedly. Releasing the timer cancels it.
 package final class Timer {

@@ -3,7 +3,7 @@
 // It may import Base, and is the only module that uses libcurl, which is loaded with the first request. It never uses the event
 // loop: a call blocks its thread until the reply is there.
 
-import Base
+import EtcdBase
 
 /// One HTTP request.
 package struct WebRequest: Sendable {

@@ -1,5 +1,5 @@
-import Base
-import CLibcurl
+import CEtcdLibcurl
+import EtcdBase
 import Glibc
 
 /// Sends HTTP requests, one at a time, on one connection that is kept open. Blocks its thread. Trusts the system's certificates.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Name and password of basic authentication. As Go: net/http, parseBasicAuth.
 package struct BasicCredentials: Equatable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Counts the bytes that all connections of a process hold in memory.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An outgoing request.
 package struct Request {

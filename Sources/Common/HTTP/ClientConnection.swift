@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Receives the events of a connection to a server.
 package protocol ClientConnectionOwner: AnyObject {

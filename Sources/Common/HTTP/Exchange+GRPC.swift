@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // gRPC replies.
 extension Exchange {

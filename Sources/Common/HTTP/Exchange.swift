@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A request's method. For `other`, `Exchange.methodText` has the name.
 package enum Method: UInt8, Sendable {

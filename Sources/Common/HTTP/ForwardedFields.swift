@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Selects the header fields that a proxy forwards: all but those that concern one connection only.
 ///

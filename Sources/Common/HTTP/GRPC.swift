@@ -1,5 +1,5 @@
-import Base
-import Compression
+import EtcdBase
+import EtcdCompression
 
 /// gRPC's header fields and message framing, compatible with grpc-go.
 package enum GRPC {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// Reads the body of one HTTP/1.1 message, with any framing.

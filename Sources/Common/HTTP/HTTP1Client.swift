@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The HTTP/1.1 side of a `ClientConnection`. Carries one call at a time.
 final class HTTP1Client {

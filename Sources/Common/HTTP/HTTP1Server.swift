@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The HTTP/1.1 side of a `ServerConnection`. Processes one exchange at a time; pipelined requests wait.
 final class HTTP1Server {

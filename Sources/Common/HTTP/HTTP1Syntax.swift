@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// An error in HTTP/1.1 input: the status to reply with, and the text that Go's server adds.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Writes HTTP/1.1 heads and chunks in the layout of Go's net/http.
 package enum HTTP1Writer {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An ordered list of header fields. All names and values share one buffer.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension UnsafeRawBufferPointer {
   /// Removes the first `count` bytes, which must be there, and returns them.

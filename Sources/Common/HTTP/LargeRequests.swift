@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Memory that large requests of a connection reserve before they may arrive, so that many at once cannot fill it.
 struct LargeRequests {

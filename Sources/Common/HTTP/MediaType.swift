@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The media type of a `content-type` field, without its parameters. As Go: mime/mediatype.go, ParseMediaType.
 package struct MediaType: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The common state of a request and its reply, on the server (`Exchange`) and on the client (`Call`): received headers, unsent
 /// body bytes, and the progress of both directions.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Limits how often a client may ping. As grpc-go 1.33: internal/transport/http2_server.go, handlePing.
 package struct PingPolicy: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Short plain-text replies, as Go's `http.Error` sends them.
 package enum PlainText {

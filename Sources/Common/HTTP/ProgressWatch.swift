@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Notices that a counter stands still. Its owner asks at regular intervals, so counting costs nothing more.
 package struct ProgressWatch {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Limits on the memory and the time that a connection may use.
 extension ServerConnection {

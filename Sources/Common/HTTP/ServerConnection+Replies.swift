@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Writes the replies of exchanges, in the protocol of the connection.
 extension ServerConnection {

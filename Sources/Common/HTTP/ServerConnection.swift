@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Receives the events of an accepted connection. `connectionHasOutput` is sent once until the next `flush`.
 ///

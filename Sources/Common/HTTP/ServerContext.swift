@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Handles the requests of a listener's connections. Calls come from `receive`, `flush`, `tick` and `connectionLost`. The handler
 /// may reply during the call or later.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A parsed request target: a decoded path and its query.
 package struct RequestTarget: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The server side of WebSocket (RFC 6455), without sockets: the handshake, and frames to write.
 package enum WebSocket {

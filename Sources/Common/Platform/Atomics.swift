@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Synchronization
 
 /// A number that threads share.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// Reads and writes descriptors that block. A call that a signal interrupts is repeated.

@@ -1,5 +1,5 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
 import Glibc
 
 /// The command-line arguments of this process, the program's name first, as `main` received them.

@@ -1,5 +1,5 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
 
 /// The processors that this process may use, at least one. A container or service with a limit of one and a half processors has two.
 package let processorCount = max(

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// How long a thread has waited for a processor.

@@ -1,5 +1,5 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
 import Glibc
 
 /// A named operating-system thread that runs a closure once.

@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// AES-256-GCM under one key. The caller must never seal two messages with the same nonce.
 package final class AuthenticatedCipher {

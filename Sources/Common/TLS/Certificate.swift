@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 import Glibc
 
 /// The parts of a peer's certificate that other modules use.

@@ -1,4 +1,4 @@
-import COpenSSL
+import CEtcdOpenSSL
 
 /// A certificate and how long it is valid, for reports.
 package struct CertificateValidity: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// Verifies the certificate chain of a peer with the same result as Go's crypto/x509 (Verify of Go 1.19, with which etcd 3.4 is
 /// built).

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// Identifies a version of a file. Changes when the file is replaced or written.
 ///

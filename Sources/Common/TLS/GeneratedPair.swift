@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// A new key and a self-signed certificate for it, in OpenSSL's memory.
 final class GeneratedPair {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Checks if a certificate is valid for a host. As Go: crypto/x509, VerifyHostname. The common name does not count, and a star
 // stands for the whole first label. OpenSSL's `X509_check_host` differs: its star needs two further labels.

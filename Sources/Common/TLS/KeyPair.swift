@@ -1,4 +1,4 @@
-import COpenSSL
+import CEtcdOpenSSL
 
 /// A certificate chain and its private key, from two PEM files. As Go: crypto/tls, X509KeyPair. The first certificate is our own.
 /// The others are sent with it unchecked.

@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// The names for which an authority may sign certificates. As Go: crypto/x509. The subject's name is not checked. A domain with a
 /// leading period matches subdomains only.

@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// The elements of one of OpenSSL's stacks, which keeps owning them. Empty for nil.
 func elements(ofStack stack: OpaquePointer?) -> [UnsafeMutableRawPointer] {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A block of a PEM file. As Go: encoding/pem. Ignores text between blocks, and malformed blocks.
 struct PEMBlock {

@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 import Glibc
 
 /// A certificate with the fields that its verification needs, parsed as strictly as Go's crypto/x509 does.

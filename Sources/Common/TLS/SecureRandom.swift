@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// Cryptographically secure random bytes, for tokens and for passwords that nobody needs to know. The state machine must not use
 /// them: it must decide the same on every member.

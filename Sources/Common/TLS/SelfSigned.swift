@@ -1,5 +1,5 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
 import Glibc
 
 /// The key pair for `--auto-tls` and `--peer-auto-tls`. As etcd 3.4: pkg/transport/listener.go, SelfCert.

@@ -1,7 +1,7 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 import Synchronization
 
 /// The settings and certificates that all sessions of one listener or one client share.

@@ -1,4 +1,4 @@
-import COpenSSL
+import CEtcdOpenSSL
 
 /// An error of TLS, with the file concerned.
 package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {

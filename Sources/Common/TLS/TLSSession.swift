@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 import Glibc
 
 /// One TLS connection, without its socket.

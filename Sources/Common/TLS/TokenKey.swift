@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 import Glibc
 
 /// The signature algorithm of a token, with its name in RFC 7518.

@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// The certificates that we trust: those of a file, or the system's. Any thread may use them.
 enum TrustedCertificates: Sendable {

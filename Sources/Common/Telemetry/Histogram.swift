@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The upper bounds of a histogram's buckets, with their labels. Several histograms may share one object.
 package final class Buckets: Sendable {

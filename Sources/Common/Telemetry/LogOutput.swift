@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// The reason why a log output could not be opened.

@@ -1,7 +1,7 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// Writes log lines on a thread of its own, so that a blocked log output cannot stop an event loop.
 ///

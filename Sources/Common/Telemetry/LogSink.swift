@@ -1,8 +1,8 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdPlatform
 import Glibc
-import Platform
 import Synchronization
 
 /// The log of a running program. Writes lines to standard error, standard output, files or systemd's journal.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Writes metrics in Prometheus' text form (version 0.0.4).
 ///

@@ -1,6 +1,6 @@
-import Base
-import CShim
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
 import Glibc
 
 /// Reports the state of the service to systemd, as sd_notify(3). Without `NOTIFY_SOCKET` nobody is told.

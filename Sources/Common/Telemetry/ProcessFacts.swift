@@ -1,6 +1,6 @@
-import Base
-import CShim
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
 import Glibc
 
 /// Facts about this process, from the kernel.

@@ -1,6 +1,6 @@
-import Base
-import CShim
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
 
 /// Memory pages of the program's own code and tables.
 package enum ProgramPages {

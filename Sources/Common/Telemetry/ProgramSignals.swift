@@ -1,6 +1,6 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
 import Glibc
 
 /// The signals that every program handles.

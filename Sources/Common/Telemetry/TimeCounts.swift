@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Counts times in steps of a fifth, from a microsecond to a minute, so that percentiles of any period can be told. Counting takes a
 /// few nanoseconds.

@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import TLS
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 
 /// One accepted connection: joins the socket, the TLS session (if the port uses TLS, and after its handshake) and the HTTP
 /// connection.

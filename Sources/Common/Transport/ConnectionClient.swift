@@ -1,6 +1,6 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
 
 /// The client of one connection. Counts its requests against its limits. If it is a trusted proxy, they count against the
 /// limits of the clients that it names.

@@ -1,6 +1,6 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
 
 /// The order in which connections are closed for new ones: the smallest first.
 package struct EvictionRank: Comparable {

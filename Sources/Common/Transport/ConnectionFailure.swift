@@ -1,7 +1,7 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdTLS
 import Glibc
-import TLS
 
 /// The reason why an outgoing connection was not made, or ended.
 package enum ConnectionFailure: Error {

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 extension Exchange {
   private static let waitingPaths: Set<String> = [

@@ -1,7 +1,7 @@
-import Base
-import Config
-import Event
-import HTTP
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
 
 /// Finds the client of a request that came through proxies.
 struct ForwardedClient {

@@ -1,8 +1,8 @@
-import Base
-import Config
-import Event
-import HTTP
-import TLS
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 
 /// Serves a program's ports: accepts connections, keeps them, and flushes them at the end of each turn.
 package final class HTTPServer {

@@ -1,8 +1,8 @@
-import Base
-import Config
-import Event
-import HTTP
-import TLS
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 
 /// An accepted connection until its first requests may come: until its header of the PROXY protocol has arrived, and its TLS
 /// handshake is done, as far as the port uses them. A silent client costs a socket and nothing else.

@@ -1,8 +1,8 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
+import EtcdTLS
 import Glibc
-import Platform
-import TLS
 
 /// A client whose TLS handshake begins.
 struct AcceptedClient {

@@ -1,7 +1,7 @@
-import Base
-import Event
-import Platform
-import TLS
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
+import EtcdTLS
 
 /// The part of a thread for handshakes that runs on it.
 final class HandshakeWorker {

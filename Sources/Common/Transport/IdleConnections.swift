@@ -1,5 +1,5 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
 
 /// Connections to other members between two calls, so that short requests (lease renewals, probes, messages while no stream is open)
 /// do not cost a handshake each.

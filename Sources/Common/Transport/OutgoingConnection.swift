@@ -1,8 +1,8 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 import Glibc
-import HTTP
-import TLS
 
 /// Receives the events of an outgoing connection. All but `outgoingClosed` come from its flush, never from inside its own work.
 package protocol OutgoingConnectionOwner: AnyObject {
@@ -134,7 +134,7 @@ package final class OutgoingConnection {
   /// The server has not taken all bytes yet.
   package var hasOutput: Bool { http?.output.isEmpty == false || session?.output.isEmpty == false }
 
-  package func open(_ request: Request, _ handler: any CallHandler) -> HTTP.Call? {
+  package func open(_ request: Request, _ handler: any CallHandler) -> EtcdHTTP.Call? {
     isReady ? http?.open(request, handler) : nil
   }
 

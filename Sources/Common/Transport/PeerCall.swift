@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import TLS
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 
 /// Receives the events of a call to another member.
 package protocol PeerCallOwner: AnyObject {
@@ -49,7 +49,7 @@ package final class PeerCall {
   private let request: Request
   private weak var owner: (any PeerCallOwner)?
   private var connection: OutgoingConnection?
-  private var call: HTTP.Call?
+  private var call: EtcdHTTP.Call?
   private var deadline: Timer?
   private var readTimer: Timer?
   package private(set) var isOver = false
@@ -182,23 +182,23 @@ extension PeerCall: OutgoingConnectionOwner {
 }
 
 extension PeerCall: CallHandler {
-  package func callBegan(_ call: HTTP.Call) {
+  package func callBegan(_ call: EtcdHTTP.Call) {
     mayBeStale = false
     hasReply = true
     owner?.peerCallBegan(self, status: call.status, headers: call.headers)
   }
 
-  package func callBody(_ call: HTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+  package func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
     owner?.peerCallBody(self, bytes)
     call.consumed(bytes.count)
   }
 
-  package func callEnded(_ call: HTTP.Call) { end(nil) }
+  package func callEnded(_ call: EtcdHTTP.Call) { end(nil) }
 
-  package func callFailed(_ call: HTTP.Call, _ failure: CallFailure) {
+  package func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {
     // `outgoingClosed` reports what happened to the connection.
     if case .malformed(let text) = failure { end(text) }
   }
 
-  package func callDrained(_ call: HTTP.Call) { owner?.peerCallDrained(self) }
+  package func callDrained(_ call: EtcdHTTP.Call) { owner?.peerCallDrained(self) }
 }

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// A call that collects its reply, up to a limit.
 package final class PeerFetch: PeerCallOwner {

@@ -1,9 +1,9 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
 import Glibc
-import HTTP
-import TLS
 
 /// The listening addresses of a server, what holds for their clients, and how many connections they may have.
 final class Ports {

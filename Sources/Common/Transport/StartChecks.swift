@@ -1,7 +1,7 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// Checks for `--check-config` if a start would fail. Leaves no files behind.
 package enum StartChecks {

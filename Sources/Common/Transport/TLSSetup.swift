@@ -1,6 +1,6 @@
-import Base
-import Config
-import TLS
+import EtcdBase
+import EtcdConfig
+import EtcdTLS
 
 /// The TLS context of the client ports, from the configured files or a generated pair; nil if no URL uses TLS. As etcd 3.4:
 /// embed/etcd.go, configureClientListeners.

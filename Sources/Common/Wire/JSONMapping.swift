@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Encodes a JSON value as a message, by the rules of etcd 3.4's gateway and of proto3's JSON mapping, which later releases follow.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A message with a JSON form. The descriptor is all that a message adds: JSON is made from the encoded message, and the other way
 /// round, so that no message needs JSON code of its own.

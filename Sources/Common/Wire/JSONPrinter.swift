@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Prints encoded messages as JSON, without decoding them to structs. So a stored record reaches a client of the gateway with a
 /// single copy.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An RPC method: its paths in gRPC and in the JSON gateway, and its kind of streaming. A class, because every call keeps its method.
 package final class Method: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Converts a long encoded reply to JSON in pieces of whole fields. Its list of pairs or events may span many pieces.
 package struct ReplyTranscription {

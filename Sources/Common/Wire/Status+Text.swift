@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // The forms of a status in the JSON gateway.
 extension RPCStatus {

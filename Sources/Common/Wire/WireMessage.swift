@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A message with a protobuf form.
 package protocol WireMessage: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A cursor over the bytes of one message. Every read checks the bounds.
 ///

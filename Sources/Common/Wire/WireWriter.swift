@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// A cursor for writing a message into memory of exactly its `encodedSize`.

@@ -8,7 +8,7 @@ struct Generator {
 
   private func messages(of file: ProtoFile) -> String {
     var text = SourceText.header(of: file.name + ".proto")
-    text.line("import Base")
+    text.line("import EtcdBase")
     for item in file.enums {
       text.line()
       EnumEmitter(item: item).emit(into: &text)

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A message from protoc, read by field numbers: wiregen cannot use the code that it generates. The numbers are those of
 /// google/protobuf/compiler/plugin.proto and google/protobuf/descriptor.proto.

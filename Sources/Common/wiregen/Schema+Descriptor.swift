@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Reads what protoc has parsed. The numbers of fields are those of google/protobuf/descriptor.proto. Numbers in a path name the
 // same fields: [4, 2, 2, 0] is the first field (2) of the third message (4).

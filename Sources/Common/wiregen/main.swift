@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 // wiregen: a plugin of protoc. It writes the Swift code for etcd's messages; `make messages` runs it.
 //

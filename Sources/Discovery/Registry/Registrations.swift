@@ -1,6 +1,6 @@
-import Base
-import Config
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdWire
 
 /// The members that have registered themselves under a token in v3 keys. Has no connection.
 ///

@@ -1,9 +1,9 @@
-import Base
-import Client
-import Config
-import Event
-import TLS
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdTLS
+import EtcdWire
 
 /// Finds the first members by a token in v3 keys of another cluster. Blocks its thread, possibly for days.
 ///

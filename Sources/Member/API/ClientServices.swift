@@ -1,12 +1,12 @@
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import Services
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// The gRPC services of a member and the parts that they share. The client port and the peer port each have a dispatcher over
 /// them.

@@ -1,7 +1,7 @@
-import Base
-import Event
-import Interfaces
-import Services
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdServices
 
 /// Repeats a client's request that only the leader can answer, at the next leader too.
 struct LeaderAttempts {

@@ -14,9 +14,9 @@
 // It may import Base, Platform, Wire, Diagnosis, TLS, Storage, V2Tree and Fetch. It never uses the event loop: a member runs it on the three
 // threads of `BackupThreads`, and the tools call it directly.
 
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// Why a backup could not be written or read. The text says what to do.
 package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible {

@@ -1,6 +1,6 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
 
 /// Checks that a member's folder still has the files of its newest state: the newest snapshot and the entries behind it. Blocks its thread.
 ///

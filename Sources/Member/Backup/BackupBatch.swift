@@ -1,5 +1,5 @@
-import Storage
-import Wire
+import EtcdStorage
+import EtcdWire
 
 /// Applied entries on their way to the backup.
 package struct BackupBatch: Sendable {

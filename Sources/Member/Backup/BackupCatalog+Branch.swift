@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 // Where the revisions of a restored cluster continue. Members are restored separately, so each must compute the same result.
 

@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// The histories in a backup location. Chooses one for a restore, or refuses if the choice would be a guess.
 ///

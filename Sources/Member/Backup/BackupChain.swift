@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What one member wrote while it had one data directory. Its entries are numbered through, so it can be restored without the
 /// backups of other members.

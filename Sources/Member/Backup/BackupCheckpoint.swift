@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// A small file in which a member records how far its backups must reach at a point in time:
 ///

@@ -1,7 +1,7 @@
-import Base
-import Platform
-import Storage
-import Wire
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
+import EtcdWire
 
 /// Removes a member's backups that are too old, and merges its files of entries that are older than a snapshot. Blocks its thread.
 ///

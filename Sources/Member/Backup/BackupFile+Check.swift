@@ -1,5 +1,5 @@
-import Storage
-import Wire
+import EtcdStorage
+import EtcdWire
 
 extension BackupFile {
   /// Reads a file of entries. Throws `WALError` or `BackupError` if a byte changed, or if an entry is missing that the name promises.

@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// One file of a backup. Its name says everything that is needed to find a moment:
 ///

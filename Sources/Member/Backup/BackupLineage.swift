@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A timeline and its ancestors, each up to the revision at which the next one branched off.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// A directory, or `s3://BUCKET/PREFIX`.
 package enum BackupLocation: Sendable {

@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// Reads backups while their members still write, merge and remove files.
 package final class BackupReader {

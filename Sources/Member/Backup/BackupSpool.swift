@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// Writes applied entries to files on the member's own disk, from where they are copied to the target. So a target may fail for hours,
 /// and a process may be killed, and nothing is missing.

@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// How the backups of a member stand: the one source of its metrics, its facts for the doctor, its log lines and its events.
 package struct BackupStatus {

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 // Labels and checkpoints are small JSON files of the form `{"KIND": RECORD, "crc": CHECKSUM}`.
 

@@ -1,6 +1,6 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
 
 /// Where backups are kept: a directory or a bucket. Calls block their thread. Paths are relative to the target, with `/` between
 /// their parts.

@@ -1,10 +1,10 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
+import EtcdWire
 import Glibc
-import Platform
-import Storage
 import Synchronization
-import Wire
 
 /// The threads behind a member's backups. One writes applied entries to the member's own disk, so they are safe however slow the target is. One
 /// copies files to the target. One removes and merges old files, which may take minutes and must not delay new ones.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Milliseconds since 1970, as names of files show them: `20261201T030000123Z`. The texts sort by time.
 package struct BackupTime: Hashable, Comparable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // What `backup verify` checks between folders. Folders without an identity may be of different histories, so they are not compared.
 

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The backups of all members for one timeline, or all backups that have no identity.
 package struct BackupTimeline: Sendable {

@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 // What the uploader does besides copying, so that the member reports only what the target really has.
 

@@ -1,6 +1,6 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
 
 /// How the backups of a member stand after a step.
 package struct BackupProgress: Equatable, Sendable {

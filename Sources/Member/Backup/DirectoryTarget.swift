@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdStorage
 import Glibc
-import Storage
 
 /// Backups in a directory, for example on a mounted share.
 package final class DirectoryTarget: BackupTarget {

@@ -1,5 +1,5 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
 import Synchronization
 
 /// Shows another thread for how long a call to the target has made no progress. A share that hangs blocks its caller without an error.

@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// Plans the restore of one moment within one timeline, and plans again when a file turns out to be unusable.
 ///

@@ -1,10 +1,10 @@
-import Base
-import Config
-import Peers
-import Recovery
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdPeers
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // Damage that a start finds in the WAL or in the store, and what `--force-new-cluster` accepts of it.
 

@@ -1,7 +1,7 @@
-import Base
-import Config
-import Discovery
-import StateMachine
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdStateMachine
 
 // Finds the members of a new cluster by a discovery token or by DNS.
 extension Bootstrap {

@@ -1,10 +1,10 @@
-import Base
-import Config
-import Peers
-import Recovery
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdPeers
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// An opened log, and the member and cluster that it belongs to.
 struct OpenedLog {

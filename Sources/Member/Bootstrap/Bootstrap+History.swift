@@ -1,12 +1,12 @@
-import Base
-import Config
-import Diagnosis
-import Event
-import Peers
-import Recovery
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdPeers
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // The identity of the data directory, and the checks that keep an empty one from starting a second history.
 

@@ -1,10 +1,10 @@
-import Base
-import Config
-import Discovery
-import Monitoring
-import Peers
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdMonitoring
+import EtcdPeers
+import EtcdStateMachine
+import EtcdStorage
 
 // The members of a first start: from the settings, from a discovery service, or from the running cluster.
 

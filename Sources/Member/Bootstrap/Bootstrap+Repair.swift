@@ -1,14 +1,14 @@
-import Base
-import CShim
-import Config
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdPeers
+import EtcdRaft
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 import Glibc
-import Peers
-import Raft
-import Recovery
-import StateMachine
-import Storage
-import Wire
 
 // A member whose data is damaged fetches the state of a healthy one. Where it cannot, it ends with the command that replaces it.
 
@@ -241,6 +241,7 @@ extension Bootstrap {
     let found = others.isEmpty ? nil : remoteCluster.members(from: others, timeout: settings.peerDialTimeout)
     let own = Set(settings.advertisePeerURLs.map(\.text))
     let clients = found?.members.filter { own.isDisjoint(with: $0.peerURLs) }.flatMap(\.clientURLs) ?? []
-    return Peers.repairAdvice(name: settings.name, isAlone: cluster?.members.count == 1, clientURLs: clients)
+    return EtcdPeers.repairAdvice(
+      name: settings.name, isAlone: cluster?.members.count == 1, clientURLs: clients)
   }
 }

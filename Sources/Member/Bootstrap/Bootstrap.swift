@@ -1,17 +1,17 @@
-import Base
-import CShim
-import Config
-import Discovery
-import Event
-import Peers
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import TLS
-import V2Tree
-import Wire
+import CEtcdShim
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdEvent
+import EtcdPeers
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTLS
+import EtcdV2Tree
+import EtcdWire
 
 // Bootstrap: opens the data directory, and returns the parts that a member starts with.
 //

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The checksums of one commit, as the store's table `format` has them. Earlier releases ignore the record and leave it unchanged, so it
 /// counts only for the transaction that it names.

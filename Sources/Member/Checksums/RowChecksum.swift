@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The checksums of one row: of its whole record, and of its head. The head is the key with its revisions and its version, which is all that
 /// the key index needs.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// The checksum of every row of a store, in memory and in order of revision. A row takes 16 bytes.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Order-independent sums over the whole content of a store, or over the changes of one batch.
 package struct StoreChecksums: Equatable, Sendable {

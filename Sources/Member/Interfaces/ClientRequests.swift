@@ -1,6 +1,6 @@
-import Services
-import StateMachine
-import Wire
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Carries out the requests of clients, with their rights: writes go through the log, linearizable reads wait for their read index.
 package protocol ClientRequests: RequestHandling {

@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 /// Changes the members of the cluster and its leader. Each `done` of a membership change gets the new members.
 package protocol ClusterChanges: AnyObject {

@@ -1,5 +1,5 @@
-import Event
-import Platform
+import EtcdEvent
+import EtcdPlatform
 
 /// Brings the results of other threads to the loop. A thread gets a sender, which reaches one receiver and nothing else.
 package final class Completions: Sendable {

@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 /// A LeaseTimeToLiveResponse without its header. It stays encoded: an array of a million keys would stop the loop.
 package struct EncodedLease {

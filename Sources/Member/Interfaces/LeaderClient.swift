@@ -1,5 +1,5 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 
 /// Forwards requests that only the leader can handle, to the leader's peer port.
 package protocol LeaderClient: AnyObject {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Many renewals in one request to the leader, from protocol level 1 on.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// Runs work that takes too long for the loop on a thread, such as sorting and printing very long lists.
 /// One job at a time: however many requests there are, they use one processor at most.

@@ -1,9 +1,9 @@
-import Base
-import Config
-import Event
-import Monitoring
-import Recovery
-import StateMachine
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdMonitoring
+import EtcdRecovery
+import EtcdStateMachine
 
 /// What most parts of a member are made with. A part keeps only the properties that it uses.
 package struct MemberContext {

@@ -1,7 +1,7 @@
-import Base
-import Event
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdStateMachine
+import EtcdWire
 
 // What a leader does with leases, for its own clients and for those of its followers.
 

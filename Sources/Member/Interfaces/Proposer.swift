@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// Carries out the requests that a member makes in its own name: no rights and no quota apply. Each `done` is called exactly once, with
 /// the result or with the reason for the failure.

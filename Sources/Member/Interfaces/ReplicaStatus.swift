@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import Services
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdServices
+import EtcdWire
 
 /// This member's identity and its place in the cluster, as of now.
 package protocol ReplicaStatus: ServerStatus {
@@ -36,7 +36,7 @@ extension ReplicaStatus {
   }
 
   /// As etcd 3.4: api/v3rpc/interceptor.go.
-  package func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? {
+  package func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus? {
     if isStopping { return .stopped }
     if isLearner, !method.isServedByLearner { return .notSupportedForLearner }
     if isWitness, !method.isServedByWitness { return .notSupportedForWitness }
@@ -45,7 +45,7 @@ extension ReplicaStatus {
   }
 }
 
-extension Wire.Method {
+extension EtcdWire.Method {
   /// Of ranges a learner serves the serializable ones; `Requests.read` refuses the others.
   /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner, and interceptor.go.
   fileprivate var isServedByLearner: Bool {

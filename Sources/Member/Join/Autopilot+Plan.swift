@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 // What the autopilot is waiting for, as the doctor, the console and the candidates show it.
 

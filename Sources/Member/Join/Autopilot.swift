@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// Decides the leader's next membership change. Create one for each term, so that a member counts as unreachable only for as long as this
 /// leader, with a quorum, has seen that.

@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 // The bootstrap is a two-phase commit. The candidate with the first name coordinates: it proposes a membership, and each of the others stores it
 // as its pledge. When all have pledged, the coordinator creates its WAL, which is the commit point. The others follow when they see a

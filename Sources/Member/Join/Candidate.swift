@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// Decides what a process without data does: join the cluster that it finds, or bootstrap one if it is certain that there is none.
 package struct Candidate {

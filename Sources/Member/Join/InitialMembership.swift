@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// A cluster ID and the members with which a new data directory starts.
 package struct InitialMembership: Equatable, Sendable, JSONRecord {

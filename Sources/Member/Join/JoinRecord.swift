@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// What a data directory stores for `--join`. The owner makes a change durable before it replies to anybody.
 package struct JoinRecord: Equatable, Sendable, JSONRecord {

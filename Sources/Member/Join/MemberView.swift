@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// What a running member concludes from the survey about the other members of its cluster.
 package struct MemberView {

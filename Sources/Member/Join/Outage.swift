@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// Recognizes a lost quorum. Only an operator may repair it, because the missing members may have writes that the others lack.
 package struct Outage {

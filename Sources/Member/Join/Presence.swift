@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// What a process with `--join` reports about itself on its peer port.
 package struct Presence: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decides whether a freshly restored single member may start. It is its own quorum, so it would accept writes beside any other cluster
 /// under the same name. Two such processes both listen before they ask, so at least one of them sees the other.

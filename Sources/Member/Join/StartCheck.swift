@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// Decides whether a process with data may take part in Raft. It may not if its member was removed, or if another process runs on a clone of
 /// its volume. Once it has seen the leader of another history, it also waits until its own history has a leader. Otherwise it starts,

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Tracks the addresses that a process polls, and the last reply from each.
 ///

@@ -1,12 +1,12 @@
-import Base
-import Config
-import Diagnosis
-import Interfaces
-import Join
-import Raft
-import Replica
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdInterfaces
+import EtcdJoin
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
 
 /// Feeds the `Autopilot` with what Raft shows, and proposes its changes one at a time.
 ///

@@ -1,9 +1,9 @@
-import Backup
-import Base
-import Config
-import Diagnosis
-import Platform
-import Storage
+import EtcdBackup
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdPlatform
+import EtcdStorage
 
 /// Checks whether `--backup-dir` holds a history. If it does, empty members are more likely a cluster that has lost its volumes than a new one.
 final class BackupVeto {

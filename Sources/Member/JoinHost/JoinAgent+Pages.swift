@@ -1,16 +1,16 @@
-import Base
-import Config
-import Diagnosis
-import Event
-import HTTP
-import Interfaces
-import Join
-import Peers
-import Recovery
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdJoin
+import EtcdPeers
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 // What operators see and change: `/cluster` on the client port, and the findings of the doctor.
 

@@ -1,17 +1,17 @@
-import Base
-import Config
-import Diagnosis
-import Event
-import Interfaces
-import Join
-import Monitoring
-import Peers
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Telemetry
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInterfaces
+import EtcdJoin
+import EtcdMonitoring
+import EtcdPeers
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdTransport
 
 /// The part of a running member that takes part in `--join`. It follows the addresses of its peers, stores the cluster size, and runs the
 /// autopilot while the member leads.

@@ -1,7 +1,7 @@
-import Base
-import Config
-import Platform
-import TLS
+import EtcdBase
+import EtcdConfig
+import EtcdPlatform
+import EtcdTLS
 
 /// Signs the requests and replies of `/join`, so that only processes that were configured for one cluster find each other.
 ///

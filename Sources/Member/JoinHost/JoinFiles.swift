@@ -1,10 +1,10 @@
-import Base
-import Bootstrap
-import Diagnosis
-import Join
-import Recovery
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdBootstrap
+import EtcdDiagnosis
+import EtcdJoin
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
 
 /// `member/join`, which holds the `JoinRecord`, and the directories `removed.TIME` with data that was set aside.
 package struct JoinFiles {

@@ -1,6 +1,6 @@
+import EtcdPlatform
+import EtcdTelemetry
 import Glibc
-import Platform
-import Telemetry
 
 // JoinHost: carries out the decisions of `Join` with sockets, files and the replica.
 //

@@ -1,13 +1,13 @@
-import Base
-import Config
-import Event
-import HTTP
-import Join
-import Peers
-import Recovery
-import Storage
-import Telemetry
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdJoin
+import EtcdPeers
+import EtcdRecovery
+import EtcdStorage
+import EtcdTelemetry
+import EtcdTransport
 
 /// A process with `--join` that is not running as a member: it has no data, or has not checked yet that it may start with its data.
 final class Lobby {

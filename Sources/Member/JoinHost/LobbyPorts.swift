@@ -1,10 +1,10 @@
-import Base
-import Config
-import Event
-import HTTP
-import TLS
-import Telemetry
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
+import EtcdTelemetry
+import EtcdTransport
 
 /// The listeners of the lobby. They are those of a member, which inherits the sockets.
 final class LobbyPorts {

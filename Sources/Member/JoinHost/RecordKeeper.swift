@@ -1,12 +1,12 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Join
-import Monitoring
-import Peers
-import Platform
-import Storage
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdJoin
+import EtcdMonitoring
+import EtcdPeers
+import EtcdPlatform
+import EtcdStorage
 
 /// Saves a running member's `JoinRecord` on the journal thread, so that a stalled disk does not block the event loop.
 final class RecordKeeper {

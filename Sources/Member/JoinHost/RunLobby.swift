@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdPeers
+import EtcdStorage
+import EtcdTelemetry
+import EtcdTransport
 import Glibc
-import Peers
-import Storage
-import Telemetry
-import Transport
 
 /// Runs a proxy with these settings. `companion` is called with its loop before it starts.
 package typealias ProxyRunner = (Settings, _ companion: (EventLoop) throws -> Void) -> ProgramEnd

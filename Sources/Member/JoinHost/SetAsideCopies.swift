@@ -1,8 +1,8 @@
-import Base
-import Event
-import Monitoring
-import Platform
-import Storage
+import EtcdBase
+import EtcdEvent
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdStorage
 
 /// Lists the data that a running member has set aside. It reads on the journal thread, so that a stalled disk does not block the event loop.
 final class SetAsideCopies {

@@ -1,14 +1,14 @@
-import Base
-import Config
-import Diagnosis
-import Discovery
-import Event
-import HTTP
-import Join
-import Platform
-import TLS
-import Telemetry
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdDiscovery
+import EtcdEvent
+import EtcdHTTP
+import EtcdJoin
+import EtcdPlatform
+import EtcdTLS
+import EtcdTelemetry
+import EtcdTransport
 
 /// Carries out a `Survey`: resolves the name, polls `/join` at each address, and serves that endpoint to the others.
 final class Surveyor {

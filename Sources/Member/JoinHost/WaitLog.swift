@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Logs what a process is waiting for: when a reason has held for a moment, and then as a reminder.
 struct WaitLog {

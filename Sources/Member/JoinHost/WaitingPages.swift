@@ -1,8 +1,8 @@
-import Base
-import HTTP
-import Join
-import Telemetry
-import Transport
+import EtcdBase
+import EtcdHTTP
+import EtcdJoin
+import EtcdTelemetry
+import EtcdTransport
 
 /// The client and metrics ports of a process that waits: it is live, it is not ready, and it says why.
 ///

@@ -1,9 +1,9 @@
-import Base
-import HTTP
-import Interfaces
-import Peers
-import StateMachine
-import Transport
+import EtcdBase
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdPeers
+import EtcdStateMachine
+import EtcdTransport
 
 /// Replies with a page of every member: this one's own, and those that the others serve on their peer ports.
 final class ClusterPages {

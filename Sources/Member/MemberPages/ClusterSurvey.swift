@@ -1,11 +1,11 @@
-import Base
-import Config
-import Diagnosis
-import Event
-import Interfaces
-import Peers
-import StateMachine
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInterfaces
+import EtcdPeers
+import EtcdStateMachine
+import EtcdTransport
 
 /// Asks the other members for their facts, over the peer port.
 ///

@@ -1,11 +1,11 @@
-import API
-import Base
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import StateMachine
-import Telemetry
+import EtcdAPI
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdTelemetry
 
 /// What the console asks about keys and leases, and no call of the API tells. Keys are written in Base64, and leases as decimal strings.
 struct ConsoleKeyPages {

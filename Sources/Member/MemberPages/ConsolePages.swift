@@ -1,13 +1,13 @@
-import API
-import Base
-import Console
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import StateMachine
-import Telemetry
+import EtcdAPI
+import EtcdBase
+import EtcdConsole
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdStateMachine
+import EtcdTelemetry
 
 /// The console at `/`, and what it shows besides the replies of the API: `/console/activity`, `/console/load`, `/console/space`, and
 /// the pages of `ConsoleKeyPages`.

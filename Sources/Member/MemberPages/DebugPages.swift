@@ -1,15 +1,15 @@
-import API
-import Base
-import CShim
-import HTTP
-import Platform
-import Raft
-import Replica
-import Services
-import StateMachine
-import Telemetry
-import Watchers
-import Wire
+import CEtcdShim
+import EtcdAPI
+import EtcdBase
+import EtcdHTTP
+import EtcdPlatform
+import EtcdRaft
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWatchers
+import EtcdWire
 
 /// `/debug/vars`, and with `--debug` `/debug/requests` and `/debug/events`.
 struct DebugPages {
@@ -43,7 +43,7 @@ struct DebugPages {
   /// Go lists traces of single requests. There are none here, so the page counts open requests by method.
   func requests(_ request: PageRequest) {
     var text = "Requests that are open, by method (and those that have ended):\n\n"
-    for (method, line) in zip(Wire.Method.all, calls.lines) where line.started > 0 {
+    for (method, line) in zip(EtcdWire.Method.all, calls.lines) where line.started > 0 {
       let ended = line.handled.reduce(0, +)
       text += "\(method.service)/\(method.name) \(line.started &- ended) (\(ended))\n"
     }

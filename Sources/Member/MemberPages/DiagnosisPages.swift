@@ -1,8 +1,8 @@
-import API
-import Base
-import Diagnosis
-import HTTP
-import Telemetry
+import EtcdAPI
+import EtcdBase
+import EtcdDiagnosis
+import EtcdHTTP
+import EtcdTelemetry
 
 /// `/diagnosis`, what this member says about itself, and `/diagnosis/cluster`, what all say and what is wrong. Etcd has no such pages.
 /// While authentication is on they need root, as most maintenance calls do: they name files and settings.

@@ -1,14 +1,14 @@
-import API
-import Base
-import Diagnosis
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import StateMachine
-import Telemetry
-import Transport
+import EtcdAPI
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdTransport
 
 /// `/diagnosis/events` and `/diagnosis/revision`, and the pages of the peer port by which members complete each other's journals.
 final class EventPages {

@@ -1,11 +1,11 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import StateMachine
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWire
 
 /// `/health`, `/livez` and `/readyz`.
 final class HealthPages {

@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Telemetry
+import EtcdBase
+import EtcdHTTP
+import EtcdTelemetry
 
 /// `PUT /config/local/log` sets the log level until the next start.
 /// As etcd 3.4: etcdserver/api/etcdhttp/base.go, logHandleFunc, which changes only the log in capnslog's format.

@@ -1,18 +1,18 @@
-import API
-import Base
-import Config
-import Diagnosis
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import Peers
-import Recovery
-import Replica
-import StateMachine
-import Telemetry
-import Transport
-import Wire
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdTransport
+import EtcdWire
 
 // MemberPages: the HTTP pages of a member: health, metrics, version, diagnosis, the console.
 //

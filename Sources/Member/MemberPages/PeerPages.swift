@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import StateMachine
-import Telemetry
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 
 /// `/members` and `/raft/probing` of the peer port.
 struct PeerPages {

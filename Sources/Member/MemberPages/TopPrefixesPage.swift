@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import Monitoring
-import Telemetry
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMonitoring
+import EtcdTelemetry
 
 /// `/debug/top`, with `--enable-pprof` or `--debug`: the key prefixes that cost this member most. Etcd has no such page.
 struct TopPrefixesPage {

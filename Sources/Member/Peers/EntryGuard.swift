@@ -1,9 +1,9 @@
-import Base
-import Monitoring
-import Raft
-import Replica
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdMonitoring
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
 
 /// Keeps entries from members that would end at them. `OwnRequests` refuses this member's own proposals; this covers the proposals of other
 /// members, and entries that were written before a member joined or was upgraded.

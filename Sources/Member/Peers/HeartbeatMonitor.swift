@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Detects that this leader sends its heartbeats late. A slow loop or disk can cost it the leadership.
 /// As etcd 3.4: pkg/contention/contention.go, and etcdserver/raft.go, processMessages.

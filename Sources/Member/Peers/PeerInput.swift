@@ -1,14 +1,14 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// Gives the replica what comes from the other members: their messages, and the events of the links to them.
 package final class PeerInput {

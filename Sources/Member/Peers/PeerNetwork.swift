@@ -1,14 +1,14 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Raft
-import Replica
-import StateMachine
-import TLS
-import Transport
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdTLS
+import EtcdTransport
+import EtcdWire
 
 /// The traffic with the other members: sends Raft's messages, and keeps a link to each member.
 package final class PeerNetwork {

@@ -1,6 +1,6 @@
-import Base
-import Monitoring
-import V2Tree
+import EtcdBase
+import EtcdMonitoring
+import EtcdV2Tree
 
 /// Decides what a member logs while it knows no leader: once which voters are missing, then at growing distances how long it
 /// has lasted, and at the end how long it took.

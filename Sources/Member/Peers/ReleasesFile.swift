@@ -1,7 +1,7 @@
-import Base
-import Platform
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStateMachine
+import EtcdStorage
 
 /// `member/releases`: what each peer told last, so that a restarted member knows it of peers that are down.
 ///

@@ -1,4 +1,4 @@
-import Diagnosis
+import EtcdDiagnosis
 
 /// Tells the operator of a member that has lost its data how to go on.
 ///

@@ -1,6 +1,6 @@
-import Config
-import StateMachine
-import Storage
+import EtcdConfig
+import EtcdStateMachine
+import EtcdStorage
 
 extension Settings {
   package var directory: DataDirectory { DataDirectory(dataDirectory, wal: walDirectory, isWitness: isWitness) }

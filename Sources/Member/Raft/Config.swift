@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension Node {
   /// Settings of a node. The defaults are etcd's.

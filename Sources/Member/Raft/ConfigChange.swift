@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// A membership change that the rules forbid. The texts are etcd's.
 package struct ConfigChangeError: Error, Equatable, CustomStringConvertible {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// On a witness: keeps the rule of `Node+Witness` for a leader that does not know it, such as one of Go's.
 ///

@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 // Texts for logs, exactly as Go's raft writes them (raft/util.go and the formatting of Go values), so
 // that its scripts and an operator's searches keep working.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The append messages sent to one member and not acknowledged yet, by the index of each one's last entry.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Checks the rules of the Raft paper on one node.
 ///

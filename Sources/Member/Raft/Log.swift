@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The log as the node sees it: the durable part in the store, the rest in memory, and how far it is
 /// committed and applied.

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Why a log store cannot return an entry or a snapshot.
 package enum LogStoreError: Error, Equatable, CustomStringConvertible {

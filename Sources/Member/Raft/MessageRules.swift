@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // Checks of messages from other members. Raft relies on these rules, and any client of the peer port can break them.
 

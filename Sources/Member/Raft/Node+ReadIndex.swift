@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Reads that wait for a quorum to confirm the leader, oldest first.
 struct PendingReads {

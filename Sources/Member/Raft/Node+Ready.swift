@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// The writes in progress, and the messages that wait for them.
 struct Writes {

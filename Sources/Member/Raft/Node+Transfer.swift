@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 extension Node {
   /// Requests that `peer` becomes leader. Followers forward the request. There is no error: the transfer failed if

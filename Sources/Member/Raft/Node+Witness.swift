@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // A witness is a voter that keeps no data and never leads. Safety needs no rule for it: it votes and acknowledges as any follower.
 //

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The Raft algorithm for one member, as a value. Methods take events, and `ready()` returns the effects.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The role of a member in its term.
 package enum Role: Equatable, Sendable {

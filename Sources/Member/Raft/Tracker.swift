@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// Voters, learners, and the state of a membership change.
 ///

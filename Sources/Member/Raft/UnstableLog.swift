@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The end of the log that is not durable yet, and a received snapshot that is not.
 ///

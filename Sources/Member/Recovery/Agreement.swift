@@ -1,5 +1,5 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 
 /// What the members' hashes of the same state say about this member's copy.
 package enum Agreement: Equatable, Sendable {

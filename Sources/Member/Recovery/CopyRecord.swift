@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What a data directory records about itself, in `member/snap/history`.
 package struct CopyRecord: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What a member tells its peers about its copy: in a header of every link, and at `/history` on the peer port.
 package struct CopyStatement: Equatable, Sendable {

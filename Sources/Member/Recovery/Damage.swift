@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Why a member needs the state of another one.
 package struct Damage: Equatable, Sendable {

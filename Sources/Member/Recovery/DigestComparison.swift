@@ -1,5 +1,5 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 
 /// Compares a member's newest digest with those of the others, in rounds. The owner asks the questions and reports the answers.
 package final class DigestComparison {

@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// Disaster recovery after the majority is lost: makes a one-member cluster from one member's data.
 ///

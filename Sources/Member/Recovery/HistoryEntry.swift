@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The log entry by which a cluster agrees on its history. The first one in the log wins.
 ///

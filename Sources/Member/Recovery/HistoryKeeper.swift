@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 /// Tracks which history a running member belongs to, and keeps it from mixing with members of another one.
 ///

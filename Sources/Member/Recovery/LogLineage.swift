@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// The index and term of one log entry.
 package struct LogPoint: Hashable, Sendable {

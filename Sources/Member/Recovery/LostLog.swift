@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// When a member that has lost its log may take part again, under its old ID, from another member's snapshot.
 ///

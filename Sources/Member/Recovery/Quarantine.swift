@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// Keeps the files that a repair or a leader's snapshot replaces, under dated names, with a note that says how to get the data back.
 ///

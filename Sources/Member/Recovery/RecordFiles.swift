@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// The two files that hold a member's `CopyRecord`: one beside the store, and a copy beside the WAL.
 ///

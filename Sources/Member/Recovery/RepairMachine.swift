@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // Decides, step by step, whether and from whom a stopped member takes the state that replaces its own.
 //

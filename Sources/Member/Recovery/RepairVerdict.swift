@@ -1,5 +1,5 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 
 /// What a member does after comparing hashes with the others.
 ///

@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 extension StateMachine {
   /// A hash of the current v3 keys, leases and users, whichever tool has restored them. It reads every value. Nil if one is damaged.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The time by which a leader judges leases. It falls behind the real time while renewals may be waiting for this member, so that no
 /// lease expires because its renewal could not be processed. It never runs backwards: a revocation may be under way.

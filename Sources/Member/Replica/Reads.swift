@@ -1,5 +1,5 @@
-import Base
-import Raft
+import EtcdBase
+import EtcdRaft
 
 /// Linearizable reads that wait for their index.
 ///

@@ -1,8 +1,8 @@
-import Base
-import Raft
-import Recovery
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdWire
 
 // Applies committed entries, and does what follows: changes of members, leases, snapshots.
 

@@ -1,6 +1,6 @@
-import Base
-import Raft
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdWire
 
 // Proposed changes of members. They are rare, and must not fail because others are under way, or because the leader changes.
 

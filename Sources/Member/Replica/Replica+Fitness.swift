@@ -1,8 +1,8 @@
-import Base
-import Raft
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // Finds out whether this member is fit (see `Impairment`), and keeps an unfit one from harming its clients.
 //
@@ -179,7 +179,7 @@ extension Replica {
   package var failureTolerance: Int? {
     guard isLeader else { return nil }
     let voters = voterFitness
-    return Base.failureTolerance(
+    return EtcdBase.failureTolerance(
       voters: voters.count, fit: voters.count(where: \.isFit),
       fitWithData: voters.count { $0.isFit && $0.id.rawValue != node.witness })
   }

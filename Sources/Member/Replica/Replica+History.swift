@@ -1,7 +1,7 @@
-import Base
-import Raft
-import Recovery
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdRecovery
+import EtcdWire
 
 // The history that this member belongs to: `HistoryKeeper` decides, and the log carries the decision.
 

@@ -1,7 +1,7 @@
-import Base
-import Raft
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdWire
 
 // Proposals: the way of requests into the log.
 

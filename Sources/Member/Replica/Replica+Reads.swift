@@ -1,6 +1,6 @@
-import Base
-import Raft
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdWire
 
 // Linearizable reads: everything that is committed when a read comes must be applied here before it is served.
 

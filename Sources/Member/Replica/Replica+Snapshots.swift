@@ -1,10 +1,10 @@
-import Base
-import Raft
-import Recovery
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 // Raft snapshots: own ones, so that older log can be removed; those for members that are too far behind; and received ones.
 

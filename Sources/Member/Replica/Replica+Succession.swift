@@ -1,7 +1,7 @@
-import Base
-import Raft
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdWire
 
 // A leader hands over by itself for two reasons: it is unfit, or another member has a higher `--leader-priority`.
 

@@ -1,5 +1,5 @@
-import Base
-import Raft
+import EtcdBase
+import EtcdRaft
 
 // Leadership transfer.
 // As etcd 3.4: etcdserver/server.go, MoveLeader.

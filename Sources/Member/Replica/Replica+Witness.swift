@@ -1,8 +1,8 @@
-import Base
-import Raft
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // The witness: what a leader sends to it, and what it keeps. `Node+Witness` decides when.
 

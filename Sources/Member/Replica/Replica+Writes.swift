@@ -1,8 +1,8 @@
-import Base
-import Raft
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // Writes to the log, and work that waits until something is durable or applied.
 

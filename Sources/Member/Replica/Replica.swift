@@ -1,10 +1,10 @@
-import Base
-import Raft
-import Recovery
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 // Replica: one member's copy of the replicated state, without I/O.
 //

@@ -1,8 +1,8 @@
-import Base
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// Waits for a result of the replica: a client's call, or a part of the member itself.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Numbers for requests, unique in the cluster and across restarts: 16 bits of the member, then 48 bits that begin with
 /// the time of the start. As etcd 3.4: pkg/idutil/id.go.

@@ -1,21 +1,21 @@
-import API
-import Backup
-import Base
-import Config
-import Diagnosis
-import Event
-import Interfaces
-import JoinHost
-import Monitoring
-import Peers
-import Raft
-import Recovery
-import Replica
-import Services
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import EtcdAPI
+import EtcdBackup
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInterfaces
+import EtcdJoinHost
+import EtcdMonitoring
+import EtcdPeers
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 // What the pages show of this member.
 

@@ -1,9 +1,9 @@
-import Base
-import Config
-import Event
-import Replica
-import Transport
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdReplica
+import EtcdTransport
+import EtcdWire
 
 // A leader transfers its leadership before it ends.
 // As etcd 3.4: etcdserver/server.go, TransferLeadership.

@@ -1,20 +1,20 @@
-import API
-import Base
-import Config
-import Event
-import Interfaces
-import JoinHost
-import Monitoring
-import Peers
-import Recovery
-import Replica
-import Services
-import StateMachine
-import Storage
-import Transport
-import V2Tree
-import Watchers
-import Wire
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdJoinHost
+import EtcdMonitoring
+import EtcdPeers
+import EtcdRecovery
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTransport
+import EtcdV2Tree
+import EtcdWatchers
+import EtcdWire
 
 // One turn of the loop: requests that gathered are proposed, written, applied and replied to together.
 

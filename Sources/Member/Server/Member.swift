@@ -1,24 +1,24 @@
-import API
-import Backup
-import Base
-import Bootstrap
-import Config
-import Event
-import Interfaces
-import JoinHost
-import MemberPages
-import Monitoring
-import Peers
-import Raft
-import Recovery
-import Replica
-import Services
-import StateMachine
-import Storage
-import TLS
-import Telemetry
-import Transport
-import Wire
+import EtcdAPI
+import EtcdBackup
+import EtcdBase
+import EtcdBootstrap
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdJoinHost
+import EtcdMemberPages
+import EtcdMonitoring
+import EtcdPeers
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTLS
+import EtcdTelemetry
+import EtcdTransport
+import EtcdWire
 
 /// One running member: connects the replica, the ports, the links to other members and the housekeeping.
 /// Everything in it runs on the loop's thread.

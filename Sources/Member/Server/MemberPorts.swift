@@ -1,12 +1,12 @@
-import API
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import Services
-import TLS
-import Transport
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdServices
+import EtcdTLS
+import EtcdTransport
 
 /// The listeners of a member: for clients, for metrics and for other members.
 final class MemberPorts {

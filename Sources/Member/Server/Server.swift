@@ -1,18 +1,18 @@
-import API
-import Backup
-import Base
-import Bootstrap
-import CShim
-import Config
-import Discovery
-import Event
+import CEtcdShim
+import EtcdAPI
+import EtcdBackup
+import EtcdBase
+import EtcdBootstrap
+import EtcdConfig
+import EtcdDiscovery
+import EtcdEvent
+import EtcdJoinHost
+import EtcdPeers
+import EtcdRecovery
+import EtcdStorage
+import EtcdTelemetry
+import EtcdTransport
 import Glibc
-import JoinHost
-import Peers
-import Recovery
-import Storage
-import Telemetry
-import Transport
 
 // Server: assembles a member from the other modules, drives its turns, and keeps house.
 //

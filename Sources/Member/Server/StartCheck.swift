@@ -1,11 +1,11 @@
-import API
-import Base
-import Bootstrap
-import Config
-import JoinHost
-import Peers
-import Storage
-import Transport
+import EtcdAPI
+import EtcdBase
+import EtcdBootstrap
+import EtcdConfig
+import EtcdJoinHost
+import EtcdPeers
+import EtcdStorage
+import EtcdTransport
 
 /// The reasons why a member would refuse to start, one sentence each; empty if it would start. For `--check-config`: it leaves
 /// no files, opens no port and does not read the data directory.

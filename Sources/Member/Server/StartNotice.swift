@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 // Logs the settings at a start. Tools read these lines, so texts and field names are etcd's.
 

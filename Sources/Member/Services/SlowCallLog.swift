@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import Transport
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTransport
+import EtcdWire
 
 /// Warns of unary calls that take longer than `--warning-unary-request-duration`.
 ///

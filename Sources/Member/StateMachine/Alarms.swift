@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// The alarms of the cluster: which member raised which. Replicated; kept in the bucket `alarm`, whose keys are encoded
 /// AlarmMembers and whose values are empty. As etcd 3.4: etcdserver/api/v3alarm/alarms.go.

@@ -1,5 +1,5 @@
-import V2Tree
-import Wire
+import EtcdV2Tree
+import EtcdWire
 
 /// The result of applying one entry, for its proposer.
 package enum ApplyResult: Sendable {

@@ -1,4 +1,4 @@
-import Storage
+import EtcdStorage
 
 /// The keys and leases of a store that a leader sent, read into memory.
 ///

@@ -1,7 +1,7 @@
-import Base
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// Checks a snapshot of another member before it is installed.
 package enum SnapshotValidator {

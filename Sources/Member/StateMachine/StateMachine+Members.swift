@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // Entries about members and the v2 tree. Both are stored in raft snapshots, not in the backend, so these entries are
 // applied again after every start. As etcd 3.4: etcdserver/apply_v2.go and etcdserver/server.go, applyConfChange.

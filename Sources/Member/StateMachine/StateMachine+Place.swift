@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 // Rows of `meta` beside the consistent index: its term, and the members at that place of the log. Etcd 3.5 and 3.6 expect them. A store
 // without a term counts as one of 3.4, and 3.6 does not upgrade that. As etcd 3.5: etcdserver/cindex and membership/confstate.go.

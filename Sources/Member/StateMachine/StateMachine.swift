@@ -1,8 +1,8 @@
-import Base
-import Storage
-import V2Tree
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWatchers
+import EtcdWire
 
 // StateMachine: the replicated state, and how entries change it.
 //

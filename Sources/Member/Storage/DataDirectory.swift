@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// The paths of a member's files: `DATA/member/wal`, `DATA/member/snap`. A proxy has `DATA/proxy`.

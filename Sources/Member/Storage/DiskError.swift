@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// A failed file operation: what was tried, the path, and the system's reason.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// `member/snap/history`: the identity of a data directory and of the history in it, as JSON.
 ///

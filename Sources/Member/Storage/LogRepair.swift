@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// What an undamaged log holds of the committed history.
 package struct IntactLog: Sendable {

@@ -1,6 +1,6 @@
-import Base
-import CShim
-import Wire
+import CEtcdShim
+import EtcdBase
+import EtcdWire
 
 /// Work for the thread that owns the log.
 package enum DiskTask: Sendable {

@@ -1,4 +1,4 @@
-import CShim
+import CEtcdShim
 import Glibc
 
 /// The real file system. It has no state, so any number of threads may share it.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An error of the v2 API: code, cause and the store's index. As etcd 3.4: etcdserver/api/v2error/error.go.
 package struct V2Error: Error, Sendable, Equatable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What happened to a node, in the words of the API.
 package enum V2Action: String, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The fields of a request to the v2 API, from its query or a form body.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The last events of the v2 store, for late watchers. As etcd 3.4: v2store/event_history.go.
 struct V2History: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The v2 store at one time, as `.snap` files hold it. Go's members and ours load each other's. As etcd 3.4:
 /// store.Save. Keys are sorted. The statistics are this member's.

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// A request to `/v2/keys`, parsed from its method, path and form. As etcd 3.4: v2http/client.go, parseKeyRequest.
 package struct V2KeyRequest: Sendable {

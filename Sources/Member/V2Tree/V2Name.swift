@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Text that compares byte for byte. To Go, "é" as one scalar and as two are different keys. To `String` they are
 /// equal, and members would diverge.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A file or directory of the v2 tree. As etcd 3.4: v2store/node.go.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Paths of the v2 tree, handled bytewise as Go's package `path` does.
 package enum V2Path {

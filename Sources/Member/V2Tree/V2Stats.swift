@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Counters of the v2 store, with the names of `/v2/stats/store`. Each member counts for itself.
 package struct V2Stats: Sendable, Equatable {

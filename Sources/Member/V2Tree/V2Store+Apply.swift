@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The result of an applied v2 request.
 package enum V2Outcome: Sendable, Equatable {

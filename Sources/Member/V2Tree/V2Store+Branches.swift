@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // The tree is copied on write, so that a snapshot or a listing costs the loop nothing.
 //

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // A copy of another store: one recursive read, then the events of a recursive watch.
 //

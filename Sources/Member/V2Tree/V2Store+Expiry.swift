@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An entry of the expiry queue.
 final class V2Due: Comparable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Why a snapshot's data is no v2 store.
 package enum V2RecoveryError: Error, Sendable, Equatable {

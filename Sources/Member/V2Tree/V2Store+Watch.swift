@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A watch on a path, for one event or a stream of them.
 struct V2Watcher {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// When a written node expires. As etcd 3.4: v2store/store.go, TTLOptionSet.
 package struct V2Lifetime: Sendable {

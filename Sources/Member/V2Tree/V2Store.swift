@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The tree of the v2 API: files and directories with TTLs, a history of events, and watchers.
 ///

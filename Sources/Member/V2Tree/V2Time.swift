@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Times of the v2 store: nanoseconds since 1970, written as Go writes time.Time in JSON (RFC 3339, nanoseconds).
 package enum V2Time {

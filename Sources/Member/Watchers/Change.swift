@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// One change of one key, as a write transaction made it and watchers receive it.
 package struct Change: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The changes that are not compacted yet. Watchers that are behind are served from it.
 package protocol ChangeHistory {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Watchers that are behind and share one scan of the history.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// One message of a watch response: the whole of it, or a fragment.
 package struct WatchMessage: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// One event as a field of an etcdserverpb.WatchResponse, encoded directly from the stored records.
 struct WatchEvent {

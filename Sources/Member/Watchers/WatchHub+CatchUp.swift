@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension WatchHub {
   /// True while a watcher is behind and can receive events, or watchers of closed streams remain. Then call `catchUp`

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension WatchHub {
   /// A client requested the progress of its stream. If all its watchers are synced, the reply (watch id -1) comes at

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension WatchHub {
   /// Delivers the changes of one write transaction to synced watchers. Call it once for each, in order.

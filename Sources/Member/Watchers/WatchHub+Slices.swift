@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // One slice of the history for a batch: its events are found for each cohort, and then given to each member.
 

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// All watchers and their positions.
 ///

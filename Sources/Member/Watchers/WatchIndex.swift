@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Finds the watchers of a key: a hash table for single keys and an interval tree for ranges.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The watch stream of a client: an index into the hub's streams, reused after the stream is closed.
 package struct StreamID: Hashable, Sendable {

@@ -1,8 +1,8 @@
-import Config
-import Proxy
-import Server
-import Storage
-import Transport
+import EtcdConfig
+import EtcdProxy
+import EtcdServer
+import EtcdStorage
+import EtcdTransport
 
 /// Prints on standard error every reason why a start with these settings would fail. Returns true if there is one.
 func reportObstacles(_ settings: Settings) -> Bool {

@@ -1,6 +1,6 @@
-import Base
-import Config
-import Telemetry
+import EtcdBase
+import EtcdConfig
+import EtcdTelemetry
 
 /// Opens the log and writes the notes from before it existed.
 func openLog(_ settings: Settings, notes: [ConfigNote]) throws(LogSinkFailure) -> Log {

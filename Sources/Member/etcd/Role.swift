@@ -1,10 +1,10 @@
-import Base
-import Config
-import JoinHost
-import Proxy
-import Server
-import Storage
-import Telemetry
+import EtcdBase
+import EtcdConfig
+import EtcdJoinHost
+import EtcdProxy
+import EtcdServer
+import EtcdStorage
+import EtcdTelemetry
 
 /// Runs a member or a proxy. The data directory decides; if it is empty, the flags do.
 /// As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.

@@ -1,13 +1,13 @@
-import Base
-import Config
-import Discovery
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdEvent
+import EtcdJoinHost
+import EtcdPlatform
+import EtcdProxy
+import EtcdTCPGateway
+import EtcdTelemetry
 import Glibc
-import JoinHost
-import Platform
-import Proxy
-import TCPGateway
-import Telemetry
 
 // The program `etcd`: reads the settings, then runs a member, a proxy or a small command. Only this file gets random
 // numbers from the system, and only this file ends the process.

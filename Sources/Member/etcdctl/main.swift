@@ -1,9 +1,9 @@
-import CLI
-import Config
+import EtcdCLI
+import EtcdConfig
+import EtcdPlatform
+import EtcdV2Commands
+import EtcdV3Commands
 import Glibc
-import Platform
-import V2Commands
-import V3Commands
 
 switch ProcessEnvironment["ETCDCTL_API"] ?? "" {
 case "", "3": exit(CommandLineRun.run(Argument.ofThisProcess(), root: CommandTable.root))

@@ -1,6 +1,6 @@
-import CLI
-import Config
+import EtcdCLI
+import EtcdConfig
+import EtcdOfflineCommands
 import Glibc
-import OfflineCommands
 
 exit(CommandLineRun.run(Argument.ofThisProcess(), root: UtilityTable.root))

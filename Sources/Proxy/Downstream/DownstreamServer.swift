@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import Transport
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTransport
 
 /// The ports on which a proxy serves its clients and its own pages.
 package final class DownstreamServer {

@@ -1,6 +1,6 @@
-import Base
-import Event
-import Telemetry
+import EtcdBase
+import EtcdEvent
+import EtcdTelemetry
 
 /// The page `/metrics` of a proxy. Each of its parts adds its own metrics.
 package final class MetricsPage {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Adds up the metrics of a proxy's threads. Each has a page of its own, in Prometheus' text form.
 enum MetricsSum {

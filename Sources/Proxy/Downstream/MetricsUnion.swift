@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Joins two pages in Prometheus' text format. A metric family may appear only once on a page.
 package enum MetricsUnion {

@@ -1,7 +1,7 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdTelemetry
 import Glibc
-import Telemetry
 
 /// A proxy that serves clients until it is told to stop.
 package protocol ProxyProgram: AnyObject {

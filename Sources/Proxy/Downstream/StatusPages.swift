@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Telemetry
+import EtcdBase
+import EtcdHTTP
+import EtcdTelemetry
 
 /// `/metrics`, and where the proxy has them `/health` and `/debug/pprof/`. Other requests go to the next part, or get 404.
 package final class StatusPages: ExchangeHandler {

@@ -1,5 +1,5 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 
 /// The keys that a mirror holds.
 package struct Coverage: Equatable, Sendable {

@@ -1,8 +1,8 @@
-import Base
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 /// A new copy of the mirrored keys, page by page at one revision.
 struct CopyInProgress {

@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 // Following: one watch stream brings every change.
 

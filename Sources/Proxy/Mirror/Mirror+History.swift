@@ -1,8 +1,8 @@
-import Base
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 // The copy belongs to one history. After a restart, a lost watch or a new connection, the cluster may have another one. The mirror then
 // verifies the copy before it confirms a read or opens a watch. The reads of a `Verification` take the place of confirmations, so they share

@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 /// How a read can be answered.
 package enum MirrorAccess: Equatable, Sendable {

@@ -1,8 +1,8 @@
-import Base
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 // Mirror: a copy of a cluster's keys in a proxy, which answers reads and watches itself.
 //

@@ -1,6 +1,6 @@
-import StateMachine
-import Storage
-import Wire
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// What the owner of a `Mirror` has to do.
 package enum MirrorEffect {

@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// What a stored mirror says about itself, in one row of the meta table. A later process uses the store only if it mirrors the
 /// same keys.

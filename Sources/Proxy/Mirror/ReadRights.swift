@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Hears whether a client may read.
 package protocol RightsCaller: AnyObject {

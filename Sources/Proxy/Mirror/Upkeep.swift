@@ -1,8 +1,8 @@
-import Base
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 /// Cuts the mirror's history and writes its rows to disk.
 struct Upkeep {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The watch stream toward a member: gathers its replies into whole revisions.
 ///

@@ -1,6 +1,6 @@
-import Base
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdV2Tree
+import EtcdWire
 
 /// A copy of the cluster's v2 keys in a proxy, which answers reads and watches itself.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What the owner of a `V2Mirror` has to do. All calls are made in the name of a user who does not exist: members answer them only
 /// while the authentication of the v2 API is off.

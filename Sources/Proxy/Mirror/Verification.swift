@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// The keys that changed last in a mirror's copy.
 struct RecentChanges {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Hears what became of a read that waited.
 package protocol MirrorReader: AnyObject {

@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdWire
 
 extension Exchange {
   /// Rewrites the path into its one canonical spelling, with only the escapes that are necessary.
@@ -21,7 +21,9 @@ extension Exchange {
   }
 
   /// The RPC that the request calls, over gRPC or through the JSON gateway; nil for any other request.
-  package var calledMethod: Wire.Method? { isGRPC ? Wire.Method.at(path) : ReadOnlyRules.method(gateway: path) }
+  package var calledMethod: EtcdWire.Method? {
+    isGRPC ? EtcdWire.Method.at(path) : ReadOnlyRules.method(gateway: path)
+  }
 
   /// The request asks to open a WebSocket to the JSON gateway.
   package var opensWebSocket: Bool {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// `--namespace`: adds a prefix to every key in a request, and removes it from the keys in the reply.
 /// As etcd 3.4: clientv3/namespace, kv.go, watch.go, lease.go and util.go; locks and elections follow the same rule here.
@@ -116,13 +116,13 @@ package struct Namespace: Sendable {
 
 extension Namespace {
   /// The changes to the messages of one call; none without a name space, or without keys in them.
-  package func rewriting(of method: Wire.Method) -> Rewriting {
+  package func rewriting(of method: EtcdWire.Method) -> Rewriting {
     if isEmpty { return Rewriting() }
     let keys: Rewriting = keyRewriting(of: method)
     return leases?.rewriting(of: method).around(keys) ?? keys
   }
 
-  private func keyRewriting(of method: Wire.Method) -> Rewriting {
+  private func keyRewriting(of method: EtcdWire.Method) -> Rewriting {
     switch method.path {
     case "/etcdserverpb.KV/Range":
       return Rewriting(RangeRequest.self, RangeResponse.self, { into(&$0) }, { out(&$0) })

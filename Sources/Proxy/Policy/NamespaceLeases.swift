@@ -1,6 +1,6 @@
-import Base
-import TLS
-import Wire
+import EtcdBase
+import EtcdTLS
+import EtcdWire
 
 /// Confines the leases of an isolated namespace.
 ///
@@ -44,7 +44,7 @@ package struct NamespaceLeases: Sendable {
   }
 
   /// What an isolated namespace checks and changes besides the keys.
-  package func rewriting(of method: Wire.Method) -> Rewriting {
+  package func rewriting(of method: EtcdWire.Method) -> Rewriting {
     switch method.path {
     case "/etcdserverpb.KV/Put":
       return .checking(PutRequest.self) { put throws(RPCStatus) in try check(put.lease) }

@@ -1,7 +1,7 @@
-import Base
-import Config
-import HTTP
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdHTTP
+import EtcdWire
 
 /// Decides from `RouteTable` which requests a proxy with a namespace or with leasing may pass to a member.
 package struct NamespaceRules {
@@ -22,7 +22,7 @@ package struct NamespaceRules {
   ///
   /// Without isolation these calls pass, as at Go's proxy. A readonly proxy is meant for less trusted clients, so it never hands out
   /// the keys of other namespaces.
-  package func refusal(of method: Wire.Method) -> RPCStatus? {
+  package func refusal(of method: EtcdWire.Method) -> RPCStatus? {
     guard isIsolated || hasNamespace && isReadOnly else { return nil }
     let scope: RouteTable.Scope = RouteTable.calls[method.path]?.scope ?? .allKeys
     return scope == .allKeys || scope == .cluster && isIsolated ? Self.refusal(method.name) : nil

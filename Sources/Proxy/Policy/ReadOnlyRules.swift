@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdWire
 
 /// Decides from `RouteTable` which requests pass a readonly proxy, and which may be sent to a second member.
 package enum ReadOnlyRules {
@@ -16,7 +16,7 @@ package enum ReadOnlyRules {
 
   /// The readers with one request: only these may be sent twice.
   private static let repeatable: Set<String> = Set(
-    Wire.Method.all.filter { verdict(call: $0.path) == .pass && !$0.kind.streamsRequests }.map(\.path))
+    EtcdWire.Method.all.filter { verdict(call: $0.path) == .pass && !$0.kind.streamsRequests }.map(\.path))
 
   /// A call of gRPC by its path.
   package static func verdict(call path: String) -> Verdict {
@@ -65,15 +65,15 @@ package enum ReadOnlyRules {
     method(gateway: path).map { isSafe(call: $0.path) } ?? false
   }
 
-  package static func method(gateway path: String) -> Wire.Method? {
-    Wire.Method.atGateway(path.hasPrefix("/v3beta/") ? "/v3/" + path.dropFirst("/v3beta/".count) : path)
+  package static func method(gateway path: String) -> EtcdWire.Method? {
+    EtcdWire.Method.atGateway(path.hasPrefix("/v3beta/") ? "/v3/" + path.dropFirst("/v3beta/".count) : path)
   }
 
   // MARK: Requests that may read or write
 
   /// Returns the request encoded anew if it only reads, and nil otherwise. Forwarding those bytes instead of the client's ensures
   /// that a member cannot interpret the request differently.
-  package static func onlyReads(_ method: Wire.Method, _ request: Bytes) throws(RPCStatus)
+  package static func onlyReads(_ method: EtcdWire.Method, _ request: Bytes) throws(RPCStatus)
     -> (any JSONMessage)?
   {
     func decoded<Message: WireMessage>(_ type: Message.Type) throws(RPCStatus) -> Message {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Changes the messages of one call on their way; nil leaves them as they are.
 package struct Rewriting {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What an endpoint reports about the data that it serves. Go etcd and earlier releases report only the cluster ID.
 package struct ClusterIdentity: Hashable, Sendable {

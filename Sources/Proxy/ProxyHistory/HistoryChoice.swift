@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decides which history a proxy serves. It does no I/O. A `Site` is an address at which a member answers.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
 
 /// Finds out whether any of some endpoints accepts a connection. Concurrent requests for `/health` share one check.
 final class DialCheck {

@@ -1,5 +1,5 @@
-import Base
-import Upstream
+import EtcdBase
+import EtcdUpstream
 
 /// Chooses the endpoint of the next connection. It does no I/O.
 ///

@@ -1,8 +1,8 @@
-import Base
-import Event
-import ProxyHistory
-import TLS
-import Upstream
+import EtcdBase
+import EtcdEvent
+import EtcdProxyHistory
+import EtcdTLS
+import EtcdUpstream
 
 /// The gateway's endpoints: their addresses, and which of them can be reached.
 ///

@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Platform
-import Transport
-import Upstream
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdPlatform
+import EtcdTransport
+import EtcdUpstream
 
 /// One client's connection on its way to a member. A `SocketPair` copies the bytes then, here or on a thread of its own.
 final class GatewaySession: Listed {

@@ -1,6 +1,6 @@
-import Base
-import Event
-import Platform
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 
 /// A thread that copies the bytes of its share of the connections. The gateway's loop chooses their members and connects them.
 final class GatewayThread {

@@ -1,11 +1,11 @@
-import Base
-import Event
-import HTTP
-import ProxyHistory
-import TLS
-import Transport
-import Upstream
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdProxyHistory
+import EtcdTLS
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
 
 /// Finds out whether an endpoint of the gateway is a voter, a learner or a witness, whether it is fit to serve, and which history it belongs to.
 ///

@@ -1,13 +1,13 @@
-import Base
-import Config
-import Discovery
-import Downstream
-import Event
-import ProxyHistory
-import TLS
-import Telemetry
-import Transport
-import Upstream
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdDownstream
+import EtcdEvent
+import EtcdProxyHistory
+import EtcdTLS
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
 
 /// Runs `etcd gateway start` until a signal. As etcd 3.4: etcdmain/gateway.go, startGateway.
 ///

@@ -1,6 +1,6 @@
-import Base
-import Event
-import Platform
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 
 /// The two sockets of a connection through the gateway. Copies the bytes of each to the other one.
 ///

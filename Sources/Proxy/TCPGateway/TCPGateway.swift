@@ -2,13 +2,13 @@
 //
 // `EndpointChoice` decides which member gets a connection, classes carry it out. The gateway never reads what the bytes mean, so TLS
 // passes through it.
-import Base
-import Downstream
-import Event
-import HTTP
-import Platform
-import Telemetry
-import Transport
+import EtcdBase
+import EtcdDownstream
+import EtcdEvent
+import EtcdHTTP
+import EtcdPlatform
+import EtcdTelemetry
+import EtcdTransport
 
 /// Accepts connections and copies the bytes of each to and from a member. It does not know what they mean.
 /// As etcd 3.4: proxy/tcpproxy/userspace.go.

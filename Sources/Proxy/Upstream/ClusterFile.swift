@@ -1,7 +1,7 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// `DATA/proxy/cluster` keeps the last known peer URLs for the next start: `{"PeerURLs":["http://..."]}`.
 ///

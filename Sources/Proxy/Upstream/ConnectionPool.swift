@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import ProxyHistory
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdProxyHistory
 
 /// Waits for a connection to an endpoint.
 protocol UpstreamWaiter: AnyObject {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decides which endpoint a request goes to, when endpoints are probed, and when the list of members is fetched. It does no I/O.
 ///

@@ -1,6 +1,6 @@
-import Base
-import Client
-import Config
+import EtcdBase
+import EtcdConfig
+import EtcdInternalClient
 
 /// Chooses one of the endpoints that can serve. The TCP gateway, the HTTP proxy and the gRPC proxy all use it. It does no I/O.
 ///

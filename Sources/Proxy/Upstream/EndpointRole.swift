@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// The role of the member behind an endpoint, ordered by how many calls it serves.
 package enum EndpointRole: Comparable, Sendable {

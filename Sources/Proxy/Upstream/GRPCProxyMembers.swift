@@ -1,12 +1,12 @@
-import Base
-import Client
-import Config
-import Discovery
-import Event
-import ProxyHistory
-import TLS
-import Transport
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdEvent
+import EtcdInternalClient
+import EtcdProxyHistory
+import EtcdTLS
+import EtcdTransport
+import EtcdWire
 
 /// How a gRPC proxy finds and calls the members, by its settings.
 package final class GRPCProxyMembers {

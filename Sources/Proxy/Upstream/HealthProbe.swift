@@ -1,8 +1,8 @@
-import Base
-import Client
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
 
 /// What a probe has found out about an endpoint.
 package struct EndpointHealth: Sendable {

@@ -1,6 +1,6 @@
-import Base
-import Config
-import Discovery
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
 
 /// The peer URLs that the HTTP proxy starts with.
 ///

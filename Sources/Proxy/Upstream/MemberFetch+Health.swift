@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 extension MemberFetch {
   /// Fetches a member's `/health`. Calls back once, with nil if the member is healthy, otherwise with the reason.

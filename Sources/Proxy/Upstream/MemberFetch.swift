@@ -1,6 +1,6 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
 
 /// A GET of the proxy itself to any member, over the connections that carry its clients' requests.
 package final class MemberFetch: RoutedRequest, CallHandler {
@@ -18,7 +18,7 @@ package final class MemberFetch: RoutedRequest, CallHandler {
   private let headers: HeaderList
   private let authority: String?
   private let onEvent: (Event) -> Void
-  private var call: HTTP.Call?
+  private var call: EtcdHTTP.Call?
   private var timer: Timer?
   /// The reply's head has come.
   private var hasBegun = false
@@ -74,7 +74,7 @@ package final class MemberFetch: RoutedRequest, CallHandler {
 
   package func refused(_ refusal: MemberRoute.Refusal) { finish(isComplete: false) }
 
-  package func callBegan(_ call: HTTP.Call) {
+  package func callBegan(_ call: EtcdHTTP.Call) {
     guard call === self.call else { return }
     guard route.accepts(call) else {
       self.call.take()?.cancel()
@@ -84,14 +84,14 @@ package final class MemberFetch: RoutedRequest, CallHandler {
     onEvent(.began(status: call.status, call.headers))
   }
 
-  package func callBody(_ call: HTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+  package func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
     call.consumed(bytes.count)
     if call === self.call { onEvent(.body(bytes)) }
   }
 
-  package func callEnded(_ call: HTTP.Call) { if call === self.call { finish(isComplete: true) } }
+  package func callEnded(_ call: EtcdHTTP.Call) { if call === self.call { finish(isComplete: true) } }
 
-  package func callFailed(_ call: HTTP.Call, _ failure: CallFailure) {
+  package func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {
     guard call === self.call else { return }
     self.call = nil
     hasBegun ? finish(isComplete: false) : route.callFailed(failure, isWhole: true, onlyReads: true)

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An endpoint of a member, and what the proxy knows of it.
 package struct MemberEndpoint: Sendable {

@@ -1,12 +1,12 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdPlatform
+import EtcdProxyHistory
+import EtcdTLS
+import EtcdTransport
 import Glibc
-import HTTP
-import Platform
-import ProxyHistory
-import TLS
-import Transport
 
 /// Where the HTTP proxy gets the list of members, and where it keeps their peer URLs for the next start.
 final class MemberListSource {

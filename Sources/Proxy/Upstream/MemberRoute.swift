@@ -1,7 +1,7 @@
-import Base
-import Client
-import HTTP
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
 
 /// A request on a `MemberRoute`. It knows its own bytes, and receives the reply.
 package protocol RoutedRequest: AnyObject {

@@ -1,6 +1,6 @@
-import Base
-import Client
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdInternalClient
 
 /// Gives the calls of a `Client` their routes, so that a proxy's own calls use the same members as those of its clients.
 package final class OwnCalls: CallRouter {

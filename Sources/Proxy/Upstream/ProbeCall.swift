@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// A small request of the proxy itself on one connection. It gathers the reply.
 final class ProbeCall: CallHandler {

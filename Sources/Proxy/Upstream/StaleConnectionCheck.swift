@@ -1,6 +1,6 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
 
 /// Finds the connections to an endpoint that are open but lead nowhere, and closes them.
 ///

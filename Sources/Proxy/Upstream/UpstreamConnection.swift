@@ -1,10 +1,10 @@
-import Base
-import Client
-import Event
-import HTTP
-import ProxyHistory
-import TLS
-import Transport
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdProxyHistory
+import EtcdTLS
+import EtcdTransport
 
 /// The kind of connection that a request needs.
 package enum Lane: CaseIterable {

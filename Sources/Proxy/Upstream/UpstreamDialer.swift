@@ -1,9 +1,9 @@
-import Base
-import Config
-import Event
-import HTTP
-import TLS
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
+import EtcdTransport
 
 /// How a proxy stays connected to all members. Proxies whose clients share calls do so: a shared call must never wait for a member that
 /// is away, or lead back to the proxy.

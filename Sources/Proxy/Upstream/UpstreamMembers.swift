@@ -1,9 +1,9 @@
-import Base
-import Config
-import Event
-import HTTP
-import ProxyHistory
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdProxyHistory
+import EtcdTransport
 
 /// The members of a proxy: which there are, their health, and a pool of connections to each.
 ///

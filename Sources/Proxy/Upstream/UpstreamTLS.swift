@@ -1,7 +1,7 @@
-import Base
-import Config
-import TLS
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdTLS
+import EtcdTransport
 
 /// A proxy's certificates and authorities: for its clients, for endpoints, and for the peer ports that know the members.
 ///

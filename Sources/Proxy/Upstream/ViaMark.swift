@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import TLS
+import EtcdBase
+import EtcdHTTP
+import EtcdTLS
 
 /// Detects requests that come back to the proxy that sent them. That happens when a member advertises the proxy's address, perhaps by
 /// another name or through a load balancer.

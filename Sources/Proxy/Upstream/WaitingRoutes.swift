@@ -1,8 +1,8 @@
-import Base
-import Client
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
 
 /// The requests that wait until a member is connected, oldest first.
 final class WaitingRoutes {

@@ -1,7 +1,7 @@
 // Runs the targets. `replay` runs the corpus, `run` mutates without libFuzzer, `seed` writes the first inputs. Built
 // with -D LIBFUZZER and -sanitize=fuzzer it is a libFuzzer program instead. See Tests/Fuzz/run.sh.
-import Base
-import FuzzTargets
+import EtcdBase
+import EtcdFuzzTargets
 import Glibc
 
 #if LIBFUZZER
@@ -28,7 +28,7 @@ import Glibc
   private typealias Arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
 
   /// SwiftPM links the program's entry under this name, so that it does not replace libFuzzer's own `main`.
-  @_cdecl("fuzz_main")
+  @_cdecl("EtcdFuzzer_main")
   func fuzzMain(_ count: CInt, _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?) -> CInt {
     var (count, arguments) = (count, arguments)
     return runDriver(&count, &arguments) { testOneInput($0, $1) }

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// A handler that replies in several ways and checks the order of the connection's events.
 final class Answerer: ExchangeHandler {

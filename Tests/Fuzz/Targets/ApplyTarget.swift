@@ -1,9 +1,9 @@
-import Base
-import MemoryStore
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 // Two members apply the same entries, which the input chooses. One of them is restarted at chosen points, also
 // between the slices of a compaction. Results, reads and all stored rows must be equal.

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// A server's bytes, read by our client. In the first byte, bit 0 chooses the HTTP version, bit 1 a program of frames
 /// (HTTP/2), the others how the input is split.

@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// A configuration file, read as a start and `--check-config` read it.
 func fuzzYAML(_ bytes: UnsafeRawBufferPointer) {

@@ -1,5 +1,5 @@
-import Base
-import Discovery
+import EtcdBase
+import EtcdDiscovery
 
 /// A reply of a name server. It may be invalid, but every name taken from it must be usable in a URL.
 func fuzzDNS(_ bytes: UnsafeRawBufferPointer) {

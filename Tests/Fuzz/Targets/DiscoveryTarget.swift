@@ -1,6 +1,6 @@
-import Base
-import Config
-import Discovery
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
 
 /// A discovery service that replies as the input says. Each reply has a byte for its kind, one for its index, two for
 /// the length of its body, and the body.

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdStorage
 import Glibc
-import Storage
 
 /// The smallest disk for reading and writing a log or a snapshot.
 final class FilesInMemory: Disk {

@@ -2,7 +2,7 @@
 // fails by a trap or a broken invariant, so that our program, libFuzzer and the tests can all use it.
 //
 // Targets use no file, no socket and no clock. Equal bytes give an equal run.
-import Base
+import EtcdBase
 
 /// A parser under test.
 package struct FuzzTarget: Sendable {

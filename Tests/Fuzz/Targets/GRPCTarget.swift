@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// Splits gRPC messages. However a body is split, the messages and the error must be the same.
 func fuzzGRPC(_ bytes: UnsafeRawBufferPointer) {

@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdWire
 
 /// A request body of the JSON gateway. However it is split, the values and the error must be the same. Each value is
 /// mapped to its request, and any bytes can be printed as a reply. The first byte chooses how the input is split, the
@@ -8,7 +8,7 @@ import Wire
 func fuzzGateway(_ bytes: UnsafeRawBufferPointer) {
   var program = Program(bytes)
   let seed = program.byte()
-  let method = Wire.Method.all[program.below(Wire.Method.all.count)]
+  let method = EtcdWire.Method.all[program.below(EtcdWire.Method.all.count)]
   let body = program.rest()
   let whole = split(body, pieces: 0)
   let cut = split(body, pieces: max(1, seed))
@@ -55,7 +55,7 @@ private func isSame(_ a: JSONSplitter.Fault?, _ b: JSONSplitter.Fault?) -> Bool 
   return a == b
 }
 
-private func check(_ value: Bytes, _ method: Wire.Method) {
+private func check(_ value: Bytes, _ method: EtcdWire.Method) {
   invariant(value.count <= valueLimit, "a value beyond the limit")
   value.withUnsafeBytes { bytes in
     var parser = JSONParser(bytes)
@@ -68,7 +68,7 @@ private func check(_ value: Bytes, _ method: Wire.Method) {
 }
 
 /// Any bytes: no trap, and the same result in parts of whole fields as at once.
-private func checkReply(_ body: Bytes, _ method: Wire.Method) {
+private func checkReply(_ body: Bytes, _ method: EtcdWire.Method) {
   var output = ByteWriter()
   var range = ReplyTranscription(method)
   body.withUnsafeBytes { bytes in

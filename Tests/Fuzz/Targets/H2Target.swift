@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// The server's HTTP/2 connection behind the preface. The lowest bit of the first byte chooses raw bytes or a program
 /// of frames, whose headers are then complete. The other bits choose how the input is split.

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// The server's HTTP/1.1 connection. However the bytes are split, requests and replies must be the same. The first
 /// byte chooses how.

@@ -1,6 +1,6 @@
-import Base
-import KeyIndexCheck
-import StateMachine
+import EtcdBase
+import EtcdKeyIndexCheck
+import EtcdStateMachine
 
 /// Compares the key index with a simple model. The input chooses the operations, and both must agree after each.
 func fuzzIndex(_ bytes: UnsafeRawBufferPointer) {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// JSON from outside. Any value must survive writing and reading, and any gateway request must be mapped the same
 /// way. The first byte chooses the message.

@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// Every message of the schema, in the order of its files. The first byte of an input is an index into this list, so
 /// new messages come last.

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Every decoder of the schema. The first byte chooses the message. A decoded message must survive its bytes and its
 /// JSON.

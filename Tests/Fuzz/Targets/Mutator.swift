@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Mutates inputs at random, for runs without libFuzzer.
 package struct Mutator {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Reads the input as a program. Each call reads the next bytes. Behind the end it returns zero.
 struct Program {

@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// A `.snap` file. With an even first byte the input is the file, with an odd one it is the snapshot inside, and the
 /// checksum is corrected. A readable snapshot must survive writing and reading.

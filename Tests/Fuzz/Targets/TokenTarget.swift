@@ -1,6 +1,6 @@
-import Base
-import Config
-import StateMachine
+import EtcdBase
+import EtcdConfig
+import EtcdStateMachine
 
 /// Signed tokens as clients send them, and the option that names their keys. A valid token must survive writing and
 /// reading.

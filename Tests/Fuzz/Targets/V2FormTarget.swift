@@ -1,8 +1,8 @@
-import Base
-import HTTP
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// A form and a query to `/v2/keys`, and the resulting request. The first byte chooses the method. A zero byte ends
 /// the path, another one the body. The fields must match those of the general query parser, and the log and the tree

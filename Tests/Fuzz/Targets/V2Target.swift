@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// The v2 tree from a `.snap` file. A recovered tree must survive saving and recovering, and then accept any request.
 /// The JSON ends at a zero byte. The requests follow as a program.

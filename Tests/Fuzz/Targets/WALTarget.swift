@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 // Reads the bytes of a log file. With an even first byte the input is the file. With an odd one it is a program of
 // records with corrected frames and checksums, since random bytes hardly ever have a valid checksum.

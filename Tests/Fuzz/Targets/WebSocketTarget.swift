@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// WebSocket frames. However they are split, the events must be the same. On an upgraded connection, all bytes behind
 /// the handshake must arrive unchanged. The first byte chooses how the input is split.

@@ -1,9 +1,9 @@
-import Base
-import Mirror
-import Raft
-import Replica
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdMirror
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
 
 /// The clients of a run with accidents: they write to any member that serves, whatever its history, and read from the mirrors.
 final class AccidentTraffic {

@@ -1,8 +1,8 @@
-import Base
-import Raft
-import Replica
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
 
 /// Changes the members: one step at a time, as an operator would, asking whoever answers.
 final class Admin {

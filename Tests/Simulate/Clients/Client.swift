@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 /// A client of the cluster: one operation at a time, at one member until that fails it.
 final class Client {

@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 /// A client that watches: every change of its keys once, in order, however often it has to begin anew elsewhere.
 final class Watcher: WatchClient {

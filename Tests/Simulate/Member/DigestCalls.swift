@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// Takes a member's digests, and answers the questions of its `DigestComparison` from the other members.
 final class DigestCalls {

@@ -1,9 +1,9 @@
-import Base
-import MemoryStore
-import Recovery
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// One machine of the cluster: a disk, a clock, and at most one process of a member at a time.
 final class Host {

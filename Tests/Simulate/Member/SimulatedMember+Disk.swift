@@ -1,9 +1,9 @@
-import Base
-import MemoryStore
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // The threads beside the loop: the disk thread and the commit thread of the store. They work in world time: their work happens
 // at the end of the time it takes, or half of it when the process dies meanwhile.

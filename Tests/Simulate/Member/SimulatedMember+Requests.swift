@@ -1,10 +1,10 @@
-import Base
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 // Clients' requests, as the server's services pass them to the replica.
 

@@ -1,13 +1,13 @@
-import Base
-import MemoryStore
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import V2Tree
-import Watchers
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWatchers
+import EtcdWire
 
 // One turn: carries out what the replica asks for, and holds it against what really happened.
 

@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 /// One process of a member, from its start to its end: the replica that ships, with a false disk, network and clock.
 ///

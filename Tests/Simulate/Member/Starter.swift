@@ -1,12 +1,12 @@
-import Base
-import MemoryStore
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// Opens what a host has on disk, as `Server/Bootstrap` does: founds, joins, or takes up where the last process ended.
 struct Starter {

@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 /// Who gets the messages of a watch stream: a client of the simulation, or a proxy.
 protocol WatchClient: AnyObject {

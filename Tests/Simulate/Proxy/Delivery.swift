@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A message between a proxy and a member, or work of a proxy.
 struct Delivery {

@@ -1,8 +1,8 @@
-import Base
-import Mirror
-import ProxyHistory
-import Recovery
-import Replica
+import EtcdBase
+import EtcdMirror
+import EtcdProxyHistory
+import EtcdRecovery
+import EtcdReplica
 
 // The proxy checks each process of a member before it first uses it, as a real one checks each connection.
 

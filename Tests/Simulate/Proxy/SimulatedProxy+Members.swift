@@ -1,7 +1,7 @@
-import Base
-import Mirror
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdMirror
+import EtcdStateMachine
+import EtcdWire
 
 // What the proxy sends to members: pages, confirmations and its watch stream.
 

@@ -1,8 +1,8 @@
-import Base
-import Mirror
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdMirror
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 // Clients' requests: reads are answered from the mirror where it can, everything else is passed on.
 

@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import Mirror
-import ProxyHistory
-import StateMachine
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdMirror
+import EtcdProxyHistory
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 /// A proxy with the real `Mirror`. It carries out what the mirror asks for, with a false network and disk, as the module `Proxy`
 /// does. Now and then it is killed or cut off.

@@ -1,7 +1,7 @@
-import Base
-import MemoryStore
-import Raft
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdWire
 
 /// Checks the rules of the Raft paper on a cluster over time.
 struct ClusterChecker {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Ends the run: the cluster did what it must not do. The seed is printed where the process dies.
 func finding(_ what: @autoclosure () -> String, file: StaticString = #fileID, line: UInt = #line) -> Never {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What clients were promised of their leases' lives. Times are the world's, in nanoseconds.
 struct LeaseTruth {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// What etcd promises of keys, written down once more and plainly: every version of every key is kept, everything is
 /// looked up by walking. It shares no code with the store that it is held against.

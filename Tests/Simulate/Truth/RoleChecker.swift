@@ -1,10 +1,10 @@
-import Base
-import Raft
-import Replica
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// Checks the rules for witnesses and priorities on one process. It keeps its own account of the messages, apart from the node's.
 struct RoleChecker {

@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 /// What really happened: the log's entries in their order, as they are first applied anywhere, run through the model.
 ///

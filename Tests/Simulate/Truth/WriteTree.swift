@@ -1,8 +1,8 @@
-import Base
-import MemoryStore
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// All histories of a run with accidents, as a tree of writes.
 ///

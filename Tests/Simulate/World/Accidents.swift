@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// An operator who empties volumes, rolls them back, restores snapshots and forces new clusters, on any of the machines and at any time.
 ///

@@ -1,7 +1,7 @@
-import Base
-import MemoryStore
-import Storage
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdStorage
+import EtcdWire
 
 /// A bit of a file flips, or a block of it reads as zeros. What a member would find is tried on a copy of its disk: it
 /// may refuse to start, or see exactly what was written, and nothing else.

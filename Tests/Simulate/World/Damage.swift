@@ -1,11 +1,11 @@
-import Base
-import MemoryStore
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 extension Damage {
   /// The name of a role that no entry has made. No simulated client notices it.

@@ -1,8 +1,8 @@
-import Base
-import Raft
-import Replica
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
 
 // The scenes in which disks stop answering while their processes go on.
 

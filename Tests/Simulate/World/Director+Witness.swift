@@ -1,8 +1,8 @@
-import Base
-import Raft
-import Recovery
-import Replica
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdWire
 
 // The scenes of two members with data and a witness. In a third of them the members with data behave as Go's.
 

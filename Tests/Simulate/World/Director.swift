@@ -1,9 +1,9 @@
-import Base
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// A row of events that chance hardly ever brings about, and that one kind of mistake needs to show.
 enum Scene: String, CaseIterable {

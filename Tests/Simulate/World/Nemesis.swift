@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdWire
 import Glibc
-import Recovery
-import StateMachine
-import Wire
 
 /// Strikes the cluster with faults, one after the other and some at once, and takes back those that last.
 final class Nemesis {

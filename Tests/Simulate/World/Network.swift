@@ -1,9 +1,9 @@
-import Base
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// Links between members, and between clients and members.
 final class Network {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What a seed's run is like: drawn once, at its beginning.
 struct Plan {

@@ -1,10 +1,10 @@
-import Base
-import MemoryStore
-import Recovery
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdMemoryStore
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// All that a machine keeps on its disk, as a VM snapshot holds it.
 struct Volume {

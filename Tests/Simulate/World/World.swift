@@ -1,10 +1,10 @@
-import Base
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// A cluster and everything around it, on one thread, in simulated time. All that happens follows from the seed.
 final class World {

@@ -1,8 +1,8 @@
-import Base
+import EtcdBase
 
 // Only a debug build shows the nodes of the tree to other modules. Unit tests and fuzzers are debug builds.
 #if DEBUG
-  @testable import StateMachine
+  @testable import EtcdStateMachine
 
   extension KeyIndex {
     /// Checks all invariants of the tree, and stops the process if one is broken.
@@ -61,7 +61,7 @@ import Base
     }
   }
 #else
-  import StateMachine
+  import EtcdStateMachine
 
   extension KeyIndex {
     package func checkStructure() { broken("the check of the key index needs a debug build") }

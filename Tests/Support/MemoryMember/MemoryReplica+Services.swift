@@ -1,17 +1,17 @@
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import Platform
-import Replica
-import Services
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 extension MemoryReplica: ClientRequests {
   func nextRequestID() -> UInt64 { 1000 + appliedIndex }

@@ -1,17 +1,17 @@
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import Recovery
-import Services
-import StateMachine
-import Storage
-import Telemetry
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdRecovery
+import EtcdServices
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 
 /// A replicated state in memory, to which entries are applied directly: a cluster that decides at once.
 final class MemoryReplica: ReplicaStatus, Proposer {

@@ -1,18 +1,18 @@
-import API
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import MemoryNetwork
-import Monitoring
-import Platform
-import Replica
-import Services
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMemoryNetwork
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 /// The services of a member over a state in memory, with clients of the JSON gateway.
 final class ServiceBench {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Synchronization
 
 /// Keeps what is logged.

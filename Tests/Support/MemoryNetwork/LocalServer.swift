@@ -1,6 +1,6 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
 
 /// A gRPC server on the test's own loop, whose answers are a closure.
 final class LocalServer: ExchangeHandler {

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// An HTTP/1.1 connection to a handler, without a socket.
 package struct MemoryClient {

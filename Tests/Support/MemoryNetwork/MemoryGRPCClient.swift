@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// A gRPC client with an HTTP/2 connection to a handler, without a socket.
 package final class MemoryGRPCClient {

@@ -1,5 +1,5 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
 import Glibc
 
 /// A network of byte queues on one loop: no descriptor, no kernel, no other process.

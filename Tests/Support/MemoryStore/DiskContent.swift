@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdStorage
 import Glibc
-import Storage
 
 /// A disk in memory: what is written, what of it is durable, and what waits between the two.
 ///

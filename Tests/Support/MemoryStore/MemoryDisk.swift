@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdStorage
 import Glibc
-import Storage
 
 /// A disk in memory, as one process sees it. It forgets what was not synced, and fails on demand.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// One word of the command line. Bytes, not text: keys and values may hold any bytes.
 package struct Argument: Equatable, Sendable, ExpressibleByStringLiteral {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// One flag of a program or command: a row of its table. `Target` is the type that stores the values.
 package struct Flag<Target: Sendable>: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The Go library whose syntax and error texts a command line follows. The texts match exactly, because scripts search
 /// for them.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Splits a command line into flags and operands, and stores the values of the flags.
 ///

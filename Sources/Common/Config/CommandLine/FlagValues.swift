@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Values of a command's flags, by name. `etcdctl` has too many commands for a settings type each.
 package struct FlagValues: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Parses numbers and booleans. As Go: package strconv.
 extension GoNumber {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A flag of `etcd`, with its key in the configuration file.
 package struct MemberFlag: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Every flag of `etcd`. **Add a flag here**, and a property in `Settings`. The help text, the environment variable,
 /// the key in the configuration file, `docs/flags.md` and `configs/etcd.conf.yml` follow from the row.

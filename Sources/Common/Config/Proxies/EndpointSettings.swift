@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Which endpoints a proxy prefers.
 package struct EndpointSettings: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Settings of `etcd grpc-proxy start`.
 package struct GRPCProxySettings: ProxySettings, ClientPortOwner {

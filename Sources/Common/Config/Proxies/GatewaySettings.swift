@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Settings of `etcd gateway start`.
 package struct GatewaySettings: ProxySettings {

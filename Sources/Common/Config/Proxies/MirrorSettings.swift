@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Settings of a proxy's mirror: the copy of the cluster's keys from which it answers reads and watches itself.
 package struct MirrorSettings: Sendable, Equatable {

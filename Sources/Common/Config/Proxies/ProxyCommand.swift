@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// `etcd gateway` or `etcd grpc-proxy`: a command whose only subcommand is `start`. Reads no environment variables and
 /// no configuration file.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The header fields that came together: a head or trailers. A block that a peer repeats is decoded and checked once.
 final class FieldBlock {

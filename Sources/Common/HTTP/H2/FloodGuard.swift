@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Counts frames of a peer that cost much and achieve nothing. Each function returns false when there are too many.
 struct FloodGuard {

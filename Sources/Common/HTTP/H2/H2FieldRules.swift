@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Checks that the fields of one block are well formed (RFC 9113, section 8).
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// What has arrived of a frame, or of a block of fields, that is not complete.
 struct H2FrameReader {

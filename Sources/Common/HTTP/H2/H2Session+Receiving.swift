@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 private typealias Kind = H2FrameHead.Kind
 private typealias Flag = H2FrameHead.Flag

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Heads, bodies and trailers.
 extension H2Session {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Receives the events of an HTTP/2 session, from inside its `receive` and `flush`.
 protocol H2Owner: AnyObject {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Compression of header fields in HTTP/2 (RFC 7541): what both directions share.
 enum HPACK {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decodes the header fields that one peer sends.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Encodes the header fields for one peer. Fields that are sent again later take one or two bytes then.
 struct HPACKEncoder {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The code for texts in header fields (RFC 7541, appendix B).
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Which numbers the streams of a connection have had, to judge frames for streams that are not open (RFC 9113, 5.1).
 struct StreamNumbers {

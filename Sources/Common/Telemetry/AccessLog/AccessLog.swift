@@ -1,7 +1,7 @@
-import Base
-import Config
-import Event
-import HTTP
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
 
 /// Writes a line for each request of a client when it is over (`--access-log`).
 ///

@@ -1,6 +1,6 @@
-import Base
-import Event
-import HTTP
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
 
 /// What the access log tells of one request. The fields have the names of nginx's variables.
 struct AccessLogEntry {

@@ -1,7 +1,7 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 import Glibc
-import Platform
 import Synchronization
 
 /// Writes lines to a file, a pipe or a terminal on a thread of its own. So a slow disk or reader never holds up the event loop.

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// What a v3 request is about, found in the first bytes of its body: a key, or a user who signs in. Never a value or a password.
 enum RequestSubject: Equatable {

@@ -1,6 +1,6 @@
-import Base
-import Config
-import HTTP
+import EtcdBase
+import EtcdConfig
+import EtcdHTTP
 
 /// Restricts the pages of the client port by the host name of a request and by the origin of a web page.
 /// As etcd 3.4: embed/serve.go, accessController, and etcdserver/server_access_control.go.

@@ -1,8 +1,8 @@
-import Base
-import CShim
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// Records a CPU profile for some seconds.
 ///

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// A request for a page: the exchange and its parsed target.
 package struct PageRequest {
@@ -33,10 +33,10 @@ package struct Route {
   }
 
   /// The only accepted method; nil accepts all.
-  package var method: HTTP.Method?
+  package var method: EtcdHTTP.Method?
   package var answer: Response
 
-  package init(method: HTTP.Method?, answer: Response) {
+  package init(method: EtcdHTTP.Method?, answer: Response) {
     self.method = method
     self.answer = answer
   }

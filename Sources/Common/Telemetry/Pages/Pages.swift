@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// The plain HTTP pages of one kind of port. Finds the route of each request.
 ///

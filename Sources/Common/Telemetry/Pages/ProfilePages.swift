@@ -1,8 +1,8 @@
-import Base
-import CShim
-import Event
-import HTTP
-import Platform
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdPlatform
 
 /// The pages below `/debug/pprof/`, which developers' tools read. Enabled by `--enable-pprof`, and on members also by `--debug`.
 ///

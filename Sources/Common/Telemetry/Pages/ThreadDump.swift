@@ -1,8 +1,8 @@
-import Base
-import CShim
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// A thread of this process, as the kernel lists it.
 struct ProcessThread {

@@ -1,6 +1,6 @@
-import Base
-import Config
-import Platform
+import EtcdBase
+import EtcdConfig
+import EtcdPlatform
 import Synchronization
 
 /// A log file that gets a new name when it is full, and begins anew. Any thread may write.

@@ -1,5 +1,5 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
 
 /// The header of the PROXY protocol, by which a load balancer tells whose connection it forwards. Versions 1 (text) and 2 (binary).
 ///

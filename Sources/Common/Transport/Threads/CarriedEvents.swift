@@ -1,5 +1,5 @@
-import Base
-import TLS
+import EtcdBase
+import EtcdTLS
 
 /// What the loop and an I/O thread tell each other in one turn: events of many connections in order, and their bytes behind each other.
 final class CarriedEvents {

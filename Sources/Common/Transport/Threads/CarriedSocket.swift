@@ -1,7 +1,7 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdTLS
 import Glibc
-import TLS
 
 /// A client's socket on an I/O thread, with its encryption.
 final class CarriedSocket: SocketDelegate {

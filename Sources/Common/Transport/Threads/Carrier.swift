@@ -1,7 +1,7 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// The part of an I/O thread that runs on it: reads from its sockets and writes to them.
 final class Carrier {

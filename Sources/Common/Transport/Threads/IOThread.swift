@@ -1,8 +1,8 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
+import EtcdTLS
 import Glibc
-import Platform
-import TLS
 
 /// An I/O thread, as the loop sees it.
 final class IOThread {

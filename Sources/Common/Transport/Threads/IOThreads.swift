@@ -1,6 +1,6 @@
-import Base
-import Event
-import Platform
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
 
 /// A connection whose socket an I/O thread can have.
 protocol CarriedConnection: AnyObject {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decides whether busy connections belong to I/O threads now.
 struct ThreadUse {

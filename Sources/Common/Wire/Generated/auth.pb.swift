@@ -1,7 +1,7 @@
 // Written by wiregen from auth.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct UserAddOptions: WireMessage {
   package var noPassword: Bool = false

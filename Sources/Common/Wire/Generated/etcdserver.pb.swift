@@ -1,7 +1,7 @@
 // Written by wiregen from etcdserver.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct V2Request: WireMessage {
   package var id: UInt64 = 0

@@ -1,7 +1,7 @@
 // Written by wiregen from health.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct HealthCheckRequest: WireMessage {
   package var service: String = ""

@@ -1,7 +1,7 @@
 // Written by wiregen from kv.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct KeyValue: WireMessage {
   package var key: Bytes = []

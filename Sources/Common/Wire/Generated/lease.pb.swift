@@ -1,7 +1,7 @@
 // Written by wiregen from lease.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct LeaseRecord: WireMessage {
   package var id: Int64 = 0

@@ -1,7 +1,7 @@
 // Written by wiregen from raft.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package enum EntryType: WireEnum {
   case normal, confChange, confChangeV2

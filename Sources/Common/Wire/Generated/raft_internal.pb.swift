@@ -1,7 +1,7 @@
 // Written by wiregen from raft_internal.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct RequestHeader: WireMessage {
   package var id: UInt64 = 0

@@ -1,7 +1,7 @@
 // Written by wiregen from record.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct WALRecord: WireMessage {
   package var type: Int64 = 0

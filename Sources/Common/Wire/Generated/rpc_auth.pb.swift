@@ -1,7 +1,7 @@
 // Written by wiregen from rpc_auth.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct AuthEnableRequest: WireMessage {
   package init() {}

@@ -1,7 +1,7 @@
 // Written by wiregen from rpc_cluster.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct ClusterMember: WireMessage {
   package var id: UInt64 = 0

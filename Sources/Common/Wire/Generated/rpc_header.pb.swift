@@ -1,7 +1,7 @@
 // Written by wiregen from rpc_header.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct ResponseHeader: WireMessage {
   package var clusterID: UInt64 = 0

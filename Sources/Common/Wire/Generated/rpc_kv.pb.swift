@@ -1,7 +1,7 @@
 // Written by wiregen from rpc_kv.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct RangeRequest: WireMessage {
   package enum SortOrder: WireEnum {

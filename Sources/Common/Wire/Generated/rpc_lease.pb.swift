@@ -1,7 +1,7 @@
 // Written by wiregen from rpc_lease.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct LeaseGrantRequest: WireMessage {
   package var ttl: Int64 = 0

@@ -1,7 +1,7 @@
 // Written by wiregen from rpc_maintenance.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package enum AlarmType: WireEnum {
   case none, nospace, corrupt

@@ -1,7 +1,7 @@
 // Written by wiregen from rpc_watch.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct WatchRequest: WireMessage {
   package enum RequestUnion: Sendable, Equatable {

@@ -1,7 +1,7 @@
 // Written by wiregen from snap.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct SnapRecord: WireMessage {
   package var crc: UInt32 = 0

@@ -1,7 +1,7 @@
 // Written by wiregen from v3lock.proto. Do not edit.
 // swift-format-ignore-file
 
-import Base
+import EtcdBase
 
 package struct LockRequest: WireMessage {
   package var name: Bytes = []

@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Services
-import StateMachine
-import TLS
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdTLS
+import EtcdWire
 
 /// Auth RPCs. As etcd 3.4: etcdserver/api/v3rpc/auth.go and etcdserver/v3_server.go.
 ///

@@ -1,10 +1,10 @@
-import Base
-import Event
-import Interfaces
-import Services
-import StateMachine
-import TLS
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdTLS
+import EtcdWire
 
 /// One Authenticate call: waits for the read index, checks the password on another thread, then proposes an entry by which every
 /// member creates the token. Starts over if users changed meanwhile. As etcd 3.4: etcdserver/v3_server.go, Authenticate.

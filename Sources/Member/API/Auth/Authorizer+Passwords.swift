@@ -1,8 +1,8 @@
-import Base
-import HTTP
-import StateMachine
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWire
 
 /// Result of a password check.
 enum PasswordVerdict { case good, bad, busy }

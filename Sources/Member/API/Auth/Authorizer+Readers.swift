@@ -1,8 +1,8 @@
-import Base
-import HTTP
-import StateMachine
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWire
 
 extension Authorizer {
   /// True if the user of the request's token may read these keys. Otherwise the request gets its refusal.

@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import Services
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Finds the user of a call and checks that user's rights. While authentication is off, each check is one test of a flag.
 package final class Authorizer: RightsChecks {

@@ -1,9 +1,9 @@
-import Base
-import Event
-import Interfaces
-import Services
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Request messages that depend on entries which this member has not applied yet: the one that made the caller's token, or the
 /// one that gave the caller its right. Other members have applied them already, so these messages wait instead of failing.

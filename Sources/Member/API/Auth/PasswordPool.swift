@@ -1,11 +1,11 @@
-import Base
+import EtcdBase
+import EtcdInterfaces
+import EtcdPlatform
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTLS
+import EtcdWire
 import Glibc
-import Interfaces
-import Platform
-import StateMachine
-import Storage
-import TLS
-import Wire
 
 /// Threads for work that takes too long for the event loop: checking and hashing passwords, signing tokens.
 ///

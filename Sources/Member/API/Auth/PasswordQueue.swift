@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Transport
+import EtcdBase
+import EtcdHTTP
+import EtcdTransport
 
 /// A fair queue of password tasks: the next task is the one whose sources had the fewest tasks lately.
 ///

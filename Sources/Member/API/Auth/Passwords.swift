@@ -1,6 +1,6 @@
-import Base
-import CCrypt
-import Wire
+import CEtcdCrypt
+import EtcdBase
+import EtcdWire
 
 /// Password hashes as etcd stores them: bcrypt, `$2a$`, 60 bytes. They are slow on purpose, so they run on other threads. The
 /// only exception is a clear-text password that a member of 3.4 wrote into the Raft log.

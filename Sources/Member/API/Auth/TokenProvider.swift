@@ -1,7 +1,7 @@
-import Base
-import Config
-import StateMachine
-import TLS
+import EtcdBase
+import EtcdConfig
+import EtcdStateMachine
+import EtcdTLS
 
 /// The kind of tokens that `--auth-token` selects, and their keys. As etcd 3.4: auth/store.go, NewTokenProvider.
 package struct TokenProvider {

@@ -1,9 +1,9 @@
-import Base
-import Event
-import Interfaces
-import Services
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Cluster RPCs. As etcd 3.4: etcdserver/api/v3rpc/member.go.
 final class ClusterService: Service {

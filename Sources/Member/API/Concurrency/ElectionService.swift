@@ -1,10 +1,10 @@
-import Base
-import HTTP
-import Interfaces
-import Services
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 /// The Election RPCs. As etcd 3.4: etcdserver/api/v3election/election.go.
 final class ElectionService: Service {

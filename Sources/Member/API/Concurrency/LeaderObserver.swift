@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The state machine of one Observe call, which sends the present leader and each new value of its key. Each event returns
 /// effects.

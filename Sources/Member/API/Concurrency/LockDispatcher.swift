@@ -1,12 +1,12 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Services
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdServices
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 /// Serves the calls of Lock and Election: proposes, reads, keeps the wait queues and replies.
 ///

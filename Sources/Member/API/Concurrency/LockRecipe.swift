@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The keys and requests behind Lock and Election, the same as those of etcd's client library. So locks taken here and locks
 /// taken by Go clients exclude each other. As etcd 3.4: clientv3/concurrency/{mutex,election}.go.

@@ -1,7 +1,7 @@
-import Interfaces
-import Services
-import StateMachine
-import Wire
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// The Lock RPCs. As etcd 3.4: etcdserver/api/v3lock/lock.go.
 final class LockService: Service {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The state machine of one Lock or Campaign call. Each event returns effects; `LockDispatcher` performs them and reports the
 /// results as events.

@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 /// Finds the oldest key below a prefix in slices, while the store changes.
 ///

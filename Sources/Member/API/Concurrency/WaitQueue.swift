@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Watchers
+import EtcdBase
+import EtcdStateMachine
+import EtcdWatchers
 
 /// The keys below one prefix in order of creation, and the calls that wait until their key is the oldest. Keys of calls to other
 /// members and of clients with their own locks are in the same order.

@@ -1,9 +1,9 @@
-import Event
-import HTTP
-import Monitoring
-import Services
-import StateMachine
-import Transport
+import EtcdEvent
+import EtcdHTTP
+import EtcdMonitoring
+import EtcdServices
+import EtcdStateMachine
+import EtcdTransport
 
 extension Authorizer {
   /// The sender of a call that has not finished, as the console names it.

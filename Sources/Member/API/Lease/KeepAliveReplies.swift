@@ -1,7 +1,7 @@
-import Base
-import Monitoring
-import Services
-import Wire
+import EtcdBase
+import EtcdMonitoring
+import EtcdServices
+import EtcdWire
 
 /// The replies that one keep-alive stream waits for. They leave in the order of the requests, as etcd's do.
 final class KeepAliveReplies {

@@ -1,8 +1,8 @@
-import Base
-import Event
-import Interfaces
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdStateMachine
+import EtcdWire
 
 /// Renews leases at the leader, which may be this member. Only the leader ends leases, so only a renewal there counts.
 ///

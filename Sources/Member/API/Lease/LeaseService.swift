@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Services
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Lease RPCs. As etcd 3.4: etcdserver/api/v3rpc/lease.go and etcdserver/v3_server.go.
 final class LeaseService: Service {

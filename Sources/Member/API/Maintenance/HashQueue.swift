@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import StateMachine
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWire
 
 /// Computes HashKV hashes, a slice a turn and one after another: each slice is as much work as a turn can take.
 package final class HashQueue {

@@ -1,15 +1,15 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import Platform
-import Recovery
-import Services
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdRecovery
+import EtcdServices
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 /// Maintenance RPCs. As etcd 3.4: etcdserver/api/v3rpc/maintenance.go.
 final class MaintenanceService: Service {

@@ -1,12 +1,12 @@
-import Base
-import Event
-import HTTP
-import Monitoring
-import Replica
-import Services
-import Storage
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMonitoring
+import EtcdReplica
+import EtcdServices
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 /// Sends the store to a client as a bbolt file: first it measures the file, then it sends as fast as the client reads, then the
 /// SHA-256 digest. Keys of the v2 API are in a bucket of their own.

@@ -1,14 +1,14 @@
-import Base
-import Config
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import Services
-import StateMachine
-import Telemetry
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdServices
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 
 /// The v2 API of the client ports (`--enable-v2`): its pages and their common parts.
 /// As etcd 3.4: etcdserver/api/v2http.
@@ -56,7 +56,7 @@ package final class V2API: V2KeyServer {
     let stats: V2StatsPages = V2StatsPages(api: self)
     let auth: V2AuthPages = V2AuthPages(api: self)
     // The allowed methods of users and roles depend on the rest of the path, so these pages check them.
-    let any: [HTTP.Method] = [.get, .head, .put, .post, .delete, .options, .patch, .other]
+    let any: [EtcdHTTP.Method] = [.get, .head, .put, .post, .delete, .options, .patch, .other]
     let trees: [String: V2Page] = [
       V2Keys.prefix: V2Page([.head, .get, .put, .post, .delete], bodyLimit: formLimit, keys.handle),
       V2MembersPage.prefix: V2Page(

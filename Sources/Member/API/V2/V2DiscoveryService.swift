@@ -1,11 +1,11 @@
-import Base
-import Discovery
-import HTTP
-import Services
-import TLS
-import Telemetry
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdDiscovery
+import EtcdHTTP
+import EtcdServices
+import EtcdTLS
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 
 /// A discovery service on the client port (`--serve-discovery`), with the paths of the public one: `/new?size=N` makes a token,
 /// `/TOKEN` and everything below are its keys. As discovery.etcd.io: handlers/new.go, handlers/token.go.

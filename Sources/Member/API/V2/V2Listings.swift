@@ -1,11 +1,11 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import Services
-import Telemetry
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdServices
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 
 /// Sends very large directories of the v2 API.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The body of a request that adds or changes a member: `{"peerURLs":[…]}`.
 /// Errors have the texts of Go's encoding/json, since clients print them. As etcd 3.4: httptypes/member.go.

@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import Services
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// `/v2/members` and `/v2/machines`: lists and changes the members. As etcd 3.4: v2http/client.go.
 struct V2MembersPage {

@@ -1,10 +1,10 @@
-import HTTP
-import Services
-import Telemetry
+import EtcdHTTP
+import EtcdServices
+import EtcdTelemetry
 
 /// One page of the v2 API: collects the request's body, then calls `handle`.
 final class V2Page: ExchangeHandler {
-  private let methods: [HTTP.Method]
+  private let methods: [EtcdHTTP.Method]
   private let allow: String
   /// Bytes of the body that are kept; the rest is counted and dropped.
   private let bodyLimit: Int
@@ -15,7 +15,7 @@ final class V2Page: ExchangeHandler {
   private let handle: (V2Call) -> Void
 
   init(
-    _ methods: [HTTP.Method], bodyLimit: Int = 0, serves: @escaping (Exchange) -> Bool = { _ in true },
+    _ methods: [EtcdHTTP.Method], bodyLimit: Int = 0, serves: @escaping (Exchange) -> Bool = { _ in true },
     rewrite: @escaping (String) -> String = { $0 }, _ handle: @escaping (V2Call) -> Void
   ) {
     self.methods = methods

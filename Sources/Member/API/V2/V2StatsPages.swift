@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Services
-import StateMachine
-import V2Tree
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdServices
+import EtcdStateMachine
+import EtcdV2Tree
 
 /// `/v2/stats/store`, `/v2/stats/self` and `/v2/stats/leader`. As etcd 3.4: v2http/client.go and api/v2stats.
 struct V2StatsPages {

@@ -1,8 +1,8 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
+import EtcdTLS
 import Synchronization
-import TLS
 
 /// A secret that encrypts backups.
 struct BackupKey: Sendable {

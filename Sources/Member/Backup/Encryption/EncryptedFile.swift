@@ -1,6 +1,6 @@
-import Base
-import Storage
-import TLS
+import EtcdBase
+import EtcdStorage
+import EtcdTLS
 
 /// The format of an encrypted backup file, and the cipher for one such file.
 ///

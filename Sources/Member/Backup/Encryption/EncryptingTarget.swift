@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// Encrypts what is written to a target, and decrypts what is read. Readers get only bytes that have been authenticated.
 ///

@@ -1,8 +1,8 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
+import EtcdV2Tree
 import Glibc
-import Platform
-import V2Tree
 
 /// A program that prints keys, as AWS's tools define `credential_process`.
 ///

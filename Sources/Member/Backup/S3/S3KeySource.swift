@@ -1,6 +1,6 @@
-import Base
-import CShim
-import Platform
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
 import Synchronization
 
 /// Keys for an object store.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Collects the pages of one listing of a bucket.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// A place in an object store. What is empty comes from the variables that AWS's own tools read.
 package struct S3Location: Sendable {

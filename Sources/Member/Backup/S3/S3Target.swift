@@ -1,7 +1,7 @@
-import Base
-import Fetch
-import Platform
-import Storage
+import EtcdBase
+import EtcdFetch
+import EtcdPlatform
+import EtcdStorage
 
 /// Backups in a bucket of an S3-compatible store. Large files are sent in parts, so only one part is in memory.
 package final class S3Target: BackupTarget {

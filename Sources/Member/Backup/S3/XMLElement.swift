@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// An element of an XML document, as far as the replies of object stores need it: attributes are checked and dropped.
 struct XMLElement: Equatable {

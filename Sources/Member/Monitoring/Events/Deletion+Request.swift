@@ -1,6 +1,6 @@
-import Base
-import Diagnosis
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdWire
 
 extension ClusterEvent.Deletion {
   /// The deletion that a request has caused, and a sentence about it.

@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// The newest events of a cluster, in the order of the log, with the best report of each.
 package struct EventList {

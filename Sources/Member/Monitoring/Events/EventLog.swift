@@ -1,7 +1,7 @@
-import Base
-import Diagnosis
-import Event
-import StateMachine
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdStateMachine
 
 /// Keeps the events of the cluster and the times of its revisions, in memory and in the journal.
 ///

@@ -1,12 +1,12 @@
-import Base
-import Diagnosis
-import Event
-import Raft
-import Replica
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// Turns what a member applies and sees into events.
 package final class EventRecorder {

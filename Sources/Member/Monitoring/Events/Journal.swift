@@ -1,6 +1,6 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
 
 /// The files `member/snap/journal.*`, whose lines tell what happened. A member works without them, so no failure here stops it.
 ///

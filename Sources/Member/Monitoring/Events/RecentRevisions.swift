@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// When the newest revisions were written, to a fraction of a second. Unlike the `RevisionClock`, it is only in memory.
 struct RecentRevisions {

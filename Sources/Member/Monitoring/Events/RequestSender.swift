@@ -1,11 +1,11 @@
-import Base
-import Diagnosis
-import Event
-import HTTP
-import Replica
-import Services
-import Transport
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdReplica
+import EtcdServices
+import EtcdTransport
+import EtcdWire
 
 /// A caller of the replica that proposes for a client.
 package protocol ClientCaller {

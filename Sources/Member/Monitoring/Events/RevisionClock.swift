@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// When revisions were written, by this member's clock. The store knows no times.
 package struct RevisionClock {

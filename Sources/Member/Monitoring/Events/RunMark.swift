@@ -1,6 +1,6 @@
-import Base
-import Platform
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
 
 /// Tells a member's next run how this one ended. The file `running` holds the release and the kernel's ID of its boot. An orderly end renames
 /// it to `stopped`, which works on a full disk too.

@@ -1,7 +1,7 @@
-import Base
-import Services
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdServices
+import EtcdTelemetry
+import EtcdWire
 
 /// What this member did in the last hour, in steps of a few seconds, for the plots of the console.
 package final class ActivityLog {
@@ -96,7 +96,7 @@ package final class ActivityLog {
         totals.writes &+= line.received
       }
     }
-    for (method, line) in zip(Wire.Method.all, metrics.calls.lines) {
+    for (method, line) in zip(EtcdWire.Method.all, metrics.calls.lines) {
       switch method.path {
       case "/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream": totals.reads &+= line.started
       case "/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn":

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Counts the appends between this member and the others, for `/v2/stats/self` and `/v2/stats/leader`.
 /// As etcd 3.4: api/v2stats/server.go and leader.go.

@@ -1,11 +1,11 @@
-import Base
-import Config
-import Event
-import Services
-import StateMachine
-import Telemetry
-import Watchers
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdServices
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWatchers
+import EtcdWire
 
 /// Records what requests cost: histograms, the most expensive key prefixes, the busiest clients, and warnings of slow requests.
 package final class CostLog: ReadAccounting {

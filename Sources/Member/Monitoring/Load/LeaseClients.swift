@@ -1,5 +1,5 @@
-import Base
-import StateMachine
+import EtcdBase
+import EtcdStateMachine
 
 /// Remembers which client last granted or renewed a lease at this member, or asked for a lock with it. It is in memory only: after a
 /// restart the next renewal tells it again.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Recent appends, for their rate. As etcd 3.4: api/v2stats/queue.go.
 package struct RateQueue {

@@ -1,5 +1,5 @@
-import Base
-import Telemetry
+import EtcdBase
+import EtcdTelemetry
 
 /// How long the syncs of the log took in the last one to two windows of time, or since the start of the member.
 package struct RecentSyncs {

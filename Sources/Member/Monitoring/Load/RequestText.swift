@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Prints requests for warnings of slow ones, with the sizes of values instead of the values.
 /// As etcd 3.4: etcdserverpb/raft_internal_stringer.go and the compact text of protobuf.
@@ -106,5 +106,5 @@ enum RequestText {
     return out + "\""
   }
 
-  private static func hex16(_ id: Int64) -> String { Base.hex16(UInt64(bitPattern: id)) }
+  private static func hex16(_ id: Int64) -> String { EtcdBase.hex16(UInt64(bitPattern: id)) }
 }

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The most expensive key prefixes of the current window of time, and of the one before.
 package final class TopPrefixWindows {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// Finds the key prefixes that cost most, in a table of fixed size: the Space-Saving sketch (Metwally, Agrawal and El Abbadi,

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// One change of users or roles, in both formats of the log. Audits look for these lines, so their words are etcd's.
 /// As etcd 3.4: auth/store.go.

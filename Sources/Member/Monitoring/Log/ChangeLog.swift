@@ -1,7 +1,7 @@
-import Base
-import Replica
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
 
 /// Logs what changed in the replicated state other than keys, with etcd's texts in both log formats: programs and operators search
 /// for them.

@@ -1,6 +1,6 @@
-import Base
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWire
 
 // Logs changes of members and of the cluster version. Programs that start members wait for these lines, so the texts are
 // etcd's.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Paces the log lines about a condition that lasts: one at once, further ones at growing distances, and at least one an hour.
 package struct NoticePace {

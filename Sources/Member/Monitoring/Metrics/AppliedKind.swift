@@ -1,4 +1,4 @@
-import StateMachine
+import EtcdStateMachine
 
 /// The kind of an applied entry, for the labels of the histogram.
 enum AppliedKind: Int, CaseIterable {

@@ -1,4 +1,4 @@
-import Telemetry
+import EtcdTelemetry
 
 // Buckets of a member's histograms. Dashboards and alerts depend on them.
 

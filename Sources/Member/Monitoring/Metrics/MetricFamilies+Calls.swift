@@ -1,7 +1,7 @@
-import Base
-import Services
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdServices
+import EtcdTelemetry
+import EtcdWire
 
 // Row MET-11: gRPC's counters, with zeros for methods that were never called. As go-grpc-prometheus: server_metrics.go.
 // Row MET-15: the counters of the gRPC proxy, always zero in a member, as in etcd.
@@ -41,7 +41,7 @@ extension MetricFamily {
         "Response latency distribution in seconds for each type."
       ) { snapshot, page in
         let calls: CallMetrics = snapshot.counters.calls
-        for (line, method) in zip(calls.lines, Wire.Method.all) {
+        for (line, method) in zip(calls.lines, EtcdWire.Method.all) {
           if let type: String = method.requestType { page.samples(line.durations, type: type) }
         }
         page.samples(calls.readOnlyTxns, type: "ReadonlyTxn")
@@ -76,7 +76,7 @@ private struct CallLabels: Sendable {
   /// The text after the value of `grpc_code`.
   let behindCode: Bytes
 
-  init(_ method: Wire.Method) {
+  init(_ method: EtcdWire.Method) {
     let type =
       switch method.kind {
       case .unary: "unary"
@@ -89,7 +89,7 @@ private struct CallLabels: Sendable {
     behindCode = "\",\(text)} ".bytes
   }
 
-  static let all = Wire.Method.all.map(CallLabels.init)
+  static let all = EtcdWire.Method.all.map(CallLabels.init)
 
   /// By number. As `StatusCode.name`, which is no `StaticString`.
   static let codes: [StaticString] = [
@@ -99,7 +99,7 @@ private struct CallLabels: Sendable {
   ]
 }
 
-extension Wire.Method {
+extension EtcdWire.Method {
   /// Go's name for its request in the log; nil where Go measures none. As etcd 3.7: etcdserver/v3_server.go, getRequestType.
   fileprivate var requestType: String? {
     if service == "etcdserverpb.Auth" { return name.hasPrefix("Auth") ? name : "Auth" + name }

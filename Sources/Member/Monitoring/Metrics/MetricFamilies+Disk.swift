@@ -1,4 +1,4 @@
-import Telemetry
+import EtcdTelemetry
 
 // Rows MET-06 and MET-10: the log, snapshots and the store's file.
 

@@ -1,6 +1,6 @@
-import Base
-import Replica
-import Telemetry
+import EtcdBase
+import EtcdReplica
+import EtcdTelemetry
 
 /// Whether this member, and on a leader each voter, is fit.
 package struct FitnessMetrics: Sendable {

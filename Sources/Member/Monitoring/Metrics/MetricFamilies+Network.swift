@@ -1,7 +1,7 @@
-import Base
-import Diagnosis
-import Services
-import Telemetry
+import EtcdBase
+import EtcdDiagnosis
+import EtcdServices
+import EtcdTelemetry
 
 // Rows MET-05, MET-08, MET-09 and MET-13: clients, other members, the v2 API. As etcd 3.4: the metrics.go files of
 // etcdserver/api/v3rpc, rafthttp and v2http.

@@ -1,6 +1,6 @@
-import CShim
-import Telemetry
-import Watchers
+import CEtcdShim
+import EtcdTelemetry
+import EtcdWatchers
 
 // Rows MET-16 and MET-17: the process, the metrics page itself, and those of Go's runtime metrics that have a meaning here.
 

@@ -1,5 +1,5 @@
-import Base
-import Telemetry
+import EtcdBase
+import EtcdTelemetry
 
 /// The progress and the findings of the background scrub.
 package struct ScrubFigures {

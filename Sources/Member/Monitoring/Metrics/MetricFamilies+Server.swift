@@ -1,9 +1,9 @@
-import Base
-import Config
-import Replica
-import StateMachine
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdReplica
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWire
 
 // Rows MET-01 to MET-05, and metrics that later versions added to them. As etcd 3.4: etcdserver/metrics.go.
 

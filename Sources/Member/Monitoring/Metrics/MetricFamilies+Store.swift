@@ -1,7 +1,7 @@
-import Services
-import StateMachine
-import Telemetry
-import V2Tree
+import EtcdServices
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdV2Tree
 
 // Rows MET-07 and MET-12: the key space and the tree of the v2 API.
 

@@ -1,6 +1,6 @@
-import Services
-import StateMachine
-import Watchers
+import EtcdServices
+import EtcdStateMachine
+import EtcdWatchers
 
 // Row MET-12: watchers and leases; and how far the slowest watcher is behind.
 

@@ -1,5 +1,5 @@
-import Base
-import Telemetry
+import EtcdBase
+import EtcdTelemetry
 
 // The way of a member's metrics:
 //

@@ -1,6 +1,6 @@
-import Base
-import Services
-import Telemetry
+import EtcdBase
+import EtcdServices
+import EtcdTelemetry
 
 /// Counters of this member: plain fields, used on the loop's thread only.
 ///

@@ -1,16 +1,16 @@
-import Base
-import CShim
-import Config
-import Diagnosis
-import HTTP
-import Replica
-import Services
-import StateMachine
-import Telemetry
-import Transport
-import V2Tree
-import Watchers
-import Wire
+import CEtcdShim
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdHTTP
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdTransport
+import EtcdV2Tree
+import EtcdWatchers
+import EtcdWire
 
 /// All values of one `/metrics` page.
 package struct MetricsSnapshot {

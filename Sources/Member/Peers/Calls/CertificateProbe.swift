@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import TLS
-import Transport
+import EtcdBase
+import EtcdHTTP
+import EtcdTLS
+import EtcdTransport
 
 /// Looks at the certificate of another member over a new connection. That of a connection which has lasted for weeks may have been
 /// renewed since.

@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import StateMachine
-import Transport
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdTransport
 
 /// Sends requests to the leader over a few connections. Further requests wait for one of them.
 package final class LeaderCalls: LeaderClient {

@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import StateMachine
+import EtcdBase
+import EtcdHTTP
+import EtcdStateMachine
 
 /// A hash from another member's reply.
 package struct PeerHash {

@@ -1,8 +1,8 @@
-import Base
-import HTTP
-import Replica
-import StateMachine
-import Transport
+import EtcdBase
+import EtcdHTTP
+import EtcdReplica
+import EtcdStateMachine
+import EtcdTransport
 
 /// A page of the peer port, and the bounds of a request for it.
 package struct PeerPage {

@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import StateMachine
-import Transport
+import EtcdBase
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdTransport
 
 /// What `/version` of a peer port tells.
 package struct PeerVersion {

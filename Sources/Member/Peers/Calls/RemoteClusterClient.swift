@@ -1,12 +1,12 @@
-import Base
-import Event
-import HTTP
-import Recovery
-import StateMachine
-import Storage
-import TLS
-import Transport
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTLS
+import EtcdTransport
+import EtcdWire
 
 /// Queries the members of a cluster before this member has started. Each request runs a loop of its own, since no other runs
 /// yet.

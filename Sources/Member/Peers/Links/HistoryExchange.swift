@@ -1,11 +1,11 @@
-import Base
-import Diagnosis
-import Event
-import HTTP
-import Recovery
-import Replica
-import StateMachine
-import Transport
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdTransport
 
 /// Exchanges `CopyStatement`s with the peers, and refuses links to those of another history.
 ///

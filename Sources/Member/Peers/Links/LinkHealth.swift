@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Health of the link to another member, as measured by probes.
 /// As etcd 3.4: xiang90/probing, status.go.

@@ -1,5 +1,5 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
 
 /// Logs refused and overloaded links in the words of etcd 3.5 to 3.7, which start scripts and log analyzers match.
 ///

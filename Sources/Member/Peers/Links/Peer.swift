@@ -1,12 +1,12 @@
-import Base
-import Diagnosis
-import Event
-import HTTP
-import Monitoring
-import Recovery
-import Replica
-import Transport
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdMonitoring
+import EtcdRecovery
+import EtcdReplica
+import EtcdTransport
+import EtcdWire
 
 /// Another member: the streams to and from it, and its health.
 /// As etcd 3.4: etcdserver/api/rafthttp/{peer,peer_status,urlpick}.go.

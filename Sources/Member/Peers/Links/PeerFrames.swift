@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // The two formats of streams between members. As etcd 3.4: etcdserver/api/rafthttp/{message,msgappv2_codec}.go.
 

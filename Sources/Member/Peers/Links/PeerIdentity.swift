@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import StateMachine
+import EtcdBase
+import EtcdHTTP
+import EtcdStateMachine
 
 /// The headers by which members identify themselves to each other, and the checks of them.
 /// As etcd 3.4: etcdserver/api/rafthttp/{http,util}.go.

@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import Transport
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdTransport
+import EtcdWire
 
 /// Sends messages to one member by a POST request each, while no stream is open.
 /// As etcd 3.4: etcdserver/api/rafthttp/pipeline.go.

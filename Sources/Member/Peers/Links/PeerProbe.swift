@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import Monitoring
-import Telemetry
-import Transport
-import V2Tree
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMonitoring
+import EtcdTelemetry
+import EtcdTransport
+import EtcdV2Tree
 
 /// Probes another member every few seconds: is the link healthy, how long is a round trip, do the clocks agree?
 /// As etcd 3.4: etcdserver/api/rafthttp/probing_status.go and xiang90/probing, prober.go. Go probes over two connections,

@@ -1,8 +1,8 @@
-import Base
-import Diagnosis
-import Event
-import HTTP
-import Transport
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdTransport
 
 /// A stream that this member opens to receive another member's messages. After a failure it is opened again.
 /// As etcd 3.4: etcdserver/api/rafthttp/stream.go, streamReader.

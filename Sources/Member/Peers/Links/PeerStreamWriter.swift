@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdWire
 
 /// A stream that another member opened. Messages to that member are written to it.
 /// As etcd 3.4: etcdserver/api/rafthttp/stream.go, streamWriter.

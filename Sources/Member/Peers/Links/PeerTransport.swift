@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import Monitoring
-import Replica
-import Transport
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMonitoring
+import EtcdReplica
+import EtcdTransport
+import EtcdWire
 
 /// All links to other members. As etcd 3.4: etcdserver/api/rafthttp/transport.go.
 package final class PeerTransport {

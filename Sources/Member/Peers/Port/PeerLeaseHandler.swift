@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdStateMachine
+import EtcdWire
 
 /// Handles lease requests that other members forward to the leader for their clients.
 /// As etcd 3.4: lease/leasehttp/http.go.

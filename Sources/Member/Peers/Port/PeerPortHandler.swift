@@ -1,12 +1,12 @@
-import Base
-import Diagnosis
-import HTTP
-import Interfaces
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// Handles HTTP requests of other members on the peer port: streams, messages, snapshots and forwarded requests.
 /// As etcd 3.4: etcdserver/api/rafthttp/http.go and etcdserver/api/etcdhttp/peer.go.
@@ -176,7 +176,7 @@ package final class PeerPortHandler: ExchangeHandler {
     PlainText.reply(exchange, status, text + "\n", headers)
   }
 
-  private func allows(_ exchange: Exchange, _ method: HTTP.Method, _ name: String) -> Bool {
+  private func allows(_ exchange: Exchange, _ method: EtcdHTTP.Method, _ name: String) -> Bool {
     if exchange.method == method { return true }
     refuse(exchange, 405, "Method Not Allowed", ["allow": name])
     return false

@@ -1,8 +1,8 @@
-import Base
-import Diagnosis
-import Recovery
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdDiagnosis
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
 
 /// What a repair needs when neither log nor store can be read: three small files of JSON in `member`.
 package struct RepairFiles {

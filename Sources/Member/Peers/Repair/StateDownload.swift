@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Storage
-import Transport
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStorage
+import EtcdTransport
+import EtcdWire
 
 /// Receives the reply of a `StateSender`, and writes the store to a file.
 final class StateDownload: PeerCallOwner {

@@ -1,14 +1,14 @@
-import Base
-import Diagnosis
-import Event
-import HTTP
-import Interfaces
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 /// Answers `POST /members/state` of a member that repairs itself: the length of a raft snapshot, that snapshot, and the store as a bbolt image.
 /// Works on the loop in slices, at the receiver's speed.

@@ -1,8 +1,8 @@
-import Base
-import Event
-import Monitoring
-import Replica
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdMonitoring
+import EtcdReplica
+import EtcdWire
 
 // Snapshots between members: the whole state at one index, for a member that is too far behind. `ReplicaDriver` installs
 // received ones. As etcd 3.4: etcdserver/snapshot_merge.go.

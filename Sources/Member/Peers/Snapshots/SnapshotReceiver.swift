@@ -1,16 +1,16 @@
-import Base
-import CShim
-import Event
-import HTTP
-import Interfaces
-import Monitoring
-import Platform
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 /// Receives a snapshot: a Raft message, then the leader's whole store as a bbolt image.
 ///

@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Storage
-import Transport
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStorage
+import EtcdTransport
+import EtcdWire
 
 /// Sends a snapshot to a member that is too far behind: the Raft message, then the store as a bbolt image.
 /// Works on the loop in slices, at the receiver's speed. It reads a frozen view of the store, so writes go on meanwhile.

@@ -1,16 +1,16 @@
-import API
-import Backup
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Platform
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdAPI
+import EtcdBackup
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPlatform
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// The backups that this member makes by itself, with `--backup-dir`. Gathers applied entries on the loop, requests snapshots when
 /// they are due, and knows how the backups stand.

@@ -1,7 +1,7 @@
-import API
-import Backup
-import Base
-import Wire
+import EtcdAPI
+import EtcdBackup
+import EtcdBase
+import EtcdWire
 
 /// Members of Go's etcd 3.4 write passwords into the log as clear text. Backups get their hashes instead: nobody shall find a password
 /// there, and the tool that restores cannot hash it.

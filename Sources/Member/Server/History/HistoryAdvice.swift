@@ -1,11 +1,11 @@
-import Base
-import Config
-import Diagnosis
-import Peers
-import Raft
-import Recovery
-import Replica
-import StateMachine
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdPeers
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
 
 /// Words for the operator of a member that has met another history: what each side has, and the commands for keeping either.
 struct HistoryAdvice {

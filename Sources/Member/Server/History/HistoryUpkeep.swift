@@ -1,16 +1,16 @@
-import Base
-import Config
-import Diagnosis
-import Event
-import Interfaces
-import Monitoring
-import Peers
-import Platform
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdPlatform
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
 
 /// Carries out what the `HistoryKeeper` decides: proposes the identity, saves the record, reports conflicts, and ends the member.
 final class HistoryUpkeep {

@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// Decides when to compact automatically (`--auto-compaction-mode`). Pure: it gets the time and the newest revision.
 ///

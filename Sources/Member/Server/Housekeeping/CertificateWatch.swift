@@ -1,11 +1,11 @@
-import Base
-import Diagnosis
-import Event
-import Interfaces
-import Peers
-import StateMachine
-import TLS
-import Transport
+import EtcdBase
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInterfaces
+import EtcdPeers
+import EtcdStateMachine
+import EtcdTLS
+import EtcdTransport
 
 /// Knows when the certificates end that this member depends on: its own, those of the authorities, and those of the other members.
 /// Warns in time.

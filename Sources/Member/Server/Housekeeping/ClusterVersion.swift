@@ -1,10 +1,10 @@
-import Base
-import Config
-import Interfaces
-import Monitoring
-import Peers
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdStateMachine
+import EtcdWire
 
 /// As leader, proposes the cluster version that `ClusterVersionPolicy` chooses, and ends a downgrade that has reached its target.
 /// As etcd 3.5: etcdserver/server.go, monitorVersions and monitorDowngrade.

@@ -1,12 +1,12 @@
-import API
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Services
-import StateMachine
-import Wire
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Proposes automatic compactions, removes the rows of all compactions in slices, and replies to the callers that wait for that.
 final class Compactions {

@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// Decides whether the disks have space for clients' writes. Pure: it gets the measured values.
 ///

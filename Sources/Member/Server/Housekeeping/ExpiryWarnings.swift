@@ -1,4 +1,4 @@
-import Diagnosis
+import EtcdDiagnosis
 
 /// Decides when to warn of the end of a certificate: at each step of its urgency, and once a day after its end. A process that has
 /// just started warns at once.

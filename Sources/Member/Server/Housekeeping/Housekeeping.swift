@@ -1,16 +1,16 @@
-import API
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Peers
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Watchers
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWatchers
 
 /// What a member does from time to time: ticks of Raft, expiry of leases and calls, commits of the store, compactions, alarms,
 /// versions.

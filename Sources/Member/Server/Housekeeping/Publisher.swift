@@ -1,8 +1,8 @@
-import Base
-import Config
-import Interfaces
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdInterfaces
+import EtcdStateMachine
+import EtcdWire
 
 /// Publishes this member's name and client URLs as soon as there is a leader, and again until that is applied.
 /// As etcd 3.4: etcdserver/server.go, publish.

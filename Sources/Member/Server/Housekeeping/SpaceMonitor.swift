@@ -1,7 +1,7 @@
-import Base
-import Interfaces
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdInterfaces
+import EtcdStateMachine
+import EtcdStorage
 
 /// The disks of the member's log and store.
 protocol StorageSpace: AnyObject {

@@ -1,8 +1,8 @@
-import Event
-import Interfaces
-import StateMachine
-import V2Tree
-import Wire
+import EtcdEvent
+import EtcdInterfaces
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// As leader, removes expired keys of the v2 tree with a log entry that carries the time; only while some key has a TTL.
 /// As etcd 3.4: etcdserver/server.go, sync. On every member it lets a thread free removed directories.

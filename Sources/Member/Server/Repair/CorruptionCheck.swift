@@ -1,14 +1,14 @@
-import API
-import Base
-import Config
-import HTTP
-import Interfaces
-import Peers
-import Recovery
-import StateMachine
-import Telemetry
-import Transport
-import Wire
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdPeers
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdTransport
+import EtcdWire
 
 /// The checks that etcd's flags ask for, which Go members take part in: compares the hash of this member's keys with those of the
 /// others, at a start, and as leader from time to time. As etcd 3.5: etcdserver/corrupt.go.

@@ -1,11 +1,11 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWire
 import Glibc
-import Interfaces
-import Monitoring
-import StateMachine
-import Telemetry
-import Wire
 
 /// What a member does about a damaged store when no other member can repair it. It keeps running and keeps its files, so that the intact keys
 /// can be read. It refuses the damaged rows, reports itself unhealthy, and raises the CORRUPT alarm under its own ID.

@@ -1,15 +1,15 @@
-import API
-import Base
-import Bootstrap
-import Config
-import Interfaces
-import Monitoring
-import Peers
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import Wire
+import EtcdAPI
+import EtcdBase
+import EtcdBootstrap
+import EtcdConfig
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdWire
 
 /// The checks of a member's data, and the repair that they lead to.
 final class DataChecks {

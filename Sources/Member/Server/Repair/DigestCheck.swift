@@ -1,15 +1,15 @@
-import Base
-import Event
-import HTTP
-import Interfaces
-import Peers
-import Recovery
-import StateMachine
-import Storage
-import Telemetry
-import Transport
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdPeers
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdTransport
+import EtcdV2Tree
+import EtcdWire
 
 /// After each compaction, compares this member's digest with those of the others, and acts as `DigestComparison` decides. Every member
 /// judges itself, so it needs no leader of ours.

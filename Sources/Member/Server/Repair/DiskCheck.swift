@@ -1,15 +1,15 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Peers
-import Platform
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdPlatform
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
 import Synchronization
 
 /// Scrubs this member's files in the background, and acts on damage that a scrub, a read or a copy has found.

@@ -1,9 +1,9 @@
-import Base
-import CShim
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
+import EtcdTelemetry
 import Glibc
-import Platform
-import Telemetry
 
 /// Starts the program again in this process, so that `Bootstrap` repairs the data. Nothing in memory survives, whatever the damage did to it.
 ///
@@ -80,9 +80,9 @@ enum Restart {
 
   /// From now on damaged data leads to a restart instead of a crash. The store is mapped, so a damaged page may cause a memory fault.
   static func onDamage() {
-    guard Base.onDamage == nil, isPossible else { return }
+    guard EtcdBase.onDamage == nil, isPossible else { return }
     let list: ExecList = execList((["\(crashName)=00"] + environment).map(\.bytes))
-    Base.onDamage = { now(because: "the store is damaged: \($0)") }
+    EtcdBase.onDamage = { now(because: "the store is damaged: \($0)") }
     cshim_restart_after_crash(list, list[0]?.advanced(by: crashName.utf8.count + 1))
   }
 

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdStorage
 import Glibc
-import Storage
 
 /// One pass over the files that the next start needs: the store, the WAL and the raft snapshot. It runs on a thread of its own.
 struct Scrub: Sendable {

@@ -1,5 +1,5 @@
+import EtcdStorage
 import Glibc
-import Storage
 
 /// A file that the member has open, and that the next start must find at its path.
 ///

@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
 import Glibc
-import Platform
-import Storage
 
 /// The thread that owns the write-ahead log and the raft snapshots. While it syncs, the loop gathers the next writes.
 ///

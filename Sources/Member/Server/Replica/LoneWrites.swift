@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decides when the event loop writes an entry to the log itself.
 ///

@@ -1,11 +1,11 @@
-import Base
-import Bootstrap
-import Interfaces
-import Raft
-import Replica
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdBootstrap
+import EtcdInterfaces
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 // What the services and the housekeeping see of the replica and its store.
 

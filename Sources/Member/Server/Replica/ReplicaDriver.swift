@@ -1,21 +1,21 @@
-import Base
-import Bootstrap
-import CShim
-import Config
-import Event
+import CEtcdShim
+import EtcdBase
+import EtcdBootstrap
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdPlatform
+import EtcdRaft
+import EtcdRecovery
+import EtcdReplica
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 import Glibc
-import Interfaces
-import Monitoring
-import Peers
-import Platform
-import Raft
-import Recovery
-import Replica
-import StateMachine
-import Storage
-import Telemetry
-import V2Tree
-import Wire
 
 /// Runs the replica with real threads: carries out its output, and reports what the disk has done.
 ///

@@ -1,10 +1,10 @@
-import Base
-import Event
-import Interfaces
-import Replica
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdReplica
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// Passes the member's own requests to the replica.
 final class OwnRequests: Proposer {

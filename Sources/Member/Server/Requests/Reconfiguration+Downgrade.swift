@@ -1,11 +1,11 @@
-import Base
-import Interfaces
-import Monitoring
-import Peers
-import Replica
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdReplica
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 // Takes the cluster to an earlier version than 3.7, or holds it there, so that members of that version can join.
 // As etcd 3.5: etcdserver/v3_server.go, Downgrade. The version goes down at once, as in 3.6; 3.5 waits for the first such member.

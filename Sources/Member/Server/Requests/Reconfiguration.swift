@@ -1,13 +1,13 @@
-import Base
-import Config
-import Event
-import Interfaces
-import Monitoring
-import Peers
-import Raft
-import Replica
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdRaft
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
 
 /// Changes the members of the running cluster, and its leader.
 /// As etcd 3.4: etcdserver/server.go, AddMember, RemoveMember, UpdateMember, PromoteMember and MoveLeader.

@@ -1,12 +1,12 @@
-import API
-import Base
-import Event
-import Interfaces
-import Monitoring
-import Replica
-import Services
-import StateMachine
-import Wire
+import EtcdAPI
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdReplica
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Passes clients' requests to the replica, if their rights and the free space allow them.
 final class Requests: ClientRequests {

@@ -1,7 +1,7 @@
-import Base
-import Interfaces
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdInterfaces
+import EtcdStateMachine
+import EtcdWire
 
 /// Refuses writes that the quota or the disk has no space for, and raises and ends this member's NOSPACE alarm.
 final class WriteAdmission {

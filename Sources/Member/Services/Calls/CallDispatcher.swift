@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Telemetry
-import Transport
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTelemetry
+import EtcdTransport
+import EtcdWire
 
 /// Receives all requests of a listener. Dispatches gRPC and gateway calls to their services, keeps deadlines and counts; every
 /// other request goes to the HTTP pages.
@@ -54,14 +54,14 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   private var leaderBoundCalls: [ObjectIdentifier: ServerCall] = [:]
 
   private struct Route {
-    let method: Wire.Method
+    let method: EtcdWire.Method
     let service: any Service
   }
 
   /// What a head says about its call. Clients repeat their heads, so this is found out once for many calls.
   private final class KnownHead {
     unowned let dispatcher: CallDispatcher
-    let method: Wire.Method
+    let method: EtcdWire.Method
     let service: any Service
     let origin: CallMetrics.Count
     /// The client wants a stream to end while there is no leader.
@@ -98,7 +98,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     self.gateway = gateway
     self.options = options
     self.services = Dictionary(uniqueKeysWithValues: services.map { (type(of: $0).name, $0) })
-    for method in Wire.Method.all {
+    for method in EtcdWire.Method.all {
       if let service = self.services[method.service] ?? others {
         routes[Key(method.path)] = Route(method: method, service: service)
       }
@@ -306,7 +306,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       ])
   }
 
-  private func beginJSON(_ exchange: Exchange, _ method: Wire.Method, _ gateway: Gateway, isSocket: Bool) {
+  private func beginJSON(_ exchange: Exchange, _ method: EtcdWire.Method, _ gateway: Gateway, isSocket: Bool) {
     gateway.adoptMetadata(exchange)
     let json = JSONTranscoder(gateway, isSocket: isSocket)
     let route = Route(method: method, service: services[method.service] ?? others)
@@ -315,7 +315,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
 
   private func refuseUnknown(_ exchange: Exchange) {
     exchange.refuseUnknownMethod { service in
-      Wire.Method.all.contains { $0.service == service && routes[Key($0.path)] != nil }
+      EtcdWire.Method.all.contains { $0.service == service && routes[Key($0.path)] != nil }
     }
   }
 

@@ -1,6 +1,6 @@
-import Base
-import Telemetry
-import Wire
+import EtcdBase
+import EtcdTelemetry
+import EtcdWire
 
 /// Counts the calls of all dispatchers of a server: the `grpc_server_*` family and the traffic with clients.
 package final class CallMetrics {
@@ -31,7 +31,7 @@ package final class CallMetrics {
   }
 
   /// By the method's place in the table of methods: zero-filled from the start.
-  package internal(set) var lines = [Line](repeating: Line(), count: Wire.Method.all.count)
+  package internal(set) var lines = [Line](repeating: Line(), count: EtcdWire.Method.all.count)
   /// How long unary calls took, of all methods.
   package internal(set) var times = TimeCounts()
   /// Transactions that only read. The `durations` of Txn leave them out.
@@ -53,7 +53,7 @@ package final class CallMetrics {
 
   /// Counts a stream that ended because a client's message could not be read.
   /// As etcd 3.4: api/v3rpc/watch.go and lease.go.
-  func countStreamFailure(_ method: Wire.Method) {
+  func countStreamFailure(_ method: EtcdWire.Method) {
     streamFailures[
       method.name == "LeaseKeepAlive" ? "lease-keepalive" : method.name.lowercased(), default: 0] += 1
   }

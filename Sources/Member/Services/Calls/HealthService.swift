@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// grpc.health.v1. As etcd 3.5: etcdserver/api/v3rpc/health.go, which uses grpc-go's server.
 package final class HealthService: Service {

@@ -1,4 +1,4 @@
-import HTTP
+import EtcdHTTP
 
 /// The identity that a call presents. Whoever knows the users has to check it.
 package enum ClaimedIdentity {

@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 
 /// One call from its first header to its status, over gRPC or through the JSON gateway. It is the `userData` of its exchange.
 ///
@@ -9,7 +9,7 @@ import Wire
 /// deadline passed.
 package final class ServerCall {
   package let exchange: Exchange
-  package let method: Wire.Method
+  package let method: EtcdWire.Method
   /// Gets the events of the call.
   package var service: any Service
   let began: Instant
@@ -38,7 +38,7 @@ package final class ServerCall {
   unowned let owner: any CallOwner
 
   init(
-    exchange: Exchange, method: Wire.Method, service: any Service, began: Instant, deadline: Instant?,
+    exchange: Exchange, method: EtcdWire.Method, service: any Service, began: Instant, deadline: Instant?,
     messageLimit: Int, json: JSONTranscoder?, owner: any CallOwner
   ) {
     self.exchange = exchange

@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// One gRPC service. Its calls come from gRPC clients and through the JSON gateway.
 ///

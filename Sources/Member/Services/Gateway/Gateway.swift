@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdWire
 
 /// The JSON gateway: `/v3/...` by POST, each path a method of gRPC, JSON in and out.
 ///
@@ -9,7 +9,7 @@ import Wire
 /// As etcd 3.4: embed/serve.go; grpc-gateway 1.x: runtime/mux.go, context.go.
 package final class Gateway {
   /// By path.
-  private var methods: [Key: Wire.Method] = [:]
+  private var methods: [Key: EtcdWire.Method] = [:]
   /// Longest request message, as for gRPC.
   let messageLimit: Int
   /// Longest JSON value that is accepted as a request.
@@ -23,7 +23,7 @@ package final class Gateway {
   package init(messageLimit: Int) {
     self.messageLimit = messageLimit
     valueLimit = messageLimit * Limits.Request.jsonBytesPerByte
-    for method in Wire.Method.all {
+    for method in EtcdWire.Method.all {
       for path in method.gatewayPaths { methods[Key(path)] = method }
     }
   }
@@ -37,7 +37,7 @@ package final class Gateway {
   static func owns(_ target: Bytes) -> Bool { target.starts(with: prefix) || target.starts(with: oldPrefix) }
 
   /// The method for a request's path. Otherwise replies with 404 or 405 and returns nil.
-  func method(of exchange: Exchange) -> Wire.Method? {
+  func method(of exchange: Exchange) -> EtcdWire.Method? {
     guard let method = methods[Self.path(of: exchange)] else {
       PlainText.reply(exchange, 404, "Not Found\n")
       return nil
@@ -50,7 +50,7 @@ package final class Gateway {
   }
 
   /// The method for a WebSocket's path. Its handshake is a GET and counts as POST.
-  func socketMethod(of exchange: Exchange) -> Wire.Method? { methods[Self.path(of: exchange)] }
+  func socketMethod(of exchange: Exchange) -> EtcdWire.Method? { methods[Self.path(of: exchange)] }
 
   /// The decoded path without its query, with `/v3beta` replaced by `/v3`. As etcd 3.4: embed/serve.go, accessController.
   private static func path(of exchange: Exchange) -> Key {

@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 
 /// Translates one call of the gateway: JSON values in the request body become messages, each reply becomes a JSON object.
 ///

@@ -1,5 +1,5 @@
-import StateMachine
-import Wire
+import EtcdStateMachine
+import EtcdWire
 
 /// The rights of callers. A server without users of its own has none of these.
 package final class CallerRights {

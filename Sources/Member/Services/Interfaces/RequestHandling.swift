@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Carries out the requests that the applied state alone cannot answer.
 package protocol RequestHandling: AnyObject {

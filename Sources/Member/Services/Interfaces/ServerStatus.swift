@@ -1,10 +1,10 @@
-import HTTP
-import Wire
+import EtcdHTTP
+import EtcdWire
 
 /// What the services tell clients about their server.
 package protocol ServerStatus: AnyObject {
   /// The reason why the server does not take this call now; nil if it does.
-  func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus?
+  func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus?
   /// Members of the cluster, with and without a vote.
   var memberCount: Int { get }
   /// The header of a reply, with the newest revision.

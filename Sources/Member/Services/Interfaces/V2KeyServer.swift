@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdV2Tree
+import EtcdWire
 
 /// What `/v2/keys` needs of its server. A member serves its own tree, a proxy a copy.
 package protocol V2KeyServer: AnyObject {

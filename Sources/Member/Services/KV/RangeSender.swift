@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdWire
 
 /// Sends a large range, or the reply to a large read-only transaction. First it computes the length of the message, then it
 /// encodes as much as the client reads. For `RangeStream` it sends a chunk in each step, and needs no length.

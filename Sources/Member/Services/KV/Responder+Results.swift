@@ -1,5 +1,5 @@
-import StateMachine
-import Wire
+import EtcdStateMachine
+import EtcdWire
 
 // Converts results of the state machine into replies.
 

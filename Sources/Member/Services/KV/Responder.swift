@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 /// Replies to clients from the applied state: serves reads, and turns the results of entries into replies.
 package final class Responder {

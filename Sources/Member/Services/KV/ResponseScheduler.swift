@@ -1,7 +1,7 @@
-import Base
-import Event
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdStateMachine
+import EtcdWire
 
 /// Makes and sends one large reply in small steps.
 package protocol ResponseSender: AnyObject {

@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import StateMachine
-import V2Tree
+import EtcdBase
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdV2Tree
 
 /// The authenticated sender of a v2 request.
 package enum V2Caller: Hashable, Sendable {
@@ -19,7 +19,7 @@ package final class V2Call {
   package let exchange: Exchange
   /// Unescaped.
   package let path: String
-  package let method: HTTP.Method
+  package let method: EtcdHTTP.Method
   /// As it was sent, without `?`.
   package let query: Bytes
   /// Complete before the page handles the call.

@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Telemetry
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTelemetry
+import EtcdV2Tree
+import EtcdWire
 
 /// `/v2/keys`. Reads are served from the tree at once, everything else goes through the log.
 /// As etcd 3.4: v2http/client.go and etcdserver/v2_server.go.

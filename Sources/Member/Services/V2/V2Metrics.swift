@@ -1,4 +1,4 @@
-import Telemetry
+import EtcdTelemetry
 
 /// Counters of the v2 API, for `/metrics`.
 package struct V2Metrics {

@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdV2Tree
+import EtcdWire
 
 /// Long polls and streams of `/v2/keys?wait=true`. The tree decides which watchers get an event; this type sends it.
 /// As etcd 3.4: v2http/client.go, handleKeyWatch.

@@ -1,7 +1,7 @@
-import Base
-import Event
-import StateMachine
-import Watchers
+import EtcdBase
+import EtcdEvent
+import EtcdStateMachine
+import EtcdWatchers
 
 /// Watches that the server itself needs: one for each contested prefix and each Observe call. They share a stream of the hub,
 /// whose events come here instead of to a client. The stream is never paused.

@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 /// Finds the watchers whose user has lost the permission to read their keys. etcd checks permissions only when a watcher is created.
 ///

@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import StateMachine
-import Telemetry
-import Watchers
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdWatchers
+import EtcdWire
 
 /// The Watch RPC: one stream carries many watchers. As etcd 3.4: etcdserver/api/v3rpc/watch.go.
 ///

@@ -1,5 +1,5 @@
-import StateMachine
-import Watchers
+import EtcdStateMachine
+import EtcdWatchers
 
 /// The state of a Watch call.
 final class WatchStreamState {

@@ -1,5 +1,5 @@
-import Base
-import Telemetry
+import EtcdBase
+import EtcdTelemetry
 
 /// How long it takes to encode the responses of watches. As etcd 3.7: api/v3rpc/metrics.go.
 package struct WatchTimes {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // Checks whether a request is allowed. As etcd 3.4: auth/store.go, isOpPermitted and IsAdminPermitted.
 

@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 // Changes of users. As etcd 3.4: auth/store.go.
 

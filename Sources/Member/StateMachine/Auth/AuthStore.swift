@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// Users, roles, and whether authentication is enabled. Replicated, and stored in the buckets `auth`, `authUsers` and
 /// `authRoles`.

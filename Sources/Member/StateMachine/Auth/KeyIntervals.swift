@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A set of keys as merged ranges, so that one search shows whether a range lies inside.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Simple tokens. The members that applied the sign-in know them, and forget them when unused for a while or at a
 /// restart.

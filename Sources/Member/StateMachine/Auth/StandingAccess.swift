@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// What the caller of a long-running call, such as a watch, may do now.
 ///

@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 // Entries under authentication: checks whether the proposer is allowed, and applies changes of users and roles. As
 // etcd 3.4: etcdserver/apply_auth.go.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A bounded table of tokens in which one user cannot displace the tokens of the others.
 ///

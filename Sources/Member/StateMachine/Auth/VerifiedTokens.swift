@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Signed tokens whose signature was verified, so that a client's next call costs only a look-up.
 package struct VerifiedTokens {

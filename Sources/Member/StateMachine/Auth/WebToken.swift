@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A JSON web token: its user, its expiry, and the part that is signed. Text only: `TokenKey` signs and verifies.
 ///

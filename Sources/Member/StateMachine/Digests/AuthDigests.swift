@@ -1,6 +1,6 @@
-import Base
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdV2Tree
+import EtcdWire
 
 extension AuthUser {
   /// Ignores the order of roles, whether default options are stored, and the password, which each member salts if it came as clear text.

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Hashes the keys at the revision of each compaction, before its rows go. As etcd 3.5: mvcc/hash.go, hashStorage.
 package final class CompactionHashes {

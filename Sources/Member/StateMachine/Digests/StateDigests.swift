@@ -1,7 +1,7 @@
-import Base
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// Hashes of the whole state after one entry of the log. They are equal on all members with data.
 package struct StateDigest: Equatable, Sendable {

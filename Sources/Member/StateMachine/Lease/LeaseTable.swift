@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A dictionary by lease, in many parts. One dictionary of a million leases would stop the loop each time it grows.
 struct LeaseTable<Value> {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Why a lease request fails. The texts are the lessor's. The status table has the texts for clients.
 package enum LeaseError: Error, Sendable, Equatable {

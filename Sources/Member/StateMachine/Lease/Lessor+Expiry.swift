@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The revocations that a leader has proposed and not applied yet.
 struct PendingRevocations {

@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// All leases at one time. Any thread may sort them.
 package struct LeaseList: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Compactions in progress: the current revision, those that wait, and the rows to remove.
 struct CompactionWork {

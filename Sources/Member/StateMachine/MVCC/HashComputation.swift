@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// The reply to HashKV.
 package struct KVHash: Equatable, Sendable {

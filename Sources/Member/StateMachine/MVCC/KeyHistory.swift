@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The older changes of one key, ascending, in one block of unsafe memory: 16 bytes a change.
 ///

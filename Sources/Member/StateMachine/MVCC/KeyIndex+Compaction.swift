@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension KeyIndex {
   /// Position of a compaction in the index. It remembers a key, not a node, so that puts, deletes and other

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Large deletions. Their keys are hidden at once: a leaf's live bits are cleared together, and no record is read. The records get
 // their tombstones later, in slices. Until then such a record is neither live nor dead.

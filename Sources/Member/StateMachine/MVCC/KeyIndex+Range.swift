@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 extension KeyIndex {
   /// A position between two keys. Valid until the index changes.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // The shape of the tree: descending, splitting full nodes, joining small ones.
 

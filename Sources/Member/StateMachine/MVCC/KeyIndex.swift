@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Every key of the store in order, with the revisions of its changes: a B+tree of wide nodes in unsafe memory.
 ///

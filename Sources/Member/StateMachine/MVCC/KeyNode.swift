@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// One node of the index's tree, in a block of unsafe memory: up to 64 records (a leaf) or children (an inner node).
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The state of one key at one revision.
 package struct KeyState: Equatable, Sendable {

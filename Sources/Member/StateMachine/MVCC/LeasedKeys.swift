@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The keys of one lease in bytewise order, as their records in the index: eight bytes a key.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Finds the locks and elections in the store, whoever made their keys: `NAME/LEASE` with that lease in hex, as the Lock service and etcd's
 /// client libraries write them. The oldest key of a name holds the lock, and the others wait.

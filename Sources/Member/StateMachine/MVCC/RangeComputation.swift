@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 /// A large range, read in slices at a fixed revision while the store goes on. It is never held as a whole.
 ///

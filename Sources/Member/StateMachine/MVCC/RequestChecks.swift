@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Checks that depend on the request alone, not on the store. They run before anything else. As etcd 3.4:
 /// etcdserver/api/v3rpc/key.go.

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The encoded reply to a large read, computed in slices between other work and written as the client reads it.
 package protocol SlicedReply: AnyObject {

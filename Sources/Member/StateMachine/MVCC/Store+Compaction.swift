@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 // Compaction: a log entry requests it, and it runs in slices between other work.
 //

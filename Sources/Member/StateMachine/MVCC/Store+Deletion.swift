@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 // Large deletions take effect at once, and write their rows in slices while later transactions go on.
 //

@@ -1,7 +1,7 @@
-import Base
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 // A store that follows another one, as the mirror of a proxy does. It begins with a copy: all pairs of one revision. Then it
 // gets the changes of each later revision. Revisions and versions are those of the other store.

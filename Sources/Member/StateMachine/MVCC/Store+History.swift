@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Watchers
+import EtcdBase
+import EtcdStorage
+import EtcdWatchers
 
 // Past changes, for watchers that are behind.
 

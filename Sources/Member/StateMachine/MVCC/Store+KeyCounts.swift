@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Current keys below a prefix, for callers of Lock and Campaign. The index alone answers these reads.
 

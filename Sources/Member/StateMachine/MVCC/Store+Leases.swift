@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Which keys belong to which lease. The lessor has the leases themselves.
 

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 // Readers that stay at one revision for many turns of the loop pin it, so that the rows that they need are not
 // removed. A compaction beyond a pinned revision refuses new readers at once, as always. Only its work waits.

@@ -1,6 +1,6 @@
-import Base
-import Storage
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWire
 
 // Reading ranges. The index decides which rows a reply holds, counts them, and sorts them by anything but the value.
 // Rows are read last, one each; for keys alone most are not read. Without sorting and filters, the cost of a page at the current revision depends on

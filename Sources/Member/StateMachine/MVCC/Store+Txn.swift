@@ -1,6 +1,6 @@
-import Base
-import Watchers
-import Wire
+import EtcdBase
+import EtcdWatchers
+import EtcdWire
 
 // Transactions. Comparisons choose a branch, recursively and before anything is written. Then everything that could
 // fail is checked on the chosen branches. Then the operations run in order and see the results of earlier ones. As

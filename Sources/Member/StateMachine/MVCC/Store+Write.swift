@@ -1,7 +1,7 @@
-import Base
-import Storage
-import Watchers
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdWatchers
+import EtcdWire
 
 // Writes. Callers pass whole requests, each a transaction of its own. `Store+Txn` runs several operations in one.
 // Every operation appends its changes to `changes`, ready for the watchers. Only a deferred deletion does not.

@@ -1,5 +1,5 @@
-import Base
-import Storage
+import EtcdBase
+import EtcdStorage
 
 /// The key space with its history: owns the key index and uses the backend's rows.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The value of a row in place: an encoded mvccpb.KeyValue, read field by field without a copy.
 ///

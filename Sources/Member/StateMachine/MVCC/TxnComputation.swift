@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// A read-only transaction, computed in slices. Its comparisons run at once, its ranges are `RangeComputation`s at
 /// one revision. So it may read as much as any range, and neither its length nor its client delays others.

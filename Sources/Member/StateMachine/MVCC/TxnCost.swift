@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // The cost of a transaction, checked by the member that proposes it. Once it is in the log, every member must run it
 // in one step, with the same result.

@@ -1,7 +1,7 @@
-import Base
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 // The version that the cluster agreed on, and the way back to an earlier one.
 

@@ -1,7 +1,7 @@
-import Base
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// The members of the cluster, the removed ones, and the version that they agreed on.
 ///

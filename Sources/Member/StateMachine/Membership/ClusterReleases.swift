@@ -1,5 +1,5 @@
-import Base
-import V2Tree
+import EtcdBase
+import EtcdV2Tree
 
 /// Knows the release of each member, and decides what may enter the log: nothing that a member cannot read.
 ///

@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// Log entries, by the releases that can read them. A member of Go's etcd ends at an entry that it cannot read, again at each start.
 package enum EntryKind: CaseIterable, Sendable {

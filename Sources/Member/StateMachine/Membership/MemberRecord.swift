@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The cluster's record of a member. It is written as JSON in Go's order of fields, in three forms: whole (bucket
 /// `members`, a peer's `/members`, membership changes) and as the two parts in the v2 tree. As etcd 3.4:

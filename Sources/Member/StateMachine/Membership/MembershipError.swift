@@ -1,4 +1,4 @@
-import Wire
+import EtcdWire
 
 /// Why an applied membership change is refused. The texts are Go's. The status table has the texts for clients. As
 /// etcd 3.4: membership/errors.go.

@@ -1,7 +1,7 @@
-import Base
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// The members, the removed members and the cluster version: everything that a Raft snapshot says about its cluster.
 ///

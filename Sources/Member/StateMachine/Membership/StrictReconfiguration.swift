@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The checks of `--strict-reconfig-check`: a change may not leave the cluster without a working quorum.
 ///

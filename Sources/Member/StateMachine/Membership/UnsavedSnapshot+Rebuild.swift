@@ -1,7 +1,7 @@
-import Base
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 // Rebuilds the Raft snapshot of a data directory that Go etcd 3.8 has written.
 //

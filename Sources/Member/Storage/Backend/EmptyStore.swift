@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The store of a witness. It forgets what is written: the members are in the raft snapshots, and there is nothing else.
 package final class EmptyStore: DisklessBackend, DurableStore {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// Repeats work on the store while the disk is full. Blocks its thread.

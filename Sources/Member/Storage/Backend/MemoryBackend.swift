@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A backend without a disk, for state that need not outlive the process. Nothing ever waits for a commit.
 ///

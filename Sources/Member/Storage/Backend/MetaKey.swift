@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Keys of the meta bucket, and the encoding of their values.
 package enum MetaKey {

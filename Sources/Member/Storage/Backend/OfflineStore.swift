@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// Tools for a store that no member has open.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The key of a revision in the key bucket: main and sub as eight big-endian bytes each with `_` between them, and a
 /// `t` at the end for a tombstone. As etcd 3.4: mvcc/revision.go.

@@ -1,5 +1,5 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
 
 extension StoreChecksums {
   /// Adds a `term` to the sum of a bucket other than `Bucket.key`.

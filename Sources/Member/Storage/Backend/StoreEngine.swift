@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// One way to keep a store on disk. Another store is another conformer, named in `defaultStoreEngine`.
 ///

@@ -1,5 +1,5 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
 import Glibc
 
 /// The bytes of a bbolt file: mapped for reading, or a copy in memory.

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The layout of bbolt's pages (little-endian), as `interop` tools of etcd 3.4 read and write them.
 /// As bbolt 1.3.6: page.go, db.go (meta), bucket.go.

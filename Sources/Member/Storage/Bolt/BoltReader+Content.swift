@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 extension StoreImage {
   /// Checks the pairs of etcd's buckets for everything that a member reads at start, after `check` has checked the

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Reads a bbolt file as etcd 3.4 uses it: one level of buckets, each a tree of pages or an inline page.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Buckets and their pairs in order, from which a bbolt image is made.
 ///

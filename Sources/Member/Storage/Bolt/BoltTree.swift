@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Numbers the pages, and collects their bytes in the pass that writes.
 struct BoltOutput {

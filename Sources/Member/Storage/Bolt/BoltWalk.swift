@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The pages of a file. A page is returned only after its header was checked.
 struct BoltPages {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Writes a bbolt image from a source, page by page in the order of the file.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Checksums of a store that one member sends to another, and of the raft snapshot that goes with it.
 ///

@@ -1,5 +1,5 @@
-import Base
-import COpenSSL
+import CEtcdOpenSSL
+import EtcdBase
 
 /// An incremental SHA-256.
 package struct Digest256: ~Copyable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The versions of the formats that are this program's own. Files without a version are of version 1.
 ///

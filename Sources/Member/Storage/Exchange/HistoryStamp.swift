@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The history of a snapshot file, stored in the unused part of its older bbolt meta page.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A file with a store as a backend that is only read: tools compute from it what members compute from theirs.
 package final class ImageBackend: DisklessBackend {

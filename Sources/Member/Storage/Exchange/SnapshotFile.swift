@@ -1,7 +1,7 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdWire
 import Glibc
-import Wire
 
 /// Why a snapshot file could not be read, restored or written.
 package enum SnapshotError: Error, Equatable, CustomStringConvertible {

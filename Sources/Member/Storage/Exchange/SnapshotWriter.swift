@@ -1,8 +1,8 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
+import EtcdWire
 import Glibc
-import Platform
-import Wire
 
 /// Makes the bbolt image of a store in chunks, with its SHA-256, for `etcdctl snapshot save` and for peers.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Hashes over the content of a store, equal in every implementation and file layout.
 package enum StoreHash {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A file with the whole content of a store. Reading does not change it.
 package protocol StoreImage: BoltSource {

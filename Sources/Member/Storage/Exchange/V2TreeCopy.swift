@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The v2 data of a snapshot file, in a bucket of its own. Go's tools copy it without reading it.
 ///

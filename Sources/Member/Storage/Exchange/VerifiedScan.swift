@@ -1,5 +1,5 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
 
 /// Scans a frozen view in slices, and compares each bucket with the view's checksums when its end is reached.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
 import Glibc
 
 /// Writes that are not durable yet. The loop collects them until it passes them to the commit thread.

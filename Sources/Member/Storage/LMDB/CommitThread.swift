@@ -1,7 +1,7 @@
-import Base
-import CShim
+import CEtcdShim
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// The thread that makes batches durable, one LMDB transaction each, and defragments the store on request.
 ///

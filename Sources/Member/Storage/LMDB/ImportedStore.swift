@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// A file of LMDB made from a bbolt image. Installing it is a rename. It stays open at least as long as this object exists.
 final class ImportedStore: StagedStore {

@@ -1,5 +1,5 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
 
 /// Checks all of one commit that LMDB trusts without a check: headers, branch keys, counts and the list of free pages. It also computes the
 /// checksums of the content. A bad page gives a `BoltError`, never a trap.

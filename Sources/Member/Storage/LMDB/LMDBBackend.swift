@@ -1,7 +1,7 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
+import EtcdPlatform
 import Glibc
-import Platform
 import Synchronization
 
 /// The durable backend: an LMDB file below a batch in memory, and a commit thread between them.

@@ -1,8 +1,8 @@
-import Base
-import CLMDB
+import CEtcdLMDB
+import EtcdBase
+import EtcdPlatform
+import EtcdWire
 import Glibc
-import Platform
-import Wire
 
 /// The engine of members, mirrors and tools. No other place names one.
 package let defaultStoreEngine: any StoreEngine = LMDBEngine()

@@ -1,9 +1,9 @@
-import Base
-import CLMDB
-import CShim
-import Checksums
+import CEtcdLMDB
+import CEtcdShim
+import EtcdBase
+import EtcdChecksums
+import EtcdPlatform
 import Glibc
-import Platform
 import Synchronization
 
 /// An open LMDB file with its tables. It closes when the last transaction that refers to it is gone.

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// The store as a file: creates, converts and replaces it.
 ///

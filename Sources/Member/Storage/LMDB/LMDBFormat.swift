@@ -1,5 +1,5 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
 
 /// What the table `format` of an unchecked file says about one commit.
 struct LMDBFormat {

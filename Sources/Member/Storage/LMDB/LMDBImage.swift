@@ -1,6 +1,6 @@
-import Base
-import Checksums
-import Wire
+import EtcdBase
+import EtcdChecksums
+import EtcdWire
 
 /// Reads a copy of a member's own store file.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
 
 /// What a store needs in memory to verify its reads, from an audit of its newest commit.
 struct LMDBInventory {

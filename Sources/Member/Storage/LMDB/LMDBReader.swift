@@ -1,6 +1,6 @@
-import Base
-import CLMDB
-import Checksums
+import CEtcdLMDB
+import EtcdBase
+import EtcdChecksums
 import Synchronization
 
 /// A read transaction with a cursor on the key table. Resetting and renewing it costs a sixth of a microsecond. Used

@@ -1,7 +1,7 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// What `StoreEngine.salvage` did.
 package struct Salvage: Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A checksum of all pairs that are no rows, which each commit stores beside its `CommitChecksums`. It is all that cb27cf38 verifies, and
 /// all that can be verified of a commit that cb27cf38 wrote.

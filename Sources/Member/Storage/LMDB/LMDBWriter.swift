@@ -1,7 +1,7 @@
-import Base
-import CLMDB
-import CShim
-import Checksums
+import CEtcdLMDB
+import CEtcdShim
+import EtcdBase
+import EtcdChecksums
 import Glibc
 
 /// A write transaction. It belongs to the thread that began it, and ends in `commit` or when it is dropped.

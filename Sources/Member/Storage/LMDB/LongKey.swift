@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Pairs of small buckets whose key is too long for LMDB. In etcd, names of users and roles have no limit.
 ///

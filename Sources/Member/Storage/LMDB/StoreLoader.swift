@@ -1,6 +1,6 @@
-import Base
-import Checksums
-import Platform
+import EtcdBase
+import EtcdChecksums
+import EtcdPlatform
 
 /// Fills an empty store, in transactions of limited size.
 struct StoreLoader {

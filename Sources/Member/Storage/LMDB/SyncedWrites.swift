@@ -1,5 +1,5 @@
-import CLMDB
-import CShim
+import CEtcdLMDB
+import CEtcdShim
 import Glibc
 
 /// While it exists, each write of LMDB waits for the disk. LMDB writes 64 pages at a time.

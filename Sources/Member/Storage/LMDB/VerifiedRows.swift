@@ -1,5 +1,5 @@
-import Base
-import Checksums
+import EtcdBase
+import EtcdChecksums
 
 /// Reads rows from the store's file, and verifies each against the checksum that it had when it was written. Used on the loop's thread.
 final class VerifiedRows {

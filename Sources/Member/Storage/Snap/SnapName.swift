@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The name of a snapshot file: term and index of the last entry in it, 16 hex digits each.
 package struct SnapName: Equatable, Comparable, Sendable {

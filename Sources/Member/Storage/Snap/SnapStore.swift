@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The directory of snapshot files: etcd's `.snap` files (the raft snapshot with a checksum), and whole stores
 /// received from a leader (`.snap.db`).
@@ -65,7 +65,7 @@ package struct SnapStore {
   package func newest(
     where isKnown: (SnapName) throws(WALError) -> Bool
   ) throws(WALError) -> RaftSnapshot? {
-    for name in try Storage.onDisk({ () throws(DiskError) in try names() }) where try isKnown(name) {
+    for name in try EtcdStorage.onDisk({ () throws(DiskError) in try names() }) where try isKnown(name) {
       do throws(SnapError) { return try load(name) } catch {
         if case .disk(let error) = error { throw .disk(error) }
         log(.error, "\(error)")

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// A snapshot that the WAL of a Go member records, but whose v2 tree is not in a `.snap` file.
 ///

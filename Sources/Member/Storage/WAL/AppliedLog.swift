@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // The log of a backup: applied entries, with the times at which they were applied. Entries have no times of their own.
 //

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The content of a log when it was opened.
 package struct WALContents: Sendable {

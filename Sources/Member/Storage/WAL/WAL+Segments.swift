@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdWire
 import Glibc
-import Wire
 
 /// Starting, preparing, releasing and purging files.
 extension WAL {

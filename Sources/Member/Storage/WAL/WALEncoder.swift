@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The types of record. As etcd 3.4: wal/wal.go.
 enum WALRecordKind: UInt64, Sendable {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The name of a log file: its sequence number and the first entry that it may hold, 16 hex digits each. As etcd 3.4:
 /// wal/util.go.

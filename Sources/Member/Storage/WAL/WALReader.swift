@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Reads the records of several files in order, and checks lengths and checksums.
 ///

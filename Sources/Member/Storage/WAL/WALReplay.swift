@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Collects the content of a log, record by record. As etcd 3.4: wal/wal.go, ReadAll.
 struct WALReplay {

@@ -1,5 +1,5 @@
-import Client
-import TLS
+import EtcdInternalClient
+import EtcdTLS
 
 // Explains why a member could not be reached, and what to do. The first line of an error is that of etcd 3.4, because
 // scripts search for it. These lines follow it.

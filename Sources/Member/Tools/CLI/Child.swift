@@ -1,6 +1,6 @@
-import Base
-import Config
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
 import Glibc
 
 /// Runs other programs. They share this process's output and its variables.

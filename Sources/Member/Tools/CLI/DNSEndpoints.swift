@@ -1,5 +1,5 @@
-import Base
-import Discovery
+import EtcdBase
+import EtcdDiscovery
 
 /// Finds the endpoints for `--discovery-srv`. As etcd 3.4: etcdctl/ctlv3/command/global.go, endpointsFromFlagValue.
 package enum DNSEndpoints {

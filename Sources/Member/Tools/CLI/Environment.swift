@@ -1,6 +1,6 @@
-import Base
-import Config
-import Platform
+import EtcdBase
+import EtcdConfig
+import EtcdPlatform
 
 /// Reads flags from `ETCDCTL_` variables. As etcd 3.4: pkg/flags/flag.go, SetPflagsFromEnv and verifyEnv.
 package enum Environment {

@@ -1,5 +1,5 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
 
 // Commands are synchronous: they run the loop while they wait.
 extension EventLoop {

@@ -1,9 +1,9 @@
-import Base
-import Client
-import Config
-import Event
-import Platform
-import TLS
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdPlatform
+import EtcdTLS
 
 /// One run of a command: its arguments and flags, and its connection to the cluster.
 package final class Invocation {

@@ -1,7 +1,7 @@
-import Base
-import Client
-import Config
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdInternalClient
+import EtcdWire
 
 /// Log lines on standard error, for operators and for scripts that search for them.
 package enum LogLines {

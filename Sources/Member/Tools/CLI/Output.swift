@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 import Synchronization
 
 /// Writes to standard output, through a buffer, and to standard error. Takes bytes, because keys and values need not be

@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// Prints results in the format of `--write-out`. As etcd 3.4: etcdctl/ctlv3/command/printer.go.
 package struct Printer {

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// A progress line on the terminal for long work. It appears after half a second, changes at most five times a second

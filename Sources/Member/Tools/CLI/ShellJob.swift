@@ -1,5 +1,5 @@
-import Base
-import Platform
+import EtcdBase
+import EtcdPlatform
 
 /// Finds out whether an interactive shell started a process as a foreground job.
 ///

@@ -1,6 +1,6 @@
-import Base
+import EtcdBase
+import EtcdPlatform
 import Glibc
-import Platform
 
 /// What one read of a line brought. The three ways to get no line mean different things, so each caller decides on them.
 package enum InputLine: Equatable {

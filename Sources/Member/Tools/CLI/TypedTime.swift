@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 import Glibc
 
 /// Reads times and ages as people type them.

@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Config
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdStorage
+import EtcdV2Tree
 import Glibc
-import Storage
-import V2Tree
 
 extension Command {
   /// Etcd 3.6 does not start with keys of the v2 API. As etcd 3.5: etcdutl/etcdutl/check_command.go. That one looks at the last raft

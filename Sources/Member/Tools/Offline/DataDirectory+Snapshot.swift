@@ -1,6 +1,6 @@
-import StateMachine
-import Storage
-import Wire
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 extension DataDirectory {
   /// The Raft snapshot that a member would start from, also in a directory of Go etcd 3.8. Nothing is saved.

@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Config
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 extension Command {
   /// Prints what a member with this store replies to HashKV. As etcd 3.6: etcdutl/etcdutl/hashkv_command.go.

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Config
-import Storage
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdStorage
+import EtcdWire
 
 /// `backup` of `etcdutl` and of the v2 mode: copies a data directory without its cluster. Start the copy with `--force-new-cluster`.
 ///

@@ -1,8 +1,8 @@
-import Base
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// What the log of a stopped member says about its cluster: members, version and v2 keys, as of the last entry in its store.
 struct ReplayedLog {

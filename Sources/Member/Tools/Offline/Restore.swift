@@ -1,12 +1,12 @@
-import Base
-import CLI
-import Config
-import Diagnosis
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 import Glibc
-import StateMachine
-import Storage
-import V2Tree
-import Wire
 
 /// Creates the data directory of a new member from a snapshot: the store without the old cluster's members, a log that
 /// begins with the members of the new cluster, and a Raft snapshot that names them. Both this etcd and Go's can start

@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Storage
+import EtcdBase
+import EtcdCLI
+import EtcdStorage
 
 /// A temporary copy of a member's store without the rows that fail their checksums. The original is only read.
 struct SalvagedStore {

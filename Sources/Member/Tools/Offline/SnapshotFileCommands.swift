@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Config
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdStorage
 import Glibc
-import Storage
 
 // Commands on snapshot files, of `etcdctl` and `etcdutl`. As etcd 3.4: etcdctl/ctlv3/command/snapshot_command.go.
 

@@ -1,10 +1,10 @@
-import Base
-import CLI
-import Config
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 extension Command {
   /// As etcd 3.6: etcdutl/etcdutl/migrate_command.go. There it changes one row. Here it is also the way from our store to Go's.

@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Config
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdStorage
 import Glibc
-import Storage
 
 /// Every command of `etcdutl`. **Add a command here.** As etcd 3.5 and 3.6: etcdutl/ctl.go.
 package enum UtilityTable {

@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Config
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
 
 /// `auth`, `user` and `role` of the v2 mode. As etcd 3.4: client/auth_user.go, auth_role.go.
 enum V2Auth {

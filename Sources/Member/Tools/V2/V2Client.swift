@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Event
-import HTTP
-import Transport
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
+import EtcdHTTP
+import EtcdTransport
 
 /// HTTP client of the v2 API. Tries one member after another until one replies.
 ///

@@ -1,10 +1,10 @@
-import Base
-import CLI
-import Config
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdTransport
 import Glibc
-import HTTP
-import Transport
 
 /// `cluster-health`: checks the health of every member. As etcd 3.4: etcdctl/ctlv2/command/cluster_health.go.
 enum V2ClusterHealth {

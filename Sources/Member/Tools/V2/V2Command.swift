@@ -1,5 +1,5 @@
-import CLI
-import Config
+import EtcdCLI
+import EtcdConfig
 
 /// One command of the v2 mode: a row of `V2CommandTable`.
 struct V2Command: Sendable {

@@ -1,6 +1,6 @@
-import CLI
-import Config
-import OfflineCommands
+import EtcdCLI
+import EtcdConfig
+import EtcdOfflineCommands
 
 /// Every command and flag of the v2 mode, in the order of the help page. As etcd 3.4: etcdctl/ctlv2/ctl.go.
 enum V2CommandTable {

@@ -1,7 +1,7 @@
-import Base
-import CLI
-import Config
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
 
 private typealias V2FlagParser = FlagParser<FlagValues>
 

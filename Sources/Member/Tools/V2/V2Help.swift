@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Config
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
 
 /// Help pages of the v2 mode, in the layout of urfave/cli.
 enum V2Help {

@@ -1,11 +1,11 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import Platform
-import TLS
-import Transport
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdPlatform
+import EtcdTLS
+import EtcdTransport
 
 /// One run of a command of the v2 mode: its flags and arguments, and its client.
 struct V2Invocation {

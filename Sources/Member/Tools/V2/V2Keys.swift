@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Config
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
 
 /// Commands for keys and directories. As etcd 3.4: etcdctl/ctlv2/command and client/keys.go.
 enum V2Keys {

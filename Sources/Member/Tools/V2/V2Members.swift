@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Transport
+import EtcdBase
+import EtcdCLI
+import EtcdTransport
 
 /// `member` of the v2 mode, and the requests about members. As etcd 3.4: client/members.go.
 enum V2Members {

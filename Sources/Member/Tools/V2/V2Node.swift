@@ -1,7 +1,7 @@
-import Base
-import CLI
-import HTTP
-import Transport
+import EtcdBase
+import EtcdCLI
+import EtcdHTTP
+import EtcdTransport
 
 /// A key or directory of the v2 store, from a reply.
 struct V2Node {

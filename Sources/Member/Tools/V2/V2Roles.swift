@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Config
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
 
 /// `role` of the v2 mode.
 enum V2Roles {

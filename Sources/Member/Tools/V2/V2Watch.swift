@@ -1,8 +1,8 @@
-import CLI
-import Config
-import Event
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdTransport
 import Glibc
-import Transport
 
 /// `watch` and `exec-watch`: each change is one long poll. The next poll starts after its index.
 enum V2Watch {

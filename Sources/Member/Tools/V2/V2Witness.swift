@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// The state of a witness. The v2 API lists it as any member, but without client URLs.
 struct V2Witness {

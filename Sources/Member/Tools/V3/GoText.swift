@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Parses text as Go's fmt does.
 enum GoText {

@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Event
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
+import EtcdInternalClient
+import EtcdStateMachine
+import EtcdWire
 
 // Calls of the v3 API. Each waits for its reply.
 extension Invocation {
@@ -83,8 +83,9 @@ extension Invocation {
 extension Result where Failure == RPCFailure {
   /// The reply. Throws the failure with its causes.
   @discardableResult
-  func reply(_ code: ExitCode = .error, text: (Failure) -> String = \.explained) throws(CLI.Failure) -> Success
+  func reply(_ code: ExitCode = .error, text: (Failure) -> String = \.explained) throws(EtcdCLI.Failure)
+    -> Success
   {
-    do throws(RPCFailure) { return try get() } catch { throw CLI.Failure(code, text(error)) }
+    do throws(RPCFailure) { return try get() } catch { throw EtcdCLI.Failure(code, text(error)) }
   }
 }

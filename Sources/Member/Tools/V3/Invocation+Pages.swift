@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Event
-import TLS
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
+import EtcdInternalClient
+import EtcdTLS
 
 /// The response of one HTTP endpoint.
 struct FetchedPage {

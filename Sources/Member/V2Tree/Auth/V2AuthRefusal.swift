@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Why a change of the v2 API's users and roles is refused: an HTTP status and a text. As etcd 3.4:
 /// api/v2auth/auth.go, authErr.

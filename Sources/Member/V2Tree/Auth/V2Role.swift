@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A role of the v2 API: paths that may be read and written. A path that ends with `*` matches all with that prefix.
 /// As etcd 3.4: api/v2auth/auth.go.

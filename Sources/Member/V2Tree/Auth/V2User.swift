@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// A user of the v2 API, as `/2/users` stores it and as clients send and receive it. As etcd 3.4: api/v2auth/auth.go.
 package struct V2User: Sendable, Equatable {

@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import Telemetry
-import Upstream
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdTelemetry
+import EtcdUpstream
 
 /// Applies the members' `--host-whitelist` to HTTP requests that no member will see as HTTP.
 ///

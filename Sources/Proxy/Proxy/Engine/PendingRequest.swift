@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// A client's request that is not answered at once. It receives the rest of the request and produces the reply.
 ///

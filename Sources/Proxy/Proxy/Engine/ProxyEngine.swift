@@ -1,13 +1,13 @@
-import Base
-import Config
-import Downstream
-import Event
-import HTTP
-import Mirror
-import Telemetry
-import Transport
-import Upstream
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdEvent
+import EtcdHTTP
+import EtcdMirror
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
 
 /// A running proxy: the ports for its clients, and the parts that their requests pass. `etcd --proxy` and `etcd grpc-proxy` are two
 /// command lines of it.

@@ -1,6 +1,6 @@
-import Base
-import HTTP
-import Transport
+import EtcdBase
+import EtcdHTTP
+import EtcdTransport
 
 /// A part of a proxy on the way of its clients' requests. It answers a request, or leaves it to the next part.
 ///

@@ -1,8 +1,8 @@
-import Base
-import Client
-import HTTP
-import Upstream
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdUpstream
+import EtcdWire
 
 /// Errors that a proxy itself sends.
 enum ProxyReplies {

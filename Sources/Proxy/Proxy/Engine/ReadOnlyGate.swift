@@ -1,11 +1,11 @@
-import Base
-import Config
-import Downstream
-import HTTP
-import Policy
-import Telemetry
-import Upstream
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdHTTP
+import EtcdPolicy
+import EtcdTelemetry
+import EtcdUpstream
+import EtcdWire
 
 /// Lets only requests pass that read. `RouteTable` knows them; those that may read or write are read whole and checked.
 final class ReadOnlyGate: ProxyPart {

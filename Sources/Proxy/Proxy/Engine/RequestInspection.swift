@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import Policy
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdPolicy
+import EtcdWire
 
 /// Reads a whole request that may read or write, such as a transaction, so that a readonly proxy can decide on it.
 ///
@@ -15,14 +15,14 @@ final class RequestInspection: PendingRequest {
     case fault(RPCStatus)
   }
 
-  private let method: Wire.Method
+  private let method: EtcdWire.Method
   private let limit: Int
   private var body = Bytes()
   private var isTooLong = false
   private var done: ((Outcome) -> Void)?
 
   /// - Parameter limit: the longest message that members accept (`--max-request-bytes`).
-  init(_ exchange: Exchange, _ method: Wire.Method, limit: Int, _ done: @escaping (Outcome) -> Void) {
+  init(_ exchange: Exchange, _ method: EtcdWire.Method, limit: Int, _ done: @escaping (Outcome) -> Void) {
     self.method = method
     self.limit = exchange.isGRPC ? limit + 5 : limit * Limits.Request.jsonBytesPerByte
     self.done = done
@@ -67,7 +67,7 @@ final class RequestInspection: PendingRequest {
 
 extension Exchange {
   /// The encoded request message in the whole body of a unary call, over gRPC or in JSON.
-  func onlyMessage(in body: Bytes, of method: Wire.Method, limit: Int) throws(RPCStatus) -> Bytes {
+  func onlyMessage(in body: Bytes, of method: EtcdWire.Method, limit: Int) throws(RPCStatus) -> Bytes {
     guard isGRPC else {
       do throws(JSONMappingError) {
         return try body.span.bytes.withUnsafeBytes { json throws(JSONMappingError) in

@@ -1,5 +1,5 @@
-import Base
-import HTTP
+import EtcdBase
+import EtcdHTTP
 
 /// Keeps clients from getting the rights of the proxy's own certificate.
 ///

@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import Transport
-import Upstream
+import EtcdBase
+import EtcdHTTP
+import EtcdTransport
+import EtcdUpstream
 
 /// Rewrites the headers of requests and replies that pass the proxy.
 ///
@@ -18,7 +18,7 @@ final class ForwardedHeaders {
   private let hasNamespace: Bool
   private var request = Request("", "", authority: "")
   /// The method of `request`. Its text is made anew only for another one.
-  private var method: HTTP.Method = .other
+  private var method: EtcdHTTP.Method = .other
   private var fields = HeaderList()
 
   init(_ via: ViaMark, _ tls: UpstreamTLS, hasNamespace: Bool) {

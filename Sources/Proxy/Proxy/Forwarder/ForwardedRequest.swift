@@ -1,9 +1,9 @@
-import Base
-import HTTP
-import Policy
-import Transport
-import Upstream
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdPolicy
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
 
 /// A client's request on its way to a member, and the reply on its way back. Both are streamed, and each side is read only as fast as the
 /// other one takes the bytes. Its `MemberRoute` chooses the member, and decides whether the request may be sent again.
@@ -15,7 +15,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
   final var place: Int = -1
   /// Nil until the request goes to a member.
   private(set) final var route: MemberRoute?
-  private(set) final var call: HTTP.Call?
+  private(set) final var call: EtcdHTTP.Call?
   private(set) final var isOver: Bool = false
   private let startedAt: Instant
   private let isGRPC: Bool
@@ -77,14 +77,14 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
   func makeRoute() -> MemberRoute { MemberRoute(forwarder.members) }
 
   /// The reply's head has arrived. `sendHead` passes it on.
-  func replyBegan(_ call: HTTP.Call) {
+  func replyBegan(_ call: EtcdHTTP.Call) {
     forwarder.metrics.handled(exchange.method, status: call.status, took: forwarder.members.now - startedAt)
     sendHead(call, isWholeReply: call.didReceiveAll)
   }
 
   func replyReceived(_ bytes: UnsafeRawBufferPointer) { exchange.send(bytes) }
 
-  func replyEnded(_ call: HTTP.Call) {
+  func replyEnded(_ call: EtcdHTTP.Call) {
     guard isGRPC, call.status == 200 else { return exchange.finish(trailers: call.trailers) }
     if call.trailers.count == 1, call.trailers.has("grpc-status", "0") { return exchange.finishGRPC() }
     if call.trailers.contains("grpc-status") || call.headers.contains("grpc-status") {
@@ -252,7 +252,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     if isRequestComplete { route?.probeIfLate(at: now) }
   }
 
-  final func callBegan(_ call: HTTP.Call) {
+  final func callBegan(_ call: EtcdHTTP.Call) {
     guard call === self.call, let route else { return }
     // A change of protocol that no client asked for.
     if call.status < 200, !opensWebSocket { return call.cancel() }
@@ -281,7 +281,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
   }
 
   /// Passes on the error that was held back, if there is one.
-  private func releaseError(_ call: HTTP.Call) {
+  private func releaseError(_ call: EtcdHTTP.Call) {
     guard let error = heldError.take() else { return }
     forwarder.metrics.handled(exchange.method, status: call.status, took: forwarder.members.now - startedAt)
     sendHead(call, isWholeReply: false)
@@ -289,7 +289,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
   }
 
   /// Passes the reply's head on. No other member can get the request from then on.
-  final func sendHead(_ call: HTTP.Call, isWholeReply: Bool) {
+  final func sendHead(_ call: EtcdHTTP.Call, isWholeReply: Bool) {
     guard let pool = route?.pool else { return }
     resendable = nil
     forwarder.headers.withReply(call.headers, from: pool) { fields in
@@ -306,7 +306,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     }
   }
 
-  final func callBody(_ call: HTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+  final func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
     guard call === self.call else { return call.consumed(bytes.count) }
     if let held = heldError?.count, held + bytes.count <= Limits.HTTPProxy.heldErrorBytes {
       heldError?.append(contentsOf: bytes)
@@ -324,7 +324,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     clientDrained()
   }
 
-  final func callEnded(_ call: HTTP.Call) {
+  final func callEnded(_ call: EtcdHTTP.Call) {
     guard call === self.call else { return }
     if let heldError {
       // The error of a stream is wrapped in a field of its own.
@@ -335,7 +335,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
     end { replyEnded(call) }
   }
 
-  final func callFailed(_ call: HTTP.Call, _ failure: CallFailure) {
+  final func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {
     guard call === self.call else { return }
     // A member that began its reply has seen the request, whatever it says now. Nobody may send a write again.
     let failure: CallFailure = failure == .notProcessed && call.didReceiveHead ? .connectionLost : failure
@@ -349,7 +349,7 @@ class ForwardedRequest: PendingRequest, RoutedRequest, CallHandler, Listed {
       failure, isWhole: hasWholeBody, onlyReads: isKnownToRead || ReadOnlyRules.isSafe(exchange))
   }
 
-  final func callDrained(_ call: HTTP.Call) { if call === self.call { openClientWindow() } }
+  final func callDrained(_ call: EtcdHTTP.Call) { if call === self.call { openClientWindow() } }
 }
 
 private let lineEnd = UInt8(ascii: "\n")

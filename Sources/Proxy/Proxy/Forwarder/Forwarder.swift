@@ -1,13 +1,13 @@
-import Base
-import Config
-import Console
-import Downstream
-import HTTP
-import Policy
-import Telemetry
-import Transport
-import Upstream
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdConsole
+import EtcdDownstream
+import EtcdHTTP
+import EtcdPolicy
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
 
 /// Forwards requests to members as they come, over HTTP/1.1 and HTTP/2. It is the last part of a proxy, and knows all requests
 /// that are on their way to a member.
@@ -50,7 +50,8 @@ final class Forwarder: ProxyPart {
     if members.via.isIn(exchange.headers) { return members.via.refuse(exchange) }
     if exchange.isGRPC {
       // A method that this proxy does not know may be a newer member's stream.
-      return forward(exchange, isStream: Wire.Method.at(exchange.path)?.kind.streamsRequests ?? true).start()
+      return forward(exchange, isStream: EtcdWire.Method.at(exchange.path)?.kind.streamsRequests ?? true)
+        .start()
     }
     if StatusPages.isMetrics(exchange) { return StatusPages.sendMetrics(exchange, metricsPage) }
     guard admits(exchange), namespaceRules.admits(exchange), !members.history.answerCheck(exchange) else {

@@ -1,8 +1,8 @@
-import Base
-import Downstream
-import HTTP
-import Telemetry
-import Upstream
+import EtcdBase
+import EtcdDownstream
+import EtcdHTTP
+import EtcdTelemetry
+import EtcdUpstream
 
 /// The counters of forwarded requests. Names as etcd 3.4: proxy/httpproxy/metrics.go.
 struct ForwarderMetrics {

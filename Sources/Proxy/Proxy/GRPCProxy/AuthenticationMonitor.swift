@@ -1,7 +1,7 @@
-import Base
-import Event
-import Mirror
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdMirror
+import EtcdWire
 
 /// Notices when the cluster enables authentication.
 ///

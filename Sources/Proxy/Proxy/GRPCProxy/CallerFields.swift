@@ -1,4 +1,4 @@
-import HTTP
+import EtcdHTTP
 
 extension HeaderList {
   /// The call has a token, in any field that a member may read. Such a call shares no reply with others, since the member judges it by its

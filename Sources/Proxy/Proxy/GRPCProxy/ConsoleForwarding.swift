@@ -1,7 +1,7 @@
-import Base
-import Downstream
-import HTTP
-import Policy
+import EtcdBase
+import EtcdDownstream
+import EtcdHTTP
+import EtcdPolicy
 
 /// Forwards `/version`, `/history` and the requests of the console at a proxy that forwards no other pages.
 final class ConsoleForwarding: ProxyPart {

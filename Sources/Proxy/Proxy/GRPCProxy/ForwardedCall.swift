@@ -1,9 +1,9 @@
-import Base
-import Client
-import HTTP
-import Policy
-import Upstream
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdPolicy
+import EtcdUpstream
+import EtcdWire
 
 /// The longest messages to the members, and from them.
 struct MessageLimits {
@@ -27,7 +27,7 @@ class ForwardedCall: ForwardedRequest {
   private var unsentBytes: Int = 0 { didSet { exchange.noteKept(unsentBytes) } }
 
   /// - Parameter method: nil for one that this proxy does not know. It may stream both ways.
-  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ method: Wire.Method?) {
+  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ method: EtcdWire.Method?) {
     self.proxy = proxy
     rewriting = method.map(proxy.namespace.rewriting) ?? Rewriting()
     path = method?.path ?? exchange.path

@@ -1,6 +1,6 @@
-import Client
-import HTTP
-import Wire
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
 
 /// Follows the frames of gRPC in passing bytes and checks the length of each message.
 struct FrameGauge {

@@ -1,12 +1,12 @@
-import Base
-import Client
-import Config
-import Event
-import HTTP
-import Mirror
-import Policy
-import Upstream
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdMirror
+import EtcdPolicy
+import EtcdUpstream
+import EtcdWire
 
 /// What a proxy knows of its clients' gRPC calls: the cache, watches and leases that they share, and the keys that it owns.
 final class GRPCProxy {

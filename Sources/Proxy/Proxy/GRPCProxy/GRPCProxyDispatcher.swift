@@ -1,20 +1,20 @@
-import Base
-import Downstream
-import HTTP
-import Policy
-import Services
-import Telemetry
-import Upstream
-import Wire
+import EtcdBase
+import EtcdDownstream
+import EtcdHTTP
+import EtcdPolicy
+import EtcdServices
+import EtcdTelemetry
+import EtcdUpstream
+import EtcdWire
 
 /// Handles gRPC calls where clients share them, where keys have a name space or an owner, or where the proxy has a mirror.
 final class GRPCProxyDispatcher: ProxyPart {
   private unowned let proxy: GRPCProxy
   /// Nil where the proxy forwards no pages.
   private let forwarder: Forwarder?
-  private var routes: [Key: Wire.Method] = [:]
-  /// Calls by `Wire.Method.id`.
-  private var counts = Array(repeating: UInt64(0), count: Wire.Method.all.count)
+  private var routes: [Key: EtcdWire.Method] = [:]
+  /// Calls by `EtcdWire.Method.id`.
+  private var counts = Array(repeating: UInt64(0), count: EtcdWire.Method.all.count)
 
   /// As etcd 3.4: etcdmain/grpc_proxy.go, newGRPCProxyServer.
   private static let services: Set<String> = [
@@ -33,7 +33,7 @@ final class GRPCProxyDispatcher: ProxyPart {
   init(_ proxy: GRPCProxy, _ parts: ProxyEngine.Parts, _ pages: StatusPages) {
     self.proxy = proxy
     forwarder = parts.forwardsPages ? parts.forwarder : nil
-    for method in Wire.Method.all where Self.services.contains(method.service) {
+    for method in EtcdWire.Method.all where Self.services.contains(method.service) {
       routes[Key(method.path)] = method
     }
     checksOwnPages = parts.hasHealthPage
@@ -91,7 +91,7 @@ final class GRPCProxyDispatcher: ProxyPart {
   /// A later member may know the call. But it could name keys outside the name space, or change keys that have an owner.
   private func beginUnknown(_ exchange: Exchange) {
     if exchange.path == HealthProbe.callPath { proxy.members.probed(with: exchange.headers) }
-    let isHealth: Bool = Wire.Method.at(exchange.path)?.service == HealthService.name
+    let isHealth: Bool = EtcdWire.Method.at(exchange.path)?.service == HealthService.name
     if let forwarder, isHealth || !proxy.changesCalls { return forwarder.requestBegan(exchange) }
     if isHealth || proxy.changesCalls { return exchange.refuseUnknownMethod { Self.services.contains($0) } }
     exchange.userData = forward(exchange, nil)
@@ -129,7 +129,7 @@ final class GRPCProxyDispatcher: ProxyPart {
     call.start(with: .bytes(body))
   }
 
-  private func pendingRequest(_ exchange: Exchange, _ method: Wire.Method) -> PendingRequest {
+  private func pendingRequest(_ exchange: Exchange, _ method: EtcdWire.Method) -> PendingRequest {
     if let call = kvCall(exchange, method) { return call }
     switch method.path {
     case "/etcdserverpb.Cluster/MemberList" where !proxy.advertisedURL.isEmpty:
@@ -145,7 +145,7 @@ final class GRPCProxyDispatcher: ProxyPart {
   }
 
   /// Nil if the method neither reads nor writes keys.
-  private func kvCall(_ exchange: Exchange, _ method: Wire.Method) -> KVCall? {
+  private func kvCall(_ exchange: Exchange, _ method: EtcdWire.Method) -> KVCall? {
     let kind: KVCall.Kind
     switch method.path {
     case "/etcdserverpb.KV/Range": kind = .range
@@ -159,7 +159,7 @@ final class GRPCProxyDispatcher: ProxyPart {
     return KVCall(exchange, proxy, method, kind)
   }
 
-  private func forward(_ exchange: Exchange, _ method: Wire.Method?) -> ForwardedCall {
+  private func forward(_ exchange: Exchange, _ method: EtcdWire.Method?) -> ForwardedCall {
     let call: ForwardedCall = ForwardedCall(exchange, proxy, method)
     if let method, method.service == "etcdserverpb.Auth", RouteTable.calls[method.path]?.effect == .writes {
       call.onEnd = { [proxy] in proxy.rightsChanged() }

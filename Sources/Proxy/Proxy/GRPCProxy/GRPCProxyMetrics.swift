@@ -1,10 +1,10 @@
-import Downstream
-import Telemetry
-import Upstream
-import Wire
+import EtcdDownstream
+import EtcdTelemetry
+import EtcdUpstream
+import EtcdWire
 
 extension GRPCProxy {
-  func appendMetrics(to text: inout MetricsText, calls: [(method: Wire.Method, count: UInt64)]) {
+  func appendMetrics(to text: inout MetricsText, calls: [(method: EtcdWire.Method, count: UInt64)]) {
     appendOriginal(to: &text)
     text.gauge(
       "etcd_grpc_proxy_watchers", "Number of client watches, plus internal watches on cached ranges.",

@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Policy
-import Upstream
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdPolicy
+import EtcdUpstream
+import EtcdWire
 
 /// A call of the KV service. Reads may be answered from the cache, and writes remove from it what they change.
 ///
@@ -35,7 +35,7 @@ class KVCall: ForwardedCall {
     var copy: Bytes?
   }
 
-  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ method: Wire.Method, _ kind: Kind) {
+  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ method: EtcdWire.Method, _ kind: Kind) {
     self.kind = kind
     seenRevision = proxy.newest
     super.init(exchange, proxy, method)

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 extension KeyRange: Hashable {
   package func hash(into hasher: inout Hasher) {

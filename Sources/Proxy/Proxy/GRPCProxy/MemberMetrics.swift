@@ -1,9 +1,9 @@
-import Base
-import Downstream
-import HTTP
-import Telemetry
-import Transport
-import Upstream
+import EtcdBase
+import EtcdDownstream
+import EtcdHTTP
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
 
 /// Serves a member's metrics along with the proxy's own, at `/metrics` of `--metrics-addr`.
 /// As etcd 3.5: proxy/grpcproxy/metrics.go, HandleMetrics.

@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import Services
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdServices
+import EtcdWire
 
 /// What a proxy's own services tell clients about their server.
 final class ProxyStatus: ServerStatus, ReadAccounting {
@@ -11,7 +11,7 @@ final class ProxyStatus: ServerStatus, ReadAccounting {
   init(_ host: MirrorHost?) { self.host = host }
 
   var memberCount: Int { 1 }
-  func refusal(of exchange: Exchange, _ method: Wire.Method) -> RPCStatus? { nil }
+  func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus? { nil }
   func header() -> ResponseHeader { host?.header ?? ResponseHeader() }
   func record(_ query: ReadQuery, bytes: Int, took: TimeSpan) {}
 }

@@ -1,8 +1,8 @@
-import Base
-import Client
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 import Glibc
-import Wire
 
 /// Registers the proxy under `--resolver-prefix` with a lease, and knows all proxies that are registered there.
 /// As etcd 3.4: proxy/grpcproxy/register.go and cluster.go, with the values of clientv3/naming.

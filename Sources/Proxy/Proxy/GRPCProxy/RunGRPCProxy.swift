@@ -1,12 +1,12 @@
-import Base
-import Config
-import Downstream
-import Event
-import HTTP
-import TLS
-import Telemetry
-import Transport
-import Upstream
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdEvent
+import EtcdHTTP
+import EtcdTLS
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
 
 /// Runs `etcd grpc-proxy start` until a signal. As etcd 3.4: etcdmain/grpc_proxy.go, startGRPCProxy.
 ///

@@ -1,9 +1,9 @@
-import Base
-import Client
-import Event
-import HTTP
-import Upstream
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdUpstream
+import EtcdWire
 
 /// A stream to a member that many clients share. When it breaks it is opened again, at any member that is connected.
 ///

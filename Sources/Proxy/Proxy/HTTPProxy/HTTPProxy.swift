@@ -1,11 +1,11 @@
-import Base
-import Config
-import Downstream
-import Event
-import HTTP
-import Telemetry
-import Transport
-import Upstream
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdEvent
+import EtcdHTTP
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
 
 /// The engine as `etcd --proxy` wants it: it learns the members from their peer ports, and then listens.
 final class HTTPProxy {

@@ -1,11 +1,11 @@
-import Base
-import Config
-import Downstream
-import Event
-import Platform
-import Telemetry
-import Transport
-import Upstream
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdEvent
+import EtcdPlatform
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
 
 /// Another thread of the HTTP proxy, with its own loop, clients and connections to members.
 ///

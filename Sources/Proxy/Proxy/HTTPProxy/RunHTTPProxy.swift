@@ -1,11 +1,11 @@
-import Base
-import Config
-import Downstream
-import Event
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdEvent
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
 import Glibc
-import Telemetry
-import Transport
-import Upstream
 
 /// Runs `etcd --proxy on|readonly` until a signal. As etcd 3.4: etcdmain/etcd.go, startProxy.
 ///

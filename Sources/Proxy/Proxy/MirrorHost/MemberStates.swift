@@ -1,8 +1,8 @@
-import Base
-import Client
-import Event
-import Upstream
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInternalClient
+import EtcdUpstream
+import EtcdWire
 
 /// What the mirror must know of each member: whether it leads, and whether it replies to progress requests in order.
 ///

@@ -1,9 +1,9 @@
-import Base
-import Event
-import Mirror
-import Platform
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdEvent
+import EtcdMirror
+import EtcdPlatform
+import EtcdStateMachine
+import EtcdStorage
 
 /// The files of a mirror's stores. There are two while a new copy is loaded beside the one in use.
 final class MirrorFiles {

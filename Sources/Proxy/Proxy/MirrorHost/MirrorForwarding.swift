@@ -1,9 +1,9 @@
-import Base
-import Client
-import HTTP
-import Policy
-import Services
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdPolicy
+import EtcdServices
+import EtcdWire
 
 /// Sends the calls to members that the mirror does not answer.
 ///
@@ -11,7 +11,7 @@ import Wire
 /// member, and its replies become JSON again.
 final class MirrorForwarding: Service {
   static let name = ""
-  typealias ContinueCall = (Exchange, Wire.Method, _ message: UnsafeRawBufferPointer) -> Void
+  typealias ContinueCall = (Exchange, EtcdWire.Method, _ message: UnsafeRawBufferPointer) -> Void
   private unowned let proxy: GRPCProxy
   private let continueCall: ContinueCall
 
@@ -59,7 +59,7 @@ final class MirrorForwarding: Service {
     .unimplemented, "etcdproxy: a proxy with a leasing prefix accepts writes over gRPC only")
 
   private func writesKeys(
-    _ method: Wire.Method, _ message: UnsafeRawBufferPointer
+    _ method: EtcdWire.Method, _ message: UnsafeRawBufferPointer
   ) throws(RPCStatus) -> Bool {
     switch method.path {
     case "/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange": true

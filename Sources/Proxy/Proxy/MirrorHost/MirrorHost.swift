@@ -1,15 +1,15 @@
-import Base
-import Client
-import Config
-import Event
-import HTTP
-import Mirror
-import Policy
-import ProxyHistory
-import StateMachine
-import Storage
-import Upstream
-import Wire
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdMirror
+import EtcdPolicy
+import EtcdProxyHistory
+import EtcdStateMachine
+import EtcdStorage
+import EtcdUpstream
+import EtcdWire
 
 /// Runs a proxy's `Mirror`: calls the members for it, keeps its store on disk, and gives it the time.
 ///

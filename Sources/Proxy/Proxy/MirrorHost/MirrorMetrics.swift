@@ -1,8 +1,8 @@
-import Downstream
-import Mirror
-import StateMachine
-import Storage
-import Telemetry
+import EtcdDownstream
+import EtcdMirror
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
 
 extension MirrorHost {
   func appendMetrics(to text: inout MetricsText) {

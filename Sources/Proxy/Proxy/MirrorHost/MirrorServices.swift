@@ -1,8 +1,8 @@
-import Base
-import Event
-import Mirror
-import Services
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdMirror
+import EtcdServices
+import EtcdWire
 
 /// The services that a proxy with a mirror offers itself: reads over gRPC and JSON.
 final class MirrorServices: RequestHandling {
@@ -28,7 +28,7 @@ final class MirrorServices: RequestHandling {
 
   /// The methods whose calls the mirror may answer, the usual one first.
   private let methods = ["Range", "Txn", "RangeStream"].compactMap { name in
-    Wire.Method.at("/etcdserverpb.KV/" + name).map { (path: $0.path.bytes, id: $0.id) }
+    EtcdWire.Method.at("/etcdserverpb.KV/" + name).map { (path: $0.path.bytes, id: $0.id) }
   }
 
   /// Nil if members answer all calls of the method.

@@ -1,8 +1,8 @@
-import Base
-import Mirror
-import Services
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdMirror
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
 
 /// Answers reads from the mirror, with the code of a member. It passes on what the mirror cannot answer, and all writes.
 final class MirroredKV: Service {

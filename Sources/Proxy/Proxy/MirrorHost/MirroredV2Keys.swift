@@ -1,12 +1,12 @@
-import Base
-import Event
-import HTTP
-import Mirror
-import Services
-import Telemetry
-import Upstream
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMirror
+import EtcdServices
+import EtcdTelemetry
+import EtcdUpstream
+import EtcdV2Tree
+import EtcdWire
 
 /// Answers reads and watches of `/v2/keys` from the mirror, with the code of a member. The next part gets everything else.
 final class MirroredV2Keys: ProxyPart, V2KeyServer {

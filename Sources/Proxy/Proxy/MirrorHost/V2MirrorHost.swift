@@ -1,10 +1,10 @@
-import Base
-import Event
-import HTTP
-import Mirror
-import TLS
-import Upstream
-import V2Tree
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMirror
+import EtcdTLS
+import EtcdUpstream
+import EtcdV2Tree
 
 /// Runs a proxy's `V2Mirror`: calls the members for it, and gives it the time.
 final class V2MirrorHost {

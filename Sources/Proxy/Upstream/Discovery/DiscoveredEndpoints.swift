@@ -1,5 +1,5 @@
-import Base
-import Discovery
+import EtcdBase
+import EtcdDiscovery
 
 /// Decides which of the endpoints that DNS names are used. It does no I/O.
 ///

@@ -1,6 +1,6 @@
-import Base
-import Event
-import TLS
+import EtcdBase
+import EtcdEvent
+import EtcdTLS
 
 /// Checks that an endpoint accepts a connection and shows a valid certificate. As etcd 3.4: pkg/transport/tls.go, ValidateSecureEndpoints,
 /// where a TCP connection is enough.

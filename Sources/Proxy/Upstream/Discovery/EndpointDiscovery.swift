@@ -1,9 +1,9 @@
-import Base
-import Discovery
-import Event
-import Platform
-import TLS
-import Transport
+import EtcdBase
+import EtcdDiscovery
+import EtcdEvent
+import EtcdPlatform
+import EtcdTLS
+import EtcdTransport
 
 /// Follows the client endpoints that DNS names, for the gateway and the gRPC proxy.
 package final class EndpointDiscovery {

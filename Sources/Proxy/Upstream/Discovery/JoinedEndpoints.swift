@@ -1,9 +1,9 @@
-import Base
-import Config
-import Event
-import ProxyHistory
-import TLS
-import Transport
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdProxyHistory
+import EtcdTLS
+import EtcdTransport
 
 /// Follows the client URLs of the voters, for `--join` of the gateway and the gRPC proxy.
 ///

@@ -1,8 +1,8 @@
-import Base
-import Config
-import Discovery
-import Event
-import Platform
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdEvent
+import EtcdPlatform
 
 /// Follows the peer URLs that DNS names, for the HTTP proxy.
 final class PeerDiscovery {

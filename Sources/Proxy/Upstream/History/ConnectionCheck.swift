@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import ProxyHistory
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdProxyHistory
 
 /// Finds out the identity behind a connection of a pool. A process never changes its history, so one check before the first request
 /// covers all requests on the connection.

@@ -1,6 +1,6 @@
-import Base
-import ProxyHistory
-import Telemetry
+import EtcdBase
+import EtcdProxyHistory
+import EtcdTelemetry
 
 extension HistoryChoice {
   /// The same for the two proxies and the TCP gateway.

@@ -1,6 +1,6 @@
-import Base
-import Platform
-import ProxyHistory
+import EtcdBase
+import EtcdPlatform
+import EtcdProxyHistory
 
 /// The file `history` in a proxy's directory keeps the identity that the proxy serves, for the next start. Go etcd and earlier releases
 /// ignore it.

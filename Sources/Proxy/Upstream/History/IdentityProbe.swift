@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import ProxyHistory
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdProxyHistory
+import EtcdWire
 
 /// Asks the process at the other end of one connection for its `ClusterIdentity`. No step needs a permission or a quorum.
 ///

@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import ProxyHistory
-import Transport
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdProxyHistory
+import EtcdTransport
 
 /// Asks several peers at once for their member list and their history.
 final class PeerSurvey {

@@ -1,7 +1,7 @@
-import Base
-import Client
-import Event
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// Verifies the last changes that a proxy has seen against the cluster, whenever the proxy resumes.
 ///

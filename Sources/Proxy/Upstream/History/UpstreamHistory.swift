@@ -1,8 +1,8 @@
-import Base
-import Event
-import HTTP
-import ProxyHistory
-import Telemetry
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdProxyHistory
+import EtcdTelemetry
 
 /// Keeps a proxy with one history. `HistoryChoice` decides; this class admits or closes connections, logs, and saves the choice.
 ///

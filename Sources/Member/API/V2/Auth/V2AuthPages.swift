@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import Services
-import V2Tree
+import EtcdBase
+import EtcdHTTP
+import EtcdServices
+import EtcdV2Tree
 
 /// `/v2/auth/users`, `/v2/auth/roles` and `/v2/auth/enable`. As etcd 3.4: v2http/client_auth.go.
 struct V2AuthPages {

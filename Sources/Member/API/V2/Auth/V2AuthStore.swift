@@ -1,8 +1,8 @@
-import Base
-import Interfaces
-import StateMachine
-import V2Tree
-import Wire
+import EtcdBase
+import EtcdInterfaces
+import EtcdStateMachine
+import EtcdV2Tree
+import EtcdWire
 
 /// Users and roles of the v2 API, stored below `/2` of the tree as Go's members store them. Changes go through the log, and so
 /// do the reads before a change. Other reads use the state that is applied here.

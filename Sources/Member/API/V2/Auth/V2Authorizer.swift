@@ -1,11 +1,11 @@
-import Base
-import Config
-import Discovery
-import HTTP
-import Interfaces
-import Services
-import StateMachine
-import V2Tree
+import EtcdBase
+import EtcdConfig
+import EtcdDiscovery
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdV2Tree
 
 /// Identifies the caller of a v2 page, and checks its rights. The name comes from basic authentication, else from the client's
 /// certificate; a caller without a name is a guest. As etcd 3.4: v2http/client_auth.go.

@@ -1,9 +1,9 @@
-import Base
-import Event
-import Interfaces
-import Services
-import StateMachine
-import V2Tree
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdServices
+import EtcdStateMachine
+import EtcdV2Tree
 
 /// Ends the v2 watches whose caller has lost the permission to read their key. A changed password does not end a watch.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 package typealias CommandFlag = Flag<FlagValues>
 

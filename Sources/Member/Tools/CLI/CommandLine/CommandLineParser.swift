@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// Finds the command of a command line and parses its flags. As spf13/cobra and spf13/pflag: flags may be anywhere
 /// before `--`.

@@ -1,4 +1,4 @@
-import Config
+import EtcdConfig
 
 /// Runs one command line of a program. Returns the exit code.
 package enum CommandLineRun {

@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// The help page of a command. As etcd 3.4: etcdctl/ctlv3/help.go.
 enum Help {

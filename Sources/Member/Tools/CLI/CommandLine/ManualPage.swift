@@ -1,4 +1,4 @@
-import Config
+import EtcdConfig
 
 /// The manual page of a tool, made from its table of commands.
 enum ManualPage {

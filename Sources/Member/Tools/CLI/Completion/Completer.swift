@@ -1,5 +1,5 @@
-import Base
-import Config
+import EtcdBase
+import EtcdConfig
 
 /// Computes the candidates for the last word of a command line.
 struct Completer {

@@ -1,4 +1,4 @@
-import Config
+import EtcdConfig
 
 // completion: prints scripts for shells. The scripts contain no commands: on each press of the key they call the
 // program with `__complete`, which uses its table of commands.

@@ -1,9 +1,9 @@
-import Backup
-import Base
-import CLI
-import Config
-import Event
-import Storage
+import EtcdBackup
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdStorage
 
 // backup: what members have written to `--backup-dir`. etcd has no such command.
 

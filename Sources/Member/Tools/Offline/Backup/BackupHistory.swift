@@ -1,11 +1,11 @@
-import Backup
-import Base
-import CLI
-import Config
-import Event
-import StateMachine
-import Storage
-import Wire
+import EtcdBackup
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// Past states of the keys, from what `--from` names: the backups of members, or a snapshot file. One state is open at a time.
 ///

@@ -1,8 +1,8 @@
-import Backup
-import Base
-import CLI
-import StateMachine
-import Storage
+import EtcdBackup
+import EtcdBase
+import EtcdCLI
+import EtcdStateMachine
+import EtcdStorage
 
 extension BackupReplay {
   /// A file that cannot be fetched, or is not what its name says.

@@ -1,9 +1,9 @@
-import Backup
-import Base
-import StateMachine
-import Storage
-import V2Tree
-import Wire
+import EtcdBackup
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
+import EtcdWire
 
 /// Applies the entries of a backup to its snapshot, through the state machine of the members.
 final class BackupReplay {

@@ -1,6 +1,6 @@
-import Backup
-import Base
-import CLI
+import EtcdBackup
+import EtcdBase
+import EtcdCLI
 
 /// A line of `backup list`: the backups of one member with one data directory.
 struct BackupRow {

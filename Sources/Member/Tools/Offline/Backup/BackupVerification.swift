@@ -1,10 +1,10 @@
-import Backup
-import Base
-import CLI
-import Config
-import Event
-import StateMachine
-import Storage
+import EtcdBackup
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdStateMachine
+import EtcdStorage
 
 /// `backup verify`: reads every file, restores the newest state, and compares it with what the member has recorded.
 final class BackupVerification {

@@ -1,7 +1,7 @@
-import Base
-import StateMachine
-import Storage
-import Wire
+import EtcdBase
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
 
 /// Reports the puts and deletions in a range of keys, from the rows of a store.
 struct ChangeScan {

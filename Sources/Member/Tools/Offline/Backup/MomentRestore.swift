@@ -1,11 +1,11 @@
-import Backup
-import Base
-import CLI
-import Config
-import Event
-import StateMachine
-import Storage
-import V2Tree
+import EtcdBackup
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdStateMachine
+import EtcdStorage
+import EtcdV2Tree
 
 /// `snapshot restore --from`: makes a snapshot of the wanted moment, and restores that.
 struct MomentRestore {

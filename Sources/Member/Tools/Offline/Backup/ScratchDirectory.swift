@@ -1,7 +1,7 @@
-import Base
+import EtcdBase
+import EtcdPlatform
+import EtcdStorage
 import Glibc
-import Platform
-import Storage
 
 /// A private directory below `$TMPDIR` that goes away with this object. That of a killed command is removed by the next one.
 package final class ScratchDirectory {

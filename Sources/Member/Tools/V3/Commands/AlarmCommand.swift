@@ -1,6 +1,6 @@
-import CLI
-import Client
-import Wire
+import EtcdCLI
+import EtcdInternalClient
+import EtcdWire
 
 // alarm. As etcd 3.4: etcdctl/ctlv3/command/alarm_command.go.
 

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Config
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdInternalClient
+import EtcdWire
 
 // auth, user. As etcd 3.4: etcdctl/ctlv3/command/{auth,user}_command.go.
 

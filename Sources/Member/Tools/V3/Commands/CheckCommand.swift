@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 // check. As etcd 3.4: etcdctl/ctlv3/command/check.go.
 

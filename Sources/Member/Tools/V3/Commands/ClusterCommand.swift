@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Config
-import Diagnosis
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
 
 // cluster: the commands for a cluster that runs with `--join`. Go etcd has none of them.
 

@@ -1,6 +1,6 @@
-import CLI
-import Config
-import OfflineCommands
+import EtcdCLI
+import EtcdConfig
+import EtcdOfflineCommands
 
 /// Every command of `etcdctl`. **Add a command here.** The order is that of etcd 3.4, and suggestions follow it.
 package enum CommandTable {

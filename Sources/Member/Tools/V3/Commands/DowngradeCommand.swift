@@ -1,7 +1,7 @@
-import CLI
-import Client
-import Config
-import Wire
+import EtcdCLI
+import EtcdConfig
+import EtcdInternalClient
+import EtcdWire
 
 // downgrade. As etcd 3.6: etcdctl/ctlv3/command/downgrade_command.go.
 

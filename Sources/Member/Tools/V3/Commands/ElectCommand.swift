@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Config
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdInternalClient
+import EtcdWire
 
 extension Command {
   static let elect: Command = Command(

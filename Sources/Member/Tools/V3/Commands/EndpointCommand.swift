@@ -1,10 +1,10 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import OfflineCommands
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdOfflineCommands
+import EtcdWire
 
 // endpoint, defrag, move-leader. As etcd 3.4: etcdctl/ctlv3/command/{ep,defrag,move_leader}_command.go.
 

@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Diagnosis
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// `etcdctl endpoint health`. As etcd 3.5: etcdctl/ctlv3/command/ep_command.go, which checks neither disks nor voters without a client URL.
 struct EndpointHealthCheck {

@@ -1,8 +1,8 @@
-import CLI
-import Client
-import Config
-import Event
-import Wire
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 // get. As etcd 3.4: etcdctl/ctlv3/command/get_command.go; with the later versions' filters and count, and large ranges
 // in pages.

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Config
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdInternalClient
+import EtcdWire
 
 // put, del, compaction, and the requests of get. As etcd 3.4: etcdctl/ctlv3/command/{get,put,del,compaction}_command.go.
 

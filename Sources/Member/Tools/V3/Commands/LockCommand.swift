@@ -1,7 +1,7 @@
-import Base
-import CLI
-import Config
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdWire
 
 // lock, elect. As etcd 3.4: etcdctl/ctlv3/command/{lock,elect}_command.go.
 

@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 // make-mirror. As etcd 3.4: etcdctl/ctlv3/command/make_mirror_command.go and clientv3/mirror/syncer.go; the flags for the
 // destination's user are those of 3.5, `--rev` and `--max-txn-ops` those of 3.6.

@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
 import Glibc
 
 /// A progress bar on standard output, drawn five times a second. As etcd 3.4: `check` uses gopkg.in/cheggaaa/pb.v1 with

@@ -1,8 +1,8 @@
-import CLI
-import Client
-import Event
+import EtcdCLI
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 import Glibc
-import Wire
 
 /// A lease that is kept alive while the command runs, for the keys of `lock` and `elect`. It is not revoked at the end,
 /// but expires. As etcd 3.4: clientv3/concurrency/session.go.

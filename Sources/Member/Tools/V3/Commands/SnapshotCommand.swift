@@ -1,12 +1,12 @@
-import Base
-import CLI
-import Client
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
+import EtcdInternalClient
+import EtcdOfflineCommands
+import EtcdPlatform
+import EtcdStorage
+import EtcdWire
 import Glibc
-import OfflineCommands
-import Platform
-import Storage
-import Wire
 
 // snapshot save. As etcd 3.4: etcdctl/ctlv3/command/snapshot_command.go and clientv3/snapshot.
 

@@ -1,7 +1,7 @@
-import Base
-import CLI
-import Client
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdInternalClient
+import EtcdWire
 
 /// An entry in the wait queue of a lock or an election: a key of the session, which waits until all older keys are
 /// deleted. As etcd 3.4: clientv3/concurrency/{mutex,election,key}.go.

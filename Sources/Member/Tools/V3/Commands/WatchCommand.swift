@@ -1,10 +1,10 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import Platform
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdPlatform
+import EtcdWire
 
 // watch. As etcd 3.4: etcdctl/ctlv3/command/watch_command.go.
 

@@ -1,10 +1,10 @@
-import Base
-import CLI
-import Client
-import Config
-import Diagnosis
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 // member can-stop: tells a script whether the cluster survives the stop of a member. Etcd has no such command.
 

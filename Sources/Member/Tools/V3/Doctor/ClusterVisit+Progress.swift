@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Diagnosis
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 // The checks that compare members with each other: their progress, their data, and the clusters that they belong to.
 

@@ -1,11 +1,11 @@
-import Base
-import CLI
-import Client
-import Config
-import Diagnosis
-import Event
-import TLS
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
+import EtcdTLS
+import EtcdWire
 
 /// Asks every member over each of its client URLs, all at once, and puts together what they say.
 final class ClusterVisit {

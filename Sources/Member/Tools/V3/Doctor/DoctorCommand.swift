@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Config
-import Diagnosis
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdPlatform
 import Glibc
-import Platform
 
 // doctor: says what is wrong with the cluster. Etcd has no such command.
 

@@ -1,5 +1,5 @@
-import Base
-import Diagnosis
+import EtcdBase
+import EtcdDiagnosis
 
 /// What the doctor tells a person: whole, or as much as fits a screen.
 struct DoctorReport {

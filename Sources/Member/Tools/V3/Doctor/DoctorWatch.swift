@@ -1,12 +1,12 @@
-import Base
-import CLI
-import Client
-import Config
-import Diagnosis
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
+import EtcdPlatform
+import EtcdWire
 import Glibc
-import Platform
-import Wire
 
 /// `doctor --watch`: visits the cluster again and again, until a signal ends the process.
 final class DoctorWatch {

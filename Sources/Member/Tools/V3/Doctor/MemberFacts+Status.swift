@@ -1,6 +1,6 @@
-import Base
-import Diagnosis
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdWire
 
 extension MemberFacts {
   /// What a member of Go etcd says: its status, and its metrics if they can be read.

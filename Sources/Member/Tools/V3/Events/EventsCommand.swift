@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Config
-import Diagnosis
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
 
 // events: what has happened to the cluster. Etcd has no such command.
 

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Diagnosis
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
 
 // What the members' journals tell.
 

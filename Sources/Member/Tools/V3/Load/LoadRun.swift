@@ -1,7 +1,7 @@
-import Base
-import Client
-import Event
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// Writes keys with many clients at once. Each client has its own connections, and one put in progress at a time.
 final class LoadRun {

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// One call of `RangeStream`. It receives only while `next` waits, so that a slow reader of the output slows the member.
 final class RangeChunks {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Splits a range request into pages that together give the result of one request. All pages are read at the revision
 /// of the first. Their size adapts to a target in bytes. Sends nothing itself.

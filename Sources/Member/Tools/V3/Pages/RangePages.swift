@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdWire
 
 /// Prints a range page by page. The bytes are the same as for a single reply. A protobuf message may be split into parts: a parser
 /// merges them.

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// Reads a range page by page.
 struct RangeReader {

@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdWire
 
 extension Printer {
   func grant(_ reply: LeaseGrantResponse) throws(Failure) {

@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdWire
 
 // As etcd 3.4: etcdctl/ctlv3/command/printer_{simple,fields,json,protobuf,table}.go.
 extension Printer {

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// Waits until a learner has started and has caught up, and promotes it. A witness only has to start.
 struct LearnerWait {

@@ -1,11 +1,11 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdStateMachine
+import EtcdWire
 import Glibc
-import StateMachine
-import Wire
 
 extension Command {
   static let replaceMember = Command(

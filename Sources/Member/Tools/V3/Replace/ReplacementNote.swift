@@ -1,7 +1,7 @@
-import Base
-import Platform
-import StateMachine
-import Storage
+import EtcdBase
+import EtcdPlatform
+import EtcdStateMachine
+import EtcdStorage
 
 /// The member that is being replaced, in a file of the user. Once it is removed, the cluster knows neither its name nor its URLs, and
 /// an interrupted command needs both to go on.

@@ -1,7 +1,7 @@
-import Base
-import CLI
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdStateMachine
+import EtcdWire
 
 /// The next step of replacing a member. It follows from the list of members, so that an interrupted command goes on where it was.
 enum ReplacementStep: Equatable {

@@ -1,6 +1,6 @@
-import Base
-import Diagnosis
-import Wire
+import EtcdBase
+import EtcdDiagnosis
+import EtcdWire
 
 /// The command line that starts a new member of a running cluster, and what a reader must fill in.
 struct StartCommand {

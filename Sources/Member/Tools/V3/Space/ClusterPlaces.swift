@@ -1,10 +1,10 @@
-import Base
-import CLI
-import Client
-import Config
-import Diagnosis
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdInternalClient
+import EtcdStateMachine
+import EtcdWire
 
 /// Finds an endpoint for each member of the cluster: one of `--endpoints`, or one that the member advertises.
 enum ClusterPlaces {

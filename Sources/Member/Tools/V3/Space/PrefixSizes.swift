@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Adds up the sizes of keys by prefix: `/registry/pods/` for `/registry/pods/a/b` at a depth of two.
 struct PrefixSizes {

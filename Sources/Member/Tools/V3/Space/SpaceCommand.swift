@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 // space: shows what uses the space of the store, and frees it. etcd has no such command; its operations guide describes
 // the same steps.

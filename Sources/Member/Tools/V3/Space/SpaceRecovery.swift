@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Client
-import Config
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdInternalClient
+import EtcdWire
 
 /// Frees space in a cluster, and prints each step.
 final class SpaceRecovery {

@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdWire
 
 /// The result of `space`.
 struct SpaceReport {

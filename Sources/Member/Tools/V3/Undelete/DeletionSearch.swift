@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// Finds the newest deletion in a range, in the store's history. Only a watch shows deletions, and it reads forwards. So the search
 /// goes back in windows that grow.

@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Diagnosis
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 // What `del` does for a person at a terminal.
 extension Invocation {

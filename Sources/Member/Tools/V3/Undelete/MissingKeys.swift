@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The keys that a stretch of the history deletes and does not write again.
 struct MissingKeys {

@@ -1,7 +1,7 @@
-import Base
-import CLI
-import OfflineCommands
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdOfflineCommands
+import EtcdWire
 
 /// The pairs of a range at one revision, one by one. Each page may come from the cluster or from a backup.
 struct PairCursor {

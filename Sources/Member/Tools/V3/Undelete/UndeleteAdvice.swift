@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Config
-import Diagnosis
-import OfflineCommands
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdOfflineCommands
 
 /// Says what an `undelete` leaves missing or different, with the command that restores it.
 struct UndeleteAdvice {

@@ -1,8 +1,8 @@
-import Base
-import CLI
-import Config
-import Event
-import OfflineCommands
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdOfflineCommands
 
 // undelete: writes deleted and overwritten keys back into a running cluster. Etcd has no such command.
 //

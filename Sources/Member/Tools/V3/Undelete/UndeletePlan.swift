@@ -1,7 +1,7 @@
-import Base
-import OfflineCommands
-import Storage
-import Wire
+import EtcdBase
+import EtcdOfflineCommands
+import EtcdStorage
+import EtcdWire
 
 /// What `undelete` found out about a key, or did with it. The raw values are those of `-w json`.
 enum KeyFate: String, CaseIterable {

@@ -1,11 +1,11 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import OfflineCommands
-import StateMachine
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdOfflineCommands
+import EtcdStateMachine
+import EtcdWire
 
 /// Chooses the old state, and compares it with the present one. Writes nothing.
 final class UndeletePlanner {

@@ -1,6 +1,6 @@
-import Base
-import CLI
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdWire
 
 /// Prints the plan and the results of `undelete`, key by key, and counts them.
 final class UndeleteReport {

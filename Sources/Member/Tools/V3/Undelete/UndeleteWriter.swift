@@ -1,9 +1,9 @@
-import Base
-import CLI
-import Client
-import Config
-import Event
-import Wire
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdEvent
+import EtcdInternalClient
+import EtcdWire
 
 /// Carries out a plan. Every put is guarded by the revision that its key had in the plan, so a transaction may be repeated, and never
 /// overwrites what somebody else wrote since.

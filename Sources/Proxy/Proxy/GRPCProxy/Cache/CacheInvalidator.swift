@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Keeps the cache in step with the cluster: it watches the ranges of kept replies and removes the replies that an event outdates.
 ///

@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Replies to serializable ranges. Each is valid until something in its range changes.
 ///

@@ -1,7 +1,7 @@
-import Base
-import HTTP
-import Policy
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdPolicy
+import EtcdWire
 
 /// One client's stream of keep-alives. The hub sends its renewals to a member together with those of other clients.
 final class DownstreamKeepAlive: PendingRequest {

@@ -1,8 +1,8 @@
-import Base
-import Client
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
 
 /// The stream to a member that keeps leases alive for many clients. When it breaks, open renewals are sent again at another member: a
 /// lease may be renewed twice.

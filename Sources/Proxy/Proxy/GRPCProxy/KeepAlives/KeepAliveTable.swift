@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decides which renewals of leases go to a member, and which clients share a reply. It does no I/O.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 // Replies and comparisons that the owner of a key computes without a member.
 

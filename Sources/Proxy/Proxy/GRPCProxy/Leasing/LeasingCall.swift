@@ -1,16 +1,16 @@
-import Base
-import HTTP
-import Policy
-import Wire
+import EtcdBase
+import EtcdHTTP
+import EtcdPolicy
+import EtcdWire
 
 /// A call of the KV service at a proxy that owns keys. The proxy answers reads of its own keys. Writes wait until other owners have
 /// given their keys back. Everything else goes to a member as it came.
 final class LeasingCall: KVCall {
   private let hub: LeasingHub
-  private let method: Wire.Method
+  private let method: EtcdWire.Method
   private var writer: LeasingWriter?
 
-  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ hub: LeasingHub, _ method: Wire.Method, _ kind: Kind) {
+  init(_ exchange: Exchange, _ proxy: GRPCProxy, _ hub: LeasingHub, _ method: EtcdWire.Method, _ kind: Kind) {
     self.hub = hub
     self.method = method
     super.init(exchange, proxy, method, kind)

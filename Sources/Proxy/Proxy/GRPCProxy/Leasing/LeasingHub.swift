@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Policy
-import Upstream
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdPolicy
+import EtcdUpstream
+import EtcdWire
 
 /// `--experimental-leasing-prefix`: the proxy owns keys, and answers linearizable reads of them without a member. Other proxies and clients
 /// with the same prefix own other keys. As etcd 3.4: clientv3/leasing.

@@ -1,6 +1,6 @@
-import Base
-import Policy
-import Wire
+import EtcdBase
+import EtcdPolicy
+import EtcdWire
 
 /// The keys of the leasing protocol. A *leasing key* is `prefix` and the owned key. Its value is empty, and its lease is the owner's.
 ///

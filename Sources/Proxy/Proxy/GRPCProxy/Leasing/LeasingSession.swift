@@ -1,8 +1,8 @@
-import Base
-import Event
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 import Glibc
-import HTTP
-import Wire
 
 /// The lease of the proxy's leasing keys, and how long it certainly lasts.
 ///

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// Decides which keys the proxy owns and what they hold. It does no I/O.
 ///

@@ -1,6 +1,6 @@
-import Base
-import Event
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdWire
 
 /// The watches of the leasing protocol.
 ///

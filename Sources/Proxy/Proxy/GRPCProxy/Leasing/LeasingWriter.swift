@@ -1,7 +1,7 @@
-import Base
-import Event
-import HTTP
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdWire
 
 /// Carries out one write. It is tried again each time that other owners have given back keys that it changes.
 final class LeasingWriter {

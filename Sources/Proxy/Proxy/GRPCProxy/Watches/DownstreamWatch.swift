@@ -1,9 +1,9 @@
-import Base
-import Event
-import HTTP
-import Mirror
-import Policy
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdMirror
+import EtcdPolicy
+import EtcdWire
 
 /// One client's stream of watches. Its watchers share watches at members with those of other clients. Watch IDs, filters, previous
 /// pairs, progress notices and fragments are the client's own.

@@ -1,8 +1,8 @@
-import Base
-import Mirror
-import StateMachine
-import Watchers
-import Wire
+import EtcdBase
+import EtcdMirror
+import EtcdStateMachine
+import EtcdWatchers
+import EtcdWire
 
 /// Serves shared watches from the mirror instead of from a member's stream.
 final class MirroredWatches {

@@ -1,5 +1,5 @@
-import Base
-import Wire
+import EtcdBase
+import EtcdWire
 
 /// The events of one message from a member, encoded for its watchers. Each selection is encoded once, however many watchers share it.
 final class SharedEvents {

@@ -1,9 +1,9 @@
-import Base
-import Event
-import Mirror
-import Policy
-import Upstream
-import Wire
+import EtcdBase
+import EtcdEvent
+import EtcdMirror
+import EtcdPolicy
+import EtcdUpstream
+import EtcdWire
 
 /// The stream to a member that carries the shared watches. After a break each watch goes on where it stood.
 final class SharedWatchStream: SharedStream {

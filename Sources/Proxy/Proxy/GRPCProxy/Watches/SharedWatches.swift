@@ -1,8 +1,8 @@
-import Base
-import Mirror
-import Policy
-import Upstream
-import Wire
+import EtcdBase
+import EtcdMirror
+import EtcdPolicy
+import EtcdUpstream
+import EtcdWire
 
 /// Receives the events of its watchers.
 protocol WatchOwner: AnyObject {

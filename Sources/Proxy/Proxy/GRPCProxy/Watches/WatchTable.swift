@@ -1,4 +1,4 @@
-import Base
+import EtcdBase
 
 /// Decides which watchers share a watch at a member, and which events each receives. It does no I/O.
 ///
