@@ -118,6 +118,14 @@ private struct Greeted {
     #expect(sent.contains { $0.type == 1 } && sent.contains { $0.type == 3 } == isReset)
   }
 
+  @Test(arguments: [frame(0, 1, 1, [1, 2]), frame(0, 0, 1, [1, 2]) + frame(0, 1, 1)])
+  func `a request that has ended before its response is sent is not reset`(body: Bytes) {
+    let bench = Bench(.http2)
+    bench.recorder.began = { $0.respond(400) }
+    let sent = frames(bench.feed(preface + frame(4, 0, 0) + frame(1, 4, 1, block(get.with(":method", "POST"))) + body))
+    #expect(sent.contains { $0.type == 1 } && !sent.contains { $0.type == 3 })
+  }
+
   @Test func `a body that ends after its response is followed by a window update`() {
     let bench = Bench(.http2)
     bench.recorder.began = { $0.respond(400) }

@@ -98,6 +98,8 @@ struct H2StreamState {
   var didSendEnd = false
   /// A reset is to be sent. Frames that still arrive are ignored.
   var isResetting = false
+  /// The response is complete, and the next flush resets the stream unless the end of the request arrives first.
+  var owesReset: Bool = false
   /// The bytes that the connection has counted for this stream: in `pending`, and elsewhere.
   var accountedPending: Int = 0
   var accountedOther: Int = 0

@@ -284,7 +284,10 @@ extension H2Session {
       if !data.hadBody { noteIdleFrame() }
       return
     }
-    guard let stream = streams.find(data.stream), !stream.didReceiveAll, !stream.h2.isResetting else {
+    let stream: MessageStream? = streams.find(data.stream)
+    // A handler may respond to the last bytes of a request at once. SwiftNIO closes a connection that receives many needless resets.
+    if let stream, stream.h2.owesReset { return stream.h2.owesReset = false }
+    guard let stream, !stream.didReceiveAll, !stream.h2.isResetting else {
       // After an early response, curl 7.88 notices that its stream has closed only when another frame arrives.
       let increment = role == .server ? receiveWindow.open(0, of: 0) : 0
       if increment > 0 { writer.windowUpdate(0, increment) }

@@ -175,7 +175,7 @@ extension H2Session {
       // The reply is complete before the request: tell the client to stop sending (RFC 9113, 8.1). Curl 7.88 then discards the reply, so
       // a short body of known length is left to arrive and is ignored. It fits the protocol's initial window, and cannot block the client.
       let isShort = stream.h2.bodyRemaining >= 0 && stream.h2.bodyRemaining <= 65_535 - stream.receivedBytes
-      if isShort { numbers.noteReset(stream.id) } else { writeReset(stream.id, .noError) }
+      if isShort { numbers.noteReset(stream.id) } else { stream.h2.owesReset = true }
       stream.h2.isResetting = true
       queues.ended.append(stream)
     }
@@ -186,6 +186,7 @@ extension H2Session {
     while next < queues.ended.count {
       let stream = queues.ended[next]
       next += 1
+      if stream.h2.owesReset, stream.place >= 0 { writeReset(stream.id, .noError) }
       closeStream(stream, .noError)
     }
     if next > 0 { queues.ended.removeAll(keepingCapacity: next <= Self.keptPlaces) }
