@@ -22,7 +22,8 @@ CHAOS ?= --minutes 10
 ONLY ?=
 PYTHON := /usr/bin/python3
 
-SWIFT := swift
+# The programs and their tests need none of the packages on which the client library depends.
+SWIFT := WITHOUT_CLIENT=1 swift
 CHECKED := --explicit-target-dependency-import-check error
 # Without debug information, which costs a tenth of the build: the programs are stripped, and profiles need only the symbols.
 RELEASE := -c release $(CHECKED) --static-swift-stdlib -debug-info-format none
@@ -36,6 +37,10 @@ DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOAL
 # SwiftPM asks for batch mode, which Package.swift overrides, and the compiler says so twice for every module.
 QUIET := sed -u -e '/ignoring .-enable-batch-mode/d' -e '/Incremental compilation has been disabled/d'
 PROTOS := Sources/Common/Wire/Protos
+# The package that tests the client library. It has a build directory of its own.
+CLIENT := Tests/ClientLibrary
+# With a cached build plan, SwiftPM would miss a file that is added to the library.
+CLIENT_BUILD := swift build --package-path $(CLIENT) -debug-info-format none --disable-build-manifest-caching
 
 LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev pkg-config binutils
 PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
@@ -54,7 +59,7 @@ beside = bash -o pipefail -c '{ $(2); } 2>&1 | { $(1) < /dev/null && cat; }'
 MAKEFLAGS += --no-print-directory
 
 .PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts
-.PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check
+.PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check client client-build
 
 run: build
 	@echo
@@ -83,6 +88,14 @@ test: libraries peer-packages
 proof: peers build
 	+$(call beside,$(MAKE) simulate,$(MAKE) proof-inputs)
 	$(PYTHON) Tests/Conformance/run.py --proof
+	$(MAKE) --assume-old=build --assume-old=peers client
+
+# The client library for Swift, against the programs in bin/ and Go etcd.
+client: peers build client-build
+	$(PYTHON) Tests/Conformance/run.py --client $(if $(ONLY),-k '$(ONLY)')
+
+client-build:
+	$(CLIENT_BUILD) --build-tests
 
 # What the comparisons of `make proof` install or start, beside the programs in bin/.
 proof-inputs:
@@ -160,6 +173,8 @@ release-check:
 	$(MAKE) chaos CHAOS='--minutes 180 --jobs 2'
 	$(PYTHON) Tests/Conformance/storage/backups.py long
 	$(PYTHON) Tests/Conformance/discovery/join.py ten_generations
+	$(PYTHON) Tests/Conformance/clients/swift_client.py long long_go
+	$(PYTHON) Tests/Conformance/clients/swift_package.py long
 	$(PYTHON) Tests/Conformance/versions/end_to_end.py
 
 bench: budgets
@@ -178,6 +193,9 @@ messages:
 	$(call installed,protobuf-compiler)
 	$(SWIFT) build $(DEBUG) --product wiregen
 	protoc -I $(PROTOS) --plugin=protoc-gen-wire=$(DEBUG_PROGRAMS)/wiregen --wire_out=Sources/Common/Wire/Generated $(PROTOS)/*.proto
+	$(CLIENT_BUILD) --product protoc-gen-swift
+	protoc -I $(PROTOS) --plugin=$(CLIENT)/.build/debug/protoc-gen-swift --swift_opt=UseAccessLevelOnImports=true \
+	  --swift_out=Sources/Common/EtcdClient/Generated $(PROTOS)/auth.proto $(PROTOS)/kv.proto $(PROTOS)/rpc_*.proto
 
 format:
 	$(SWIFT) format --in-place --recursive --parallel Package.swift Sources Tests
@@ -191,7 +209,7 @@ package: $(if $(PROGRAMS),,build)
 	PROGRAMS='$(PROGRAMS)' packaging/package.sh
 
 clean:
-	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread bin dist
+	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread $(CLIENT)/.build bin dist
 
 # Installs what is missing, and nothing else; needs root or sudo only then. The policy file keeps Debian from
 # starting an etcd of its own on the ports that `make run` uses.

@@ -385,6 +385,67 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
+// The client library and its companions. They are portable, use no module from above, and alone have dependencies. The Makefile and the
+// scripts set WITHOUT_CLIENT, so that building the programs fetches nothing. Tests/ClientLibrary is the package that tests them.
+if Context.environment["WITHOUT_CLIENT"] == nil {
+  package.platforms = [.macOS(.v15)]
+  package.dependencies = [
+    .package(url: "https://github.com/grpc/grpc-swift-2.git", from: "2.4.0"),
+    .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
+    .package(url: "https://github.com/grpc/grpc-swift-protobuf.git", from: "2.4.0"),
+    .package(url: "https://github.com/apple/swift-protobuf.git", from: "1.39.0", traits: []),
+    .package(url: "https://github.com/apple/swift-nio.git", from: "2.96.0"),
+    .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.34.0"),
+    .package(url: "https://github.com/apple/swift-crypto.git", "3.12.3"..<"5.0.0"),
+    .package(url: "https://github.com/apple/swift-async-algorithms.git", from: "1.0.0"),
+    .package(url: "https://github.com/apple/swift-log.git", from: "1.6.0"),
+    .package(url: "https://github.com/apple/swift-metrics.git", from: "2.7.0"),
+    .package(url: "https://github.com/apple/swift-configuration.git", from: "1.0.0", traits: []),
+    .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.8.0"),
+    .package(url: "https://github.com/swiftlang/swift-subprocess.git", from: "1.0.0", traits: []),
+  ]
+  let libraries: [(name: String, uses: [Target.Dependency])] = [
+    (
+      "EtcdClient",
+      [
+        .product(name: "GRPCCore", package: "grpc-swift-2"),
+        .product(name: "GRPCNIOTransportHTTP2Posix", package: "grpc-swift-nio-transport"),
+        .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
+        .product(name: "SwiftProtobuf", package: "swift-protobuf"),
+        .product(name: "NIOCore", package: "swift-nio"),
+        .product(name: "NIOPosix", package: "swift-nio"),
+        .product(name: "NIOSSL", package: "swift-nio-ssl"),
+        .product(name: "Crypto", package: "swift-crypto"),
+        .product(name: "AsyncAlgorithms", package: "swift-async-algorithms"),
+        .product(name: "Logging", package: "swift-log"),
+        .product(name: "CoreMetrics", package: "swift-metrics"),
+      ]
+    ),
+    (
+      "EtcdServiceLifecycle",
+      ["EtcdClient", .product(name: "ServiceLifecycle", package: "swift-service-lifecycle")]
+    ),
+    ("EtcdConfiguration", ["EtcdClient", .product(name: "Configuration", package: "swift-configuration")]),
+    (
+      "EtcdTesting",
+      [
+        "EtcdClient", .product(name: "NIOCore", package: "swift-nio"),
+        .product(name: "NIOPosix", package: "swift-nio"),
+        .product(name: "Subprocess", package: "swift-subprocess"),
+      ]
+    ),
+  ]
+  for (name, uses) in libraries {
+    package.products.append(.library(name: name, targets: [name]))
+    package.targets.append(
+      .target(
+        name: name, dependencies: uses, path: "Sources/Common/\(name)",
+        swiftSettings: ["ExistentialAny", "MemberImportVisibility", "InternalImportsByDefault"].map {
+          .enableUpcomingFeature($0)
+        } + [.treatAllWarnings(as: .error)]))
+  }
+}
+
 // SwiftPM builds one product or everything, and all unit tests are one product. ONLY_TARGETS names the targets to keep, separated by commas
 // or spaces. Everything that they do not depend on is left out of the build.
 if let roots = Context.environment["ONLY_TARGETS"]?.split(whereSeparator: ", ".contains), !roots.isEmpty {

@@ -7,7 +7,7 @@ seconds=${1:?usage: Tests/Fuzz/run.sh SECONDS [TARGET...]}
 shift
 out=.build-fuzz
 mkdir -p $out/crashes
-nice -n 5 swift build --scratch-path $out --product fuzz \
+WITHOUT_CLIENT=1 nice -n 5 swift build --scratch-path $out --product fuzz \
   -Xswiftc -sanitize=fuzzer,address -Xswiftc -DLIBFUZZER -Xswiftc -parse-as-library >$out/build.log 2>&1 ||
   { tail -40 $out/build.log; exit 1; }
 binary=$out/debug/fuzz

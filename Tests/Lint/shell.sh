@@ -14,7 +14,7 @@ older=(
 
 # Not `git ls-files`: the tree may come from an archive.
 shell_files() {
-  find . \( -path './.build*' -o -path ./.git -o -path ./.originals -o -path ./bin -o -path ./dist -o -name '*.etcd' -o -name corpus \) -prune \
+  find . \( -name '.build*' -o -path ./.git -o -path ./.originals -o -path ./bin -o -path ./dist -o -name '*.etcd' -o -name corpus \) -prune \
     -o -type f -exec awk 'FILENAME ~ /\.(ba)?sh$/ || /^#!.*[\/ ](ba|da)?sh( |$)/ { print FILENAME } { nextfile }' {} +
 }
 

@@ -13,6 +13,8 @@ enum Project {
     var name: String { String(path.split(separator: "/").last ?? "") }
     var isGenerated: Bool { path.contains("/Generated/") }
 
+    var isOfClientLibrary: Bool { path.hasPrefix("Sources/Common/Etcd") }
+
     /// Searches bytes. In debug builds that is much faster than searching characters.
     func holds(_ part: String) -> Bool {
       text.withCString { text in part.withCString { strstr(text, $0) != nil } }
@@ -46,6 +48,8 @@ enum Project {
 
   static var swift: [File] { files.filter { $0.path.hasSuffix(".swift") } }
   static var sources: [File] { swift.filter { $0.path.hasPrefix("Sources/") } }
+  /// The sources without the client library, which is public and uses Foundation and async/await.
+  static var programSources: [File] { sources.filter { !$0.isOfClientLibrary } }
 
   /// The modules and programs of `Package.swift`, with their folders below `Sources`.
   static let modules: [(name: String, path: String, isProgram: Bool)] =
@@ -102,7 +106,7 @@ enum Project {
   }
 
   @Test func `Foundation is imported by the tools only`() {
-    let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
+    let others = Project.programSources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
     #expect(Project.places(others, ["Foundation"]) { $0.contains("import Foundation") } == [])
   }
 
@@ -147,7 +151,9 @@ enum Project {
       "^\\s*(public|open)\\s+(var|let|func|struct|class|enum|protocol|init|final|static|extension)")
     #expect(words != nil)
     #expect(
-      Project.places(Project.sources, ["public ", "open "]) { line in words.map { line.contains($0) } ?? false }
+      Project.places(Project.programSources, ["public ", "open "]) { line in
+        words.map { line.contains($0) } ?? false
+      }
         == [])
   }
 
@@ -159,13 +165,13 @@ enum Project {
   }
 
   @Test func `no async code in the member: it has one loop`() {
-    let others = Project.sources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
+    let others = Project.programSources.filter { !$0.path.hasPrefix("Sources/Member/Tools/") }
     #expect(
       Project.places(others, [" async ", "await "]) { $0.contains(" async ") || $0.contains("await ") } == [])
   }
 
   @Test func `unchecked sendability has a comment with its reason`() {
-    for file in Project.sources {
+    for file in Project.sources where !file.isGenerated {
       let lines = file.lines
       for (number, line) in lines.enumerated()
       where line.contains("@unchecked Sendable") && !line.contains("//") {

@@ -19,7 +19,7 @@ prepare() {
   local fresh=$scratch/fresh source=$scratch/source file
   rm -rf "$fresh"
   mkdir -p "$fresh" "$source"
-  cp -r Package.swift Sources Tests "$fresh"
+  tar -c --exclude=Tests/ClientLibrary Package.swift Sources Tests | tar -x -C "$fresh"
   cp "$mutations/Mutant.swift.txt" "$fresh/Sources/Common/Base/Mutant.swift"
   for file in "$mutations"/*.patch; do
     patch -d "$fresh" -p1 -s --no-backup-if-mismatch < "$file" || { echo "$file does not apply"; exit 1; }

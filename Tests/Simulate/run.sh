@@ -4,6 +4,7 @@
 # SIMULATOR=simulate-join selects the simulator of Tests/SimulateJoin.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+export WITHOUT_CLIENT=1
 program=${SIMULATOR:-simulate}
 # The flags of the programs, so that what they share is built once.
 flags=(-c release --explicit-target-dependency-import-check error --static-swift-stdlib -debug-info-format none --product "$program")

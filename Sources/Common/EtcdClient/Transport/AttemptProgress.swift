@@ -1,0 +1,34 @@
+import Synchronization
+
+/// How far one attempt of a call has come. The call and its timer race for it, so that a request is never both sent and reported as unsent.
+final class AttemptProgress: Sendable {
+  enum Stage: Sendable {
+    case connecting
+    case abandoned
+    case sent(at: ContinuousClock.Instant)
+    case established
+  }
+
+  private let state: Mutex<Stage> = Mutex(.connecting)
+
+  var stage: Stage { state.withLock { $0 } }
+  var isEstablished: Bool { if case .established = stage { true } else { false } }
+
+  /// False if the attempt has been abandoned, and the request must not be sent.
+  func beginSending() -> Bool { leaveConnecting(for: .sent(at: .now)) }
+
+  /// False if the request has been sent already.
+  func abandon() -> Bool {
+    if case .abandoned = stage { true } else { leaveConnecting(for: .abandoned) }
+  }
+
+  func establish() { state.withLock { $0 = .established } }
+
+  private func leaveConnecting(for next: Stage) -> Bool {
+    state.withLock {
+      guard case .connecting = $0 else { return false }
+      $0 = next
+      return true
+    }
+  }
+}

@@ -1,0 +1,139 @@
+import Synchronization
+
+extension Etcd {
+  /// The keys of a range at one revision.
+  public struct Snapshot: Sendable {
+    /// The entries by key.
+    public internal(set) var entries: [Bytes: KeyValue] = [:]
+    /// The revision of the last change that the snapshot includes, or at which it was loaded.
+    public internal(set) var revision: Int64 = 0
+    /// The maximum age of the data if it was loaded from a mirror during an outage, until the view follows the cluster again.
+    public internal(set) var staleness: Duration?
+
+    /// The entry of a key.
+    public subscript(key: some BytesConvertible) -> KeyValue? { entries[key.etcdBytes] }
+
+    /// The entries in key order.
+    public var sorted: [KeyValue] { entries.values.sorted { $0.key < $1.key } }
+  }
+
+  /// A local copy of a range that stays current.
+  ///
+  /// The view applies whole revisions, so it never shows part of a transaction. It keeps its last state during an outage, and reloads
+  /// after a compaction or a restore.
+  public final class View: Sendable {
+    private struct State {
+      var snapshot: Snapshot
+      var isRunning: Bool = false
+      var isConnected: Bool = false
+      var subscribers: [Int: AsyncStream<Snapshot>.Continuation] = [:]
+      var lastSubscriber: Int = 0
+    }
+
+    private let etcd: Etcd
+    private let range: KeyRange
+    private let state: Mutex<State>
+
+    /// Loads a range. Call ``run()`` to keep it current, or use ``Etcd/withView(prefix:_:)``, which does both.
+    public init(_ etcd: Etcd, range: KeyRange) async throws {
+      self.etcd = etcd
+      self.range = range
+      state = Mutex(State(snapshot: try await Self.load(etcd, range)))
+    }
+
+    deinit { for subscriber in state.withLock({ $0.subscribers.values }) { subscriber.finish() } }
+
+    /// The current state. Reading it needs no request.
+    public var snapshot: Snapshot { state.withLock { $0.snapshot } }
+
+    /// Whether the view has an open watch. While this is false, the snapshot may be falling behind.
+    public var isConnected: Bool { state.withLock { $0.isConnected } }
+
+    /// The current state, followed by later ones. A slow consumer skips to the newest.
+    public var updates: AsyncStream<Snapshot> {
+      let (stream, subscriber) = AsyncStream<Snapshot>.makeStream(bufferingPolicy: .bufferingNewest(1))
+      let id = state.withLock { state in
+        subscriber.yield(state.snapshot)
+        state.lastSubscriber += 1
+        state.subscribers[state.lastSubscriber] = subscriber
+        return state.lastSubscriber
+      }
+      subscriber.onTermination = { [weak self] _ in self?.state.withLock { $0.subscribers[id] = nil } }
+      return stream
+    }
+
+    /// Follows the cluster until the task is cancelled, or until an error that retrying cannot fix, such as a revoked permission.
+    public func run() async throws {
+      try state.withLock { state in
+        guard !state.isRunning else { throw EtcdError(.invalidArgument, "this view is running already") }
+        state.isRunning = true
+      }
+      defer { state.withLock { $0.isRunning = false } }
+      while true {
+        do { try await follow() } catch let error as EtcdError
+          where [.compacted, .historyChanged].contains(error.code)
+        {
+          let loaded = try await etcd.persistently { try await Self.load(etcd, range) }
+          publish { $0 = loaded }
+        }
+      }
+    }
+
+    private func follow() async throws {
+      var follower = try WatchFollower(etcd, range)
+      follower.start = .after(snapshot.revision)
+      follower.onConnection = { [self] isConnected in
+        state.withLock { $0.isConnected = isConnected }
+        if isConnected, snapshot.staleness != nil { publish { $0.staleness = nil } }
+      }
+      try await follower.run { [self] events in
+        publish { snapshot in
+          for event in events {
+            (snapshot.entries[event.key], snapshot.revision) = (event.entry, event.revision)
+          }
+        }
+        return true
+      }
+    }
+
+    private func publish(_ change: (inout Snapshot) -> Void) {
+      let (snapshot, subscribers) = state.withLock { state in
+        change(&state.snapshot)
+        return (state.snapshot, Array(state.subscribers.values))
+      }
+      // Outside the lock, because a subscriber that is cancelled at the same time takes the locks in the other order.
+      for subscriber in subscribers { subscriber.yield(snapshot) }
+    }
+
+    private static func load(_ etcd: Etcd, _ range: KeyRange) async throws -> Snapshot {
+      var snapshot = Snapshot()
+      var pages = Pages(etcd, range, ReadOptions(limit: 500))
+      do {
+        while let page = try await pages.next() {
+          for entry in page.entries { snapshot.entries[entry.key] = entry }
+          snapshot.staleness = page.staleness ?? snapshot.staleness
+        }
+      } catch EtcdError.Code.compacted {
+        // A single request cannot be overtaken by another compaction.
+        let all = try await etcd.read(range)
+        return Snapshot(
+          entries: Dictionary(all.entries.map { ($0.key, $0) }) { $1 }, revision: all.revision,
+          staleness: all.staleness)
+      }
+      snapshot.revision = pages.revision ?? 0
+      return snapshot
+    }
+  }
+
+  /// Loads the keys that begin with a prefix, and keeps them current while `body` runs.
+  ///
+  /// If the view cannot continue, for example because a permission was revoked, `body` is cancelled and the error is thrown.
+  public func withView<Result: Sendable>(
+    prefix: some BytesConvertible, _ body: @escaping @Sendable (View) async throws -> Result
+  )
+    async throws -> Result
+  {
+    let view = try await View(self, range: .prefix(prefix))
+    return try await supervise({ try await body(view) }, by: view.run)
+  }
+}

@@ -1,0 +1,140 @@
+import Foundation
+import Subprocess
+import Synchronization
+
+/// A member or a proxy of a test cluster. It keeps its ports and its data directory when it is restarted.
+public final class EtcdProcess: Sendable {
+  private struct State {
+    var send: (@Sendable (Signal) -> Void)?
+    var task: Task<Void, Never>?
+    var isPaused: Bool = false
+    var ending: String = "it has not been started"
+  }
+
+  /// The name of the member.
+  public let name: String
+  /// The URL or the address for clients.
+  public let endpoint: String
+  private let arguments: [String]
+  private let site: Site
+  private let state: Mutex<State> = Mutex(State())
+
+  init(name: String, endpoint: String, arguments: [String], site: Site) {
+    self.name = name
+    self.endpoint = endpoint
+    self.arguments = arguments
+    self.site = site
+  }
+
+  /// Whether the process exists. A paused process counts as running.
+  public var isRunning: Bool { state.withLock { $0.send != nil } }
+
+  /// The standard error of all runs so far, to which etcd logs.
+  public var log: String {
+    String(decoding: FileManager.default.contents(atPath: logPath) ?? Data(), as: UTF8.self)
+  }
+
+  /// Starts the process unless it is running, and waits until it accepts connections.
+  ///
+  /// A member can serve only once it has a quorum again. ``EtcdCluster/waitUntilReady()`` waits for that.
+  public func start() async throws {
+    try await launch()
+    try await waitUntilListening()
+  }
+
+  /// Stops the process with SIGTERM, and waits until it has exited. It is killed if that takes more than ten seconds.
+  public func stop() async {
+    signal(.terminate)
+    resume()
+    let killer = Task {
+      try await Task.sleep(for: .seconds(10))
+      signal(.kill)
+    }
+    await state.withLock { $0.task }?.value
+    killer.cancel()
+  }
+
+  /// Kills the process with SIGKILL, as in a crash, and waits until it has exited.
+  public func kill() async {
+    signal(.kill)
+    await state.withLock { $0.task }?.value
+  }
+
+  /// Stops the process and starts it again.
+  public func restart() async throws {
+    await stop()
+    try await start()
+  }
+
+  /// Freezes the process with SIGSTOP. Its connections stay open, but it does not respond.
+  public func pause() {
+    state.withLock { $0.isPaused = true }
+    signal(.suspend)
+  }
+
+  /// Lets a paused process continue.
+  public func resume() {
+    signal(.resume)
+    state.withLock { $0.isPaused = false }
+  }
+
+  var isResponsive: Bool { state.withLock { $0.send != nil && !$0.isPaused } }
+  var logTail: String { log.split(separator: "\n").suffix(10).joined(separator: "\n") }
+  private var logPath: String { "\(site.directory)/\(name).log" }
+
+  private func signal(_ signal: Signal) { state.withLock { $0.send }?(signal) }
+
+  func launch() async throws {
+    let (started, continuation) = AsyncStream<Never>.makeStream()
+    state.withLock { state in
+      guard state.task == nil else { return continuation.finish() }
+      state.task = Task.detached { [self] in
+        await supervise { continuation.finish() }
+        continuation.finish()
+      }
+    }
+    // Not cancellable, because a process that is still being spawned could not be killed.
+    await Task { for await _ in started {} }.value
+  }
+
+  private func supervise(onStart: @Sendable () -> Void) async {
+    // Variables such as ETCD_NAME would conflict with the flags.
+    let inherited = ProcessInfo.processInfo.environment.filter {
+      !$0.key.hasPrefix("ETCD_") || $0.key == "ETCD_UNSUPPORTED_ARCH"
+    }
+    let script = #"cd "$1" && exec 2>> "$2" && shift 2 && exec "$@""#
+    var pid: Int32?
+    let ending: String
+    do {
+      let result = try await run(
+        .name("sh"),
+        arguments: Arguments(["-c", script, "sh", site.directory, logPath, site.executable] + arguments),
+        environment: .custom(inherited.map { Array("\($0.key)=\($0.value)".utf8) }), input: .none,
+        output: .sequence, error: .discarded
+      ) { execution in
+        pid = execution.processIdentifier.value
+        await site.janitor.note(execution.processIdentifier.value, isRunning: true)
+        state.withLock { ($0.send, $0.isPaused) = ({ try? execution.send(signal: $0) }, false) }
+        onStart()
+        // Signals can be sent only while this closure runs. The output ends when the process exits.
+        for try await _ in execution.standardOutput {}
+        state.withLock { $0.send = nil }
+      }
+      ending = "\(result.terminationStatus)"
+    } catch { ending = "\(error)" }
+    state.withLock { ($0.send, $0.ending) = (nil, ending) }
+    if let pid { await site.janitor.note(pid, isRunning: false) }
+    state.withLock { $0.task = nil }
+  }
+
+  func waitUntilListening() async throws {
+    let port = endpoint.split(separator: ":").last.flatMap { Int($0) } ?? 0
+    try await poll("\(name) does not listen on port \(port)\n\(logTail)") { () -> Void? in
+      guard isRunning else {
+        throw EtcdClusterError(
+          description: "\(name) is not running: \(state.withLock { $0.ending })\n\(logTail)")
+      }
+      return await Ports.isListening(port) ? () : nil
+    }
+  }
+}
