@@ -1,8 +1,9 @@
 """Runs the conformance scenarios in parallel, each exactly once. `support/suites.py` lists them.
 
-usage: run.py [--proof | --sanitized | --budgets] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
+usage: run.py [--proof | --client | --sanitized | --budgets] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
 
   --proof      the scenarios of `make proof` instead of those of `make test`
+  --client     the scenarios of `make client`
   --sanitized  the short scenarios of both, except those that cannot run under a sanitizer
   --budgets    the scenarios with bounds on time, one at a time, and with these bounds enforced
   -k WORD      only cases whose name, or whose script's name, holds this word, in any case
@@ -16,7 +17,7 @@ scenario fails too, unless it has --allow-empty.
 """
 import argparse, concurrent.futures, glob, os, re, resource, signal, subprocess, sys, tempfile, threading, time
 from support import acceptance_rows, originals
-from support.suites import ALONE, BUDGETS, DEFERRED, LONG, SPLIT, UNSANITIZED, WHOLE
+from support.suites import ALONE, BUDGETS, CLIENT, DEFERRED, LONG, SPLIT, UNSANITIZED, WHOLE
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # The suites name a script without its folder, so no two scripts may have the same name.
@@ -155,10 +156,10 @@ def jobs_of(line, words):
     if arguments:
         return [] if words else [Job(script, arguments, release)]
     elsewhere = {case for entry in LONG + ALONE if entry.split()[0] == script for case in entry.split()[1:]}
-    if not words and (script not in SPLIT or release):
+    if not words and (script not in SPLIT + CLIENT or release):
         return [Job(script, [], release)]
     cases = [case for case in cases_of(script, release) if case not in elsewhere and (not words or any(word in case.lower() for word in words))]
-    if script in SPLIT:
+    if script in SPLIT + CLIENT:
         return [Job(script, [case], release) for case in cases] or ([] if words else [Job(script, [], release)])
     return [Job(script, cases, release)] if cases else []
 
@@ -187,7 +188,7 @@ def available(lines):
 def main():
     parser = argparse.ArgumentParser(usage=__doc__.split("usage: ")[1].split("\n")[0])
     suite = parser.add_mutually_exclusive_group()
-    for name in ("--proof", "--sanitized", "--budgets"):
+    for name in ("--proof", "--client", "--sanitized", "--budgets"):
         suite.add_argument(name, action="store_true")
     parser.add_argument("-k", action="append", default=[], metavar="WORD", type=str.lower)
     parser.add_argument("-j", type=int, default=SIDE_BY_SIDE, metavar="COUNT")
@@ -203,7 +204,7 @@ def main():
     with tempfile.NamedTemporaryFile("r", errors="replace") as checks:
         os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets, CONFORMANCE_SANITIZED="1" * options.sanitized)
         jobs = run(parallel, options.j, options) + run(serial, 1, options)
-        is_complete = not (options.scripts or options.k or options.sanitized or options.budgets)
+        is_complete = not (options.scripts or options.k or options.client or options.sanitized or options.budgets)
         uncovered = acceptance_rows.missing(checks.read().splitlines(), options.proof) if is_complete else []
     summarise(jobs, uncovered, time.time() - began)
 
@@ -220,6 +221,8 @@ def select(options):
     short = [line for line in WHOLE + SPLIT if line not in LONG + ALONE]
     if options.budgets:
         return [], jobs(chosen(BUDGETS))
+    if options.client:
+        return jobs(chosen(CLIENT)), []
     if options.sanitized:
         return [job for job in jobs(chosen(short)) if not job.is_among(UNSANITIZED)], []
     if options.scripts:

@@ -122,7 +122,8 @@ private struct Greeted {
   func `a request that has ended before its response is sent is not reset`(body: Bytes) {
     let bench = Bench(.http2)
     bench.recorder.began = { $0.respond(400) }
-    let sent = frames(bench.feed(preface + frame(4, 0, 0) + frame(1, 4, 1, block(get.with(":method", "POST"))) + body))
+    let sent = frames(
+      bench.feed(preface + frame(4, 0, 0) + frame(1, 4, 1, block(get.with(":method", "POST"))) + body))
     #expect(sent.contains { $0.type == 1 } && !sent.contains { $0.type == 3 })
   }
 

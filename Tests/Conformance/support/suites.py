@@ -67,6 +67,9 @@ ALONE = [
     "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas", "threads",
     "failing_disks copy_memory", "witness costs", "chaos stale_reads missing_fsync", "chaos --seeds 14-17 --jobs 4"]
 
+# `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
+CLIENT = ["swift_client", "swift_package"]
+
 # `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`.
 BUDGETS = [
     "auth guessing load", "range_streams cost", "console cost million", "v2 ttl", "http_pages HTTP-17 MET-01", "writes_once stalled ends",
