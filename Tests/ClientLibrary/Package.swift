@@ -15,13 +15,15 @@ let package = Package(
     .package(name: "etcd-swift", path: "../.."),
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
     .package(url: "https://github.com/grpc/grpc-swift-protobuf.git", from: "2.4.0"),
+    .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),
     .package(url: "https://github.com/swiftlang/swift-subprocess.git", from: "1.0.0", traits: []),
   ],
   targets: [
     .testTarget(
       name: "ClientLibraryTests",
       dependencies: ["EtcdClient", "EtcdServiceLifecycle", "EtcdConfiguration", "EtcdTesting"].map(library) + [
-        .product(name: "Subprocess", package: "swift-subprocess")
+        .product(name: "Subprocess", package: "swift-subprocess"),
+        .product(name: "MetricsTestKit", package: "swift-metrics"),
       ],
       path: "Tests", swiftSettings: settings),
     .executableTarget(

@@ -26,6 +26,10 @@ enum ClientLimits {
   static let usableShareOfTTL: Double = 0.9
   /// How long a session keeps deleting a lock key whose creation may still be in flight. Servers give up on a write much sooner.
   static let lateWriteTime: Duration = .seconds(60)
+  /// A view checks with one small read at this interval that it is not cut off.
+  static let viewConfirmationInterval: Duration = .seconds(2)
+  /// One interval and a failover, so that a single failed member does not count as an outage.
+  static let viewConfirmationLifetime: Duration = .seconds(5)
   /// The time for the reply of one name server.
   static let dnsTimeout: Duration = .seconds(2)
   /// A shorter `refreshInterval` would keep the cluster or the name server busy.

@@ -16,6 +16,7 @@
 ///   - isolation: The actor on which `body` runs.
 ///   - body: The work to do with the client.
 /// - Returns: The result of `body`.
+@discardableResult
 public func withEtcdClient<Result>(
   endpoints: Etcd.Endpoints, tls: Etcd.TLS? = nil, credentials: Etcd.Credentials? = nil,
   options: Etcd.Options = Etcd.Options(),

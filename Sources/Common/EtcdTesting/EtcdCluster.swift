@@ -71,12 +71,16 @@ public final class EtcdCluster: Sendable {
 
   /// Waits until every member that is running and not paused serves linearizable reads.
   public func waitUntilReady() async throws {
+    guard members.contains(where: \.isResponsive) else {
+      throw EtcdClusterError(description: "every member is stopped or paused")
+    }
     for member in members where member.isResponsive {
       try await withEtcdClient(
         endpoints: [member.endpoint], tls: tls, options: Etcd.Options(timeout: .milliseconds(500))
       ) { etcd in
         var reason = ""
-        try await poll("\(member.name) does not serve requests: \(reason)\n\(member.logTail)") { () -> Void? in
+        try await poll("\(member.name) does not serve requests: \(reason)\n\(member.logExcerpt)") {
+          () -> Void? in
           try await member.waitUntilListening()
           do { _ = try await etcd.get("ready") } catch let error as EtcdError {
             if error.code == .tls { throw error }
@@ -110,7 +114,7 @@ public final class EtcdCluster: Sendable {
 
   func start() async throws {
     try await site.janitor.start()
-    for member in members { try await member.launch() }
+    for member in members { await member.launch() }
     try await withThrowingDiscardingTaskGroup { group in
       for member in members { group.addTask { try await member.waitUntilListening() } }
     }

@@ -7,6 +7,7 @@ public final class EtcdProcess: Sendable {
   private struct State {
     var send: (@Sendable (Signal) -> Void)?
     var task: Task<Void, Never>?
+    var launch: Task<Void, Never>?
     var isPaused: Bool = false
     var ending: String = "it has not been started"
   }
@@ -38,7 +39,7 @@ public final class EtcdProcess: Sendable {
   ///
   /// A member can serve only once it has a quorum again. ``EtcdCluster/waitUntilReady()`` waits for that.
   public func start() async throws {
-    try await launch()
+    await launch()
     try await waitUntilListening()
   }
 
@@ -79,22 +80,29 @@ public final class EtcdProcess: Sendable {
   }
 
   var isResponsive: Bool { state.withLock { $0.send != nil && !$0.isPaused } }
-  var logTail: String { log.split(separator: "\n").suffix(10).joined(separator: "\n") }
+  /// A bad flag is reported in the first line, and most other failures in the last ones.
+  var logExcerpt: String {
+    let lines = log.split(separator: "\n")
+    return (lines.count > 12 ? lines.prefix(2) + ["…"] + lines.suffix(10) : lines[...]).joined(separator: "\n")
+  }
+
   private var logPath: String { "\(site.directory)/\(name).log" }
 
   private func signal(_ signal: Signal) { state.withLock { $0.send }?(signal) }
 
-  func launch() async throws {
-    let (started, continuation) = AsyncStream<Never>.makeStream()
-    state.withLock { state in
-      guard state.task == nil else { return continuation.finish() }
+  func launch() async {
+    let launch: Task<Void, Never>? = state.withLock { state in
+      guard state.task == nil else { return state.launch }
+      let (started, continuation) = AsyncStream<Never>.makeStream()
       state.task = Task.detached { [self] in
         await supervise { continuation.finish() }
         continuation.finish()
       }
+      // Waiting for it is not cancellable, because a process that is still being spawned could not be killed.
+      state.launch = Task.detached { for await _ in started {} }
+      return state.launch
     }
-    // Not cancellable, because a process that is still being spawned could not be killed.
-    await Task { for await _ in started {} }.value
+    await launch?.value
   }
 
   private func supervise(onStart: @Sendable () -> Void) async {
@@ -129,10 +137,10 @@ public final class EtcdProcess: Sendable {
 
   func waitUntilListening() async throws {
     let port = endpoint.split(separator: ":").last.flatMap { Int($0) } ?? 0
-    try await poll("\(name) does not listen on port \(port)\n\(logTail)") { () -> Void? in
+    try await poll("\(name) does not listen on port \(port)\n\(logExcerpt)") { () -> Void? in
       guard isRunning else {
         throw EtcdClusterError(
-          description: "\(name) is not running: \(state.withLock { $0.ending })\n\(logTail)")
+          description: "\(name) is not running: \(state.withLock { $0.ending })\n\(logExcerpt)")
       }
       return await Ports.isListening(port) ? () : nil
     }

@@ -17,6 +17,7 @@ public import EtcdClient
 ///   - isolation: The actor on which `body` runs.
 ///   - body: The test. Every member serves requests when it is called.
 /// - Returns: The result of `body`.
+@discardableResult
 public func withEtcdCluster<Value>(
   members: Int = 1, executable: String = "etcd", arguments: [String] = [], tls: Etcd.TLS? = nil,
   isolation: isolated (any Actor)? = #isolation, _ body: (EtcdCluster) async throws -> Value
@@ -32,6 +33,6 @@ public func withEtcdCluster<Value>(
 
 /// A process of a test cluster could not be started, or did not reach the expected state.
 public struct EtcdClusterError: Error, CustomStringConvertible {
-  /// What happened, with the end of the process's log.
+  /// What happened, with an excerpt of the process's log.
   public let description: String
 }

@@ -3,6 +3,8 @@ import EtcdClient
 import EtcdConfiguration
 import EtcdServiceLifecycle
 import Logging
+import Metrics
+import MetricsTestKit
 import ServiceLifecycle
 import Testing
 
@@ -31,6 +33,22 @@ extension Shared {
       #expect(error?.message.contains("hunter2") == false)
       try await etcd.put("app/http/port", "81")
       #expect(try await config.fetchInt(forKey: "http.port") == 81)
+    }
+
+    @Test func `calls and failed endpoints are reported as metrics`() async throws {
+      let metrics = TestMetrics()
+      try await withMetricsFactory(metrics) {
+        try await etcd.put("key", "value")
+        let nobody = try Etcd(
+          endpoints: ["unix:///nonexistent/etcd"], options: .init(timeout: .milliseconds(100)))
+        await expectError(.unreachable) { try await nobody.get("key") }
+      }
+      for dimensions in [
+        [("method", "Put"), ("result", "ok")], [("method", "Range"), ("result", "unreachable")],
+      ] {
+        #expect(try metrics.expectTimer("etcd_client_request_duration", dimensions).values.count == 1)
+      }
+      #expect(metrics.counterTotal(label: "etcd_client_endpoint_failures_total") > 0)
     }
 
     @Test func `a service group keeps the configuration current, and closes the client`() async throws {

@@ -35,7 +35,7 @@ extension Separate {
             "curl -s --noproxy '*' \(security)\(mirror.endpoint)/metrics | grep -q '^etcd_proxy_mirror_age_seconds [0-9]'"
           try await eventually { try await shell(isLoaded) }
           // With users, a mirror serves only the ranges for which it has learned the permission.
-          for range in [Etcd.KeyRange.key("key"), .key("absent"), .all] {
+          for range in [Etcd.KeyRange.key("key"), .key("absent"), .all, .from("\0", to: "\0\0")] {
             #expect(try await etcd.read(range).staleness == nil)
           }
           await deployment.cluster.members[0].kill()
@@ -44,9 +44,13 @@ extension Separate {
           #expect(try await etcd.read(.key("absent")).staleness != nil)
           #expect(try await etcd.list(.all).all.first?.staleness != nil)
           try await etcd.withView(prefix: "") { view in
-            #expect(view.snapshot.staleness != nil && view.snapshot["key"] != nil)
+            let loaded = try #require(view.snapshot.staleness)
+            try await eventually { try #require(view.snapshot.staleness) > loaded }
+            #expect(view.snapshot["key"] != nil && !view.isConnected)
             try await deployment.cluster.members[0].start()
-            try await eventually { view.snapshot.staleness == nil }
+            try await eventually { view.snapshot.staleness == nil && view.isConnected }
+            await deployment.cluster.members[0].kill()
+            try await eventually { view.snapshot.staleness != nil && !view.isConnected }
           }
         }
       }

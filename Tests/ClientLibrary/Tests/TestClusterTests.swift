@@ -13,7 +13,10 @@ extension Separate {
         #expect(!member.isRunning)
         try await member.start()
         await member.kill()
+        await #expect(throws: EtcdClusterError.self) { try await cluster.waitUntilReady() }
+        async let twice: Void = member.start()
         try await member.start()
+        try await twice
         #expect(try await etcd.get("key")?.value == "value")
       }
     }

@@ -53,7 +53,8 @@ extension Shared {
           ])
         }
         await following
-        #expect(view.snapshot["gone"] == nil && view.isConnected)
+        #expect(view.snapshot["gone"] == nil)
+        try await eventually { view.isConnected }
       }
     }
   }

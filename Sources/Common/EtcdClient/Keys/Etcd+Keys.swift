@@ -86,6 +86,7 @@ extension Etcd {
   ///   - revision: The oldest revision that stays readable.
   ///   - waitsForRemoval: Whether to return only after the member has removed the old rows from its store.
   public func compact(to revision: Int64, waitsForRemoval: Bool = false) async throws {
+    guard revision > 0 else { throw EtcdError(.invalidArgument, "a revision must be positive") }
     let rpc = RPC<Etcdserverpb_CompactionRequest, Etcdserverpb_CompactionResponse>("KV", "Compact", .write)
     try await call(rpc, .with { ($0.revision, $0.physical) = (revision, waitsForRemoval) })
   }

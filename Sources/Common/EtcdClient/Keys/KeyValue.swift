@@ -46,7 +46,7 @@ extension Etcd {
     public let entries: [KeyValue]
     /// The number of keys in the range, regardless of the limit and the revision filters.
     public let count: Int
-    /// Whether the limit has cut off further keys.
+    /// Whether a positive limit has cut off further keys.
     public let hasMore: Bool
     /// The cluster's revision when it served the read.
     public let revision: Int64

@@ -51,6 +51,7 @@ extension Etcd.Session {
   ///   - value: What observers see while this process leads, such as its address.
   ///   - body: The leader's work. It must stop when it is cancelled.
   /// - Returns: The result of `body`.
+  @discardableResult
   public func withLeadership<Value: Sendable>(
     of election: some Etcd.BytesConvertible, value: some Etcd.BytesConvertible,
     _ body: @escaping @Sendable (Etcd.Leadership) async throws -> Value

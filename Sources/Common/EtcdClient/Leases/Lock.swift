@@ -27,6 +27,7 @@ extension Etcd.Session {
   ///   - limit: How long to wait for other holders before throwing ``EtcdError/Code/lockBusy``. By default, there is no limit.
   ///   - body: The work to do under the lock. It must stop when it is cancelled.
   /// - Returns: The result of `body`.
+  @discardableResult
   public func withLock<Value: Sendable>(
     _ name: some Etcd.BytesConvertible, waitingAtMost limit: Duration? = nil,
     _ body: @escaping @Sendable (Etcd.Lock) async throws -> Value

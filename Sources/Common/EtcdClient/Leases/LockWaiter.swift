@@ -94,7 +94,7 @@ struct LockWaiter: Sendable {
       { try await awaitTurn(of: lock) },
       by: {
         try await Task.sleep(for: min(limit, ClientLimits.longestWait))
-        throw EtcdError(.lockBusy, "\"\(name)\" is still held by another client after \(limit)")
+        throw EtcdError(.lockBusy, "\"\(name)\" is still held after \(limit)")
       })
   }
 

@@ -99,12 +99,14 @@ extension Etcd {
   /// Grants a lease, renews it while `body` runs, and revokes it afterwards.
   ///
   /// If the lease cannot be renewed, `body` is cancelled *before* the cluster can expire it, after nine tenths of the TTL at the latest.
-  /// This method then throws ``EtcdError/Code/sessionExpired``, whatever `body` returns.
+  /// This method then throws ``EtcdError/Code/sessionExpired``, whatever `body` returns. A lease that somebody else revokes is
+  /// noticed at the next renewal, or at once by a lock. If the task is cancelled during the grant, the unused lease is left to expire.
   ///
   /// - Parameters:
   ///   - ttl: How long the session's keys outlive a crash of this process. The session survives outages of about half that time.
   ///   - body: The work that depends on the lease. It must stop when it is cancelled.
   /// - Returns: The result of `body`.
+  @discardableResult
   public func withSession<Value: Sendable>(
     ttl: Duration = .seconds(10), _ body: @escaping @Sendable (Session) async throws -> Value
   )

@@ -7,7 +7,7 @@ extension Etcd {
     public internal(set) var entries: [Bytes: KeyValue] = [:]
     /// The revision of the last change that the snapshot includes, or at which it was loaded.
     public internal(set) var revision: Int64 = 0
-    /// The maximum age of the data if it was loaded from a mirror during an outage, until the view follows the cluster again.
+    /// The maximum age of the data, as last reported by a mirror that serves the view during an outage, and otherwise nil.
     public internal(set) var staleness: Duration?
 
     /// The entry of a key.
@@ -25,7 +25,9 @@ extension Etcd {
     private struct State {
       var snapshot: Snapshot
       var isRunning: Bool = false
-      var isConnected: Bool = false
+      var hasWatch: Bool = false
+      /// When the last read began that a quorum has confirmed.
+      var confirmedAt: ContinuousClock.Instant?
       var subscribers: [Int: AsyncStream<Snapshot>.Continuation] = [:]
       var lastSubscriber: Int = 0
     }
@@ -33,6 +35,8 @@ extension Etcd {
     private let etcd: Etcd
     private let range: KeyRange
     private let state: Mutex<State>
+    /// Keeps the updates of the watch and of the confirmations in order.
+    private let publishing: Mutex<Void> = Mutex(())
 
     /// Loads a range. Call ``run()`` to keep it current, or use ``Etcd/withView(prefix:_:)``, which does both.
     public init(_ etcd: Etcd, range: KeyRange) async throws {
@@ -46,8 +50,14 @@ extension Etcd {
     /// The current state. Reading it needs no request.
     public var snapshot: Snapshot { state.withLock { $0.snapshot } }
 
-    /// Whether the view has an open watch. While this is false, the snapshot may be falling behind.
-    public var isConnected: Bool { state.withLock { $0.isConnected } }
+    /// Whether the view has an open watch, and the cluster has served a linearizable read within the last five seconds.
+    ///
+    /// While this is false, the snapshot may be falling behind.
+    public var isConnected: Bool {
+      state.withLock {
+        $0.hasWatch && $0.confirmedAt.map { .now - $0 < ClientLimits.viewConfirmationLifetime } == true
+      }
+    }
 
     /// The current state, followed by later ones. A slow consumer skips to the newest.
     public var updates: AsyncStream<Snapshot> {
@@ -69,6 +79,23 @@ extension Etcd {
         state.isRunning = true
       }
       defer { state.withLock { $0.isRunning = false } }
+      try await supervise(followAndReload, by: keepConfirming)
+    }
+
+    /// A watch stays open and silent at a mirror during an outage, and for a while at a member without a quorum. Only a read reveals that.
+    private func keepConfirming() async throws {
+      let follower = try WatchFollower(etcd, range)
+      while true {
+        let start = ContinuousClock.now
+        if let header = try? await follower.probe() {
+          state.withLock { $0.confirmedAt = header.staleness == nil ? start : nil }
+          if snapshot.staleness != header.staleness { publish { $0.staleness = header.staleness } }
+        }
+        try await Task.sleep(for: ClientLimits.viewConfirmationInterval)
+      }
+    }
+
+    private func followAndReload() async throws {
       while true {
         do { try await follow() } catch let error as EtcdError
           where [.compacted, .historyChanged].contains(error.code)
@@ -82,10 +109,7 @@ extension Etcd {
     private func follow() async throws {
       var follower = try WatchFollower(etcd, range)
       follower.start = .after(snapshot.revision)
-      follower.onConnection = { [self] isConnected in
-        state.withLock { $0.isConnected = isConnected }
-        if isConnected, snapshot.staleness != nil { publish { $0.staleness = nil } }
-      }
+      follower.onConnection = { [self] isOpen in state.withLock { $0.hasWatch = isOpen } }
       try await follower.run { [self] events in
         publish { snapshot in
           for event in events {
@@ -97,12 +121,14 @@ extension Etcd {
     }
 
     private func publish(_ change: (inout Snapshot) -> Void) {
-      let (snapshot, subscribers) = state.withLock { state in
-        change(&state.snapshot)
-        return (state.snapshot, Array(state.subscribers.values))
+      publishing.withLock { _ in
+        let (snapshot, subscribers) = state.withLock { state in
+          change(&state.snapshot)
+          return (state.snapshot, Array(state.subscribers.values))
+        }
+        // Outside the lock of the state, which a subscriber takes when it is cancelled.
+        for subscriber in subscribers { subscriber.yield(snapshot) }
       }
-      // Outside the lock, because a subscriber that is cancelled at the same time takes the locks in the other order.
-      for subscriber in subscribers { subscriber.yield(snapshot) }
     }
 
     private static func load(_ etcd: Etcd, _ range: KeyRange) async throws -> Snapshot {
@@ -128,6 +154,7 @@ extension Etcd {
   /// Loads the keys that begin with a prefix, and keeps them current while `body` runs.
   ///
   /// If the view cannot continue, for example because a permission was revoked, `body` is cancelled and the error is thrown.
+  @discardableResult
   public func withView<Result: Sendable>(
     prefix: some BytesConvertible, _ body: @escaping @Sendable (View) async throws -> Result
   )
