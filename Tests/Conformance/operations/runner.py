@@ -17,7 +17,7 @@ def output(script, uncovered=(), arguments=()):
     files = {"cases/stand_in.py": script,
              "support/originals.py": "",
              "support/acceptance_rows.py": "def missing(names, is_proof): return %r" % list(uncovered),
-             "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = DEFERRED = LONG = SPLIT = UNSANITIZED = []"}
+             "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = DEFERRED = LONG = SPLIT = CLIENT = UNSANITIZED = []"}
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
