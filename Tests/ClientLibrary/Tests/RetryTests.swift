@@ -44,6 +44,24 @@ import Testing
     #expect(sent.beginSending() && !sent.abandon() && abandoned.abandon() && !abandoned.beginSending())
   }
 
+  @Test func `a stream that has timed out cannot be established, nor the reverse`() {
+    let (expired, established) = (AttemptProgress(), AttemptProgress())
+    #expect(expired.beginSending() && expired.expire() && !expired.establish())
+    #expect(
+      established.beginSending() && established.establish() && !established.expire() && established.establish())
+  }
+
+  @Test func `cancelled calls lead away from an endpoint that never replies`() async throws {
+    let pool = ConnectionPool(
+      try ["a", "b"].map { try Endpoint("unix:///nonexistent/" + $0, requiresTLS: false) }, tls: nil)
+    defer { pool.close() }
+    let first = try #require(pool.choice).endpoint
+    try await eventually {
+      pool.release(try pool.acquire(first, forLongCall: false), after: .cancellation)
+      return pool.choice?.endpoint != first
+    }
+  }
+
   @Test(arguments: [
     ("host", "http://host:2379"), ("HTTPS://host:1/", "https://host:1"), ("[::1]:5", "http://[::1]:5"),
     ("unix:///run/etcd", "unix:///run/etcd"),

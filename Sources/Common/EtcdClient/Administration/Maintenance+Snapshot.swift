@@ -22,7 +22,7 @@ extension Etcd.Maintenance {
         // The last bytes of the stream are the hash of all that precede them.
         var tail = Data()
         while let chunk = try await responses.next()?.blob {
-          responses.establish()
+          try responses.establish()
           tail += chunk
           hash.update(data: tail.dropLast(SHA256.byteCount))
           tail = Data(tail.suffix(SHA256.byteCount))

@@ -6,6 +6,8 @@ final class AttemptProgress: Sendable {
     case connecting
     case abandoned
     case sent(at: ContinuousClock.Instant)
+    /// It was sent, and has timed out.
+    case expired
     case established
   }
 
@@ -22,7 +24,21 @@ final class AttemptProgress: Sendable {
     if case .abandoned = stage { true } else { leaveConnecting(for: .abandoned) }
   }
 
-  func establish() { state.withLock { $0 = .established } }
+  /// False if the attempt has timed out. Another one may have begun, so this one must deliver nothing.
+  func establish() -> Bool { leaveSent(for: .established) }
+
+  /// False if the stream has been established, and no timeout applies any more.
+  func expire() -> Bool { abandon() || leaveSent(for: .expired) }
+
+  private func leaveSent(for next: Stage) -> Bool {
+    state.withLock {
+      switch ($0, next) {
+      case (.sent, _), (.established, .established): $0 = next
+      default: return false
+      }
+      return true
+    }
+  }
 
   private func leaveConnecting(for next: Stage) -> Bool {
     state.withLock {

@@ -120,10 +120,14 @@ final class Caller: Sendable {
           rpc, request, token: token?.isEmpty == false ? token : nil, progress: progress, read)
       }
       guard case .failure(var failure) = result else {
-        pool.release(connection, isBroken: false)
+        pool.release(connection, after: .reply)
         return try result.get()
       }
-      pool.release(connection, isBroken: !failure.hasReply && !Task.isCancelled)
+      let isCancelled = Task.isCancelled
+      pool.release(
+        connection,
+        after: failure.hasReply || isCancelled && progress.isEstablished
+          ? .reply : isCancelled ? .cancellation : .failure)
       try Task.checkCancellation()
       // A member takes a client certificate for a user, so a call without a token then lacks permissions instead of a name.
       if failure.code == .permissionDenied, token == "", !plan.hasRenewedToken { failure.kind = .needsToken }
@@ -163,8 +167,8 @@ final class Caller: Sendable {
     }
     let timer = Task {
       guard (try? await Task.sleep(until: limits.connected)) != nil else { return }
-      if !progress.abandon() { try? await Task.sleep(until: limits.answered) }
-      if !progress.isEstablished { race.yield(.failure(.timeout(progress.stage))) }
+      if !progress.abandon() { guard (try? await Task.sleep(until: limits.answered)) != nil else { return } }
+      if progress.expire() { race.yield(.failure(.timeout(progress.stage))) }
     }
     var iterator = results.makeAsyncIterator()
     let result = await iterator.next()

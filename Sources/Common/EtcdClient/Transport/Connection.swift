@@ -129,5 +129,5 @@ struct Responses<Response: Message> {
   }
 
   /// Lifts the timeout of a streaming call. From here on, a failure is thrown instead of retried.
-  func establish() { progress.establish() }
+  func establish() throws { if !progress.establish() { throw CancellationError() } }
 }

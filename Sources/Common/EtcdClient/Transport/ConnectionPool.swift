@@ -5,6 +5,14 @@ import Synchronization
 /// All calls go to one endpoint until it fails, so that serializable reads do not jump between members. A connection that has failed is
 /// replaced instead of reconnected: the new one resolves the name and reads the certificates again.
 final class ConnectionPool: Sendable {
+  enum Ending {
+    case reply
+    /// The connection has broken or timed out.
+    case failure
+    /// The caller has stopped waiting.
+    case cancellation
+  }
+
   private struct Slot {
     let connection: Connection
     let isForLongCalls: Bool
@@ -20,8 +28,21 @@ final class ConnectionPool: Sendable {
   private struct State {
     var endpoints: [Endpoint]
     var current: Endpoint?
+    /// When a call to the current endpoint was first cancelled, if none has had a reply since.
+    var silentSince: ContinuousClock.Instant?
     var slots: [Slot] = []
     var isClosed: Bool = false
+
+    mutating func leave(_ endpoint: Endpoint) {
+      guard current == endpoint, let place = endpoints.firstIndex(of: endpoint) else { return }
+      (current, silentSince) = (endpoints[(place + 1) % endpoints.count], nil)
+    }
+
+    /// An application that always cancels its calls before they time out must leave a silent endpoint too.
+    mutating func isSilent(after ending: Ending) -> Bool {
+      silentSince = ending == .cancellation ? silentSince ?? .now : nil
+      return silentSince.map { .now - $0 > ClientLimits.patience } ?? false
+    }
 
     mutating func closeUnused() {
       slots.removeAll { slot in
@@ -61,12 +82,7 @@ final class ConnectionPool: Sendable {
   }
 
   /// Moves on to the next endpoint, unless another call has done so already.
-  func leave(_ endpoint: Endpoint) {
-    state.withLock { state in
-      guard state.current == endpoint, let place = state.endpoints.firstIndex(of: endpoint) else { return }
-      state.current = state.endpoints[(place + 1) % state.endpoints.count]
-    }
-  }
+  func leave(_ endpoint: Endpoint) { state.withLock { $0.leave(endpoint) } }
 
   /// Every connection that this returns must be passed to both `release` and `streamEnded`.
   func acquire(_ endpoint: Endpoint, forLongCall: Bool) throws(EtcdError) -> Connection {
@@ -97,11 +113,13 @@ final class ConnectionPool: Sendable {
     }
   }
 
-  func release(_ connection: Connection, isBroken: Bool) {
+  func release(_ connection: Connection, after ending: Ending) {
     state.withLock { state in
       guard let place = state.slots.firstIndex(where: { $0.connection === connection }) else { return }
       state.slots[place].calls -= 1
-      if isBroken { state.slots[place].isRetired = true }
+      let isSilent = connection.endpoint == state.current && state.isSilent(after: ending)
+      if isSilent { state.leave(connection.endpoint) }
+      if ending == .failure || isSilent { state.slots[place].isRetired = true }
       if state.slots[place].isRetired { state.closeUnused() }
     }
   }

@@ -39,7 +39,7 @@ struct Failure: Error {
     var failure =
       switch stage {
       case .connecting, .abandoned: Failure(.unsent, .unreachable, "timed out while connecting")
-      case .sent, .established: Failure(.interrupted, .unavailable, "timed out without a response")
+      case .sent, .expired, .established: Failure(.interrupted, .unavailable, "timed out without a response")
       }
     failure.hasReply = false
     return failure

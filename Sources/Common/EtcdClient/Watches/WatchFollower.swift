@@ -115,7 +115,7 @@ struct WatchFollower: Sendable {
           throw Self.failure(of: response, next: shared.state.withLock { $0.position.next })
         }
         if response.created {
-          responses.establish()
+          try responses.establish()
           shared.state.withLock { $0.wasEstablished = true }
           onConnection(true)
         }
