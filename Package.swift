@@ -436,7 +436,7 @@ if Context.environment["WITHOUT_CLIENT"] == nil {
     ),
   ]
   for (name, uses) in libraries {
-    package.products.append(.library(name: name, targets: [name]))
+    package.products.append(Product.library(name: name, targets: [name]))
     package.targets.append(
       .target(
         name: name, dependencies: uses, path: "Sources/Common/\(name)",

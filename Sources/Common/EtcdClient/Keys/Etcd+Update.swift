@@ -54,7 +54,7 @@ extension Etcd {
     return value
   }
 
-  /// Fails its comparison only if the value has certainly not been written.
+  /// A compare-and-swap. It returns an unsuccessful result only if the value has certainly not been written.
   private func swap(_ key: Bytes, from old: KeyValue?, to value: Bytes, until deadline: ContinuousClock.Instant)
     async throws
     -> TransactionResult
@@ -68,8 +68,8 @@ extension Etcd {
     do { return try await attempt() } catch let error as EtcdError where error.code == .outcomeUnknown {
       doubt = error
     }
-    // Of two attempts with the same comparison, at most one can succeed, because a key never returns to a revision. A missing key does
-    // return to being missing, so its creation is not repeated.
+    // Of two attempts with the same comparison, at most one can succeed, because a key's mod revision only increases. That does not hold
+    // for a missing key, which may be created and deleted again, so a creation is not retried.
     guard let old else { throw doubt }
     var backoff = Backoff()
     while .now < deadline {

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// How far one attempt of a call has come. The call and its timer race for it, so that a request is never both sent and reported as unsent.
+/// How far one attempt of a call has come. The request and its timer change it under one lock, so that a request is never both sent and reported as unsent.
 final class AttemptProgress: Sendable {
   enum Stage: Sendable {
     case connecting

@@ -14,7 +14,7 @@ struct RetryPlan {
   private var lastCutoff: ContinuousClock.Instant
   private var tokenRenewals: Int = 0
   private var silentAttempts: Int = 0
-  /// The last failure of each endpoint, in the order of their first.
+  /// The latest failure of each endpoint, in the order in which the endpoints were tried.
   private var failures: [(endpoint: Endpoint, failure: Failure)] = []
 
   init(isWrite: Bool, start: ContinuousClock.Instant, timeout: Duration) {
@@ -27,7 +27,7 @@ struct RetryPlan {
 
   var hasRenewedToken: Bool { tokenRenewals > 0 }
 
-  /// Only a minority of the endpoints can be silent while the cluster works. After that many, the request itself is probably slow, and
+  /// Only a minority of the endpoints can be unresponsive while the cluster works. After that many, the request itself is probably slow, and
   /// gets all the remaining time.
   mutating func limits(endpointCount: Int) -> Limits {
     let soon = endpointCount > 1 ? min(.now + patience, deadline) : deadline
