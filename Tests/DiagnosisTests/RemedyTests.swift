@@ -34,6 +34,22 @@ import Testing
     #expect(replacements == [])
   }
 
+  @Test(arguments: [false, true])
+  mutating func `a member whose data differs is not replaced while histories conflict`(usesJoin: Bool) {
+    for index in 0..<3 {
+      cluster.members[index].hash = ClusterFacts.KeyHash(hash: index == 1 ? 5 : 7, revision: 9_000)
+      cluster.members[index].facts?.joinPlan = usesJoin ? [] : nil
+    }
+    func advice() -> String? { cluster.findings().first { $0.subject == .hash }?.remedy.first?.line }
+    #expect(advice()?.contains(usesJoin ? "move its data directory aside" : "member replace") == true)
+    if usesJoin {
+      cluster.members[0].facts?.joinPlan = [Finding(.problem, .history, "the cluster has split")]
+    } else {
+      cluster.members[0].facts?.conflicts = [Finding(.problem, .history, member: "m2", "holds another history")]
+    }
+    #expect(advice()?.hasPrefix("first resolve the conflict") == true)
+  }
+
   @Test mutating func `a healthy member is not replaced while the quorum needs it, and the only one never`() {
     cluster.members[1].facts?.repair = RepairFacts()
     cluster.members[1].facts?.repair?.directory = "/data/member/snap"

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import Testing
 
 @testable import EtcdJoin
@@ -48,6 +49,18 @@ import Testing
     #expect(check.step(survey(.silent("refused")), now: now) != .start)
     check = formerMember()
     #expect(check.step(survey(.silent("refused")), now: now) == .start)
+  }
+
+  @Test(arguments: [false, true])
+  func `a fork is reported with its causes, whether or not the other side has a leader`(leads: Bool) {
+    var (member, other) = (own, Presence(name: "b", peerURLs: ["b"], process: 2))
+    (member.stage, member.cluster) = (.member, ClusterKey(id: 7, history: "old"))
+    (other.stage, other.leads, other.cluster) = (.member, leads, member.cluster)
+    let forked = MemberView(member, survey(.present(other)), now: now) { _ in true }
+    #expect(forked.rivalry?.text.contains("clone of a volume") == true)
+    #expect(forked.peers.isEmpty)
+    let intact = MemberView(member, survey(.present(other)), now: now)
+    #expect(intact.rivalry == nil && intact.peers.count == 1)
   }
 
   @Test func `a removed member keeps its data in place if the leader's log has forked from it`() {

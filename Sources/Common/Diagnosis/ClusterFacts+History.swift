@@ -13,6 +13,12 @@ extension ClusterFacts {
     return found.isEmpty ? differentHistories() : found
   }
 
+  /// While this holds, any member may have the only copy of acknowledged writes.
+  var hasHistoryConflict: Bool {
+    !historyConflicts().isEmpty
+      || replies.contains { $0.facts.joinPlan?.contains { $0.subject == .history } == true }
+  }
+
   /// Members that cannot reach each other do not know of their conflict.
   private func differentHistories() -> [Finding] {
     let groups = Self.groups(replies.compactMap { member, facts in facts.history.map { (member.title, $0) } })

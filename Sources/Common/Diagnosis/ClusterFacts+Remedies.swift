@@ -32,6 +32,10 @@ extension ClusterFacts {
   /// How to give a member new data. The conditions are those of `etcdctl member replace`.
   func replacement(of member: Member, _ occasion: String = "") -> Finding.Step? {
     let lead: String = occasion.isEmpty ? "" : occasion + ", "
+    if hasHistoryConflict {
+      return Finding.Step(
+        lead + "first resolve the conflict between the histories: replacing it now could lose data")
+    }
     if member.isLearner {
       return withQuorum(
         lead + "remove it and add it again", run: etcdctl("member", "remove", member.id.hex, at: reachable))

@@ -11,15 +11,18 @@ package struct MemberView {
   let candidates: [Presence]
   /// Members whose address replies but does not take part, with the reason.
   package let foreigners: [MemberID: String]
-  /// The leader of another cluster or history under the same name.
-  private let rival: Presence?
+  /// Set if another cluster or history runs under the same name. Only an operator can tell which one has the right data.
+  package let rivalry: Finding?
 
   /// - Parameter isForked: whether the committed log of a process contradicts that of this member. Such a process belongs to another cluster.
   package init(_ own: Presence, _ survey: Survey, now: Instant, isForked: (Presence) -> Bool = { _ in false }) {
     let reachable = survey.others(now: now).filter(\.isReachable).map(\.presence)
     self.own = own
-    rival = reachable.first { $0.leads && (!$0.belongs(with: own) || isForked($0)) }
-    peers = reachable.filter { $0.stage == .member && $0.belongs(with: own) && !isForked($0) }
+    let members = reachable.filter { $0.stage == .member && $0.belongs(with: own) }
+    // A fork counts without a leader too, because the two sides disrupt each other's elections when they meet.
+    let forks = members.filter(isForked)
+    rivalry = reachable.first { $0.leads && !$0.belongs(with: own) }?.asRival ?? forks.first?.asFork
+    peers = members.filter { member in !forks.contains { $0.process == member.process } }
     candidates = reachable.filter { $0.stage == .empty && $0.cluster == own.cluster && own.seat($0.id) == nil }
     var holders = Dictionary(peers.map { ($0.id, $0) }) { $1.peerURLs == own.seat($1.id)?.peerURLs ? $1 : $0 }
     holders[own.id] = own
@@ -34,9 +37,6 @@ package struct MemberView {
   }
 
   package var leader: Presence? { own.leads ? own : peers.first(where: \.leads) }
-
-  /// Set if another cluster accepts writes under the same name. Only an operator can tell which one has the right data.
-  package var rivalry: Finding? { rival?.asRival }
 
   /// A peer of the same history has applied this member's removal. It may be one that this member has no link to.
   package var isRemoved: Bool { peers.contains { $0.removed == own.id } }

@@ -68,10 +68,21 @@ package struct Presence: Equatable, Sendable {
   /// What the members of another cluster report about this leader.
   var asRival: Finding {
     Finding(
-      .problem, .join, "\(title) leads another cluster or history under the same --join name",
+      .problem, .history, "\(title) leads another cluster or history under the same --join name",
       remedy: Finding.Step(
         "decide which data to keep. Stop the members that have the other data, move their data directories aside, and start them again"
       ))
+  }
+
+  /// What the members report whose committed logs contradict that of this member.
+  var asFork: Finding {
+    Finding(
+      .problem, .history,
+      "the cluster has split: the committed log of \(title) contradicts that of another member, as happens when a clone of a volume "
+        + "starts during a network partition, or when most volumes are rolled back",
+      remedy: Finding.Step(
+        "decide which data to keep. Stop any clones and the members that have the other data, move their data directories aside, and "
+          + "start those members again"))
   }
 
   /// Whether both have data, and nothing shows that it belongs to different histories.

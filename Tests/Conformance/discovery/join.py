@@ -228,9 +228,10 @@ def split_by_clone(score):
         a.must("put", "key%d" % number, "original")
     connect("switch")
     for host in (a, b, original, twin):
-        host.await_text("leads another cluster or history")
+        host.await_text("the cluster has split")
     text = a.ctl("doctor")[1]
     score.check("the doctor names a clone as a cause, and no manual membership change", "clone" in text and "member add" not in text, text)
+    score.check("and does not pick the data to discard", "rejoins automatically" not in text, text)
     original.kill(signal.SIGTERM)
     original.start()
     original.await_text("has committed writes that the cluster of")
