@@ -2,7 +2,7 @@
 import contextlib
 import re
 
-from harness import maintenance
+from harness import joining, maintenance
 from harness.connection import Failed
 from harness.history import PREFIX, Violation
 from harness.processes import Member
@@ -27,7 +27,10 @@ def refused_transaction(cluster, random):
             raise
         raise Violation("linearizability", "a transaction read a compacted revision")
     cluster.wait("the refusal of a transaction", is_refused)
-    maintenance.add_and_remove_member(cluster, random)
+    if cluster.plan.joins:
+        joining.lost_volume(cluster, random)
+    else:
+        maintenance.add_and_remove_member(cluster, random)
 
 
 def unannounced_members(cluster, random):
