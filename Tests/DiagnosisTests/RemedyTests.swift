@@ -50,6 +50,29 @@ import Testing
     #expect(advice()?.hasPrefix("first resolve the conflict") == true)
   }
 
+  @Test(arguments: [MemberID(2), .none])
+  mutating func `differing data without a common leader is reported as a split`(otherLeader: MemberID) {
+    for index in 0..<3 {
+      cluster.members[index].hash = ClusterFacts.KeyHash(hash: index == 1 ? 5 : 7, revision: 9_000)
+    }
+    cluster.members[1].facts?.leader = otherLeader
+    cluster.members[0].isStuck = true
+    #expect(cluster.findings().first { $0.subject == .hash }?.text.contains("m1 and m3 against m2") == true)
+    #expect(replacements == [])
+    #expect(!cluster.findings().contains { $0.subject == .lag })
+  }
+
+  @Test mutating func `a lost quorum beside a member of another cluster has a way out`() {
+    cluster.stop(1)
+    cluster.stop(2, "cluster ID mismatch")
+    cluster.members[0].facts?.leader = .none
+    cluster.members[0].facts?.conflicts = [Finding(.problem, .history, member: "m3", "holds another history")]
+    let steps = cluster.findings().flatMap(\.remedy).map(\.text)
+    #expect(steps.contains("bring back m2"))
+    #expect(steps.contains { $0.contains("stop m3 and run the doctor again") })
+    #expect(!steps.contains { $0.contains("first resolve the conflict") || $0.contains("--force-new-cluster") })
+  }
+
   @Test mutating func `a healthy member is not replaced while the quorum needs it, and the only one never`() {
     cluster.members[1].facts?.repair = RepairFacts()
     cluster.members[1].facts?.repair?.directory = "/data/member/snap"

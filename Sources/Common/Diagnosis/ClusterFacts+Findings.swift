@@ -17,6 +17,8 @@ extension ClusterFacts {
     for finding in replies.flatMap({ $0.facts.joinPlan ?? [] }) where !found.contains(finding) {
       found.append(finding)
     }
+    // The members of one side do not lag behind the leader of the other.
+    if isSplit { found.removeAll { $0.subject == .lag } }
     found += versions() + settings() + failedChecks() + deletions()
     return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
       .map(\.element)

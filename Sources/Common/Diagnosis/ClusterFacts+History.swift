@@ -13,10 +13,10 @@ extension ClusterFacts {
     return found.isEmpty ? differentHistories() : found
   }
 
-  /// While this holds, any member may have the only copy of acknowledged writes.
-  var hasHistoryConflict: Bool {
-    !historyConflicts().isEmpty
-      || replies.contains { $0.facts.joinPlan?.contains { $0.subject == .history } == true }
+  /// Two groups of members seem to accept writes independently.
+  var isSplit: Bool {
+    replies.contains { $0.facts.joinPlan?.contains { $0.subject == .history } == true }
+      || differingCopies.contains { !Self.agreeOnLeader($0.map(\.member)) }
   }
 
   /// Members that cannot reach each other do not know of their conflict.

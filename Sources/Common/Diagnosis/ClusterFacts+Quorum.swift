@@ -30,9 +30,23 @@ extension ClusterFacts {
 
   /// A forced cluster is proposed only if no missing member is known to run: beside that one it would split the cluster.
   private func quorumRemedy(_ missing: [Member]) -> [Finding.Step] {
-    let running: [String] = missing.filter { LinkObstacle(reason: $0.error) != nil }.map(\.title)
+    func names(where isWanted: (LinkObstacle?) -> Bool) -> String {
+      Self.list(missing.filter { isWanted(LinkObstacle(reason: $0.error)) }.map(\.title))
+    }
+    let running: String = names { $0 != nil }
     guard running.isEmpty else {
-      return [Finding.Step("fix the connections to \(Self.list(running)), as described below")]
+      let (down, foreign): (String, String) = (
+        names { $0 == nil }, names { $0 == .otherCluster || $0 == .otherHistory }
+      )
+      return [
+        Finding.Step("fix the connections to \(running), as the other findings describe"),
+        down.isEmpty ? nil : Finding.Step("bring back \(down)"),
+        foreign.isEmpty
+          ? nil
+          : Finding.Step(
+            "if too few members have this cluster's data, stop \(foreign) and run the doctor again: it then shows how to recover"
+          ),
+      ].compactMap(\.self)
     }
     let start: Finding.Step = Finding.Step("start \(Self.list(missing.map(\.title)))")
     let left: [Member] = voters.filter { $0.facts != nil && !$0.isWitness }

@@ -32,7 +32,8 @@ extension ClusterFacts {
   /// How to give a member new data. The conditions are those of `etcdctl member replace`.
   func replacement(of member: Member, _ occasion: String = "") -> Finding.Step? {
     let lead: String = occasion.isEmpty ? "" : occasion + ", "
-    if hasHistoryConflict {
+    // A running member may have the only copy of one side's writes.
+    if member.facts != nil, isSplit || !historyConflicts().isEmpty {
       return Finding.Step(
         lead + "first resolve the conflict between the histories: replacing it now could lose data")
     }

@@ -54,12 +54,10 @@ extension ClusterFacts {
   // MARK: Hashes
 
   func hashes() -> [Finding] {
-    let hashed = members.compactMap { member in member.hash.map { (member: member, hash: $0) } }
-    // Only equal revisions with the same compacted history can be compared.
-    let groups = Dictionary(grouping: hashed) { [$0.hash.revision, $0.hash.compactRevision] }
-    return groups.values.flatMap { group -> [Finding] in
+    differingCopies.flatMap { group -> [Finding] in
+      // Without a common leader, the majority is no evidence of which data is right.
+      guard Self.agreeOnLeader(group.map(\.member)) else { return [Self.split(group)] }
       let values = Dictionary(grouping: group, by: \.hash.hash)
-      guard values.count > 1, let first = group.first else { return [] }
       let copies: Int = members.count { !$0.isWitness }
       let majority = values.values.first { $0.count > copies / 2 }
       let odd = majority.map { most in group.filter { $0.hash != most[0].hash } } ?? []
@@ -68,7 +66,7 @@ extension ClusterFacts {
         return [
           Finding(
             .problem, .hash,
-            "the members hold different data at revision \(first.hash.revision): \(texts.joined(separator: ", "))",
+            "the members hold different data at revision \(group[0].hash.revision): \(texts.joined(separator: ", "))",
             remedy: Finding.Step("use a backup to determine which member is correct, and replace the others"))
         ]
       }
@@ -79,6 +77,28 @@ extension ClusterFacts {
           remedy: replacement(of: member))
       }
     }
+  }
+
+  /// The groups of members whose hashes can be compared, and are not all equal.
+  var differingCopies: [[(member: Member, hash: KeyHash)]] {
+    let hashed = members.compactMap { member in member.hash.map { (member: member, hash: $0) } }
+    // Only equal revisions with the same compacted history can be compared.
+    let groups = Dictionary(grouping: hashed) { [$0.hash.revision, $0.hash.compactRevision] }
+    return groups.values.filter { Set($0.map(\.hash.hash)).count > 1 }
+  }
+
+  static func agreeOnLeader(_ members: [Member]) -> Bool { Set(members.map { $0.facts?.leader }).count == 1 }
+
+  private static func split(_ copies: [(member: Member, hash: KeyHash)]) -> Finding {
+    let sides: [String] = groups(copies.map { ($0.member.title, "\($0.hash.hash)") }).map { list($0.names) }
+    return Finding(
+      .problem, .hash,
+      "the members hold different data at revision \(copies[0].hash.revision), and have no common leader: "
+        + sides.joined(separator: " against ")
+        + ". The cluster may have split, as happens when a clone of a volume starts during a network partition",
+      remedy: Finding.Step(
+        "do not replace a member yet: each side may have acknowledged writes that the other lacks"),
+      Finding.Step("restore the connections between the members, and run the doctor again"))
   }
 
   // MARK: The store

@@ -81,8 +81,9 @@ package struct Presence: Equatable, Sendable {
       "the cluster has split: the committed log of \(title) contradicts that of another member, as happens when a clone of a volume "
         + "starts during a network partition, or when most volumes are rolled back",
       remedy: Finding.Step(
-        "decide which data to keep. Stop any clones and the members that have the other data, move their data directories aside, and "
-          + "start those members again"))
+        "decide which data to keep, and choose one member that has it. Stop all members and any clones, move all other data "
+          + "directories aside, start that member once with --force-new-cluster, and start the other members, but no clone"
+      ))
   }
 
   /// Whether both have data, and nothing shows that it belongs to different histories.

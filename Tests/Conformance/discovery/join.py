@@ -232,6 +232,7 @@ def split_by_clone(score):
     text = a.ctl("doctor")[1]
     score.check("the doctor names a clone as a cause, and no manual membership change", "clone" in text and "member add" not in text, text)
     score.check("and does not pick the data to discard", "rejoins automatically" not in text, text)
+    score.check("nor advises steps that leave one side without a quorum", "start them again" not in text, text)
     original.kill(signal.SIGTERM)
     original.start()
     original.await_text("has committed writes that the cluster of")

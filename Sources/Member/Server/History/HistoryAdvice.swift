@@ -161,7 +161,7 @@ struct HistoryAdvice {
     if isAutomatic {
       return
         "stop all members and any clones, move all data directories except that of \(member) aside, start \(member) once with "
-        + "--force-new-cluster, and start the others as usual"
+        + "--force-new-cluster, and start the other members, but no clone"
     }
     return
       "stop \(others), start \(member) once with --force-new-cluster, and add the others again with `etcdctl member add` "
@@ -174,7 +174,11 @@ struct HistoryAdvice {
       return "move the data directory of the witness \(member) away and start it again: it holds no keys"
     }
     if isAutomatic, !loser.isWitness {
-      return "stop \(member) and any clones, move their data directories aside, and start them again"
+      // After a fork, the winner's quorum may depend on a clone.
+      if let winner = winners.first(where: { !$0.isWitness && $0.conflict(with: loser) == .forked }) {
+        return keeping(title(winner.member), against: member)
+      }
+      return "stop \(member), move its data directory aside, and start it again"
     }
     let urls = clientURLs(of: loser.member == replica.id ? winners.map(\.member) : compatibleMembers)
     if !hasTakenPart, winners.contains(where: \.isRestored) {
