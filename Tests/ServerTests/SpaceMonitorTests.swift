@@ -83,6 +83,28 @@ private final class FakeDisk: StorageSpace {
     #expect(!hasAlarm && disk.isStalled)
   }
 
+  @Test(arguments: [false, true])
+  func `an alarm whose proposal timed out is disarmed if it is committed later`(isCommitted: Bool) {
+    let monitor = monitor()
+    func commitAlarm() {
+      replica.proposeOwn(
+        .alarm(AlarmRequest(action: .activate, memberID: replica.id.rawValue, alarm: .nospace))
+      ) { _ in }
+    }
+    replica.proposalFailure = .timeout
+    fillDisk(monitor)
+    disk.freeBytes = .max
+    for _ in 0..<2 { monitor.check(isBusy: false) }
+    replica.proposalFailure = nil
+    if isCommitted { commitAlarm() }
+    monitor.check(isBusy: false)
+    #expect(!hasAlarm)
+    // The doubt is settled, so the next alarm is somebody else's.
+    commitAlarm()
+    monitor.check(isBusy: false)
+    #expect(hasAlarm)
+  }
+
   @Test func `an alarm that somebody else raised for this member stays`() {
     replica.proposeOwn(.alarm(AlarmRequest(action: .activate, memberID: replica.id.rawValue, alarm: .nospace)))
     { _ in }

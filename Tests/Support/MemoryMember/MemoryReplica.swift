@@ -51,6 +51,8 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   /// Those that began.
   var defragmentations = 0
   private(set) var proposed: [InternalRaftRequest.Body] = []
+  /// While this is set, the member's own proposals fail with it, and are not applied.
+  var proposalFailure: RPCStatus?
 
   init(
     id: MemberID = MemberID(0x8e9e_05c5_2164_694d), cluster: ClusterID = ClusterID(0xcdf8),
@@ -92,6 +94,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
 
   func proposeOwn(_ body: InternalRaftRequest.Body, _ done: @escaping (ApplyResult) -> Void) {
     proposed.append(body)
+    if let proposalFailure { return done(.failed(proposalFailure)) }
     done(apply(InternalRaftRequest(body: body, header: RequestHeader(id: 1)).encoded()))
   }
 

@@ -15,6 +15,8 @@ final class WriteAdmission {
   private var isProposing = false
   /// This member raised its alarm itself, so it may disarm it too.
   private var ownsAlarm = false
+  /// A proposal of the alarm has failed. Its entry may still be committed, until a later disarming is.
+  private var isAlarmInDoubt: Bool = false
 
   init(_ member: MemberContext) {
     stateMachine = member.stateMachine
@@ -63,14 +65,18 @@ final class WriteAdmission {
   private func propose(_ action: AlarmRequest.AlarmAction) {
     isProposing = true
     let request = AlarmRequest(action: action, memberID: status.id.rawValue, alarm: .nospace)
-    proposer.proposeOwn(.alarm(request)) { [unowned self] _ in
+    proposer.proposeOwn(.alarm(request)) { [unowned self] result in
       isProposing = false
-      if action == .deactivate { ownsAlarm = hasAlarm }
+      if case .failed = result {
+        if action == .activate { isAlarmInDoubt = true }
+      } else if action == .deactivate {
+        (ownsAlarm, isAlarmInDoubt) = (hasAlarm, false)
+      }
     }
   }
 
   /// Call once the log of earlier runs is applied. An active alarm of this member was raised by one of those runs.
-  func recallAlarm() { ownsAlarm = hasAlarm }
+  func recallAlarm() { ownsAlarm = hasAlarm || isAlarmInDoubt }
 
   /// Ends all writes, because no member has space. A log that is full has no space for the alarm either.
   func endWrites(isLogFull: Bool) { if isLogFull { ownsAlarm = true } else { raiseAlarm() } }
@@ -84,6 +90,7 @@ final class WriteAdmission {
       return
     }
     guard hasAlarm else {
+      if isAlarmInDoubt { return propose(.deactivate) }
       // Somebody disarmed it, or it is not applied yet.
       ownsAlarm = isBusy
       return
