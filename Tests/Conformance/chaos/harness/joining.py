@@ -1,5 +1,6 @@
 """Steps for clusters that run with `--join`, where nobody adds, promotes or removes members by hand."""
 import json
+import pathlib
 import subprocess
 
 from harness import faults, liveness, maintenance
@@ -80,10 +81,15 @@ def cloned_volume(cluster, random):
     member, twin = random.choice(cluster.members), Member(cluster, "twin", cluster.binary)
     with damage.frozen(member):
         subprocess.run(["cp", "-aT", "--sparse=always", member.data, twin.data], check=True)
+    # A clone that gets no reply in time starts as a member that has moved. It then lacks entries, and exits if its repair times out too.
+    twin.may_exit, first_note = True, len(cluster.timeline)
     twin.start()
     cluster.wait("the clone of %s to stand by" % member, lambda: any(
         entry["subject"] == "standby" for entry in json.loads(cluster.etcdctl(cluster.members, "cluster", "status", "-w", "json"))["plan"]))
     twin.kill()
+    exits = sum("twin exited" in note for note in cluster.timeline[first_note:])
+    if exits > pathlib.Path(twin.log).read_text(errors="replace").count("It was not repaired"):
+        raise Violation("crashes", "the clone of %s exited without a failed repair" % member)
     if list(member.machine.volume.glob("removed.*")):
         raise Violation("copies", "%s has set its data aside in favor of a clone" % member)
     await_voters(cluster)
