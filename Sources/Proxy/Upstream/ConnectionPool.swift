@@ -50,6 +50,8 @@ package final class ConnectionPool {
   /// HTTP/2 connections.
   private var shared: [UpstreamConnection] = []
   private var waiting: [Lane: [any UpstreamWaiter]] = [:]
+  /// HTTP/1.1 connections that are not ready yet. One is spare if its request got a freed connection first, or has left.
+  private var openingCount: Int = 0
   private var pageProbe: ProbeCall?
   /// No further connection is probed for pages before this.
   private var nextPageProbe = Instant(nanoseconds: 0)
@@ -96,10 +98,12 @@ package final class ConnectionPool {
     while let connection = idle.popLast() {
       if connection.isAvailable { return waiter.connected(connection) }
     }
+    if openingCount > waiting[.http1]?.count ?? 0 { return waiting[.http1, default: []].append(waiter) }
     guard dialer.http1Count < dialer.http1Limit || isReserved else {
       return dialer.loop.post { [weak waiter, limit = dialer.http1Limit] in waiter?.noConnection(limit: limit) }
     }
     dialer.http1Count += 1
+    openingCount += 1
     waiting[.http1, default: []].append(waiter)
     connections.add(UpstreamConnection(.http1, dialer, pool: self))
   }
@@ -162,7 +166,10 @@ package final class ConnectionPool {
 
   func connectionReady(_ connection: UpstreamConnection) {
     if !connection.lane.isAuxiliary { refusedIdentity = nil }
-    guard connection.lane.isHTTP2 else { return connectionFreed(connection) }
+    guard connection.lane.isHTTP2 else {
+      openingCount -= 1
+      return connectionFreed(connection)
+    }
     while connection.hasRoom, let waiter = nextWaiter(connection.lane) { waiter.connected(connection) }
     if waiting[connection.lane]?.isEmpty == false { openShared(connection.lane) }
   }
@@ -195,6 +202,7 @@ package final class ConnectionPool {
       }
     } else {
       dialer.http1Count -= 1
+      if !connection.isReady { openingCount -= 1 }
       let index = idle.lastIndex { $0 === connection }
       if let index { idle.remove(at: index) }
       wasFree = index != nil

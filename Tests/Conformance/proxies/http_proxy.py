@@ -298,6 +298,7 @@ def v2():
     m.kill()
     p.kill()
     chunks()
+    slow_connections()
 
 
 def watchers(m):
@@ -331,6 +332,42 @@ def keep_alive(p):
             replies.append(reply.status)
         score.check("pipelined requests are answered in turn", replies == [200] * 20, replies)
     score.check("connections to members are used again", p.metric("etcd_proxy_endpoint_connections") <= 6 * p.threads, p.metric("etcd_proxy_endpoint_connections"))
+
+
+def slow_connections():
+    """While a new connection is not ready, consecutive requests use the existing one, and do not each open another."""
+    is_open = threading.Event()
+
+    class Gated(FakeMember):
+        def _client(self, s):
+            is_open.wait(120)
+            super()._client(s)
+
+    def serve(s, head, held):
+        s.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+        return held
+    is_open.set()
+    fake = Gated(serve)
+    p = Proxy(OURS, "on", [fake.peer_url])
+    p.wait_endpoints(1)
+    # More clients than the proxy has idle connections.
+    clients = [socket.create_connection(("127.0.0.1", p.port), 60) for _ in range(4)]
+    for s in clients:
+        s.sendall(request_text("GET", "/x"))
+        read_reply(s)
+    is_open.clear()
+    for s in clients:
+        s.sendall(request_text("GET", "/x") * 40)
+    for s in clients:
+        held = b""
+        for _ in range(40):
+            _, held = read_reply(s, held=held)
+        s.close()
+    count = p.metric("etcd_proxy_endpoint_connections")
+    is_open.set()
+    score.check("160 pipelined requests do not each open a connection to a slow member", count <= 20, count)
+    p.kill()
+    fake.end()
 
 
 def chunks():
