@@ -1,6 +1,5 @@
 """Steps for clusters that run with `--join`, where nobody adds, promotes or removes members by hand."""
 import json
-import pathlib
 import subprocess
 
 from harness import faults, liveness, maintenance
@@ -88,7 +87,7 @@ def cloned_volume(cluster, random):
         entry["subject"] == "standby" for entry in json.loads(cluster.etcdctl(cluster.members, "cluster", "status", "-w", "json"))["plan"]))
     twin.kill()
     exits = sum("twin exited" in note for note in cluster.timeline[first_note:])
-    if exits > pathlib.Path(twin.log).read_text(errors="replace").count("It was not repaired"):
+    if exits > twin.log_text().count("It was not repaired"):
         raise Violation("crashes", "the clone of %s exited without a failed repair" % member)
     if list(member.machine.volume.glob("removed.*")):
         raise Violation("copies", "%s has set its data aside in favor of a clone" % member)
