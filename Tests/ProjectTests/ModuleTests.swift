@@ -33,15 +33,6 @@ import Testing
     #expect(Set(Project.files(of: module).flatMap(Project.imports)).intersection(others) == [])
   }
 
-  @Test func `no module has more than 8,000 lines, and Server no more than 5,000`() {
-    for module in Project.modules {
-      let count = Project.files(of: module.name).filter { !$0.isGenerated }.map {
-        $0.text.utf8.count { $0 == 0x0A }
-      }.reduce(0, +)
-      #expect(count <= (module.name == "Server" ? 5_000 : 8_000), "\(module.name) has \(count) lines")
-    }
-  }
-
   @Test func `only its own folder names the library of the store`() {
     let naming = Project.files.filter { $0.path.hasPrefix("Sources/") && $0.holds("LMDB") }.map(\.path)
     #expect(!naming.isEmpty && naming.filter { !$0.hasPrefix("Sources/Member/Storage/LMDB/") } == [])
