@@ -147,7 +147,8 @@ let package = Package(
     module(
       "Services", "Member/Services",
       uses: [
-        "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "V2Tree", "Watchers", "StateMachine",
+        "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Storage", "V2Tree", "Watchers",
+        "StateMachine",
       ]),
     module(
       "Backup", "Member/Backup",
@@ -181,8 +182,8 @@ let package = Package(
       "MemberPages", "Member/MemberPages",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
-        "Raft", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces", "API",
-        "Peers", "Recovery", "CShim",
+        "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring",
+        "Interfaces", "API", "Peers", "Recovery", "CShim",
       ]),
     module(
       "Bootstrap", "Member/Bootstrap",
@@ -288,7 +289,9 @@ let package = Package(
     tests("JoinTests", uses: ["Base", "Diagnosis", "Join"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Checksums", "Storage", "MemoryStore"]),
-    tests("ReplicaTests", uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica"]),
+    tests(
+      "ReplicaTests",
+      uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "MemoryStore"]),
     tests(
       "RecoveryTests", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Recovery", "MemoryStore"]),
     tests("V2TreeTests", uses: ["Base", "Wire", "V2Tree", "Golden"]),

@@ -95,6 +95,10 @@ experimental-memory-mlock: false
 # Alias: --bootstrap-defrag-threshold-megabytes.
 experimental-bootstrap-defrag-threshold-megabytes: 0
 
+# Defragment the store while the member runs, one member at a time, when that frees at least this
+# many megabytes. 0 disables this. Not in Go etcd.
+auto-defrag-threshold-megabytes: 0
+
 # Set SO_REUSEADDR on listeners, to bind to an address that has connections in TIME_WAIT. Since
 # 3.5.
 # Has no effect: it is always on.

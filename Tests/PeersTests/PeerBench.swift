@@ -47,7 +47,9 @@ final class PeerBench {
         $0.exchange.respond(200, PeerVersion.header, body: #"{"etcdserver":"3.5.9"}"#.bytes)
       }
       handler = PeerPortHandler(
-        network, changes: state, snapshots: SnapStore(SystemDisk(), directory: "/dev/null", log: .silent),
+        network, changes: state,
+        files: ReceivingFiles(
+          SnapStore(SystemDisk(), directory: "/dev/null", log: .silent), engine: defaultStoreEngine),
         pages: Pages(table, access: nil, log: .silent)
       ) { [store = state.stateMachine.store] revision, done in
         do throws(RPCStatus) {

@@ -14,14 +14,14 @@ final class LoneReplica {
 
   /// - Parameter isLeading: it has won its election.
   init(
-    isLeading: Bool = true, keptLogBytes: Int = Limits.Replica.keptLogBytes, prefersRevocations: Bool = false
+    isLeading: Bool = true, keptLogBytes: Int = Limits.Replica.keptLogBytes, prefersRevocations: Bool = false,
+    backend: any Backend = MemoryBackend()
   ) {
     let record = MemberRecord(id: MemberID(1), peerURLs: ["http://a:1"])
     let entries = MemoryLog()
     var node = Node(Node.Config(id: 1, random: SeededRandom(seed: 1)), store: entries)
     node.bootstrap([(id: 1, context: record.json)])
     let tree = V2Store()
-    let backend = MemoryBackend()
     let membership = ClusterMembership(clusterID: ClusterID(7), tree: tree, backend: backend)
     membership.adopt([record], clusterID: ClusterID(7))
     let stateMachine = StateMachine(

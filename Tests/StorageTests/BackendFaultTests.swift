@@ -12,7 +12,9 @@ struct BackendFaultTests {
     var reports: [CommitThread.Report] = []
     do {
       let environment: LMDBEnvironment = try LMDBEnvironment(path: path, unsafeNoSync: false, mapBytes: 1 << 20)
-      let verified: VerifiedRows = VerifiedRows(try LMDBInventory.take(environment))
+      let verified: VerifiedRows = VerifiedRows(
+        try LMDBInventory.take(environment), environment, try environment.rowTree()
+      ) {}
       environment.beginEmpty()
       let thread = CommitThread(environment, onReport: {})
       for (main, bytes) in [(2, 1_000), (3, 3_000_000)] {
@@ -20,8 +22,7 @@ struct BackendFaultTests {
         let (revision, record): (Revision, Bytes) = (
           Revision(main: Int64(main)), Bytes(repeating: 1, count: bytes)
         )
-        batch.appendRow(revision, isTombstone: false, record: record)
-        verified.append(record, at: revision, isTombstone: false, to: &batch.checksums)
+        verified.append(record, at: revision, isTombstone: false, to: batch)
         thread.post(.commit(batch))
       }
       thread.stop()

@@ -90,6 +90,8 @@ package struct Settings: ClientPortOwner {
   package var locksMemory = false
   /// At the start, defragment a store if that frees this much. 0: never.
   package var defragmentThresholdMegabytes = 0
+  /// While the member runs, defragment its store when that frees this much. 0: never.
+  package var autoDefragmentMegabytes: Int = 0
 
   package var backup = BackupSettings()
 

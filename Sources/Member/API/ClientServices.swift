@@ -13,6 +13,7 @@ import EtcdWire
 package final class ClientServices {
   private let deferredMessages: DeferredMessages
   private let watch: WatchService
+  package let defragmenter: Defragmenter
   let locks: LockDispatcher
   private let elections: ElectionService
   /// The auth store's generation when the calls of Lock and Election were last checked.
@@ -45,6 +46,7 @@ package final class ClientServices {
     renewals = LeaseRenewals(member, leader)
     locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
     elections = ElectionService(status: member.status, dispatcher: locks)
+    defragmenter = Defragmenter(member, requests, storage)
     all = [
       KVService(
         requests: requests, status: member.status, responder: responder, store: state.store, rights: rights,
@@ -52,7 +54,8 @@ package final class ClientServices {
       watch,
       LeaseService(member, requests, authorizer, attempts, renewals),
       ClusterService(member, changes, authorizer, attempts),
-      MaintenanceService(member, requests, changes, storage, authorizer, responder.scheduler, hashes),
+      MaintenanceService(
+        member, requests, changes, storage, authorizer, responder.scheduler, hashes, defragmenter),
       AuthService(member, requests, authorizer),
       health,
       LockService(requests: requests, status: member.status, dispatcher: locks),

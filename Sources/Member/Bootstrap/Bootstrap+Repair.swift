@@ -68,7 +68,7 @@ extension Bootstrap {
   /// Only where a repair can follow: any other member serves what it can still read.
   private func verifyStore() throws(BackendError) {
     guard !isForced, repairFiles.cluster != nil else { return }
-    do throws(BackendError) { try engine.verify(path: storePath) } catch {
+    do throws(BackendError) { try engine.verifyForStart(path: storePath) } catch {
       // `open` reports the rest, such as a second process.
       if case .damaged = error { throw error }
     }
@@ -147,28 +147,33 @@ extension Bootstrap {
   {
     var obstacle: RepairObstacle = .failed("its peer URL cannot be read")
     for url in source.peerEndpoints {
-      let file: any DiskFile = try disk.open(downloadPath, .create)
-      defer { file.close() }
-      try file.truncate(to: 0)
+      let download: StateDownload = StateDownload(
+        to: downloadPath, disk, ReceivingFiles(snapshots, engine: engine), keepsStore: !settings.isWitness)
       switch remoteCluster.state(
-        request, for: own, from: url, into: file, dialTimeout: settings.peerDialTimeout)
+        request, for: own, from: url, into: download, dialTimeout: settings.peerDialTimeout)
       {
       case .refused(404, _), .notUnderstood: obstacle = .earlierRelease
       case .refused(_, let reason), .noAnswer(let reason):
         obstacle = reason == StateRequest.busy ? .busy : .failed(reason)
       case .answered(let snapshot):
-        try file.sync()
-        guard let fault: String = fault(of: snapshot) else { return .success(snapshot) }
+        guard let fault: String = fault(of: snapshot, isStoreVerified: download.isStream) else {
+          return .success(snapshot)
+        }
         obstacle = .failed(fault)
       }
-      try disk.remove(downloadPath)
+      download.close()
+      if try disk.exists(downloadPath) { try disk.remove(downloadPath) }
     }
     return .failure(obstacle)
   }
 
-  private func fault(of snapshot: RaftSnapshot) -> String? {
+  private func fault(of snapshot: RaftSnapshot, isStoreVerified: Bool) -> String? {
     guard snapshot.metadata.isValid else { return "its snapshot names no members that can decide anything" }
-    do { try SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: downloadPath))) } catch {
+    do {
+      try isStoreVerified
+        ? SnapshotValidator.check(snapshot)
+        : SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: downloadPath)))
+    } catch {
       return "its state cannot be used: \(error)"
     }
     return nil

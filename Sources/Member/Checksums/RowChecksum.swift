@@ -21,6 +21,14 @@ package struct RowChecksum {
     whole = crc.value
   }
 
+  /// The form in a row index.
+  package var stored: UInt64 { UInt64(whole) << 32 | UInt64(headAndKind) }
+
+  package init(stored: UInt64) {
+    whole = UInt32(truncatingIfNeeded: stored >> 32)
+    bits = UInt32(truncatingIfNeeded: stored) & ~(Self.suspectFlag | Self.removedFlag)
+  }
+
   var headAndKind: UInt32 { bits & ~(Self.suspectFlag | Self.removedFlag) }
   package var isTombstone: Bool { bits & Self.tombstoneFlag != 0 }
   /// The checksum was computed from a file in which this row may be damaged.
@@ -41,6 +49,19 @@ package struct RowChecksum {
   package func intactHead(of record: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
     let isIntact: Bool = RowChecksum(record, isTombstone: isTombstone).headAndKind == headAndKind
     return isIntact ? Self.head(of: record) : UnsafeRawBufferPointer(start: nil, count: 0)
+  }
+
+  /// The bytes before and behind the value, field 5 of mvccpb.KeyValue. Together they are a record with the same key, revisions and lease.
+  package static func withoutValue(_ record: UnsafeRawBufferPointer) -> (
+    head: UnsafeRawBufferPointer, tail: UnsafeRawBufferPointer
+  ) {
+    let head: UnsafeRawBufferPointer = head(of: record)
+    let rest: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: record[head.count...])
+    var reader: ByteReader = ByteReader(rest)
+    guard reader.byte() == 5 << 3 | 2, let length: UInt64 = reader.varint(), length <= reader.remaining else {
+      return (head, rest)
+    }
+    return (head, UnsafeRawBufferPointer(rebasing: rest[(reader.offset + Int(length))...]))
   }
 
   /// Fields 1 to 4 of mvccpb.KeyValue. Any bytes have a head, possibly an empty one.

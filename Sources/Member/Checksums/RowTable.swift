@@ -115,6 +115,9 @@ package final class RowTable {
 
   // MARK: Lookups
 
+  /// Costs one step for each block.
+  package var count: Int { blocks.reduce(0) { $0 + $1.count - $1.removed } }
+
   package subscript(position: Position) -> RowChecksum {
     blocks[position.block].entries[position.entry].checksum
   }
@@ -159,6 +162,17 @@ package final class RowTable {
     let block: Block = blocks[place]
     let entry: Int = (0..<block.count).lowerBound { block.revision(at: $0) < revision }
     return firstRow(from: Position(block: place, entry: entry))
+  }
+
+  /// At most `count` rows that are spread over the whole table, and differ with each round.
+  package func sample(_ count: Int, round: UInt64) -> [Revision] {
+    let count: Int = min(count, blocks.count * 4)
+    return (0..<count).compactMap { number in
+      let random: UInt64 = StoreChecksums.mix(round &* UInt64(count) &+ UInt64(number))
+      let block: Block = blocks[Int(random >> 32) % blocks.count]
+      let entry: Int = Int(random & 0xFFFF_FFFF) % block.count
+      return block.entries[entry].checksum.isRemoved ? nil : block.revision(at: entry)
+    }
   }
 
   package func next(after position: Position) -> Position? {

@@ -92,7 +92,7 @@ package struct StoreChecksums: Equatable, Sendable {
   }
 
   /// The finalizer of SplitMix64. Without it, two rows that changed places would keep the sum.
-  private static func mix(_ value: UInt64) -> UInt64 {
+  static func mix(_ value: UInt64) -> UInt64 {
     var value: UInt64 = (value ^ value >> 30) &* 0xBF58_476D_1CE4_E5B9
     value = (value ^ value >> 27) &* 0x94D0_49BB_1331_11EB
     return value ^ value >> 31

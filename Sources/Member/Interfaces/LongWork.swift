@@ -15,7 +15,7 @@ package final class LongWork {
   /// Bounded by the number of waiting calls.
   private var waiting: [Job] = []
   private var current: Job?
-  let completions: Completions
+  package let completions: Completions
 
   package init(_ completions: Completions) { self.completions = completions }
 

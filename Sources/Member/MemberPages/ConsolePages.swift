@@ -7,6 +7,7 @@ import EtcdInterfaces
 import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine
+import EtcdStorage
 import EtcdTelemetry
 
 /// The console at `/`, and what it shows besides the replies of the API: `/console/activity`, `/console/load`, `/console/space`, and
@@ -132,7 +133,9 @@ final class SpaceEstimates {
 
   private func step() {
     guard let estimate else { return }
-    guard estimate.read(rows: Limits.Page.sampledRowsPerTurn) else { return loop.post { [self] in step() } }
+    guard estimate.read(rows: Limits.Page.sampledRowsPerTurn) else {
+      return estimate.wait.isPending ? estimate.wait.whenOver(step) : loop.post { [self] in step() }
+    }
     self.estimate = nil
     let json = Self.json(estimate, state.store)
     latest = (json, loop.now, state.sizeBytes)

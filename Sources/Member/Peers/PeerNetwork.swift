@@ -20,7 +20,9 @@ package final class PeerNetwork {
   private var holders: [MemberID: [String]] = [:]
   private var outage: QuorumOutage
   /// Only one snapshot at a time is received.
-  var snapshotReceiver: SnapshotReceiver?
+  var snapshotReceiver: (any IncomingSnapshot)?
+  /// It is kept after its end, in case its sender repeats the last part.
+  var lastTransfer: TransferReceiver?
   /// Only one state at a time is sent to a member that repairs itself. Its exchange owns it.
   weak var stateSender: StateSender?
 
@@ -55,6 +57,7 @@ package final class PeerNetwork {
 
   package func stop() {
     leader.abandon()
+    lastTransfer?.cancel()
     transport.stop()
   }
 

@@ -83,6 +83,7 @@ extension Node {
   /// Committed entries through this index may be applied. With `.behind` these are the durable ones, and none behind
   /// a snapshot that is not installed: the log on disk always reaches at least as far as the state machine.
   private var applyLimit: UInt64 {
+    if holdsCommitted { return 0 }
     guard writesBehind else { return .max }
     return log.isAwaitingSnapshot ? 0 : log.stableIndex
   }

@@ -69,6 +69,8 @@ package struct Node {
   var messages: [RaftMessage] = []
   /// The followers have not been sent the newest entries or commit index. See `broadcastAppend`.
   var owesAppend: Bool = false
+  /// While it is set, `ready()` returns no committed entries, because the owner cannot apply them yet.
+  package var holdsCommitted: Bool = false
   var readStates: [ReadState] = []
   var writes = Writes()
 

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
+import EtcdStorage
 import EtcdWire
 
 // Applies committed entries, and does what follows: changes of members, leases, snapshots.
@@ -11,14 +12,18 @@ struct Applying {
   var entries: ArraySlice<Entry> = []
   /// This turn applies no further ones.
   var isPaused: Bool = false
+  /// For the rows of the next entry, and how often that entry has waited.
+  let wait: DiskWait = DiskWait()
+  var rounds: Int = 0
 }
 
 extension Replica {
   /// Whether `applyNext` has an entry.
   package var hasCommitted: Bool { !applying.entries.isEmpty }
 
-  /// Applies the next committed entry; nil when all are applied. The owner replies to `caller`.
+  /// Applies the next committed entry; nil when all are applied, or the next one waits for the disk. The owner replies to `caller`.
   package func applyNext(now: Instant) -> AppliedEntry? {
+    if stateMachine.store.isCold, waitsForDisk(now: now) { return nil }
     guard let entry = applying.entries.popFirst() else { return nil }
     history.committed(entry)
     let formerVersion = stateMachine.membership.version
@@ -56,7 +61,7 @@ extension Replica {
   package func continueDeletions() -> Bool {
     guard stateMachine.store.isDeleting else { return false }
     stateMachine.store.continueDeletions()
-    if stateMachine.store.isDeleting { return true }
+    if stateMachine.store.isDeleting { return !stateMachine.store.isDeletionWaitingForDisk }
     for work in exchange(&waiters.nextCommit, with: []) { whenDurable(work) }
     return false
   }

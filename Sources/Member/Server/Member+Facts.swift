@@ -41,6 +41,8 @@ extension Member {
     snapshot.storeBytes = driver.store.sizeBytes
     snapshot.storeBytesInUse = driver.store.sizeInUseBytes
     snapshot.storeReaders = driver.store.openReaders
+    snapshot.isStoreCold = stateMachine.store.isCold
+    snapshot.storeDiskReads = driver.store.reads?.diskReads ?? 0
     snapshot.quotaBytes = settings.quotaBytes ?? 0
     if let disk = diskFacts { (snapshot.diskFreeBytes, snapshot.diskBytes) = (disk.freeBytes, disk.totalBytes) }
     snapshot.collect(stateMachine)

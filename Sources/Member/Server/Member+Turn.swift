@@ -70,7 +70,7 @@ extension Member {
     let hub = stateMachine.hub
     guard hub.hasCatchingUp else { return }
     hub.catchUp(from: stateMachine.store, into: &hub.output)
-    if hub.hasCatchingUp { loop.post {} }
+    if hub.hasCatchingUp, !stateMachine.store.isHistoryWaitingForDisk { loop.post {} }
   }
 
   // MARK: Entries

@@ -125,8 +125,11 @@ final class Member {
       facts: { [unowned self] in facts },
       metricsSnapshot: { [unowned self] in metricsSnapshot })
     let peerPort: PeerPortHandler = PeerPortHandler(
-      peers, changes: members, snapshots: driver.files.snapshots,
-      pages: pages.peers(with: checks.pages.merging(join?.peerPages ?? [:]) { $1 })
+      peers, changes: members, files: ReceivingFiles(driver.files.snapshots, engine: driver.files.engine),
+      pages: pages.peers(
+        with: checks.pages.merging(housekeeping.defragmenter.pages) { $1 }.merging(join?.peerPages ?? [:]) {
+          $1
+        })
     ) { [hashes] in hashes.add(at: $0, $1) }
     let joinPages = join?.clientPages(requireRoot: requests.authorizer.requireRoot) ?? [:]
     try ports.listen(

@@ -65,6 +65,8 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     bootstrap.onCommitted = { wake.signal() }
     let isForced: Bool = bootstrap.isForced
     if bootstrap.repairFiles.cluster != nil, !isForced { Restart.onDamage() }
+    // After damage or a crash, only a verification of every row shows whether the store is the cause.
+    if restartReason != nil { defaultStoreEngine.requireFullScan(path: settings.directory.snap + "/db") }
     let start: MemberStart = try bootstrap.openOrRepair(found: restartReason?.damage)
     if !settings.join.isOn { try joinFiles.removeRecord() }
     if case .crash? = restartReason {

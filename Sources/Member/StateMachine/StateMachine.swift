@@ -146,7 +146,7 @@ package final class StateMachine {
       hub.leaveToHistory(span)
       if changes.isEmpty { hub.follow(to: store.currentRevision) }
     }
-    if !changes.isEmpty { hub.publish(changes, into: &hub.output) }
+    if !changes.isEmpty { store.publish(changes, to: hub) }
   }
 
   private func apply(

@@ -8,6 +8,28 @@ package protocol ChangeHistory {
   func scan(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool)
   /// The record that a change replaced. Empty if the key did not exist, nil if the record is compacted or damaged.
   func previousRecord(of change: Change) -> Bytes?
+
+  // For a history that is partly on disk.
+
+  /// Some changes or previous records may not be in memory.
+  var isCold: Bool { get }
+  /// What the two methods below have requested is still being fetched.
+  var isHistoryWaitingForDisk: Bool { get }
+  /// As `scan`, but stops at a change that is not in memory, has it fetched, and returns its revision.
+  func scanInMemory(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) -> Revision?
+  /// False if `previousRecord` would wait for the disk. The record is then fetched.
+  func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool
+}
+
+extension ChangeHistory {
+  package var isCold: Bool { false }
+  package var isHistoryWaitingForDisk: Bool { false }
+  package func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool { true }
+
+  package func scanInMemory(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) -> Revision? {
+    scan(from: from, through: through, visit)
+    return nil
+  }
 }
 
 /// A change in its row, valid during one visit. Most rows concern no watcher, so nothing is copied yet.

@@ -18,13 +18,14 @@ extension WatchHub {
 
   private func scan(_ history: some ChangeHistory, for batch: WatchBatch) {
     let end: Int64 = min(revision, history.completeRevision)
-    guard batch.position.main <= end else { return }
+    guard batch.position.main <= end, !history.isHistoryWaitingForDisk else { return }
     let from: Revision = batch.position
     let endsWithRevision: Bool = batch.stage == .finishingRevision
     let byteBound: Int = batch.heldBytes + Limits.Watch.sliceBytes
     var (rows, events, last): (Int, Int, Int64) = (0, 0, from.main)
     (batch.stage, batch.position) = (.delivering, Revision(main: end + 1))
-    history.scan(from: from, through: end) { change in
+    var lacksPrevious: Revision?
+    let lacksRow: Revision? = history.scanInMemory(from: from, through: end) { change in
       let isFull: Bool = rows >= slice.rows || events >= slice.events || batch.heldBytes >= byteBound
       if change.revision.main != last, isFull || endsWithRevision {
         batch.position = Revision(main: change.revision.main)
@@ -34,11 +35,42 @@ extension WatchHub {
         (batch.stage, batch.position) = (.finishingRevision, change.revision)
         return false
       }
+      if history.isCold, !hasPreviousRecord(of: change, in: history, for: batch) {
+        lacksPrevious = change.revision
+        return false
+      }
       (rows, last) = (rows + 1, change.revision.main)
       events += collect(change, from: history, for: batch)
       return true
     }
+    if let lacksPrevious { fetchPreviousRecords(from: lacksPrevious, through: end, in: history, for: batch) }
+    if let next: Revision = lacksRow ?? lacksPrevious {
+      (batch.stage, batch.position) =
+        next.main == last ? (.finishingRevision, next) : (.delivering, Revision(main: next.main))
+    }
     if batch.stage == .delivering { beginCohort(of: batch) }
+  }
+
+  /// False if a cohort needs the record before this change, and that is not in memory.
+  private func hasPreviousRecord(of change: StoredChange, in history: some ChangeHistory, for batch: WatchBatch)
+    -> Bool
+  {
+    hits.removeAll(keepingCapacity: true)
+    batch.index.match(change.key, into: &hits)
+    return !hits.contains { readsPrevious(batch.cohorts[Int($0)].options) }
+      || history.hasPreviousRecordInMemory(of: change.key, before: change.revision.main)
+  }
+
+  /// Previous records lie anywhere in the file, so many of them are fetched at once.
+  private func fetchPreviousRecords(
+    from: Revision, through: Int64, in history: some ChangeHistory, for batch: WatchBatch
+  ) {
+    var left: Int = Limits.DiskReads.aheadRows
+    _ = history.scanInMemory(from: from, through: through) { change in
+      _ = hasPreviousRecord(of: change, in: history, for: batch)
+      left -= 1
+      return left > 0
+    }
   }
 
   /// Gives the event to the cohorts that want it. Returns the number of cohorts that watch its key.

@@ -72,7 +72,7 @@ extension Mirror {
       if let last = changes.last {
         lineage.recent.note(last.key, at: store.currentRevision, isDeletion: last.isDelete)
       }
-      hub.publish(changes, into: &hub.output)
+      store.publish(changes, to: hub)
     }
     guard let complete = upstream?.complete, complete > store.currentRevision else { return }
     store.follow(to: complete)

@@ -142,6 +142,7 @@ package final class Mirror {
   /// Does a slice of the long work: watchers that are behind, the history's end, writes to disk. True if there is more to do at
   /// once.
   package func endTurn(now: Instant) -> Bool {
+    store.backend.reapReads()
     if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) }
     let isCutting = upkeep.run(store, hub, historyTime: options.historyTime, now: now)
     if let copy {
@@ -154,7 +155,7 @@ package final class Mirror {
       discardState(because: "the mirror's file is damaged", now: now)
     }
     store.backend.endTurn()
-    return isCutting || hub.hasCatchingUp
+    return isCutting || hub.hasCatchingUp && !store.isHistoryWaitingForDisk
   }
 
   // MARK: States

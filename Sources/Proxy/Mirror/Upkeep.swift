@@ -9,6 +9,7 @@ struct Upkeep {
   /// Revisions at earlier times, ascending.
   private var marks: [(time: Instant, revision: Int64)] = []
   private var committedAt: Instant?
+  private var reviewedAt: Instant?
   private var waitsForReadersSince: Instant?
   /// When the whole history was dropped because it needed too much space.
   private(set) var droppedAt: Instant?
@@ -17,6 +18,10 @@ struct Upkeep {
 
   /// Does a slice of the work. True if there is more to do at once.
   mutating func run(_ store: Store, _ hub: WatchHub, historyTime: TimeSpan, now: Instant) -> Bool {
+    if reviewedAt.map({ now - $0 >= .seconds(1) }) ?? true {
+      reviewedAt = now
+      store.backend.reviewMemory()
+    }
     mark(store.currentRevision, now: now)
     cut(store, hub, historyTime: historyTime, now: now)
     let isCutting = removeRows(store, now: now)

@@ -48,6 +48,8 @@ class SnapshotRelay(Relay):
             with contextlib.suppress(OSError, ValueError), one.makefile("rb") as source:
                 while head := read_head(source):
                     body: bytes = read_body(head, source)
+                    # After a 404 for the direct state transfer, our leader sends a bbolt image, as Go etcd does.
+                    head = head.replace(b"POST /raft/snapshot/part", b"POST /unknown")
                     if head.startswith(b"POST /raft/snapshot"):
                         body = self.without_tree(body)
                     head = re.sub(rb"(?i)(content-length|transfer-encoding):.*\n", b"", head)

@@ -10,7 +10,7 @@ SPLIT = [
     "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
     "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
-    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join"]
+    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [

@@ -5,6 +5,11 @@ extension Limits {
     package static var interval: TimeSpan { .seconds(5) }
     /// Average rate at which scrubs read the store and the WAL. A store of 2 GB is verified every four minutes.
     package static var bytesPerSecond: Int { 8 * 1024 * 1024 }
+    /// Highest rate at which a scrub reads from the disk: half the bandwidth of a basic cloud volume. A lower rate would keep the store from
+    /// reusing pages for longer.
+    package static var diskBytesPerSecond: Int { 64 * 1024 * 1024 }
+    /// Bytes between two checks of that rate.
+    package static var pacedBytes: Int { 1024 * 1024 }
     /// Row checksums in one block of memory. Removing a row moves at most this many, 16 KiB.
     package static var rowsPerBlock: Int { 1_024 }
     /// The WAL records an fsync after at least this many bytes. Each such record takes 16 bytes.

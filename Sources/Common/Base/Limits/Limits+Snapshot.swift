@@ -9,11 +9,21 @@ extension Limits {
     package static var fileChunkBytes: Int { 1024 * 1024 }
     /// The v2 tree is split into pairs of this size, since a pair is read and sent whole.
     package static var v2PartBytes: Int { 64 * 1024 }
-    /// Before it is sent to a client, a snapshot is counted: pairs between two looks at the clock.
-    package static var pairsPerStep: Int { 500 }
-    /// Before it is sent to a member, a snapshot is counted: pairs per turn of the loop.
-    package static var peerPairsPerTurn: Int { 5_000 }
-    /// Chunks of `chunkBytes` sent to a member per turn.
-    package static var peerChunksPerTurn: Int { 16 }
+    /// Before a bbolt image is sent, it is counted: pairs between two checks whether it is still wanted.
+    package static var pairsPerStep: Int { 5_000 }
+    /// Bytes of a bbolt image that its thread hands to the event loop at once.
+    package static var pieceBytes: Int { 256 * 1024 }
+    /// Pieces or parts that a thread prepares before they are sent, or that wait at the receiver until they are written.
+    package static var bufferedParts: Int { 2 }
+    /// Size of a part of a store stream. Each part takes one round trip, so a link with 40 ms carries at most 100 MB/s.
+    package static var partBytes: Int { 4 * 1024 * 1024 }
+    /// A transfer whose connection is broken can be resumed for this long. Meanwhile the leader keeps its log and a view of its store.
+    package static var resumeTime: TimeSpan { .seconds(60) }
+    /// Pause before a part is sent again.
+    package static var resumeInterval: TimeSpan { .milliseconds(250) }
+    /// An fsync of the leader's WAL that takes longer than this counts as a sign that a transfer is in the way.
+    package static var tolerableSyncTime: TimeSpan { .milliseconds(20) }
+    /// A transfer then pauses for as long as that fsync took, but at most this long per part, so that it still ends on a slow disk.
+    package static var longestPause: TimeSpan { .milliseconds(100) }
   }
 }

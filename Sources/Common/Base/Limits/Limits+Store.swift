@@ -3,8 +3,8 @@ extension Limits {
   package enum Store {
     /// Default of `--quota-backend-bytes`.
     package static var defaultQuotaBytes: Int64 { 2 * 1024 * 1024 * 1024 }
-    /// A larger quota gets a warning. As etcd 3.4: etcdserver/quota.go, MaxQuotaBytes.
-    package static var suggestedQuotaBytes: Int64 { 8 * 1024 * 1024 * 1024 }
+    /// A larger quota gets a warning, because larger stores have not been tested.
+    package static var suggestedQuotaBytes: Int64 { 32 * 1024 * 1024 * 1024 }
     /// Share of the quota in use above which the log and a metric warn.
     package static var quotaWarningPercent: Int64 { 80 }
     /// Share of the quota in use below which a member clears its own NOSPACE alarm.
@@ -26,9 +26,28 @@ extension Limits {
     package static var readers: UInt32 { 126 }
     /// Longer keys of small buckets go to a table of their own. The engine accepts 511 bytes.
     package static var keyBytes: Int { 500 }
-    /// Rows and bytes per transaction when a whole store is loaded. Its pages stay in memory until the commit.
+    /// Rows and bytes per transaction when a whole store is loaded. An fsync of the WAL may have to wait for one of them.
     package static var rowsPerLoadTransaction: Int { 16_384 }
-    package static var bytesPerLoadTransaction: Int { 16 * 1024 * 1024 }
+    package static var bytesPerLoadTransaction: Int { 4 * 1024 * 1024 }
+    /// Rounds in which a defragmentation copies the rows that were written during the previous round. Commits wait for what is left then.
+    package static var copyRounds: Int { 16 }
+    /// A replaced store file is freed in steps of this size, each of which takes a few milliseconds.
+    package static var releaseStepBytes: Int { 16 * 1024 * 1024 }
+    /// After an automatic defragmentation, a member waits this long before the next. This bounds the cost of a low threshold.
+    package static var autoDefragmentInterval: TimeSpan { .seconds(600) }
+    /// A member whose automatic defragmentation has to wait for another member asks again after this time.
+    package static var autoDefragmentRetryInterval: TimeSpan { .seconds(5) }
+    /// A store of this size gets a row index. A start verifies a smaller one entirely, which takes two seconds at 125 MB/s.
+    package static var indexedBytes: Int64 { 256 * 1024 * 1024 }
+    /// The row index of a whole store is written in blocks of this size.
+    package static var indexBlockBytes: Int { 1024 * 1024 }
+    /// The row index is rebuilt when it has this many entries per row of the store. A rebuild reads the whole store, and a replaced row
+    /// leaves two entries, so the rows have been replaced twice by then.
+    package static var indexEntriesPerRow: Int { 5 }
+    /// A rebuild is abandoned when the commits since its start take this much memory.
+    package static var indexBacklogBytes: Int { 256 * 1024 * 1024 }
+    /// Pause after a failed rebuild, which would otherwise be repeated after every commit.
+    package static var indexRetryInterval: TimeSpan { .seconds(600) }
     /// A batch of writes goes to the commit thread when it has this size, if that thread is free.
     package static var batchBytes: Int { 16 * 1024 * 1024 }
     /// A batch keeps this much memory for its next use.

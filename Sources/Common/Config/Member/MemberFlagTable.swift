@@ -94,6 +94,10 @@ extension MemberFlag {
       .uint(\.defragmentThresholdMegabytes), "0", .member,
       nameSince36: "bootstrap-defrag-threshold-megabytes",
       "Defragment the store at startup if that frees at least this many megabytes. 0 disables this. Since 3.5."),
+    MemberFlag(
+      "auto-defrag-threshold-megabytes", .uint(\.autoDefragmentMegabytes), "0", .member,
+      "Defragment the store while the member runs, one member at a time, when that frees at least this many megabytes. 0 disables this. Not in Go etcd."
+    ),
   ]
 
   private static let joinFlags: [MemberFlag] = [

@@ -186,8 +186,10 @@ final class LockDispatcher {
   private func verify(_ range: RangeRequest, _ lockCall: LockCall) {
     proposer.awaitReadIndex { [self] failure in
       if let failure { return failed(failure, lockCall) }
-      let found = try? store.range(range).kvs.first
-      perform(lockCall.waiter.verified(found, header: status.header()), lockCall)
+      store.whenInMemory(range) { [self] in
+        let found = try? store.range(range).kvs.first
+        perform(lockCall.waiter.verified(found, header: status.header()), lockCall)
+      }
     }
   }
 

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdStateMachine
+import EtcdStorage
 import EtcdWire
 
 /// Finds the oldest key below a prefix in slices, while the store changes.
@@ -11,6 +12,7 @@ final class OldestKeySearch {
   private let prefix: Bytes
   private let end: Bytes
   private let done: (KeyValue?) -> Void
+  private let wait: DiskWait = DiskWait()
   /// Where the next slice begins.
   private var next: Bytes?
   private var oldest: (key: Bytes, created: Int64)?
@@ -27,13 +29,19 @@ final class OldestKeySearch {
   /// Scans one slice; true at the end.
   func step() -> Bool {
     guard let from = next else { return true }
+    if wait.isPending { return false }
     next = store.forEachKey(from: from, before: end, count: Limits.Lock.keysPerTurn) { key, created in
       if oldest.map({ created < $0.created }) ?? true { oldest = (Bytes(key), created) }
     }
     if next != nil { return false }
     guard let oldest else { return store.count(below: prefix, end) == 0 ? finish(nil) : restart() }
     guard store.createRevision(of: oldest.key) == oldest.created else { return restart() }
-    return finish(try? store.range(RangeRequest(key: oldest.key)).kvs.first)
+    let range: RangeRequest = RangeRequest(key: oldest.key)
+    guard !store.isCold || store.hasRows(of: .range(range), wait) else {
+      next = end
+      return false
+    }
+    return finish(try? store.range(range).kvs.first)
   }
 
   private func finish(_ pair: KeyValue?) -> Bool {

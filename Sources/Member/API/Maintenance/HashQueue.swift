@@ -60,7 +60,7 @@ package final class HashQueue {
   package func step() {
     guard let task = tasks.first else { return }
     if step(task) { tasks.removeFirst() }
-    if !tasks.isEmpty { loop.post {} }
+    if tasks.first?.computation.isWaitingForDisk == false { loop.post {} }
   }
 
   /// Returns true once the task is over.

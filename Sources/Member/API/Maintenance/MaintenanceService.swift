@@ -24,6 +24,7 @@ final class MaintenanceService: Service {
   private let authorizer: Authorizer
   private let scheduler: ResponseScheduler
   private let hashes: HashQueue
+  private let defragmenter: Defragmenter
   private let longWork: LongWork
   private let metrics: Metrics
   private let loop: EventLoop
@@ -32,15 +33,13 @@ final class MaintenanceService: Service {
   /// Bounded by `Limits.Snapshot.clients`.
   /// Only the call owns its download, so the view ends with the call. While a view is open, the store reuses no page.
   private var snapshotCalls: [ServerCall] = []
-  /// Calls that wait for the running defragmentation.
-  private var defragmentCalls: [ServerCall] = []
-  private var defragmentBegan = Instant(nanoseconds: 0)
 
   init(
     _ member: MemberContext, _ requests: any ClientRequests, _ changes: any ClusterChanges,
     _ maintenance: any StoreMaintenance, _ authorizer: Authorizer, _ scheduler: ResponseScheduler,
-    _ hashes: HashQueue
+    _ hashes: HashQueue, _ defragmenter: Defragmenter
   ) {
+    self.defragmenter = defragmenter
     self.requests = requests
     status = member.status
     history = member.history
@@ -72,10 +71,7 @@ final class MaintenanceService: Service {
     }
   }
 
-  func cancelled(_ call: ServerCall) {
-    snapshotCalls.removeAll { $0 === call }
-    defragmentCalls.removeAll { $0 === call }
-  }
+  func cancelled(_ call: ServerCall) { snapshotCalls.removeAll { $0 === call } }
 
   func drained(_ call: ServerCall) { (call.state as? any ResponseSender).map(scheduler.resume) }
 
@@ -116,38 +112,9 @@ final class MaintenanceService: Service {
 
   // MARK: Defragmentation
 
-  /// Writes a compact copy beside the running store. Writes go on meanwhile; later calls wait for the same copy.
-  ///
-  /// A compaction comes first, also on disk, or the copy would have space for what it removes: clients defragment all members right after
-  /// a compaction.
   private func defragment(_ call: ServerCall) {
-    if let problem = maintenance.lackOfSpaceForCopy { return call.fail(.unmapped(problem)) }
-    defragmentCalls.append(call)
-    requests.whenCompacted { [unowned self] in
-      maintenance.whenDurable { [unowned self] in beginDefragment() }
-    }
-  }
-
-  private func beginDefragment() {
-    guard !defragmentCalls.isEmpty, maintenance.beginDefragment({ [unowned self] in finishDefragment($0) })
-    else { return }
-    defragmentBegan = loop.now
-    metrics.defragmentsUnderWay = 1
-    log(
-      .notice, "starting to defragment the storage backend...", zap: ZapLine(.info, "starting defragment"))
-  }
-
-  private func finishDefragment(_ result: Result<Void, BackendError>) {
-    let calls: [ServerCall] = exchange(&defragmentCalls, with: [])
-    metrics.defragmentsUnderWay = 0
-    metrics.backendDefragment.observe(loop.now - defragmentBegan)
-    switch result {
-    case .success:
-      log(.notice, "finished defragmenting the storage backend", zap: ZapLine(.info, "finished defragment"))
-      for call in calls { call.reply(DefragmentResponse()) }
-    case .failure(let error):
-      log(.error, "failed to defragment the storage backend (\(error))")
-      for call in calls { call.fail(.unmapped("\(error)")) }
+    defragmenter.run(isCancelled: { call.isFinished }) { problem in
+      if let problem { call.fail(.unmapped(problem)) } else { call.reply(DefragmentResponse()) }
     }
   }
 
@@ -193,11 +160,11 @@ final class MaintenanceService: Service {
       guard !call.isFinished else { return }
       limitDownloads()
       let download = SnapshotDownload(
-        captured, call, history: history.current, version: storageVersion, loop: loop, metrics: metrics,
+        captured, call, history: history.current, version: storageVersion, scheduler, longWork.completions,
+        loop: loop, metrics: metrics,
         log: log)
       call.state = download
       snapshotCalls.append(call)
-      scheduler.resume(download)
     }
   }
 

@@ -43,6 +43,11 @@ extension MetricFamily {
     .counter("etcd_debugging_mvcc_txn_total", "Total number of txns seen by this member.", \.store.txns),
     .gauge("etcd_mvcc_db_total_size_in_bytes", allocated, \.storeBytes),
     .gauge("etcd_debugging_mvcc_db_total_size_in_bytes", allocated, \.storeBytes),
+    .gauge(
+      "etcd_disk_store_cold", "1 if part of the store is not in the page cache, 0 otherwise.", \.isStoreCold),
+    .counter(
+      "etcd_disk_store_background_reads_total",
+      "The total number of disk reads for requests whose rows were not in the page cache.", \.storeDiskReads),
   ]
 
   private static let allocated: StaticString =

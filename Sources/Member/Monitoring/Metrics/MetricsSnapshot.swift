@@ -56,6 +56,8 @@ package struct MetricsSnapshot {
   package var storeBytes: Int64 = 0
   package var storeBytesInUse: Int64 = 0
   package var storeReaders = 0
+  package var isStoreCold: Bool = false
+  package var storeDiskReads: UInt64 = 0
   package var quotaBytes: Int64 = 0
   var isQuotaNearlyUsed = false
 

@@ -78,15 +78,16 @@ package struct RemoteClusterClient {
     return outcome
   }
 
-  /// A member's raft snapshot. Its store is written to `file`.
+  /// A member's raft snapshot. Its store is written by `download`.
   package func state(
-    _ request: StateRequest, for own: CopyStatement, from url: EndpointURL, into file: any DiskFile,
+    _ request: StateRequest, for own: CopyStatement, from url: EndpointURL, into download: StateDownload,
     dialTimeout: TimeSpan
   ) -> CallOutcome<RaftSnapshot> {
-    let download: StateDownload = StateDownload(into: file)
     let post: Request = Request(
       "POST", StateRequest.path, at: url,
-      headers: ["x-etcd-cluster-id": own.cluster.hex, CopyStatement.header: own.text],
+      headers: [
+        "x-etcd-cluster-id": own.cluster.hex, CopyStatement.header: own.text, "accept": download.acceptedType,
+      ],
       body: .bytes(request.json))
     return wait(dialTimeout, for: { download.outcome }) {
       PeerCall($0, url, post, timeout: nil, readTimeout: Limits.Repair.sourceSilence, owner: download)

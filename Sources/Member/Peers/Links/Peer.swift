@@ -36,6 +36,8 @@ final class Peer {
   private var rejections = 0
   /// Snapshots that got no answer in time, since the last one that arrived.
   var silentSnapshots: Int = 0
+  /// It has refused a direct state transfer as unknown, so the next snapshot goes as a bbolt image.
+  var needsImage: Bool = false
 
   init(_ id: MemberID, urls: [EndpointURL], _ transport: PeerTransport) {
     self.id = id
@@ -167,7 +169,7 @@ final class Peer {
       transport.metrics[id, default: PeerMetrics()].disconnects += 1
       // Their connections are most likely broken too, and their time limits may be long.
       for sender in transport.snapshotSenders where sender.message.to == id.rawValue {
-        sender.fail("the link was lost")
+        sender.linkWasLost()
       }
     } else if !loggedFailures.contains(reason), loggedFailures.count < Limits.Peer.loggedFailures {
       // Log each reason once: attempts come ten times a second.

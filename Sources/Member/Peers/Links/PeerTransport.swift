@@ -21,7 +21,7 @@ package final class PeerTransport {
   private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL])] = [:]
   var warnings: LinkWarnings
   private var heartbeat: Timer?
-  var snapshotSenders: [SnapshotSender] = []
+  var snapshotSenders: [any OutgoingSnapshot] = []
   /// The requests of `fetch` that wait for their reply. Their callers bound them.
   var fetches: [UInt64: PeerFetch] = [:]
   var lastFetch: UInt64 = 0

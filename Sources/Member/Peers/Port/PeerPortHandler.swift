@@ -15,7 +15,7 @@ package final class PeerPortHandler: ExchangeHandler {
   private unowned let changes: any ClusterChanges
   private let hash: Hashing
   private let leases: PeerLeaseHandler
-  private let snapshots: SnapStore
+  private let files: ReceivingFiles
   /// All other paths.
   private let pages: any ExchangeHandler
 
@@ -23,7 +23,7 @@ package final class PeerPortHandler: ExchangeHandler {
   package typealias Hashing = (_ revision: Int64, _ done: @escaping (Result<KVHash, RPCStatus>) -> Void) -> Void
 
   package init(
-    _ network: PeerNetwork, changes: any ClusterChanges, snapshots: SnapStore, pages: any ExchangeHandler,
+    _ network: PeerNetwork, changes: any ClusterChanges, files: ReceivingFiles, pages: any ExchangeHandler,
     hash: @escaping Hashing
   ) {
     let member: MemberContext = network.member
@@ -31,7 +31,7 @@ package final class PeerPortHandler: ExchangeHandler {
     self.changes = changes
     self.hash = hash
     leases = PeerLeaseHandler(proposer: member.proposer, state: member.stateMachine, loop: member.loop)
-    self.snapshots = snapshots
+    self.files = files
     self.pages = pages
   }
 
@@ -78,7 +78,15 @@ package final class PeerPortHandler: ExchangeHandler {
     } else if path == "/raft/snapshot" {
       guard isCompatiblePost(exchange) else { return transport.snapshotReceiveFailed(from: nil) }
       exchange.connection?.isLink = true
-      exchange.userData = SnapshotReceiver(exchange, network, snapshots, from: sender(of: exchange))
+      exchange.userData = SnapshotReceiver(exchange, network, files.snapshots, from: sender(of: exchange))
+    } else if path == TransferRequest.path {
+      guard isCompatiblePost(exchange) else { return transport.snapshotReceiveFailed(from: nil) }
+      exchange.connection?.isLink = true
+      collectBody(exchange, limit: Int(Limits.Peer.snapshotMessageBytes)) { [unowned self] in
+        TransferReceiver.receive($1, $0, network, files)
+      }
+      let length: Int = exchange.headers["content-length"].flatMap { Int($0) } ?? 0
+      (exchange.userData as? Request)?.body.reserveCapacity(max(0, min(length, 2 * Limits.Snapshot.partBytes)))
     } else if path == "/members/hashkv" {
       guard allows(exchange, .get, "GET") else { return }
       if network.replica.isWitness { return refuse(exchange, 400, RPCStatus.notSupportedForWitness.message) }

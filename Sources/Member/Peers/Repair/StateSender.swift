@@ -10,15 +10,12 @@ import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 
-/// Answers `POST /members/state` of a member that repairs itself: the length of a raft snapshot, that snapshot, and the store as a bbolt image.
-/// Works on the loop in slices, at the receiver's speed.
+/// Answers `POST /members/state` of a member that repairs itself: the length of a raft snapshot, that snapshot, and the store. That is a store
+/// stream, each part preceded by its length, if the request accepts one, and otherwise a bbolt image. A thread reads it at the receiver's speed.
 final class StateSender {
   let exchange: Exchange
   private unowned let network: PeerNetwork
-  private var writer: SnapshotWriter?
-  /// The snapshot, until the store is measured.
-  private var head: Bytes?
-  private var isWorking: Bool = false
+  private var body: BackgroundSequence<Bytes>?
   private var awaitsBarrier: Bool = false
   /// Until the reply is complete.
   private var receiver: MemberID?
@@ -92,49 +89,49 @@ final class StateSender {
         "sending the state at index \(captured.snapshot.metadata.index) to member \(member.hex), which repairs itself"
       )
       let snapshot: Bytes = captured.snapshot.encoded()
-      writer = SnapshotWriter(captured.view, sentWith: captured.snapshot)
-      head = MetaKey.encode(UInt64(snapshot.count)) + snapshot
-      resume()
+      let isStream: Bool = exchange.headers["accept"] == StateRequest.streamType
+      var headers: HeaderList = network.transport.identity.clusterHeader
+      if isStream { headers.add("content-type", StateRequest.streamType) }
+      exchange.sendHeaders(200, headers)
+      exchange.send(MetaKey.encode(UInt64(snapshot.count)) + snapshot)
+      body = BackgroundSequence(network.member.completions, Self.producer(of: captured, isStream: isStream)) {
+        [unowned self] in resume()
+      }
     }
+  }
+
+  private static func producer(of captured: CapturedState, isStream: Bool) -> BackgroundSequence<Bytes>.Producer
+  {
+    if isStream {
+      let writer: StoreStreamWriter = StoreStreamWriter(captured.view, sentWith: captured.snapshot)
+      return { () throws(BoltError) in try writer.nextPart().map { MetaKey.encode(UInt64($0.count)) + $0 } }
+    }
+    let next: () throws(BoltError) -> ImagePiece? = SnapshotWriter(captured.view, sentWith: captured.snapshot)
+      .pieces()
+    return { () throws(BoltError) in try next().map { if case .bytes(let bytes) = $0 { bytes } else { [] } } }
   }
 
   /// Call it when the exchange has drained.
   func resume() {
-    guard !isWorking, let writer else { return }
-    do throws(BoltError) { guard try step(writer) else { return } } catch {
+    do throws(BoltError) {
+      while exchange.canSend, let step: BackgroundSequence<Bytes>.Step = try body?.next() {
+        switch step {
+        case .element(let bytes): if !bytes.isEmpty { exchange.send(bytes) }
+        case .pending: return
+        case .end:
+          cancel()
+          exchange.finish()
+        }
+      }
+    } catch {
       network.log(.error, "the state cannot be sent: \(error)")
       cancel()
-      return exchange.reset(.internalError)
+      exchange.reset(.internalError)
     }
-    isWorking = true
-    network.loop.post { [weak self] in
-      self?.isWorking = false
-      self?.resume()
-    }
-  }
-
-  /// True if it can go on in the next turn.
-  private func step(_ writer: SnapshotWriter) throws(BoltError) -> Bool {
-    if let head {
-      guard try writer.count(pairs: Limits.Snapshot.peerPairsPerTurn) else { return true }
-      exchange.sendHeaders(200, network.transport.identity.clusterHeader)
-      exchange.send(head)
-      self.head = nil
-    }
-    for _ in 0..<Limits.Snapshot.peerChunksPerTurn {
-      guard exchange.canSend else { return false }
-      guard let chunk: Bytes = try writer.nextChunk() else {
-        cancel()
-        exchange.finish()
-        return false
-      }
-      exchange.send(chunk)
-    }
-    return true
   }
 
   /// Sends nothing more, and frees the view of the store.
-  func cancel() { (writer, receiver) = (nil, nil) }
+  func cancel() { (body, receiver) = (nil, nil) }
 }
 
 /// What a member that repairs itself asks for.
@@ -146,6 +143,7 @@ package struct StateRequest {
   let needsBarrier: Bool
 
   static let path: String = "/members/state"
+  static let streamType: String = "application/vnd.etcd.store-stream"
   /// The refusal that is worth waiting for.
   package static let busy: String = "it sends its state to another member"
 

@@ -1,7 +1,9 @@
 import EtcdBase
 import EtcdEvent
+import EtcdInterfaces
 import EtcdMonitoring
 import EtcdReplica
+import EtcdStateMachine
 import EtcdWire
 
 // Snapshots between members: the whole state at one index, for a member that is too far behind. `ReplicaDriver` installs
@@ -24,15 +26,15 @@ extension PeerNetwork {
       merged.snapshot = captured.snapshot
       let index = merged.snapshot.metadata.index
       let began = loop.now
-      var sender: SnapshotSender?
-      sender = SnapshotSender(merged, captured.view, transport, to: url, patience: patience) {
-        [unowned self] problem in
+      var sender: (any OutgoingSnapshot)?
+      let done: (String?) -> Void = { [unowned self] problem in
         transport.snapshotSenders.removeAll { $0 === sender }
         sender = nil
         transport.metrics[receiver]?.snapshotsSent.ended(hasFailed: problem != nil, took: loop.now - began)
         if problem == SnapshotSender.silent { transport.peers[receiver]?.silentSnapshots += 1 }
         if problem == nil {
           transport.peers[receiver]?.silentSnapshots = 0
+          transport.peers[receiver]?.needsImage = false
           log(
             .info,
             "database snapshot [index: \(index), to: \(receiver.hex)] sent out successfully, took \((loop.now - began).seconds)s",
@@ -43,8 +45,19 @@ extension PeerNetwork {
         }
         reportSnapshot(receiver, problem: problem)
       }
+      sender =
+        receivesStreams(receiver)
+        ? TransferSender(merged, captured.view, self, patience: patience, done: done)
+        : SnapshotSender(
+          merged, captured.view, transport, member.completions, to: url, patience: patience, done: done)
       if let sender { transport.snapshotSenders.append(sender) }
     }
+  }
+
+  private func receivesStreams(_ receiver: MemberID) -> Bool {
+    replica.releases.told[receiver]?.level ?? .none >= .fourth
+      && replica.releases.role(of: receiver) != .witness
+      && transport.peers[receiver]?.needsImage == false
   }
 
   private func reportSnapshot(_ receiver: MemberID, hasBegun: Bool = true, problem: String?) {

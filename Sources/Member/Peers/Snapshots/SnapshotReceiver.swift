@@ -20,7 +20,7 @@ import EtcdWire
 /// Go etcd 3.8 sends no v2 tree. The tree is then rebuilt from the members in the store before Raft gets the message, so the
 /// `.snap` file and everything else that follows are the same as for any other snapshot.
 /// As etcd 3.4: rafthttp/http.go, snapshotHandler, and snap/db.go, SaveDBFrom.
-final class SnapshotReceiver {
+final class SnapshotReceiver: IncomingSnapshot {
   private let exchange: Exchange
   private unowned let network: PeerNetwork
   private let snapshots: SnapStore
@@ -46,7 +46,6 @@ final class SnapshotReceiver {
     /// The v2 tree for a snapshot that came without one.
     var rebuiltTree: Bytes?
     var syncTime: TimeSpan?
-    var saveTime = TimeSpan.zero
   }
 
   init(_ exchange: Exchange, _ network: PeerNetwork, _ snapshots: SnapStore, from sender: MemberID?) {
@@ -84,20 +83,10 @@ final class SnapshotReceiver {
     guard let message = try? RaftMessage(decoding: head[8..<end]) else {
       return refuse(400, "error unmarshalling raft message")
     }
-    guard message.type == .snap else { return refuse(400, "wrong raft message type") }
-    guard message.to == network.member.status.id.rawValue, message.isValid else {
-      return refuse(400, "a snapshot that no member sends")
-    }
-    if let stall: RPCStatus = network.replica.stall { return refuse(500, stall.message) }
+    if let (status, reason) = network.refusal(ofSnapshot: message) { return refuse(status, reason) }
     // A witness needs the store only if the members are nowhere else.
     if network.replica.isWitness, message.snapshot.hasTree { return (self.message, head) = (message, []) }
-    if let earlier = network.snapshotReceiver {
-      // A leader sends one at a time, so it has given the earlier one up. The end of that connection may never arrive.
-      if message.from == network.member.status.leaderID {
-        earlier.cancel()
-      }
-      return refuse(500, "another snapshot is being received")
-    }
+    if let (status, reason) = network.makeWay(for: message) { return refuse(status, reason) }
     network.snapshotReceiver = self
     self.message = message
     let rest = Bytes(head[end...])
@@ -106,10 +95,7 @@ final class SnapshotReceiver {
   }
 
   private func start(_ message: RaftMessage, _ rest: Bytes) {
-    let index = message.snapshot.metadata.index
-    network.log(
-      .info, "receiving database snapshot [index: \(index), from \(MemberID(message.from).hex)] ...")
-    network.transport.metrics[MemberID(message.from), default: PeerMetrics()].snapshotsReceived.underWay += 1
+    network.beganReceiving(message)
     let mailbox = Mailbox<Piece>()
     pieces = mailbox
     let snapshots = TransferBox(snapshots)
@@ -141,9 +127,7 @@ final class SnapshotReceiver {
 
   private func refuse(_ status: Int, _ text: String) {
     isCancelled = true
-    network.log(.warning, "refused a snapshot: \(text)")
-    PlainText.reply(exchange, status, text + "\n", network.transport.identity.clusterHeader)
-    network.transport.snapshotReceiveFailed(from: sender)
+    network.refuseSnapshot(exchange, status, text)
   }
 
   // MARK: The writing thread
@@ -157,7 +141,6 @@ final class SnapshotReceiver {
     _ pieces: Mailbox<Piece>, _ snapshots: SnapStore, _ snapshot: RaftSnapshot, keepsStore: Bool,
     written: (Int) -> Void
   ) -> Outcome {
-    let start: Instant = clock
     var outcome: Outcome = Outcome()
     let index = snapshot.metadata.index
     let path = snapshots.databasePartPath(index: index)
@@ -187,7 +170,6 @@ final class SnapshotReceiver {
       try? disk.remove(path)
       outcome.problem = "\(error)"
     }
-    outcome.saveTime = clock - start
     return outcome
   }
 
@@ -227,26 +209,15 @@ final class SnapshotReceiver {
   // MARK: The end
 
   private func written(_ outcome: Outcome) {
-    network.snapshotReceiver = nil
     guard var message else { return }
-    let index = message.snapshot.metadata.index
     let from = MemberID(message.from)
-    network.transport.metrics[from]?.snapshotsReceived.ended(
-      hasFailed: outcome.problem != nil, took: network.loop.now - began)
     if let time = outcome.syncTime { network.member.metrics.snapStoreSync.observe(time) }
+    network.endedReceiving(message, began: began, problem: outcome.problem)
     if let problem = outcome.problem {
-      network.transport.receiveFailed(from: from)
-      network.log(.error, "failed to save incoming database snapshot [index: \(index)]: \(problem)")
       return PlainText.reply(
         exchange, 500, "failed to save incoming database snapshot: \(problem)\n",
         network.transport.identity.clusterHeader)
     }
-    network.member.metrics.snapStoreSave.observe(outcome.saveTime)
-    network.log(
-      .info, "successfully received and saved database snapshot [index: \(index)]",
-      zap: ZapLine(
-        .info, "received and saved database snapshot", LogField("remote-snapshot-sender-id", from.hex),
-        LogField("incoming-snapshot-index", index), LogField("download-took", network.loop.now - began)))
     if let tree: Bytes = outcome.rebuiltTree { message.snapshot.data = tree }
     if outcome.rebuiltTree != nil || network.replica.releases.dropsV2Data(from) { keepV2Data(in: &message) }
     deliver(message)

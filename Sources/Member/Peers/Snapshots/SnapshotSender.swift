@@ -1,22 +1,21 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdInterfaces
 import EtcdStorage
 import EtcdTransport
 import EtcdWire
 
 /// Sends a snapshot to a member that is too far behind: the Raft message, then the store as a bbolt image.
-/// Works on the loop in slices, at the receiver's speed. It reads a frozen view of the store, so writes go on meanwhile.
+/// For Go members and earlier releases. A thread reads a frozen view of the store at the receiver's speed, so writes go on meanwhile.
 /// As etcd 3.4: etcdserver/api/rafthttp/snapshot_sender.go.
-final class SnapshotSender: PeerCallOwner {
+final class SnapshotSender: OutgoingSnapshot, PeerCallOwner {
   let message: RaftMessage
-  private let writer: SnapshotWriter
+  private var pieces: BackgroundSequence<ImagePiece>?
   private unowned let transport: PeerTransport
   private var call: PeerCall?
   private var status = 0
   private var reason = Bytes()
-  private var isCounted = false
-  private var isWorking = false
   private var isSent = false
   private var done: ((String?) -> Void)?
   private let patience: TimeSpan
@@ -28,15 +27,18 @@ final class SnapshotSender: PeerCallOwner {
   /// - Parameter patience: how long the receiver may neither read nor reply. It grows with the bytes that the receiver has to save.
   /// - Parameter done: called with nil when the receiver has everything, else with the reason. Never called from inside `init`.
   init(
-    _ message: RaftMessage, _ view: any FrozenView, _ transport: PeerTransport, to url: EndpointURL,
+    _ message: RaftMessage, _ view: any FrozenView, _ transport: PeerTransport, _ completions: Completions,
+    to url: EndpointURL,
     patience: TimeSpan,
     done: @escaping (String?) -> Void
   ) {
     self.message = message
-    writer = SnapshotWriter(view, sentWith: message.snapshot)
     self.transport = transport
     self.patience = patience
     self.done = done
+    pieces = BackgroundSequence(completions, SnapshotWriter(view, sentWith: message.snapshot).pieces()) {
+      [unowned self] in resume()
+    }
     var headers = transport.linkHeaders
     headers.add("content-type", "application/octet-stream")
     let request = Request(
@@ -46,7 +48,9 @@ final class SnapshotSender: PeerCallOwner {
     silence.once(after: patience + transport.dialer.dialTimeout)
   }
 
-  func fail(_ reason: String) {
+  func linkWasLost() { fail("the link was lost") }
+
+  private func fail(_ reason: String) {
     call?.cancel()
     end(reason)
   }
@@ -54,7 +58,7 @@ final class SnapshotSender: PeerCallOwner {
   func stop() {
     done = nil
     call?.cancel()
-    call = nil
+    (call, pieces) = (nil, nil)
   }
 
   // MARK: The body
@@ -62,45 +66,38 @@ final class SnapshotSender: PeerCallOwner {
   func peerCallDrained(_ call: PeerCall) { resume() }
 
   private func resume() {
-    guard !isWorking, !isSent, let call, !call.isOver else { return }
+    guard !isSent, let call, call.canSend else { return }
     do throws(BoltError) { try step(call) } catch { return fail("the store cannot be read: \(error)") }
     silence.once(
       after: patience + .milliseconds(Int64(sentBytes / (Limits.Peer.snapshotBytesPerSecond / 1_000))))
   }
 
   private func step(_ call: PeerCall) throws(BoltError) {
-    if !isCounted {
-      isCounted = try writer.count(pairs: Limits.Snapshot.peerPairsPerTurn)
-      guard isCounted else { return continueLater() }
-      transport.log(
-        .info,
-        "start to send database snapshot [index: \(message.snapshot.metadata.index), size: \(writer.imageBytes) bytes] "
-          + "to member \(MemberID(message.to).hex)...")
-      var head = ByteWriter()
-      head.append(bigEndian: UInt64(message.encodedSize))
-      message.append(to: &head)
-      call.send(head.withUnsafeBytes { Bytes($0) })
-      sentBytes += head.count
-    }
-    for _ in 0..<Limits.Snapshot.peerChunksPerTurn {
-      guard call.canSend else { return }
-      guard let chunk = try writer.nextChunk() else {
+    while call.canSend, case .element(let piece)? = try pieces?.next() {
+      switch piece {
+      case .counting: break
+      case .counted(let bytes): sendMessage(imageBytes: bytes, call)
+      case .bytes(let bytes):
+        transport.sent(bytes.count, to: MemberID(message.to))
+        call.send(bytes)
+        sentBytes += bytes.count
+      case .digest:
         isSent = true
         return call.finish()
       }
-      transport.sent(chunk.count, to: MemberID(message.to))
-      call.send(chunk)
-      sentBytes += chunk.count
     }
-    continueLater()
   }
 
-  private func continueLater() {
-    isWorking = true
-    transport.dialer.loop.post { [weak self] in
-      self?.isWorking = false
-      self?.resume()
-    }
+  private func sendMessage(imageBytes: Int64, _ call: PeerCall) {
+    transport.log(
+      .info,
+      "start to send database snapshot [index: \(message.snapshot.metadata.index), size: \(imageBytes) bytes] "
+        + "to member \(MemberID(message.to).hex)...")
+    var head = ByteWriter()
+    head.append(bigEndian: UInt64(message.encodedSize))
+    message.append(to: &head)
+    call.send(head.withUnsafeBytes { Bytes($0) })
+    sentBytes += head.count
   }
 
   // MARK: The reply
@@ -118,7 +115,7 @@ final class SnapshotSender: PeerCallOwner {
   }
 
   private func end(_ failure: String?) {
-    call = nil
+    (call, pieces) = (nil, nil)
     done.take()?(failure)
   }
 }

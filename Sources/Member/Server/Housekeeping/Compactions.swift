@@ -71,7 +71,10 @@ final class Compactions {
   /// all by the disk's work for removed rows.
   func step(hasWaitingCallers: Bool) {
     guard store.isCompacting, !pause.isRunning else { return }
-    if hashes.step() { return next(hasWaitingCallers: hasWaitingCallers) }
+    if hashes.step() {
+      if !hashes.isWaitingForDisk { next(hasWaitingCallers: hasWaitingCallers) }
+      return
+    }
     let began = loop.clock
     let rows = store.counters.compactedRows
     let progress = store.compactSlice(batchRows: batchRows)

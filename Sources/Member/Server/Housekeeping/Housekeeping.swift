@@ -16,6 +16,7 @@ import EtcdWatchers
 /// versions.
 final class Housekeeping {
   let space: SpaceMonitor
+  let defragmenter: AutoDefragmenter
   private let checks: DataChecks
   private let compactions: Compactions
   private let publisher: Publisher
@@ -52,6 +53,7 @@ final class Housekeeping {
     loop = member.loop
     compactions = requests.compactions
     space = SpaceMonitor(member, requests.admission, storage: driver)
+    defragmenter = AutoDefragmenter(member, storage: driver, services.defragmenter, peers.transport)
     // The cluster knows this member, and the log of earlier runs is applied: clients may come.
     publisher = Publisher(member, mayPublish: checks.history.isSettled) {
       requests.admission.recallAlarm()
@@ -126,6 +128,8 @@ final class Housekeeping {
     checks.step(now: now, isServing: publisher.isPublished)
     space.check(isBusy: driver.replica.isBusy)
     driver.checkFiles()
+    driver.store.reviewMemory()
+    if publisher.isPublished { defragmenter.step(now: now) }
     costs.tick(now: now, v2: v2API?.metrics)
     recorder?.tick(now: now, repair: checks.repair.last)
   }

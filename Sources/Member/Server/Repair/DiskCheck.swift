@@ -14,7 +14,7 @@ import Synchronization
 
 /// Scrubs this member's files in the background, and acts on damage that a scrub, a read or a copy has found.
 ///
-/// A scrub reads at full speed, because the store cannot reuse pages while it runs. The pause behind it bounds the average cost.
+/// A scrub reads fast, because the store cannot reuse pages while it runs. The pause behind it bounds the average cost.
 final class DiskCheck {
   private let driver: ReplicaDriver
   private let repair: SelfRepair
@@ -42,8 +42,9 @@ final class DiskCheck {
     metrics = member.metrics
     loop = member.loop
     log = member.log
-    // The start has just verified everything.
-    next = (loop.clock, loop.clock + Limits.Scrub.interval)
+    // The start has just verified everything, or it has avoided reading a large store, which a scrub must not undo at once.
+    let skippedBytes: Int = driver.store.hasSkippedValues ? Int(driver.store.sizeInUseBytes) : 0
+    next = (loop.clock + Self.pause(forBytes: skippedBytes), loop.clock + Limits.Scrub.interval)
     watchStore()
   }
 
@@ -84,17 +85,21 @@ final class DiskCheck {
       settle(generation == driver.replica.stateMachine.store.generation ? scrub.store : .unknown, callers)
       settleLog(scrub)
     }
+    let isPaced: Bool = callers.isEmpty
     let view: Mutex<(any FrozenView)?> = Mutex(driver.frozenView())
     _ = Thread(name: "etcd-scrub") {
       [wal = directory.wal, snap = directory.snap, end = driver.logEnd, index = driver.replica.snapshotIndex] in
-      let verify: () -> StoreVerdict = { view.withLock { $0.take() }?.verify() ?? .unknown }
+      let verify: () -> StoreVerdict = { view.withLock { $0.take() }?.verify(isPaced: isPaced) ?? .unknown }
       report(Scrub(verifyStore: verify, wal: wal, end: end, snap: snap, snapshotIndex: index))
     }
   }
 
+  private static func pause(forBytes bytes: Int) -> TimeSpan {
+    .milliseconds(Int64(bytes / (Limits.Scrub.bytesPerSecond / 1_000)))
+  }
+
   private func schedule(after scrub: Scrub, bytes: Int, began: Instant) {
-    let forBytes: TimeSpan = .milliseconds(Int64(bytes / (Limits.Scrub.bytesPerSecond / 1_000)))
-    let pause: TimeSpan = max(forBytes, scrub.processorTime * Limits.Repair.checkPauseFactor)
+    let pause: TimeSpan = max(Self.pause(forBytes: bytes), scrub.processorTime * Limits.Repair.checkPauseFactor)
     next = (loop.clock + pause, loop.clock + Limits.Scrub.interval)
     metrics.scrub.isRunning = false
     metrics.scrub.bytes += UInt64(bytes)

@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
@@ -15,7 +14,6 @@ import EtcdStorage
 import EtcdTelemetry
 import EtcdV2Tree
 import EtcdWire
-import Glibc
 
 /// Runs the replica with real threads: carries out its output, and reports what the disk has done.
 ///
@@ -79,6 +77,7 @@ final class ReplicaDriver {
     replica = Replica(parts, options: options, log: log)
     if start.storeDiffersFromLog { replica.replaceLogOnceApplied() }
     store = start.store
+    store.reviewMemory()
     files = start.files
     storeFile = (FileInUse(start.files.snapshots.directory + "/db"), nil, 0)
     reports = Mailbox(onFirst: { wake.signal() })
@@ -176,6 +175,7 @@ final class ReplicaDriver {
   /// Handles what the threads of the log and the store report. Call when the loop is woken.
   func receiveReports(_ handler: Handler) {
     for report in reports.takeAll() { handle(report, handler) }
+    store.reapReads()
     if store.isCommitting || onDefragmented != nil { reapCommit() }
     if onDefragmented != nil, let result = store.takeDefragmentResult() {
       noteNewStoreFile()
@@ -328,7 +328,7 @@ final class ReplicaDriver {
     let index = snapshot.metadata.index
     do {
       let received = try result.get().value
-      let replaced = ReplacedStore(received.state, store, path: directory + "/db")
+      let (replaced, former) = (ReplacedStore(received.state, store), store)
       store.close()
       keepStoreIfInDoubt()
       try received.file.install()
@@ -336,6 +336,8 @@ final class ReplicaDriver {
       store = received.backend
       storeFile.commits = store.commits
       try replica.install(snapshot, received.state)
+      store.reviewMemory()
+      former.endDiskWaits()
       release(replaced, through: index)
     } catch {
       // The log has the snapshot already, but its store cannot be used. The next start tries again.
@@ -395,20 +397,17 @@ private struct ReceivedStore {
 /// The store and state that a received snapshot replaced.
 private final class ReplacedStore {
   private let state: LoadedSnapshot
+  /// Keeps the file open while its name goes to another file.
   private var view: (any FrozenView)?
-  /// Keeps the file's blocks while its name goes to another file.
-  private let descriptor: Int32
 
   /// - Parameter state: the received state. The state machine swaps it with its own, so it holds the old state afterwards.
-  init(_ state: LoadedSnapshot, _ backend: any DurableStore, path: String) {
+  init(_ state: LoadedSnapshot, _ backend: any DurableStore) {
     self.state = state
     view = backend.frozenView()
-    descriptor = cshim_open(path, O_RDONLY, 0)
   }
 
   func release() {
     view = nil
-    if descriptor >= 0 { Glibc.close(descriptor) }
     state.empty()
   }
 }

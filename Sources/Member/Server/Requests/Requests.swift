@@ -94,10 +94,12 @@ final class Requests: ClientRequests {
   ) {
     own.awaitReadIndex { [unowned self] failure in
       if let failure { return done(RangeResponse(), failure) }
-      do throws(RPCStatus) {
-        if stateMachine.auth.isEnabled { try authorizer.requireRights(toRead: .range(range), call) }
-        done(try stateMachine.store.range(range), nil)
-      } catch { done(RangeResponse(), error) }
+      stateMachine.store.whenInMemory(range) { [unowned self] in
+        do throws(RPCStatus) {
+          if stateMachine.auth.isEnabled { try authorizer.requireRights(toRead: .range(range), call) }
+          done(try stateMachine.store.range(range), nil)
+        } catch { done(RangeResponse(), error) }
+      }
     }
   }
 

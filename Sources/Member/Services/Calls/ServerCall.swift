@@ -28,6 +28,8 @@ package final class ServerCall {
   var claimedIdentity: ClaimedIdentity?
   /// The call was refused for lack of a right and is checked a second time.
   package var didRetry = false
+  /// The number of times that it has waited for rows from the disk.
+  var diskWaits: Int = 0
   /// Bytes that the server holds for this call beside its output, counted for its connection.
   package private(set) var heldBytes = 0
   package private(set) var isFinished = false

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdStateMachine
 import EtcdWire
 
@@ -62,6 +63,7 @@ package final class KVService: Service {
 
   private func put(_ request: PutRequest, _ call: ServerCall) throws(RPCStatus) {
     try RequestChecks.check(request)
+    if store.isCold, try waitsForDisk(.put(request), request, call) { return }
     try requests.propose(.put(request), for: call)
   }
 
@@ -69,6 +71,7 @@ package final class KVService: Service {
     try RequestChecks.check(request)
     // Rights are checked here too, so that a refused request costs no entry.
     try rights?.enforced?.requireRights(to: .deleteRange(request), call)
+    if store.isCold, try waitsForDisk(.deleteRange(request), request, call) { return }
     try requests.propose(.deleteRange(request), for: call)
   }
 
@@ -76,6 +79,7 @@ package final class KVService: Service {
     try RequestChecks.check(request, operationLimit: limits.txnOperations)
     // Rights first: the next checks read the store, and their errors would tell how the comparisons end.
     try rights?.enforced?.requireRights(to: .txn(request), call)
+    if store.isCold, try waitsForDisk(.txn(request), request, call) { return }
     try store.checkComparisons(of: request)
     guard request.isReadOnly else {
       try store.checkReply(of: request, requestBytes: limits.requestBytes)
@@ -87,6 +91,20 @@ package final class KVService: Service {
       responder.serve(.txn(request), for: call)
     } else {
       try requests.read(.txn(request), for: call)
+    }
+  }
+
+  /// A write fetches its rows before it is proposed. Waiting for them when it is applied would delay every later write and linearizable
+  /// read. The request then starts over, so that a mirror decides anew whether it may serve it.
+  @inline(never)
+  private func waitsForDisk(_ body: InternalRaftRequest.Body, _ request: some WireMessage, _ call: ServerCall)
+    throws(RPCStatus) -> Bool
+  {
+    try rights?.enforced?.requireRights(to: body, call)
+    return responder.waitsForDisk(body, call) { () throws(RPCStatus) in
+      try request.encoded().withUnsafeBufferPointer { message throws(RPCStatus) in
+        try call.service.receive(UnsafeRawBufferPointer(message), for: call)
+      }
     }
   }
 

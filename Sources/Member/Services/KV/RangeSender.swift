@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdStateMachine
+import EtcdStorage
 import EtcdWire
 
 /// Sends a large range, or the reply to a large read-only transaction. First it computes the length of the message, then it
@@ -15,6 +16,7 @@ final class RangeSender: ResponseSender {
   private let store: Store
   /// `Backend.damagedReads` at the beginning of the current step.
   private var damagedReads: Int = 0
+  private let wait: DiskWait = DiskWait()
   private let loop: EventLoop
   private unowned let accounting: any ReadAccounting
   /// Time on the event loop in all steps so far.
@@ -39,6 +41,7 @@ final class RangeSender: ResponseSender {
 
   func step() -> SendProgress {
     if call.isFinished { return .done }
+    if wait.isPending { return .waiting(wait) }
     let began = loop.clock
     damagedReads = store.damagedReads
     do throws(RPCStatus) {
@@ -47,6 +50,7 @@ final class RangeSender: ResponseSender {
       try store.requireIntactReads(since: damagedReads)
       took = took + (loop.clock - began)
       if case .done = progress { accounting.record(query, bytes: byteCount ?? 0, took: took) }
+      if case .ready = progress, wait.isPending { return .waiting(wait) }
       return progress
     } catch {
       accounting.recordFailure(of: query, took: took + (loop.clock - began))
@@ -56,7 +60,7 @@ final class RangeSender: ResponseSender {
   }
 
   private func measure() throws(RPCStatus) -> SendProgress {
-    guard let count = try computation.measure(rows: Limits.Range.stepRows) else { return .ready }
+    guard let count = try computation.measure(rows: Limits.Range.stepRows, wait: wait) else { return .ready }
     try store.requireIntactReads(since: damagedReads)
     guard count <= Limits.Request.replyBytes else { throw .sendTooLarge(count) }
     byteCount = count
@@ -71,7 +75,7 @@ final class RangeSender: ResponseSender {
       let start: Int = output.count
       defer { discardIfDamaged(&output, from: start) }
       isComplete = try computation.write(
-        rows: Limits.Range.stepRows, bytes: stepBytes, splitsRows: call.json == nil, to: &output)
+        rows: Limits.Range.stepRows, bytes: stepBytes, splitsRows: call.json == nil, wait: wait, to: &output)
     }
     try store.requireIntactReads(since: damagedReads)
     guard isComplete else { return .ready }
@@ -81,7 +85,7 @@ final class RangeSender: ResponseSender {
 
   private func sendChunk(of range: RangeComputation) throws(RPCStatus) -> SendProgress {
     guard call.exchange.canSend else { return .blocked }
-    guard try range.prepareChunk(rows: Limits.Range.stepRows) else { return .ready }
+    guard try range.prepareChunk(rows: Limits.Range.stepRows, wait: wait) else { return .ready }
     let bytes: Int = stepBytes
     var isLast: Bool = false
     if range.isInRow {
@@ -102,7 +106,7 @@ final class RangeSender: ResponseSender {
   private func writeChunk(of range: RangeComputation, bytes: Int, to output: inout ByteWriter) -> Bool {
     let start: Int = output.count
     defer { discardIfDamaged(&output, from: start) }
-    return range.writeChunk(bytes: bytes, to: &output)
+    return range.writeChunk(bytes: bytes, wait: wait, to: &output)
   }
 
   /// The output goes to the client even if the call fails afterwards.

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdStateMachine
+import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 
@@ -17,6 +18,8 @@ package final class Responder {
   /// `--max-request-bytes`.
   private let requestBytes: Int
   private var scratch = ByteWriter()
+  /// Passed to every small range, and replaced when one has used it.
+  private var spareWait: DiskWait = DiskWait()
   /// Time that this turn spent on reads that were served at once.
   private var turnReadTime = TimeSpan.zero
 
@@ -61,15 +64,56 @@ package final class Responder {
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
     let damagedReads: Int = store.damagedReads
     let isWhole = try store.appendRangeResponse(
-      range, header: status.header(), byteLimit: replyBytes(call), to: &scratch)
+      range, header: status.header(), byteLimit: replyBytes(call), wait: spareWait, to: &scratch)
     try store.requireIntactReads(since: damagedReads)
-    guard isWhole else { return try scheduler.begin(range, call) }
+    guard isWhole else { return try serveLater(range, call) }
     scratch.withUnsafeBytes { call.method.kind == .unary ? call.reply(encoded: $0) : call.reply(onlyChunk: $0) }
     noteRead(.range(range), bytes: scratch.count, took: loop.clock - began)
   }
 
+  /// For a range that is too long, or lacks a row in memory. A single key is simply served again, which saves the scheduler's turns. A
+  /// mirror must not do that: its state is fit to be shown only in the turn in which that was decided.
+  @inline(never)
+  private func serveLater(_ range: RangeRequest, _ call: ServerCall) throws(RPCStatus) {
+    guard spareWait.isPending else { return try scheduler.begin(range, call) }
+    let wait: DiskWait = exchange(&spareWait, with: DiskWait())
+    guard range.rangeEnd.isEmpty, !store.isCopy, call.diskWaits < Limits.DiskReads.rounds else {
+      return try scheduler.begin(range, call)
+    }
+    call.diskWaits += 1
+    wait.whenOver { [weak self] in self?.serve(.range(range), for: call) }
+  }
+
+  /// False if a request that runs in one step can do so now. Otherwise `retry` is called when its rows have been fetched.
+  package func waitsForDisk(
+    _ body: InternalRaftRequest.Body, _ call: ServerCall, retry: @escaping () throws(RPCStatus) -> Void
+  ) -> Bool {
+    let wait: DiskWait = DiskWait()
+    // A large read-only transaction is sent in slices, which fetch their own rows.
+    let isSliced: Bool =
+      if case .txn(let txn) = body { call.json == nil && txn.isReadOnly && store.isLarge(txn) } else { false }
+    guard call.diskWaits < Limits.DiskReads.rounds, !store.hasRows(of: body, needsReply: !isSliced, wait) else {
+      return false
+    }
+    call.diskWaits += 1
+    let bytes: Int = InternalRaftRequest(body: body).encodedSize
+    call.hold(bytes)
+    wait.whenOver {
+      guard !call.isFinished else { return }
+      call.hold(-bytes)
+      do throws(RPCStatus) { try retry() } catch { call.fail(error) }
+    }
+    return true
+  }
+
   /// Serves a read-only transaction like a range. JSON is printed from the whole response, so it is never sliced.
   private func serve(_ txn: TxnRequest, _ call: ServerCall, began: Instant) throws(RPCStatus) {
+    // The rows were in memory when the request came, but it has waited for a read index since.
+    if store.isCold, !store.isCopy,
+      waitsForDisk(.txn(txn), call, retry: { [unowned self] in serve(.txn(txn), for: call) })
+    {
+      return
+    }
     var rules = TxnRules(skipsTopLevelRanges: false, needsReply: true)
     let isSliced = call.json == nil
     if isSliced {

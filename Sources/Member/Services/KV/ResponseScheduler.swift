@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdStateMachine
+import EtcdStorage
 import EtcdWire
 
 /// Makes and sends one large reply in small steps.
@@ -18,6 +19,8 @@ package enum SendProgress {
   case ready
   /// The client has to read first; then the call's `drained` event resumes the sender.
   case blocked
+  /// Rows have to be fetched from the disk first.
+  case waiting(DiskWait)
   /// Sent or cancelled.
   case done
 }
@@ -103,6 +106,12 @@ package final class ResponseScheduler {
       switch sender.step() {
       case .ready: queue.append(sender)
       case .blocked: sender.isQueued = false
+      case .waiting(let wait):
+        // It still counts as queued, so only the end of the wait resumes it.
+        wait.whenOver { [weak self] in
+          sender.isQueued = false
+          self?.resume(sender)
+        }
       case .done: release(sender)
       }
     } while index < queue.count && loop.clock < end

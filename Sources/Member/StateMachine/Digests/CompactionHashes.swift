@@ -36,6 +36,8 @@ package final class CompactionHashes {
     return pass(revision)
   }
 
+  package var isWaitingForDisk: Bool { computation?.isWaitingForDisk ?? false }
+
   /// Call it after a leader's snapshot was installed, before the next compaction is applied. Otherwise that one is not hashed.
   package func noticeSnapshot() {
     guard generation != store.generation else { return }

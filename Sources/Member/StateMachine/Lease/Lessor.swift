@@ -19,6 +19,8 @@ package final class Lessor {
     var grantedTTL: Int64
     /// Remaining seconds by the last checkpoint. 0 means the full TTL.
     var remainingTTL: Int64 = 0
+    /// What its row says, so that a checkpoint need not read the row from the disk.
+    var row: (ttl: Int64, remainingTTL: Int64)
     /// The `Promotion.number` for which the two times below were set. They mean nothing for another.
     var promotion: Int = 0
     var expiry: Instant = Instant(nanoseconds: 0)
@@ -71,7 +73,8 @@ package final class Lessor {
         damaged("lease row \(hex(row.key)) cannot be read")
       }
       leases[LeaseID(record.id)] = Lease(
-        grantedTTL: max(record.ttl, options.minimumTTL), remainingTTL: record.remainingTTL)
+        grantedTTL: max(record.ttl, options.minimumTTL), remainingTTL: record.remainingTTL,
+        row: (record.ttl, record.remainingTTL))
       digest &+= Self.digest(of: LeaseID(record.id), ttl: record.ttl)
     }
   }
@@ -95,7 +98,7 @@ package final class Lessor {
     guard id != .none else { throw .notFound }
     guard ttl <= Lessor.maximumTTL else { throw .ttlTooLarge }
     guard leases[id] == nil else { throw .exists }
-    let lease = Lease(grantedTTL: max(ttl, options.minimumTTL))
+    let lease = Lease(grantedTTL: max(ttl, options.minimumTTL), row: (ttl, 0))
     leases[id] = lease
     digest &+= Self.digest(of: id, ttl: ttl)
     persist(LeaseRecord(id: id.rawValue, ttl: ttl))
@@ -120,14 +123,13 @@ package final class Lessor {
   ///
   /// - Parameter isStored: whatever the options say, as in clusters of version 3.6 or later.
   package func checkpoint(_ id: LeaseID, remainingTTL: Int64, isStored: Bool = false, now: Instant) {
-    guard let row: Bytes = backend.get(.lease, Lessor.rowKey(id)), var record = try? LeaseRecord(decoding: row)
-    else { return }
+    guard let row = leases[id]?.row else { return }
     leases[id]?.remainingTTL = remainingTTL
     // An older checkpoint must not stay in the row: the lease may have been renewed since, and would end too early.
     let stored: Int64 = isStored || options.persistsCheckpoints ? remainingTTL : 0
-    if record.remainingTTL != stored {
-      record.remainingTTL = stored
-      persist(record)
+    if row.remainingTTL != stored {
+      leases[id]?.row.remainingTTL = stored
+      persist(LeaseRecord(id: id.rawValue, ttl: row.ttl, remainingTTL: stored))
     }
     if isPrimary { scheduleCheckpoint(id, now: now) }
   }

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdStorage
 
 /// Compactions in progress: the current revision, those that wait, and the rows to remove.
 struct CompactionWork {
@@ -25,6 +26,9 @@ struct CompactionWork {
   /// The run of the last row, while it has the lowest one too. Keys are often written in order, and then a row costs one
   /// comparison instead of two passes through the heap.
   private var lowest: Run?
+  /// The lowest rows, which `upcomingRows` has taken from the runs.
+  private var upcoming: ArraySlice<Row> = []
+  let wait: DiskWait = DiskWait()
   /// Rows that are found and not removed yet.
   private(set) var pendingRows = 0
   /// True while rows are being removed.
@@ -54,12 +58,23 @@ struct CompactionWork {
 
   /// Removes and returns the lowest row. Nil if none is left.
   mutating func nextRow() -> Row? {
-    guard var run: Run = lowest.take() ?? runs.pop() else {
+    guard let row: Row = upcoming.popFirst() ?? takeFromRuns() else {
       isRemoving = false
       return nil
     }
-    let row: Row = run.first
     pendingRows -= 1
+    return row
+  }
+
+  /// The rows that the next calls of `nextRow` return.
+  mutating func upcomingRows(_ count: Int) -> ArraySlice<Row> {
+    while upcoming.count < count, let row: Row = takeFromRuns() { upcoming.append(row) }
+    return upcoming.prefix(count)
+  }
+
+  private mutating func takeFromRuns() -> Row? {
+    guard var run: Run = lowest.take() ?? runs.pop() else { return nil }
+    let row: Row = run.first
     run.next += 1
     if run.next == run.rows.count { return row }
     if let other: Run = runs.first, other < run { runs.push(run) } else { lowest = run }

@@ -40,6 +40,11 @@ package final class HashComputation {
   private var replaced: Set<Revision>?
   /// Where the search for those goes on. Nil at its end.
   private var nextReplacing: Revision?
+  /// Nil in `finish`, which waits for the disk itself.
+  private var wait: DiskWait? = DiskWait()
+
+  /// A step does nothing until the rows that it needs have been fetched.
+  package var isWaitingForDisk: Bool { wait?.isPending ?? false }
 
   /// Errors: the revision is compacted (or the compacted one itself) or in the future. 0 means the current revision.
   /// A negative revision has the hash of an empty store.
@@ -76,7 +81,7 @@ package final class HashComputation {
   /// passed the revision.
   package func step(budgetRows: Int) throws(RPCStatus) -> KVHash? {
     try noticeCompaction()
-    if store.completeRevision < revision { return nil }
+    if store.completeRevision < revision || isWaitingForDisk { return nil }
     guard let keepsAny = searchKept(budget: budgetRows) else { return nil }
     guard findReplaced(budget: budgetRows), feed(budgetRows, keepsAny: keepsAny) else { return nil }
     return KVHash(
@@ -87,6 +92,7 @@ package final class HashComputation {
   /// Hashes everything at once. For tests and tools.
   package func finish() throws(RPCStatus) -> KVHash {
     store.finishDeletions()
+    wait = nil
     while true {
       if let hash = try step(budgetRows: 10_000) { return hash }
     }
@@ -125,7 +131,7 @@ package final class HashComputation {
   private func findReplaced(budget: Int) -> Bool {
     guard let from: Revision = nextReplacing.take() else { return true }
     var left: Int = budget
-    store.backend.scanRows(from: from, through: Revision(main: revision, sub: .max)) { row, _, record in
+    let missing: Revision? = store.scanRows(from: from, through: revision, wait) { row, _, record in
       if left <= 0 {
         nextReplacing = row
         return false
@@ -136,6 +142,7 @@ package final class HashComputation {
       }
       return true
     }
+    if let missing { nextReplacing = missing }
     if replaced?.count ?? 0 > Limits.Repair.replacedRows { (replaced, nextReplacing) = (nil, nil) }
     return false
   }
@@ -144,8 +151,7 @@ package final class HashComputation {
   private func feed(_ budget: Int, keepsAny: Bool) -> Bool {
     var left = budget
     var isDone = true
-    store.backend.scanRows(from: next, through: Revision(main: revision, sub: .max)) {
-      row, isTombstone, record in
+    let missing: Revision? = store.scanRows(from: next, through: revision, wait) { row, isTombstone, record in
       if left <= 0 {
         next = row
         isDone = false
@@ -164,7 +170,8 @@ package final class HashComputation {
       }
       return true
     }
-    return isDone
+    if let missing { next = missing }
+    return isDone && missing == nil
   }
 
   /// Skips rows that a compaction has removed or will remove. It also skips a tombstone exactly at the compacted

@@ -9,6 +9,8 @@ import EtcdWire
 /// A stream needs no length, so it reads keys in order only once: see `prepareChunk`.
 /// Writes between slices lie above the revision. The revision is pinned, so that a compaction waits. If the
 /// compaction stops waiting (see `Store.overridePins`), the range ends as *compacted*.
+///
+/// A step that is given a `DiskWait` stops at the first row that is not in memory, and has that row and the next ones fetched.
 package final class RangeComputation: SlicedReply {
   private let store: Store
   private let request: RangeRequest
@@ -97,20 +99,21 @@ package final class RangeComputation: SlicedReply {
 
   /// Measures about `rows` more rows. Returns the length of the whole message when it is known. Errors: a compaction
   /// or an installed snapshot passed the revision, or there is too much to sort.
-  package func measure(rows: Int = Limits.Range.sliceRows) throws(RPCStatus) -> Int? {
+  package func measure(rows: Int = Limits.Range.sliceRows, wait: DiskWait? = nil) throws(RPCStatus) -> Int? {
     try checkRevision()
     switch stage {
-    case .recounting(let next): recount(from: next, rows * 4)
-    case .sizing(let rest): visit(rest, rows) { byteCount += store.pairBytes($0, keysOnly: request.keysOnly) }
+    case .recounting(let next): recount(from: next, rows * 4, wait)
+    case .sizing(let rest):
+      visit(rest, rows, wait) { byteCount += store.pairBytes($0, keysOnly: request.keysOnly) }
     case .collecting(let rest): collect(rest, keyBudget: rows * 8)  // a key costs a small part of a row
-    case .readingValues: try readValues(rows)
+    case .readingValues: try readValues(rows, wait)
     case .sorting(var sort):
       stage = .finished  // lets go of the elements, so that they are sorted in place
       if sort.step(rows * 4) { arrange(sort.elements) } else { stage = .sorting(sort) }
     case .sortingValues(var sort):
       stage = .finished
       if sort.step(rows) { arrange(sort.elements.map(\.hit)) } else { stage = .sortingValues(sort) }
-    case .sizingHits: sizeHits(rows)
+    case .sizingHits: sizeHits(rows, wait)
     case .writing, .finished: break
     }
     if case .writing = stage { return byteCount }
@@ -122,13 +125,14 @@ package final class RangeComputation: SlicedReply {
   /// before.
   package func write(
     rows: Int = Limits.Range.sliceRows, bytes: Int = Limits.Range.sliceBytes, splitsRows: Bool = false,
-    to output: inout ByteWriter
+    wait: DiskWait? = nil, to output: inout ByteWriter
   ) throws(RPCStatus) -> Bool {
     try checkRevision()
     guard case .writing(let rest) = stage else { broken("a range is written before it was measured") }
+    if let split, store.mustWait(for: split.hit, keysOnly: false, wait) { return false }
     let before = output.count
     if !didBegin { begin(&output) }
-    let slice = Slice(rows: rows, end: before + bytes, splitsRows: splitsRows)
+    let slice = Slice(rows: rows, end: before + bytes, splitsRows: splitsRows, wait: wait)
     if let (hit, written) = split { write(hit, from: written, slice, to: &output) }
     if split == nil {
       if let rest {
@@ -162,6 +166,7 @@ package final class RangeComputation: SlicedReply {
     /// Size of the output at which the slice is full.
     let end: Int
     let splitsRows: Bool
+    let wait: DiskWait?
   }
 
   private var pairTag: UInt8 { isDeletion ? DeletionField.pair : RangeField.pair }
@@ -188,27 +193,32 @@ package final class RangeComputation: SlicedReply {
   // held back, and becomes the final chunk if no other row follows. As etcd 3.7: etcdserver/v3_server.go, rangeStream.
 
   /// Does about `rows` rows of work, in place of `measure`. Returns true when `writeChunk` may follow. Errors as `measure`.
-  package func prepareChunk(rows: Int) throws(RPCStatus) -> Bool {
+  package func prepareChunk(rows: Int, wait: DiskWait? = nil) throws(RPCStatus) -> Bool {
     try checkRevision()
-    if isInRow { return true }
-    guard case .sizing(let rest) = stage else { return try measure(rows: rows) != nil }
+    if let split { return !store.mustWait(for: split.hit, keysOnly: false, wait) }
+    return try findRows(rows, wait) && !mustWait(forHit: done, keysOnly: request.keysOnly, wait)
+  }
+
+  private func findRows(_ rows: Int, _ wait: DiskWait?) throws(RPCStatus) -> Bool {
+    guard case .sizing(let rest) = stage else { return try measure(rows: rows, wait: wait) != nil }
     if hasEarlierRows { return true }
     plan.hits.removeFirst(done)
     done = 0
-    visit(rest, rows) { plan.hits.append($0) }
+    visit(rest, rows, nil) { plan.hits.append($0) }
     return if case .writing = stage { true } else { hasEarlierRows }
   }
 
   /// Appends a `RangeResponse` with about this many bytes of rows, or continues the chunk that ended inside a row. Returns true
   /// when the final chunk is complete. That chunk has the header, the last row if there is one, `more` and the count.
-  package func writeChunk(bytes: Int, to output: inout ByteWriter) -> Bool {
+  package func writeChunk(bytes: Int, wait: DiskWait? = nil, to output: inout ByteWriter) -> Bool {
     if !isInRow, !hasEarlierRows { begin(&output) }
     let rows: Int = didBegin ? 1 : min(Limits.Range.sliceRows, plan.hits.count - 1 - done)
-    let slice: Slice = Slice(rows: rows, end: output.count + bytes, splitsRows: true)
+    let slice: Slice = Slice(rows: rows, end: output.count + bytes, splitsRows: true, wait: wait)
     if let (hit, written) = split {
       write(hit, from: written, slice, to: &output)
     } else {
-      writeHits(slice, to: &output)
+      // `prepareChunk` has checked the first row, and a chunk cannot do without it.
+      writeHits(slice, uncheckedRows: 1, to: &output)
     }
     guard didBegin, !isInRow else { return false }
     store.appendEnd(plan, to: &output)
@@ -232,10 +242,10 @@ package final class RangeComputation: SlicedReply {
 
   private var limit: Int { request.countOnly ? 0 : request.pageLimit }
 
-  private func recount(from next: Revision, _ budget: Int) {
+  private func recount(from next: Revision, _ budget: Int, _ wait: DiskWait?) {
     var left: Int = budget
     stage = .sizing(range)
-    store.backend.scanRows(from: next, through: Revision(main: plan.revision, sub: .max)) {
+    let missing: Revision? = store.scanRows(from: next, through: plan.revision, wait) {
       row, isTombstone, record in
       guard left > 0 else {
         stage = .recounting(row)
@@ -246,16 +256,25 @@ package final class RangeComputation: SlicedReply {
       if isTombstone || pair.version == 1, range.holds(pair.key) { plan.count += isTombstone ? 1 : -1 }
       return true
     }
+    if let missing { stage = .recounting(missing) }
   }
 
   /// Counts the next keys, and gives the rows of the reply among them to `row`.
-  private func visit(_ rest: KeyRange, _ keyBudget: Int, _ row: (RangePlan.Hit) -> Void) {
+  ///
+  /// - Parameter wait: nil unless `row` reads the rows.
+  private func visit(_ rest: KeyRange, _ keyBudget: Int, _ wait: DiskWait?, _ row: (RangePlan.Hit) -> Void) {
     let limit = limit
-    var next: Bytes?
+    var (next, missing): (Bytes?, Bytes?)
     if !isCounted || limit > 0 {
       next = store.index.forEach(rest, at: revision, keyBudget: keyBudget) { found in
+        let passes: Bool = request.passes(found.state)
+        if passes, rowCount < limit, store.mustWait(for: RangePlan.Hit(found), keysOnly: request.keysOnly, wait)
+        {
+          missing = Bytes(found.key)
+          return false
+        }
         seen += 1
-        guard request.passes(found.state) else { return true }
+        guard passes else { return true }
         passed += 1
         if rowCount < limit {
           rowCount += 1
@@ -264,10 +283,32 @@ package final class RangeComputation: SlicedReply {
         return !isCounted || rowCount < limit
       }
     }
-    if let next { return stage = .sizing(range.from(next)) }
+    if let missing { fetchAhead(from: missing, rows: limit - rowCount, wait) }
+    if let next = missing ?? next { return stage = .sizing(range.from(next)) }
     if !isCounted { plan.count = seen }
     if !request.countOnly { plan.more = (request.isPlain ? plan.count : passed) > rowCount }
     beginWriting(range)
+  }
+
+  /// Requests the rows of the reply from a missing one on.
+  private func fetchAhead(from key: Bytes, rows: Int, _ wait: DiskWait?) {
+    let rows: Int = min(rows, Limits.DiskReads.aheadRows)
+    var hits: [RangePlan.Hit] = []
+    _ = store.index.forEach(range.from(key), at: revision, keyBudget: Limits.Range.sliceRows) { found in
+      if request.passes(found.state) { hits.append(RangePlan.Hit(found)) }
+      return hits.count < rows
+    }
+    store.fetchAhead(hits[...], keysOnly: request.keysOnly, wait)
+  }
+
+  /// The same for a row of `plan.hits`. False if it is in memory.
+  private func mustWait(forHit place: Int, keysOnly: Bool, _ wait: DiskWait?) -> Bool {
+    guard store.isCold, place < plan.hits.count, store.mustWait(for: plan.hits[place], keysOnly: keysOnly, wait)
+    else {
+      return false
+    }
+    store.fetchAhead(plan.hits[place...], keysOnly: keysOnly, wait)
+    return true
   }
 
   private func beginWriting(_ walk: KeyRange?) {
@@ -281,7 +322,9 @@ package final class RangeComputation: SlicedReply {
     var stopped: Bytes?
     let next = store.index.forEach(rest, at: revision, keyBudget: slice.rows) { found in
       guard request.passes(found.state) else { return true }
-      if output.count >= slice.end {
+      if output.count >= slice.end
+        || store.mustWait(for: RangePlan.Hit(found), keysOnly: request.keysOnly, slice.wait)
+      {
         stopped = Bytes(found.key)
         return false
       }
@@ -290,6 +333,9 @@ package final class RangeComputation: SlicedReply {
       return done < rowCount
     }
     if done == rowCount { return rest }
+    if let stopped, slice.wait?.isPending == true {
+      fetchAhead(from: stopped, rows: rowCount - done, slice.wait)
+    }
     guard let key = stopped ?? next else { broken("the index lost keys of a pinned revision") }
     return range.from(key)
   }
@@ -329,9 +375,10 @@ package final class RangeComputation: SlicedReply {
     }
   }
 
-  private func readValues(_ rows: Int) throws(RPCStatus) {
+  private func readValues(_ rows: Int, _ wait: DiskWait?) throws(RPCStatus) {
     let end = min(plan.hits.count, valued.count + rows)
     for place in valued.count..<end {
+      if mustWait(forHit: place, keysOnly: false, wait) { return }
       let start = values.count
       store.withRow(at: plan.hits[place].modified) { values.append(StoredRecord($0).value) }
       valued.append(Valued(hit: plan.hits[place], value: start..<values.count))
@@ -363,9 +410,9 @@ package final class RangeComputation: SlicedReply {
     stage = .sizingHits
   }
 
-  private func sizeHits(_ rows: Int) {
+  private func sizeHits(_ rows: Int, _ wait: DiskWait?) {
     let end = min(rowCount, done + rows)
-    while done < end {
+    while done < end, !mustWait(forHit: done, keysOnly: request.keysOnly, wait) {
       byteCount += store.pairBytes(plan.hits[done], keysOnly: request.keysOnly)
       done += 1
     }
@@ -374,12 +421,14 @@ package final class RangeComputation: SlicedReply {
     beginWriting(nil)
   }
 
-  private func writeHits(_ slice: Slice, to output: inout ByteWriter) {
+  private func writeHits(_ slice: Slice, uncheckedRows: Int = 0, to output: inout ByteWriter) {
     let end = min(plan.hits.count, done + slice.rows)
+    let firstChecked: Int = done + uncheckedRows
     if !request.keysOnly {
       done += store.append(plan.hits[done..<end], within: slice.end, tag: pairTag, to: &output)
     }
     while done < end, output.count < slice.end {
+      if done >= firstChecked, mustWait(forHit: done, keysOnly: request.keysOnly, slice.wait) { return }
       write(plan.hits[done], slice, to: &output)
       done += 1
     }
@@ -418,6 +467,8 @@ extension Store {
 
   /// True if a `RangeComputation` should read the range: it would read more rows than fit into one slice.
   package func isLarge(_ request: RangeRequest) -> Bool {
+    // Planning reads the values to sort by, and cannot stop at one that is not in memory.
+    if request.sortTarget == .value, isCold { return true }
     if request.rangeEnd.isEmpty { return false }
     let range = KeyRange(request.key, request.rangeEnd)
     let isNow = request.revision <= 0 || request.revision == currentRevision

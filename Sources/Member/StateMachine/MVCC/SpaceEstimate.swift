@@ -31,6 +31,8 @@ package final class SpaceEstimate {
   private let changeCount: Int64
   private let sampledChanges: Int
   private var step = 0
+  /// Pending while the next sample is fetched from the disk.
+  package let wait: DiskWait = DiskWait()
   private var shares: [Key: Share] = [:]
   private var measured = (rows: 0.0, bytes: 0.0)
 
@@ -55,6 +57,7 @@ package final class SpaceEstimate {
       } else {
         return true
       }
+      if wait.isPending { return false }
       step += 1
     }
     return false
@@ -62,7 +65,8 @@ package final class SpaceEstimate {
 
   private func sampleKey(_ rank: Int) {
     guard let key = store.index.liveKey(rank: rank),
-      let state = key.withUnsafeBytes({ store.index.current($0) })
+      let state = key.withUnsafeBytes({ store.index.current($0) }),
+      !store.isCold || store.isInMemory(state.modified, wait)
     else { return }
     let weight = Double(keyCount) / Double(sampledKeys)
     _ = store.backend.row(at: state.modified) { record, _ in
@@ -78,6 +82,12 @@ package final class SpaceEstimate {
   private func sampleChange(_ revision: Int64) {
     let weight = Double(changeCount) / Double(sampledChanges)
     let last = Revision(main: revision, sub: Self.changesOfTransaction - 1)
+    if store.isCold,
+      store.backend.scanRows(
+        from: Revision(main: revision), through: last, orFetchFor: wait, { _, _, _ in true }) != nil
+    {
+      return
+    }
     store.backend.scanRows(from: Revision(main: revision), through: last) { _, isTombstone, record in
       let row = StoredRecord(record).summary
       guard isTombstone || row.version > 1 else { return true }

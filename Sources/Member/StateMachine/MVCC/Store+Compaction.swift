@@ -15,7 +15,7 @@ package enum CompactionProgress: Equatable, Sendable {
   case idle
   /// More to do; call again.
   case working
-  /// The backend has to commit first, or a deletion has to write its rows. Call again later.
+  /// The backend has to commit or fetch rows first, or a deletion has to write its rows. Call again later.
   case waitingForBackend
   /// Readers still need these rows. Call again later, or call `overridePins` first.
   case waitingForReaders
@@ -43,7 +43,12 @@ extension Store {
 
   /// Does one slice of compaction work, a small fraction of a millisecond: about `Limits.Compaction.sliceKeys` keys
   /// of the index, or `batchRows` rows.
-  package func compactSlice(batchRows: Int = Limits.Compaction.sliceRows) -> CompactionProgress {
+  ///
+  /// - Parameter fetchesRows: in a cold store, a row is fetched before it is removed. The commit has to read its pages, and would do so one
+  ///   after another while all later writes pile up behind it.
+  package func compactSlice(batchRows: Int = Limits.Compaction.sliceRows, fetchesRows: Bool = true)
+    -> CompactionProgress
+  {
     if isDeleting { return .waitingForBackend }
     if let next = compaction.next {
       if !ignoresPins, isPinned(below: next) { return .waitingForReaders }
@@ -52,7 +57,7 @@ extension Store {
     }
     compaction.begin()
     guard let cursor = compaction.cursor else { return .idle }
-    if compaction.isRemoving { return removeRows(batchRows) }
+    if compaction.isRemoving { return removeRows(batchRows, fetchesRows: fetchesRows && isCold) }
     if cursor.isFinished { return finishCompaction(cursor.revision) }
     compactIndex(cursor)
     return .working
@@ -63,7 +68,7 @@ extension Store {
     finishDeletions()
     while isCompacting {
       overridePins()
-      if compactSlice() == .waitingForBackend { backend.commitAndWait() }
+      if compactSlice(fetchesRows: false) == .waitingForBackend { backend.commitAndWait() }
     }
   }
 
@@ -80,17 +85,31 @@ extension Store {
     }
   }
 
-  private func removeRows(_ batch: Int) -> CompactionProgress {
+  private func removeRows(_ batch: Int, fetchesRows: Bool) -> CompactionProgress {
     if backend.pendingOperations >= Limits.Compaction.unsealedOperations {
       backend.seal()
       if backend.pendingOperations >= Limits.Compaction.unsealedOperations { return .waitingForBackend }
     }
+    if fetchesRows, compaction.wait.isPending { return .waitingForBackend }
     for _ in 0..<max(batch, 1) {
+      if fetchesRows, !hasNextRowInMemory() { return .waitingForBackend }
       guard let row = compaction.nextRow() else { break }
       backend.deleteRow(row.revision, isTombstone: row.isTombstone)
       counters.compactedRows += 1
     }
     return .working
+  }
+
+  private func hasNextRowInMemory() -> Bool {
+    let wait: DiskWait = compaction.wait
+    guard let next: CompactionWork.Row = compaction.upcomingRows(1).first,
+      !backend.isRowInMemory(next.revision, orFetchFor: wait)
+    else { return true }
+    for row in compaction.upcomingRows(Limits.DiskReads.aheadRows)
+    where wait.requestedBytes < Limits.DiskReads.aheadBytes {
+      _ = backend.isRowInMemory(row.revision, orFetchFor: wait)
+    }
+    return false
   }
 
   private func finishCompaction(_ revision: Int64) -> CompactionProgress {

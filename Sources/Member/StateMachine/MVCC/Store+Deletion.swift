@@ -24,6 +24,8 @@ struct WaitingRows {
   /// Extra work that the next slice does for the rows that came since the last one. Otherwise writes could outrun the deletion.
   var owedWork: Int = 0
 
+  let wait: DiskWait = DiskWait()
+
   var first: Row? { removedCount < rows.count ? rows[removedCount] : nil }
 
   /// Nil if the row lies before those that wait.
@@ -57,14 +59,18 @@ extension Store {
 
   /// Writes one slice of rows.
   package func continueDeletions() {
+    if isDeletionWaitingForDisk { return }
     writeRows(
-      budget: min(deletionSlice, Limits.Store.deletionSliceKeys) + exchange(&waitingRows.owedWork, with: 0))
+      budget: min(deletionSlice, Limits.Store.deletionSliceKeys) + exchange(&waitingRows.owedWork, with: 0),
+      waitingRows.wait)
   }
 
-  /// Writes all rows at once. For a member that stops, and for tools.
-  package func finishDeletions() { while isDeleting { writeRows(budget: Limits.Store.deletionSliceKeys) } }
+  package var isDeletionWaitingForDisk: Bool { waitingRows.wait.isPending }
 
-  private func writeRows(budget: Int) {
+  /// Writes all rows at once. For a member that stops, and for tools.
+  package func finishDeletions() { while isDeleting { writeRows(budget: Limits.Store.deletionSliceKeys, nil) } }
+
+  private func writeRows(budget: Int, _ wait: DiskWait?) {
     var left: Int = budget
     while left > 0 {
       let deletion: Revision? = index.deferred.first?.revision
@@ -73,12 +79,25 @@ extension Store {
         waitingRows.removeFirst()
         left -= row.cost
       } else if deletion != nil {
-        left -= index.continueDeletion(budget: left) { write($0) }
+        if isCold, let wait { left = keysInMemory(among: left, wait) }
+        if left > 0 { left -= index.continueDeletion(budget: left) { write($0) } }
       } else {
         break
       }
     }
     if index.deferred.isEmpty, waitingRows.first == nil { setDeleting(false) }
+  }
+
+  /// The number of next keys that can be deleted without waiting for the disk. Detaching a key from its lease reads its row.
+  private func keysInMemory(among count: Int, _ wait: DiskWait) -> Int {
+    let deletion: DeferredDeletion = index.deferred[0]
+    guard deletion.listed == nil else { return count }
+    var readable: Int = count
+    for (place, record) in index.records(from: deletion.next).prefix(count).enumerated()
+    where record.isLeased && place - readable < Limits.DiskReads.aheadRows && deletion.covers(record) {
+      if !isInMemory(record.modified, wait) { readable = min(readable, place) }
+    }
+    return readable
   }
 
   private func write(_ tombstone: KeyIndex.Tombstone) {

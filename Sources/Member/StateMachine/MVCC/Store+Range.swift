@@ -70,17 +70,20 @@ extension Store {
 
   /// Appends the encoded reply (an etcdserverpb.RangeResponse) to `output`. Each record is copied once, from where it
   /// is stored. `header` gets the revision. On an error nothing is written. If the rows would take more than
-  /// `byteLimit`, nothing is written either and the result is false: that is work for a `RangeComputation`.
+  /// `byteLimit`, nothing is written either and the result is false: that is work for a `RangeComputation`. The same holds if a row
+  /// is not in memory and there is a `wait`, which then fetches it.
   @discardableResult
   package func appendRangeResponse(
-    _ request: RangeRequest, header: ResponseHeader, byteLimit: Int = .max, to output: inout ByteWriter
+    _ request: RangeRequest, header: ResponseHeader, byteLimit: Int = .max, wait: DiskWait? = nil,
+    to output: inout ByteWriter
   ) throws(RPCStatus) -> Bool {
     let plan = try plan(request)
     let start = output.count
     appendHeader(header, revision: plan.revision, to: &output)
     for hit in plan.hits {
-      append(hit, keysOnly: request.keysOnly, to: &output)
-      if output.count - start > byteLimit {
+      let mustWait: Bool = mustWait(for: hit, keysOnly: request.keysOnly, wait)
+      if !mustWait { append(hit, keysOnly: request.keysOnly, to: &output) }
+      if mustWait || output.count - start > byteLimit {
         output.truncate(to: start)
         return false
       }
@@ -116,13 +119,14 @@ extension Store {
   }
 
   /// Appends whole rows while the output stays within `end` bytes, and returns their number. It retains the backend only once:
-  /// each change of a reference count would wait for the copy before it.
+  /// each change of a reference count would wait for the copy before it. It stops as soon as the store is cold.
   func append(_ hits: ArraySlice<RangePlan.Hit>, within end: Int, tag: UInt8, to output: inout ByteWriter)
     -> Int
   {
     if isDeleting { return 0 }
-    let backend: any Backend = backend
+    let (backend, reads): (any Backend, StoreReads?) = (backend, reads)
     for (count, hit) in hits.enumerated() {
+      if reads?.isCold == true { return count }
       var fits: Bool = false
       _ = backend.row(at: place(of: hit.modified)) { record, _ in
         fits = 1 + WireSize.delimited(record.count) <= end - output.count

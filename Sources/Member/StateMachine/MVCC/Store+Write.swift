@@ -94,7 +94,7 @@ extension Store {
   }
 
   /// See `Backend.damagedReads`.
-  package var damagedReads: Int { damage?.reads ?? 0 }
+  package var damagedReads: Int { reads?.damagedReads ?? 0 }
 
   /// Throws if a read has met a damaged row since `damagedReads` had this value.
   package func requireIntactReads(since count: Int) throws(RPCStatus) {

@@ -9,7 +9,7 @@ import EtcdStorage
 /// etcdserver/apply.go.
 package final class Store {
   package private(set) var backend: any Backend
-  private(set) var damage: DamageCounter?
+  private(set) var reads: StoreReads?
   let leases: any KnownLeases
   var index = KeyIndex()
   var leasedKeys: LeaseTable<LeasedKeys> = LeaseTable()
@@ -47,7 +47,7 @@ package final class Store {
   /// Reads the content of the backend.
   package init(backend: any Backend, leases: any KnownLeases) {
     self.backend = backend
-    damage = backend.damageCounter
+    reads = backend.reads
     self.leases = leases
     restore()
   }
@@ -55,7 +55,7 @@ package final class Store {
   /// Replaces the whole content with that of another store, after a leader's snapshot was installed. The other store
   /// gets our keys.
   package func install(_ other: Store) {
-    (backend, damage) = (other.backend, other.damage)
+    (backend, reads) = (other.backend, other.reads)
     generation += 1
     swap(&index, &other.index)
     swap(&leasedKeys, &other.leasedKeys)
@@ -110,8 +110,7 @@ extension Store {
 
   private func restoreRows() {
     var leased: [KeyRecord: LeaseID] = [:]
-    backend.scanRows(from: Revision(main: isCopy ? 0 : 1), through: Revision(main: .max, sub: .max)) {
-      place, isTombstone, record in
+    backend.scanRowHeads(from: Revision(main: isCopy ? 0 : 1)) { place, isTombstone, record in
       let row = StoredRecord(record).summary
       let revision = place.main > 0 ? place : Revision(main: row.modified, sub: place.sub)
       let indexed: KeyRecord = index.restore(

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdStorage
 import EtcdWire
 
 /// A read-only transaction, computed in slices. Its comparisons run at once, its ranges are `RangeComputation`s at
@@ -68,10 +69,10 @@ package final class TxnComputation: SlicedReply {
 
   package var heldRows: Int { ranges.reduce(0) { $0 + $1.heldRows } }
 
-  package func measure(rows: Int) throws(RPCStatus) -> Int? {
+  package func measure(rows: Int, wait: DiskWait? = nil) throws(RPCStatus) -> Int? {
     // A small range costs as much as a few rows.
     for _ in 0..<max(1, rows / 8) where lengths.count < ranges.count {
-      guard let length = try ranges[lengths.count].measure(rows: rows) else { return nil }
+      guard let length = try ranges[lengths.count].measure(rows: rows, wait: wait) else { return nil }
       lengths.append(length)
     }
     if lengths.count < ranges.count { return nil }
@@ -80,14 +81,15 @@ package final class TxnComputation: SlicedReply {
   }
 
   package func write(
-    rows: Int, bytes: Int, splitsRows: Bool, to output: inout ByteWriter
+    rows: Int, bytes: Int, splitsRows: Bool, wait: DiskWait? = nil, to output: inout ByteWriter
   ) throws(RPCStatus) -> Bool {
     let end = output.count + bytes
     while written < ranges.count {
       if !didWriteFrame { output.append(frames[written]) }
       didWriteFrame = true
       let space = max(1, end - output.count)
-      guard try ranges[written].write(rows: rows, bytes: space, splitsRows: splitsRows, to: &output) else {
+      guard try ranges[written].write(rows: rows, bytes: space, splitsRows: splitsRows, wait: wait, to: &output)
+      else {
         return false
       }
       written += 1

@@ -82,7 +82,7 @@ extension Store {
   // MARK: Rows
 
   /// Rows that the ranges of a transaction read, and previous rows that it returns, in the larger branch. Counting ends above `limit`.
-  private func replyRows(_ request: TxnRequest, limit: Int) -> Int {
+  func replyRows(_ request: TxnRequest, limit: Int) -> Int {
     max(replyRows(request.success, limit: limit), replyRows(request.failure, limit: limit))
   }
 

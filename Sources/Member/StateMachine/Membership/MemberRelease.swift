@@ -59,7 +59,9 @@ package struct ProtocolLevel: Hashable, Comparable, Sendable {
   package static let second: ProtocolLevel = ProtocolLevel(number: 2)
   /// States its history on every link, and verifies its copy while it sends it.
   package static let third: ProtocolLevel = ProtocolLevel(number: 3)
-  package static let current: ProtocolLevel = .third
+  /// Receives a store as a store stream, and takes turns with other members at automatic defragmentation.
+  package static let fourth: ProtocolLevel = ProtocolLevel(number: 4)
+  package static let current: ProtocolLevel = .fourth
 
   package static func < (a: ProtocolLevel, b: ProtocolLevel) -> Bool { a.number < b.number }
 }

@@ -50,8 +50,23 @@ package protocol Backend: AnyObject {
     -> Bool
   /// Visits rows with `from <= revision <= through` in ascending order until `visit` returns false.
   func scanRows(from: Revision, through: Revision, _ visit: RowVisitor)
-  /// Nil if the backend never meets damage. It is an object, so that every request can read it without a call.
-  var damageCounter: DamageCounter? { get }
+  /// Visits all rows from `from` on, as `scanRows` does, but their records may lack the value. For building the key index after a start.
+  func scanRowHeads(from: Revision, _ visit: RowVisitor)
+  /// Nil if the backend neither meets damage nor reads from a disk.
+  var reads: StoreReads? { get }
+  /// False if reading the row would wait for the disk. Its next missing pages are then fetched for `wait`. Needed only while
+  /// `StoreReads.isCold`. A row that does not exist counts as in memory.
+  func isRowInMemory(_ revision: Revision, orFetchFor wait: DiskWait) -> Bool
+  /// As `scanRows`, but stops at a row that is not in memory, and returns its revision. That row and some later ones are then fetched for
+  /// `wait`. Nil if the scan has ended for any other reason.
+  func scanRows(from: Revision, through: Revision, orFetchFor wait: DiskWait, _ visit: RowVisitor) -> Revision?
+  /// Ends the waits whose reads are done, and begins further reads. Call it whenever `onCommitted` of `StoreEngine.open` has woken the loop.
+  func reapReads()
+  /// Call it about once a second, and before the first request: decides whether the store is cold. An owner that never calls it gets a
+  /// store whose reads simply wait for the disk.
+  func reviewMemory()
+  /// Ends all waits, so that their tasks notice that the backend was replaced.
+  func endDiskWaits()
   /// Deletes a row (compaction). Unknown rows are ignored.
   func deleteRow(_ revision: Revision, isTombstone: Bool)
 
@@ -107,7 +122,9 @@ package protocol FrozenView: AnyObject, Sendable {
   /// The checksums of what was written up to this view. Nil if the view is in memory.
   var checksums: StoreChecksums? { get }
   /// Checks the store's newest commit, as `StoreEngine.verify` does. Reads all of it.
-  func verify() -> StoreVerdict
+  ///
+  /// - Parameter isPaced: leave most of the disk's bandwidth to others.
+  func verify(isPaced: Bool) -> StoreVerdict
   /// Tells the store's owner of damage that a reader has found: see `DurableStore.takeDamage`.
   func note(damage rule: String)
 }
@@ -120,24 +137,37 @@ package enum StoreVerdict: Equatable, Sendable {
   case unknown
 }
 
-/// See `Backend.damagedReads`.
-package final class DamageCounter {
-  package internal(set) var reads: Int = 0
-}
-
 extension Backend {
-  package var damageCounter: DamageCounter? { nil }
   package var committingChanges: Int { 0 }
+
+  // Without a file, all rows are in memory.
+  package var reads: StoreReads? { nil }
+  package func isRowInMemory(_ revision: Revision, orFetchFor wait: DiskWait) -> Bool { true }
+  package func reapReads() {}
+  package func reviewMemory() {}
+  package func endDiskWaits() {}
+
+  package func scanRows(from: Revision, through: Revision, orFetchFor wait: DiskWait, _ visit: RowVisitor)
+    -> Revision?
+  {
+    scanRows(from: from, through: through, visit)
+    return nil
+  }
+
+  package func scanRowHeads(from: Revision, _ visit: RowVisitor) {
+    scanRows(from: from, through: Revision(main: .max, sub: .max), visit)
+  }
 
   /// Number of times that a read has met a damaged row, and got a record without a value in its place. A caller that sees it grow must
   /// discard what it has read. Always 0 without `DurableStore.isolatesDamage`.
-  package var damagedReads: Int { damageCounter?.reads ?? 0 }
+  package var damagedReads: Int { reads?.damagedReads ?? 0 }
 }
 
 extension FrozenView {
   // Without a file there is nothing to verify.
   package var checksums: StoreChecksums? { nil }
-  package func verify() -> StoreVerdict { .intact }
+  package func verify(isPaced: Bool) -> StoreVerdict { .intact }
+  package func verify() -> StoreVerdict { verify(isPaced: false) }
   package func note(damage rule: String) {}
 
   /// Visits every pair of the bucket in key order until `visit` returns false.

@@ -24,6 +24,8 @@ package protocol DurableStore: Backend {
   /// What happens when a read meets a damaged row. False: it calls `damaged`, and the process ends or restarts. True: see `damagedReads`.
   /// A store that is opened with damaged values begins with true, any other with false.
   var isolatesDamage: Bool { get set }
+  /// True if the store was opened from its row index, so that its values have not been verified yet.
+  var hasSkippedValues: Bool { get }
   /// Damage that was found since the last call, on any thread: at the start, by a read, or by a copy. Nil if there was none.
   func takeDamage() -> String?
 
@@ -40,5 +42,6 @@ extension DurableStore {
     get { false }
     set {}
   }
+  package var hasSkippedValues: Bool { false }
   package func takeDamage() -> String? { nil }
 }

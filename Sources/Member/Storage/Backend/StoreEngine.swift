@@ -3,21 +3,26 @@ import EtcdWire
 
 /// One way to keep a store on disk. Another store is another conformer, named in `defaultStoreEngine`.
 ///
-/// Members exchange stores as bbolt images, so the format of an engine concerns only the member that uses it.
+/// Members exchange stores as store streams or bbolt images, so the format of an engine concerns only the member that uses it.
 package protocol StoreEngine: Sendable {
   /// Opens the store at `path`, whose directory must exist. A missing store is created, with all ten buckets. A bbolt
   /// file of a Go member is converted. Refused while another process has it open.
   ///
   /// The whole store is verified first, and a damaged one is refused. There is one exception: if only values of rows are damaged, the
-  /// store opens, refuses those rows, and reports that by `takeDamage`.
+  /// store opens, refuses those rows, and reports that by `takeDamage`. The rows of a large store with a usable row index are not
+  /// verified here, but when they are read or scrubbed.
   ///
-  /// `onCommitted` may run on any thread, after each commit and at the end of a defragmentation. It should only wake
+  /// `onCommitted` may run on any thread, after each commit, defragmentation and background read. It should only wake
   /// the loop, which then calls `reapCommit`.
   func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
     throws(BackendError) -> any DurableStore
   /// Converts a bbolt image whose pairs are known to be readable to a durable store beside `path`. One at a time for
-  /// each path. It takes about a second for a million rows, so the loop leaves it to another thread.
+  /// each path. It takes about a second for a million rows, so the loop leaves it to another thread. The file of an
+  /// `IncomingStore` needs no conversion, and is moved when it is installed.
   func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore
+  /// Begins to write a store stream to `path`. The caller renames the complete file to `finalPath`.
+  func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
+    throws(BackendError) -> any IncomingStore
 
   // For stores that nobody has open.
 
@@ -25,6 +30,10 @@ package protocol StoreEngine: Sendable {
   func hasStore(at path: String) throws(BackendError) -> Bool
   /// Throws `damaged` if a store of this engine has damage that its structure or its checksums show. Reads all of it.
   func verify(path: String) throws(BackendError)
+  /// Throws for all damage that `open` would find, also if it would open the store with it.
+  func verifyForStart(path: String) throws(BackendError)
+  /// Makes the next `open` verify the whole store, whatever its size.
+  func requireFullScan(path: String)
   /// The last entry that this program has applied to the store. The log had that entry on disk before. Index 0 if unknown, as in a
   /// store that another member has written.
   func lastApplied(path: String) -> WALSnapshot
@@ -49,6 +58,11 @@ package protocol StagedStore: AnyObject, Sendable {
 extension StoreEngine {
   /// Without a structure on disk there is nothing to verify.
   package func verify(path: String) throws(BackendError) {}
+  package func verifyForStart(path: String) throws(BackendError) { try verify(path: path) }
+  package func requireFullScan(path: String) {}
+  package func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
+    throws(BackendError) -> any IncomingStore
+  { throw .foreign(path: path) }
   package func lastApplied(path: String) -> WALSnapshot { WALSnapshot() }
   package func salvage(path: String) throws(BackendError) -> Salvage { throw .foreign(path: path) }
 

@@ -21,7 +21,7 @@ extension StoreImage {
 }
 
 /// The rules for the pairs of one bucket, which come in order.
-private struct BucketContent {
+struct BucketContent {
   private let bucket: Bucket
   private var last = Revision(main: 0)
 

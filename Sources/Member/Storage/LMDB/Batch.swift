@@ -13,10 +13,11 @@ final class Batch: @unchecked Sendable {
 
   struct Row {
     let revision: Revision
-    let isTombstone: Bool
+    let checksum: RowChecksum
     let record: UnsafeRawBufferPointer
+    var isTombstone: Bool { checksum.isTombstone }
   }
-  struct DeletedRow {
+  struct DeletedRow: Sendable {
     let revision: Revision
     let isTombstone: Bool
   }
@@ -45,10 +46,11 @@ final class Batch: @unchecked Sendable {
 
   var isEmpty: Bool { operations == 0 }
 
-  func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
+  func appendRow(_ revision: Revision, _ checksum: RowChecksum, record: Bytes) {
+    checksums.add(checksum, at: revision)
     if rowCount == rowMemory.count { resizeRows(max(64, rowCount * 2)) }
     rowMemory.initializeElement(
-      at: rowCount, to: Row(revision: revision, isTombstone: isTombstone, record: arena.copy(record)))
+      at: rowCount, to: Row(revision: revision, checksum: checksum, record: arena.copy(record)))
     rowCount += 1
     operations += 1
     estimatedBytes += record.count + Self.rowOverhead

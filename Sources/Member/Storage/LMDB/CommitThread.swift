@@ -14,15 +14,17 @@ final class CommitThread: Sendable {
     case defragment(unsafeNoSync: Bool)
     /// From the helper thread that copied the store.
     case copied
+    /// From the helper thread that rebuilt the row index.
+    case indexed
   }
   enum Report: Sendable {
-    case committed(seconds: Double, sizes: StoreSizes)
-    case defragmented(LMDBEnvironment, sizes: StoreSizes)
+    case committed(seconds: Double, sizes: StoreSizes, RowTree)
+    case defragmented(LMDBEnvironment, sizes: StoreSizes, RowTree)
     case defragmentFailed(BackendError)
     /// A commit waits for disk space and is repeated until it succeeds.
     case outOfSpace(BackendError)
     /// The file had to be opened anew. Commits go on when nobody reads through the former environment any more.
-    case reopened(LMDBEnvironment)
+    case reopened(LMDBEnvironment, RowTree)
     case failed(BackendError)
   }
 
@@ -31,14 +33,14 @@ final class CommitThread: Sendable {
   private let thread: Thread
   private let stopFlag = AtomicFlag()
 
-  init(_ environment: LMDBEnvironment, onReport: @escaping @Sendable () -> Void) {
+  init(_ environment: LMDBEnvironment, index: RowIndexWriter? = nil, onReport: @escaping @Sendable () -> Void) {
     let orders = Mailbox<Order>()
     let reports = self.reports
     self.orders = orders
     let stopFlag = self.stopFlag
     // The thread must not capture the environment: a replaced one has to close, and give its file's space back.
     let worker: TransferBox<CommitWorker> = TransferBox(
-      CommitWorker(environment, orders: orders, stopFlag: stopFlag) {
+      CommitWorker(environment, index: index, orders: orders, stopFlag: stopFlag) {
         reports.post($0)
         onReport()
       })
@@ -61,6 +63,7 @@ private final class CommitWorker {
   private let orders: Mailbox<CommitThread.Order>
   private let stopFlag: AtomicFlag
   private let report: (CommitThread.Report) -> Void
+  private let index: RowIndexKeeper
   private var copy: Copy?
   /// An environment that has failed, while it still has readers.
   private weak var failed: LMDBEnvironment?
@@ -69,16 +72,17 @@ private final class CommitWorker {
   private struct Copy {
     var thread: Thread
     var stopFlag: AtomicFlag
-    var result: Mailbox<Result<LMDBEnvironment, BackendError>>
-    /// Committed since the copy began.
-    var batches: [Batch] = []
+    var store: StoreCopy
+    var result: Mailbox<Result<Void, BackendError>>
   }
 
   init(
-    _ environment: LMDBEnvironment, orders: Mailbox<CommitThread.Order>, stopFlag: AtomicFlag,
+    _ environment: LMDBEnvironment, index: RowIndexWriter?, orders: Mailbox<CommitThread.Order>,
+    stopFlag: AtomicFlag,
     report: @escaping (CommitThread.Report) -> Void
   ) {
     self.environment = environment
+    self.index = RowIndexKeeper(index) { orders.post(.indexed) }
     self.orders = orders
     self.stopFlag = stopFlag
     self.report = report
@@ -89,6 +93,7 @@ private final class CommitWorker {
       for order in next { execute(order) }
     }
     discardCopy()
+    index.cancelRebuild()
   }
 
   private func execute(_ order: CommitThread.Order) {
@@ -96,8 +101,9 @@ private final class CommitWorker {
       switch order {
       case .commit(let batch): try commitWhenThereIsSpace(batch)
       case .free(let batch): batch.reset()
-      case .defragment(let unsafeNoSync): try beginCopy(unsafeNoSync: unsafeNoSync)
+      case .defragment(let unsafeNoSync): beginCopy(unsafeNoSync: unsafeNoSync)
       case .copied: finishCopy()
+      case .indexed: index.finishRebuild(of: environment)
       }
     } catch {
       report(.failed(error))
@@ -110,6 +116,7 @@ private final class CommitWorker {
     let before: Int = environment.lastTransaction
     var retry: FullDiskRetry = FullDiskRetry()
     var isRepeated: Bool = false
+    index.willCommit(batch, skipsSync: environment.skipsSync)
     while !(isRepeated && stopFlag.isRaised) {
       do throws(BackendError) {
         if isRepeated, try !reopenIfNeeded() { return }
@@ -118,6 +125,7 @@ private final class CommitWorker {
         if error.isOutOfSpace { report(.outOfSpace(error)) }
         // Writes need the space more than a copy does.
         if discardCopy() { report(.defragmentFailed(error)) }
+        index.cancelRebuild()
         try retry.pause(after: error)
         isRepeated = true
       }
@@ -129,7 +137,7 @@ private final class CommitWorker {
     if environment.hasFailed {
       failed = environment
       environment = try environment.successor()
-      report(.reopened(environment))
+      report(.reopened(environment, try environment.rowTree()))
     }
     while failed != nil, !stopFlag.isRaised { FullDiskRetry.pause() }
     return failed == nil
@@ -148,24 +156,25 @@ private final class CommitWorker {
       try environment.sync()
     }
     let seconds = Double(cshim_monotonic_now() - start) / 1e9
-    copy?.batches.append(batch)
-    report(.committed(seconds: seconds, sizes: try environment.sizes()))
+    let sizes: StoreSizes = try environment.sizes()
+    copy?.store.noteDeletions(of: batch)
+    report(.committed(seconds: seconds, sizes: sizes, try environment.rowTree()))
+    index.didCommit(to: environment, sizes)
   }
 
-  /// Another thread copies a state frozen here, between two commits. Commits continue meanwhile.
-  private func beginCopy(unsafeNoSync: Bool) throws(BackendError) {
-    let view = try LMDBView(environment)
-    let path = environment.storePath
-    let orders = self.orders
+  /// Another thread copies the store. Commits continue meanwhile.
+  private func beginCopy(unsafeNoSync: Bool) {
+    let store: StoreCopy
+    do throws(BackendError) { store = try StoreCopy(of: environment, unsafeNoSync: unsafeNoSync) } catch {
+      return report(.defragmentFailed(error))
+    }
     let stopFlag: AtomicFlag = AtomicFlag()
-    let result: Mailbox<Result<LMDBEnvironment, BackendError>> = Mailbox()
-    let thread: Thread = Thread(name: "defragment") {
-      do throws(BackendError) {
-        result.post(.success(try LMDBFile.copy(view, path: path, unsafeNoSync: unsafeNoSync, unless: stopFlag)))
-      } catch { result.post(.failure(error)) }
+    let result: Mailbox<Result<Void, BackendError>> = Mailbox()
+    let thread: Thread = Thread(name: "defragment") { [orders] in
+      result.post(Result { () throws(BackendError) in try store.catchUp(unless: stopFlag) })
       orders.post(.copied)
     }
-    copy = Copy(thread: thread, stopFlag: stopFlag, result: result)
+    copy = Copy(thread: thread, stopFlag: stopFlag, store: store, result: result)
   }
 
   /// False if there was none.
@@ -174,22 +183,24 @@ private final class CommitWorker {
     guard let copy = copy.take() else { return false }
     copy.stopFlag.raise()
     copy.thread.join()
-    for case .success(let made) in copy.result.takeAll() { LMDBFile.discard(made) }
+    LMDBFile.discard(copy.store.target)
     return true
   }
 
-  /// Applies later commits to the copy and replaces the store with it. A failed copy changes nothing.
+  /// Completes the copy and replaces the store with it. A failed copy changes nothing.
   private func finishCopy() {
     guard let result = copy?.result.takeAll().first, let finished = copy.take() else { return }
     finished.thread.join()
+    let target: LMDBEnvironment = finished.store.target
     do throws(BackendError) {
-      let copy = try result.get()
-      for batch in finished.batches { try LMDBWriter.commit(batch, to: copy) }
-      try LMDBFile.replace(with: copy)
-      environment = copy
-      report(.defragmented(copy, sizes: try copy.sizes()))
+      try result.get()
+      try finished.store.finish()
+      let (sizes, tree): (StoreSizes, RowTree) = (try target.sizes(), try target.rowTree())
+      try LMDBFile.replace(with: target)
+      environment = target
+      report(.defragmented(target, sizes: sizes, tree))
     } catch {
-      if case .success(let copy) = result, copy !== environment { LMDBFile.discard(copy) }
+      LMDBFile.discard(target)
       report(.defragmentFailed(error))
     }
   }

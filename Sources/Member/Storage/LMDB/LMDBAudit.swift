@@ -7,6 +7,8 @@ struct LMDBAudit {
   private typealias Slice = UnsafeRawBufferPointer
   private typealias Visit = (_ key: Slice, _ value: Slice) throws(BoltError) -> Void
 
+  typealias RowVisit = (Revision, RowChecksum, _ record: UnsafeRawBufferPointer) -> Void
+
   /// One tree, and what its walk has found so far.
   private struct Tree {
     let table: LMDBTable
@@ -36,6 +38,8 @@ struct LMDBAudit {
     var found: StoreChecksums = StoreChecksums()
     /// Nil if an earlier release wrote the commit.
     var stored: StoreChecksums?
+    /// Nil in a new file.
+    var rows: LMDBTable?
   }
 
   /// - Parameter head: at least the two meta pages.
@@ -49,8 +53,10 @@ struct LMDBAudit {
 
   /// Throws if the structure is damaged, or the content does not match the commit's checksums.
   @discardableResult
-  static func check(_ pages: LMDBPages, _ meta: LMDBMeta) throws(BoltError) -> Content {
-    let content: Content = try read(pages, meta, into: nil)
+  static func check(_ pages: LMDBPages, _ meta: LMDBMeta, _ visitRow: RowVisit = { _, _, _ in })
+    throws(BoltError) -> Content
+  {
+    let content: Content = try read(pages, meta, visitRow)
     if let difference: String = content.stored.flatMap(content.found.difference) {
       throw BoltError(content: difference)
     }
@@ -58,14 +64,26 @@ struct LMDBAudit {
   }
 
   /// Throws if the structure is damaged.
-  ///
-  /// - Parameter rows: gets the checksum of each row.
-  static func read(_ pages: LMDBPages, _ meta: LMDBMeta, into rows: RowTable?) throws(BoltError) -> Content {
+  static func read(_ pages: LMDBPages, _ meta: LMDBMeta, _ visitRow: RowVisit) throws(BoltError) -> Content {
+    try read(pages, meta, readsRows: true, visitRow)
+  }
+
+  /// The same without the table of rows, which has nearly all pages of a large store.
+  static func readWithoutRows(_ pages: LMDBPages, _ meta: LMDBMeta) throws(BoltError) -> Content {
+    try read(pages, meta, readsRows: false) { _, _, _ in }
+  }
+
+  private static func read(_ pages: LMDBPages, _ meta: LMDBMeta, readsRows: Bool, _ visitRow: RowVisit)
+    throws(BoltError) -> Content
+  {
     // Free pages at the end may never have been written. The list of free pages needs eight bytes for each.
     guard meta.lastPage >= 1, meta.lastPage < UInt64(pages.bytes.count / 8) else { throw beyondTheEnd }
     var audit: LMDBAudit = LMDBAudit(
       pages: pages, meta: meta, claimed: [UInt64](repeating: 0, count: Int(meta.lastPage / 64) + 1))
-    let content: Content = try audit.checkTables(rows)
+    var content: Content = try audit.checkSmallTables()
+    if readsRows, let rows: LMDBTable = content.rows {
+      try audit.checkRows(Tree(table: rows), visitRow, &content)
+    }
     try audit.checkFreePages()
     guard meta.lastPage < pages.count || audit.isClaimed(meta.lastPage) else { throw beyondTheEnd }
     return content
@@ -73,7 +91,7 @@ struct LMDBAudit {
 
   private static var beyondTheEnd: BoltError { BoltError(page: 0, "the last page is outside the file") }
 
-  private mutating func checkTables(_ rows: RowTable?) throws(BoltError) -> Content {
+  private mutating func checkSmallTables() throws(BoltError) -> Content {
     var tables: [Bytes: LMDBTable] = [:]
     try walk(Tree(table: meta.tables, pairFlags: LMDBPages.tableFlag)) {
       [meta] (name, value) throws(BoltError) in
@@ -93,7 +111,7 @@ struct LMDBAudit {
     }
     try walk(tree(LongKey.table)) { content.found.add(StoreChecksums.term($0, $1), to: LongKey.bucket(of: $0)) }
     try format.checkSeal(content.found)
-    try checkRows(tree(Bucket.key.name), rows, &content)
+    content.rows = try tree(Bucket.key.name).table
     return content
   }
 
@@ -104,7 +122,9 @@ struct LMDBAudit {
     return format
   }
 
-  private mutating func checkRows(_ tree: Tree, _ rows: RowTable?, _ content: inout Content) throws(BoltError) {
+  private mutating func checkRows(_ tree: Tree, _ visitRow: RowVisit, _ content: inout Content)
+    throws(BoltError)
+  {
     let hasChecksums: Bool = content.stored != nil
     try walk(tree) { (key, record) throws(BoltError) in
       // Without checksums, a row's own revision is all that shows a misplaced one. A mirror's copied rows have no revision.
@@ -113,7 +133,7 @@ struct LMDBAudit {
       else { throw BoltError(page: tree.table.root, "a row of another revision") }
       let checksum: RowChecksum = RowChecksum(record, isTombstone: isTombstone)
       content.found.add(checksum, at: revision)
-      rows?.append(checksum, at: revision)
+      visitRow(revision, checksum, record)
     }
   }
 

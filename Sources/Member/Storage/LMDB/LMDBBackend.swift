@@ -10,8 +10,10 @@ import Synchronization
 final class LMDBBackend: DurableStore {
   private let committer: CommitThread
   private let unsafeNoSync: Bool
+  /// How the store was opened. Its row index is read once, by `scanRowHeads`.
+  private var opening: (index: RowIndex?, hasSkippedValues: Bool)
 
-  /// The turn's read transaction, which keeps the file open. It is reset between turns. A new one is created when the
+  /// The turn's read transaction for the small buckets, which keeps the file open. It is reset between turns. A new one is created when the
   /// file was replaced. Nil when the backend is closed.
   private var openReader: LMDBReader?
   private var reader: LMDBReader {
@@ -22,8 +24,6 @@ final class LMDBBackend: DurableStore {
   private var running = Batch()
   /// Sealed, and passed to the commit thread. It is read until the loop has received the report.
   private var committing: Batch?
-  /// A defragmentation may keep the batch until its end. Then it must not be emptied here.
-  private var isCommittingKept = false
   private var isClosing = false
   var holdsCommits: Bool = false
   private(set) var shortage: BackendError?
@@ -52,7 +52,9 @@ final class LMDBBackend: DurableStore {
       if let inventory, isCurrent { inventory } else { try LMDBInventory.take(environment) }
     environment.baseline.withLock { $0 = inventory.checksums }
     if inventory.suspects != nil { environment.note(damage: StoreChecksums.mismatch(in: [.key])) }
-    verified = VerifiedRows(inventory)
+    verified = VerifiedRows(inventory, environment, try environment.rowTree(), wake: onCommitted)
+    let writer: RowIndexWriter? = inventory.index.map { RowIndexWriter(continuing: $0.path, $0.extent) }
+    opening = (inventory.index.flatMap { RowIndex(path: $0.path) }, inventory.hasSkippedValues)
     let reader = try LMDBReader(environment)
     openReader = reader
     lastRevision = reader.lastRevision ?? Revision(main: -1)
@@ -61,15 +63,19 @@ final class LMDBBackend: DurableStore {
     index = stored?.withUnsafeBytes(MetaKey.decode) ?? 0
     sealedIndex = index
     reader.rest()
-    committer = CommitThread(environment, onReport: onCommitted)
+    committer = CommitThread(environment, index: writer, onReport: onCommitted)
   }
 
-  deinit { if openReader != nil { committer.stop() } }
+  deinit {
+    if openReader != nil { committer.stop() }
+    verified.close()
+  }
 
   func close() {
     isClosing = true
     commitAndWait()
     committer.stop()
+    verified.close()
     openReader = nil
   }
 
@@ -78,8 +84,7 @@ final class LMDBBackend: DurableStore {
   func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
     if revision <= lastRevision { damaged("row \(revision) appended after \(lastRevision)") }
     lastRevision = revision
-    running.appendRow(revision, isTombstone: isTombstone, record: record)
-    verified.append(record, at: revision, isTombstone: isTombstone, to: &running.checksums)
+    verified.append(record, at: revision, isTombstone: isTombstone, to: running)
   }
 
   func deleteRow(_ revision: Revision, isTombstone: Bool) {
@@ -126,26 +131,37 @@ final class LMDBBackend: DurableStore {
         return true
       }
     }
-    let stored = Unmanaged.passUnretained(reader)._withUnsafeGuaranteedRef { reader in
-      Unmanaged.passUnretained(verified)._withUnsafeGuaranteedRef { $0.row(at: revision, reader) }
-    }
+    let stored = Unmanaged.passUnretained(verified)._withUnsafeGuaranteedRef { $0.row(at: revision) }
     guard let row = stored else { return false }
     body(row.record, row.isTombstone)
     return true
   }
 
-  func scanRows(from: Revision, through: Revision, _ visit: RowVisitor) {
+  /// The rows above it are read from the batches. Those of a commit that has ended but was not reported yet are in the file too.
+  private var lastRevisionInFile: Revision {
+    guard let first: Revision = committing?.rows.first?.revision ?? running.rows.first?.revision else {
+      return lastRevision
+    }
+    return Revision(main: first.main, sub: first.sub - 1)
+  }
+
+  func scanRows(from: Revision, through: Revision, _ visit: RowVisitor) { _ = scan(from, through, nil, visit) }
+
+  func scanRows(from: Revision, through: Revision, orFetchFor wait: DiskWait, _ visit: RowVisitor) -> Revision?
+  {
+    scan(from, through, wait, visit)
+  }
+
+  private func scan(_ from: Revision, _ through: Revision, _ wait: DiskWait?, _ visit: RowVisitor) -> Revision?
+  {
     let running = self.running
     let committing = self.committing
-    // Rows of a commit that has ended but was not reported yet are in the file too. They are read from the batch.
-    let firstAbove = committing?.rows.first?.revision ?? running.rows.first?.revision
-    var goesOn = true
-    if firstAbove.map({ from < $0 }) ?? true {
-      goesOn = verified.scan(
-        from: from, reader,
-        while: { revision in revision <= through && firstAbove.map { revision < $0 } ?? true },
-        isDeleted: { running.hides($0) || committing?.hides($0) == true }, visit)
+    switch verified.scan(from: from, through: min(through, lastRevisionInFile), wait, visit) {
+    case .complete: break
+    case .stopped: return nil
+    case .waiting(let revision): return revision
     }
+    var goesOn = true
     for batch in [committing, running] {
       guard goesOn, let batch else { continue }
       var place = batch.index(of: from)
@@ -156,7 +172,37 @@ final class LMDBBackend: DurableStore {
         goesOn = visit(row.revision, row.isTombstone, row.record)
       }
     }
+    return nil
   }
+
+  func scanRowHeads(from: Revision, _ visit: RowVisitor) {
+    guard let index: RowIndex = opening.index.take(), commits == 0, !isCommitting, running.rows.isEmpty else {
+      return scanRows(from: from, through: Revision(main: .max, sub: .max), visit)
+    }
+    var (count, isStopped): (Int, Bool) = (0, false)
+    index.forEachBlock { content, _ in
+      RowIndex.read(content, deleted: { _ in }) { revision, checksum, head in
+        guard verified.table.checksum(at: revision) != nil else { return true }
+        count += 1
+        isStopped = revision >= from && !visit(revision, checksum.isTombstone, head)
+        return !isStopped
+      }
+    }
+    guard !isStopped, count != verified.table.count else { return }
+    reader.environment.note(damage: "its row index has changed while it was read")
+    broken(
+      "the row index of \(reader.environment.storePath) has changed while it was read. The next start does not use it"
+    )
+  }
+
+  func isRowInMemory(_ revision: Revision, orFetchFor wait: DiskWait) -> Bool {
+    revision > lastRevisionInFile || verified.isInMemory(revision, wait)
+  }
+
+  var reads: StoreReads? { verified.state }
+  func reapReads() { verified.reapReads() }
+  func reviewMemory() { verified.review(through: lastRevisionInFile) }
+  func endDiskWaits() { verified.endWaits() }
 
   func get(_ bucket: Bucket, _ key: Bytes) -> Bytes? {
     if bucket == .meta, key == MetaKey.consistentIndex.bytes {
@@ -188,14 +234,17 @@ final class LMDBBackend: DurableStore {
     return stored.sorted { compareBytes($0.key, $1.key) < 0 }
   }
 
-  var damageCounter: DamageCounter? { verified.damage }
+  var hasSkippedValues: Bool { opening.hasSkippedValues }
   var isolatesDamage: Bool {
     get { verified.isolatesDamage }
     set { verified.isolatesDamage = newValue }
   }
   func takeDamage() -> String? { reader.environment.takeDamage() }
 
-  func endTurn() { reader.rest() }
+  func endTurn() {
+    reader.rest()
+    verified.endTurn()
+  }
 
   var openReaders: Int { LMDBReader.count.load(ordering: .relaxed) }
 
@@ -224,7 +273,6 @@ final class LMDBBackend: DurableStore {
     }
     let sealed = running
     committing = sealed
-    isCommittingKept = isDefragmenting
     running = spare ?? Batch()
     spare = nil
     committer.post(.commit(sealed))
@@ -250,16 +298,17 @@ final class LMDBBackend: DurableStore {
 
   private func handle(_ report: CommitThread.Report) {
     switch report {
-    case .committed(let seconds, let sizes):
+    case .committed(let seconds, let sizes, let tree):
       // The turn's transaction may be older than the commit, and the batch is freed now.
       reader.rest()
+      verified.use(tree, of: reader.environment)
       shortage = nil
       lastCommitSeconds = seconds
       commits += 1
       self.sizes = sizes
       recycle()
-    case .defragmented(let copy, let sizes):
-      replaceEnvironment(with: copy)
+    case .defragmented(let copy, let sizes, let tree):
+      replaceEnvironment(with: copy, tree)
       self.sizes = sizes
       isDefragmenting = false
       defragmentResult = .success(())
@@ -267,7 +316,7 @@ final class LMDBBackend: DurableStore {
       isDefragmenting = false
       defragmentResult = .failure(error)
     case .outOfSpace(let error): shortage = error
-    case .reopened(let environment): replaceEnvironment(with: environment)
+    case .reopened(let environment, let tree): replaceEnvironment(with: environment, tree)
     case .failed(.damaged(_, let rule)): damaged(rule)
     // After a failed commit the state of the file is unknown until it is opened again, so the process stops.
     case .failed(let error):
@@ -278,13 +327,14 @@ final class LMDBBackend: DurableStore {
   }
 
   private func recycle() {
-    guard let done = committing.take(), !isCommittingKept else { return }
+    guard let done = committing.take() else { return }
     if done.operations > Limits.Store.largeBatchRows { return committer.post(.free(done)) }
     done.reset()
     spare = done
   }
 
-  private func replaceEnvironment(with copy: LMDBEnvironment) {
+  private func replaceEnvironment(with copy: LMDBEnvironment, _ tree: RowTree) {
+    verified.use(tree, of: copy)
     do throws(BackendError) { openReader = try LMDBReader(copy) } catch {
       broken("the store cannot be read: \(error)")
     }

@@ -1,5 +1,6 @@
 import CEtcdLMDB
 import EtcdBase
+import EtcdChecksums
 import EtcdPlatform
 import EtcdWire
 import Glibc
@@ -9,15 +10,30 @@ package let defaultStoreEngine: any StoreEngine = LMDBEngine()
 
 /// Keeps a store in one file of LMDB, with a lock file beside it.
 struct LMDBEngine: StoreEngine {
+  /// Stores of this size get a row index.
+  var indexedBytes: Int64 = Limits.Store.indexedBytes
+
   func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
     throws(BackendError) -> any DurableStore
   {
     // Before LMDB sees the file: it follows a damaged page into a memory fault.
-    let inventory: LMDBInventory? = try reading(path) { (pages, meta) throws(BoltError) in
-      LMDBImage.isOfAnotherProgram(pages, meta) ? nil : try LMDBInventory(pages, meta)
-    }
+    let inventory: LMDBInventory? = try inventory(of: path)
     let environment = try LMDBFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
+    environment.indexedBytes = indexedBytes
     return try LMDBBackend(environment, inventory, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
+  }
+
+  private func inventory(of path: String) throws(BackendError) -> LMDBInventory? {
+    try reading(path) { (pages, meta) throws(BoltError) in
+      if LMDBImage.isOfAnotherProgram(pages, meta) { return nil }
+      return try LMDBInventory(pages, meta, indexPath: path + RowIndex.suffix, indexedBytes: indexedBytes)
+    }
+  }
+
+  func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
+    throws(BackendError) -> any IncomingStore
+  {
+    try StreamedStore(path: path, finalPath: finalPath, snapshot: snapshot, unsafeNoSync: unsafeNoSync)
   }
 
   func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore {
@@ -31,6 +47,13 @@ struct LMDBEngine: StoreEngine {
   func verify(path: String) throws(BackendError) {
     _ = try reading(path) { (pages, meta) throws(BoltError) in try LMDBAudit.check(pages, meta) }
   }
+
+  func verifyForStart(path: String) throws(BackendError) {
+    guard try inventory(of: path)?.suspects != nil else { return }
+    throw .damaged(path: path, rule: StoreChecksums.mismatch(in: [.key]))
+  }
+
+  func requireFullScan(path: String) { unlink(path + RowIndex.suffix) }
 
   func lastApplied(path: String) -> WALSnapshot { (try? reading(path, LMDBImage.lastApplied)) ?? WALSnapshot() }
 
@@ -73,5 +96,5 @@ struct LMDBEngine: StoreEngine {
     do throws(BoltError) { return try LMDBImage(file) } catch { throw .damaged(path: path, error) }
   }
 
-  func removeRemains(of path: String) { unlink(path + "-lock") }
+  func removeRemains(of path: String) { LMDBFile.removeCompanions(of: path) }
 }

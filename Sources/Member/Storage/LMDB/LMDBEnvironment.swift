@@ -12,6 +12,12 @@ final class LMDBEnvironment: @unchecked Sendable {
   // long as each transaction is used by one at a time.
   let handle: OpaquePointer
   let path: String
+  /// The path of the store that this file is, or will replace.
+  let storePath: String
+  /// The file has been renamed to `storePath`.
+  let isInstalled: AtomicFlag = AtomicFlag()
+  /// A store of this size gets a row index. Set it before another thread has the environment.
+  var indexedBytes: Int64 = Limits.Store.indexedBytes
   /// By `Bucket.rawValue`.
   let tables: [MDB_dbi]
   /// Pairs whose keys are too long for LMDB. See `LongKey`.
@@ -37,15 +43,18 @@ final class LMDBEnvironment: @unchecked Sendable {
   private let standby: Mutex<LMDBEnvironment?> = Mutex(nil)
 
   /// Opens or creates the file. The directory must exist.
-  convenience init(path: String, unsafeNoSync: Bool, mapBytes: Int = Limits.Store.mapBytes) throws(BackendError)
-  {
+  convenience init(
+    path: String, storePath: String? = nil, unsafeNoSync: Bool, mapBytes: Int = Limits.Store.mapBytes
+  ) throws(BackendError) {
     // Lock first: merely opening a second environment in one process would destroy the first one's table of readers.
     try self.init(
-      path, lock: try lockFile(at: path, creating: true), flags: unsafeNoSync ? MDB_NOSYNC : 0,
+      path, storePath: storePath ?? LMDBFile.storePath(of: path), lock: try lockFile(at: path, creating: true),
+      flags: unsafeNoSync ? MDB_NOSYNC : 0,
       mapBytes: mapBytes)
   }
 
-  private init(_ path: String, lock: Int32, flags: Int32, mapBytes: Int) throws(BackendError) {
+  private init(_ path: String, storePath: String, lock: Int32, flags: Int32, mapBytes: Int) throws(BackendError)
+  {
     self.lock = lock
     self.flags = flags
     let handle: OpaquePointer
@@ -64,15 +73,27 @@ final class LMDBEnvironment: @unchecked Sendable {
     }
     self.handle = handle
     self.path = path
+    self.storePath = storePath
+    posix_fadvise(lock, 0, 0, POSIX_FADV_RANDOM)
   }
 
   deinit {
+    if !isLockShared.isRaised,
+      let replaced = ReplacedFile(handle, descriptor: lock, mapAddress: mapAddress.load(ordering: .relaxed))
+    {
+      replaced.releaseInBackground()
+      return
+    }
     mdb_env_close(handle)
     if !isLockShared.isRaised { clmdb_unlock(lock) }
     close(lock)
   }
 
   var skipsSync: Bool { flags & MDB_NOSYNC != 0 }
+
+  /// For reads without read-ahead. LMDB and its map use other descriptors.
+  var randomAccessDescriptor: Int32 { lock }
+  var indexPath: String { (isInstalled.isRaised ? storePath : path) + RowIndex.suffix }
 
   func table(_ bucket: Bucket) -> MDB_dbi { tables[Int(bucket.rawValue)] }
 
@@ -109,7 +130,14 @@ final class LMDBEnvironment: @unchecked Sendable {
   }
 
   /// Keeps the first finding of any thread for `takeDamage`.
-  func note(damage rule: String) { damage.withLock { $0 = $0 ?? rule } }
+  /// Without the row index, the next start verifies the whole store and finds the damage too.
+  func note(damage rule: String) {
+    damage.withLock { known in
+      if known == nil { unlink(indexPath) }
+      known = known ?? rule
+    }
+  }
+
   func takeDamage() -> String? { damage.withLock { $0.take() } }
 
   // MARK: After a failed write of the meta page
@@ -144,7 +172,9 @@ final class LMDBEnvironment: @unchecked Sendable {
   private func openAgain(flags: Int32) throws(BackendError) -> LMDBEnvironment {
     let shared: Int32 = fcntl(lock, F_DUPFD_CLOEXEC, 0)
     guard shared >= 0 else { throw .failed(call: "dup", path: path, code: errno) }
-    let opened = try LMDBEnvironment(storePath, lock: shared, flags: flags, mapBytes: Limits.Store.mapBytes)
+    let opened = try LMDBEnvironment(
+      storePath, storePath: storePath, lock: shared, flags: flags, mapBytes: Limits.Store.mapBytes)
+    opened.indexedBytes = indexedBytes
     for environment in [self, opened] { environment.isLockShared.raise() }
     return opened
   }
@@ -202,6 +232,23 @@ final class LMDBEnvironment: @unchecked Sendable {
   }
 
   func sync() throws(BackendError) { try check(mdb_env_sync(handle, 1), "sync", path) }
+
+  // MARK: Loading a new file
+
+  /// Commits do not fsync until `finishLoading`.
+  func beginLoading() {
+    beginEmpty()
+    mdb_env_set_flags(handle, UInt32(MDB_NOSYNC), 1)
+  }
+
+  /// Waits until the previous commit has reached the disk, and starts writing the last one. The kernel reports a write error once per
+  /// descriptor, so this must not use the descriptor of `sync`.
+  func writeBehind() { if !skipsSync { clmdb_write_behind(lock) } }
+
+  func finishLoading() throws(BackendError) {
+    mdb_env_set_flags(handle, UInt32(MDB_NOSYNC), skipsSync ? 1 : 0)
+    try sync()
+  }
 
   // MARK: Opening
 
@@ -313,12 +360,14 @@ final class LMDBEnvironment: @unchecked Sendable {
     let transaction = try LMDBReader(self)
     var pages = 2  // the two meta pages
     var pageBytes = 4096
+    var rows: Int = 0
     // 0 and 1 are LMDB's own: the list of free pages and the table of tables.
     for table in [0, 1] + tables + [longTable] {
       var statistics = MDB_stat()
       try check(mdb_stat(transaction.handle, table, &statistics), "stat", path)
       pages &+= statistics.ms_branch_pages &+ statistics.ms_leaf_pages &+ statistics.ms_overflow_pages
       pageBytes = Int(statistics.ms_psize)
+      if table == self.table(.key) { rows = statistics.ms_entries }
     }
     let last: Int = info.me_last_pgno
     guard last < Int(Int32.max) << 8, pages > 0, pages - 1 <= last else {
@@ -326,7 +375,28 @@ final class LMDBEnvironment: @unchecked Sendable {
     }
     lastPage.store(last, ordering: .relaxed)
     knownTransaction.store(mdb_txn_id(transaction.handle), ordering: .releasing)
-    return StoreSizes(allocatedBytes: Int64((last + 1) * pageBytes), inUseBytes: Int64(pages * pageBytes))
+    return StoreSizes(
+      allocatedBytes: Int64((last + 1) * pageBytes), inUseBytes: Int64(pages * pageBytes), rows: rows)
+  }
+
+  /// The table of rows in the newest commit. Call it while nothing is being committed.
+  func rowTree() throws(BackendError) -> RowTree {
+    let reader: LMDBReader = try LMDBReader(self)
+    var statistics: MDB_stat = MDB_stat()
+    var record: MDB_val = MDB_val()
+    let tableOfTables: MDB_dbi = 1
+    try check(mdb_stat(reader.handle, tableOfTables, &statistics), "stat", path)
+    try check(
+      Bucket.key.name.bytes.withValue { mdb_get(reader.handle, tableOfTables, &$0, &record) }, "read", path)
+    let (pageBytes, pageCount): (Int, Int) = (Int(statistics.ms_psize), info.me_last_pgno &+ 1)
+    guard let table: LMDBTable = LMDBTable(record.bytes), pageCount > 0,
+      pageCount <= info.me_mapsize / pageBytes,
+      let map: UnsafeRawPointer = try? reader.pages(of: pageBytes, fileBytes: pageCount * pageBytes).bytes
+        .baseAddress
+    else { throw .damaged(path: path, rule: "its table of rows cannot be found") }
+    return RowTree(
+      mapAddress: Int(bitPattern: map), pageBytes: pageBytes, pageCount: UInt64(pageCount), root: table.root,
+      depth: Int(table.depth))
   }
 }
 
@@ -334,6 +404,7 @@ final class LMDBEnvironment: @unchecked Sendable {
 struct StoreSizes: Sendable {
   var allocatedBytes: Int64
   var inUseBytes: Int64
+  var rows: Int
 }
 
 extension BackendError {

@@ -9,11 +9,13 @@ import Glibc
 /// never share one.
 enum LMDBFile {
   static let importSuffix = ".import"
+  static let rebuildSuffix: String = ".new"
 
   /// Opens the store at `path`. A missing one is created, a bbolt file is converted.
   static func open(_ path: String, unsafeNoSync: Bool, log: Log) throws(BackendError) -> LMDBEnvironment {
     remove(path + StoreFile.copySuffix)
     remove(path + importSuffix)
+    unlink(path + RowIndex.suffix + rebuildSuffix)
     switch try StoreFile.kind(of: path, LMDBEngine()) {
     case .ours: return try LMDBEnvironment(path: path, unsafeNoSync: unsafeNoSync)
     case .missing:
@@ -54,7 +56,8 @@ enum LMDBFile {
       try reader.check()
       if !isChecked { try reader.checkContent() }
     } catch { throw .damaged(path: image, rule: error.description) }
-    return try make(path + importSuffix, unsafeNoSync: unsafeNoSync) { (loader) throws(BackendError) in
+    return try make(path + importSuffix, unsafeNoSync: unsafeNoSync, writesIndex: true) {
+      (loader) throws(BackendError) in
       try loader.load(reader, path: image)
     }
   }
@@ -69,14 +72,24 @@ enum LMDBFile {
     }
   }
 
-  private static func make(
-    _ path: String, unsafeNoSync: Bool, _ fill: (StoreLoader) throws(BackendError) -> Void
-  ) throws(BackendError) -> LMDBEnvironment {
+  /// An empty store in place of whatever is at `path`.
+  static func create(_ path: String, unsafeNoSync: Bool) throws(BackendError) -> LMDBEnvironment {
     remove(path)
+    do throws(BackendError) { return try LMDBEnvironment(path: path, unsafeNoSync: unsafeNoSync) } catch {
+      remove(path)
+      throw error
+    }
+  }
+
+  private static func make(
+    _ path: String, unsafeNoSync: Bool, writesIndex: Bool = false,
+    _ fill: (StoreLoader) throws(BackendError) -> Void
+  ) throws(BackendError) -> LMDBEnvironment {
+    let environment: LMDBEnvironment = try create(path, unsafeNoSync: unsafeNoSync)
     do throws(BackendError) {
-      let environment = try LMDBEnvironment(path: path, unsafeNoSync: unsafeNoSync)
-      try fill(StoreLoader(environment))
-      try environment.sync()
+      let loader: StoreLoader = StoreLoader(environment, writesIndex: writesIndex)
+      try fill(loader)
+      try loader.finish()
       return environment
     } catch {
       remove(path)
@@ -92,6 +105,10 @@ enum LMDBFile {
     guard rename(made.path, path) == 0 else { throw .failed(call: "rename", path: made.path, code: errno) }
     // If a crash loses this rename, the next start creates a new lock file.
     rename(made.path + "-lock", path + "-lock")
+    // A dense copy has the same rows, and so keeps the index of the old file.
+    let hasOwnIndex: Bool = rename(made.path + RowIndex.suffix, path + RowIndex.suffix) == 0
+    if !hasOwnIndex, !made.path.hasSuffix(StoreFile.copySuffix) { unlink(path + RowIndex.suffix) }
+    made.isInstalled.raise()
     do throws(BackendError) { try StoreFile.syncDirectory(of: path) } catch {
       broken("the replaced store is not known to be durable: \(error)")
     }
@@ -117,16 +134,19 @@ enum LMDBFile {
     return lstat(path, &status) == 0 ? UInt64(status.st_ino) : nil
   }
 
-  private static func remove(_ path: String) {
+  static func remove(_ path: String) {
     unlink(path)
-    unlink(path + "-lock")
+    removeCompanions(of: path)
   }
-}
 
-extension LMDBEnvironment {
-  /// The path of the store that this file belongs to: its own path, without the suffix of a new file.
-  var storePath: String {
-    for suffix in [StoreFile.copySuffix, LMDBFile.importSuffix] where path.hasSuffix(suffix) {
+  static func removeCompanions(of path: String) {
+    unlink(path + "-lock")
+    unlink(path + RowIndex.suffix)
+  }
+
+  /// The path of the store that a file belongs to: its own path, without the suffix of a new file.
+  static func storePath(of path: String) -> String {
+    for suffix in [StoreFile.copySuffix, importSuffix] where path.hasSuffix(suffix) {
       return String(path.dropLast(suffix.utf8.count))
     }
     return path

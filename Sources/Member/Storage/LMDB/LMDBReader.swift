@@ -1,22 +1,19 @@
 import CEtcdLMDB
 import EtcdBase
 import EtcdChecksums
+import Glibc
 import Synchronization
 
 /// A read transaction with a cursor on the key table. Resetting and renewing it costs a sixth of a microsecond. Used
 /// by one thread at a time.
 ///
-/// If LMDB cannot read (a damaged page, for example), it reports damage: any result could be wrong. Only rows and
+/// If LMDB cannot read (a damaged page, for example), it reports damage: any result could be wrong. Only
 /// scans end silently, because their callers compare checksums.
 final class LMDBReader {
   let environment: LMDBEnvironment
   private(set) var handle: OpaquePointer
   private var rows: OpaquePointer
   private var isResting = false
-  /// The row at the cursor's position, if `row(at:)` moved it there.
-  private var standsOn: Revision?
-  /// A scan is in progress and needs the cursor where it is.
-  private var isScanning = false
   private(set) var scanFailure: String?
 
   init(_ environment: LMDBEnvironment) throws(BackendError) {
@@ -39,7 +36,6 @@ final class LMDBReader {
     if isResting { return }
     mdb_txn_reset(handle)
     isResting = true
-    standsOn = nil
   }
 
   private func wake() {
@@ -60,87 +56,9 @@ final class LMDBReader {
     }
   }
 
-  /// The row at `revision`. The key of a tombstone has one more byte, so the first key not below the plain one is one
-  /// of the two.
-  func row(at revision: Revision) -> (record: UnsafeRawBufferPointer, isTombstone: Bool)? {
-    if isScanning { return rowBesideScan(at: revision) }
-    if let next = nextRow(ifAt: revision) { return next }
-    var found: (UnsafeRawBufferPointer, Bool)?
-    seek(from: revision) { key, value in
-      if key.revision == revision { found = (value, key.isTombstone) }
-      return false
-    }
-    standsOn = found == nil ? nil : revision
-    return found
-  }
-
-  /// The visitor of a scan reads a row. Moving the cursor would make the scan return the same rows again, without
-  /// end.
-  private func rowBesideScan(
-    at revision: Revision
-  ) -> (record: UnsafeRawBufferPointer, isTombstone: Bool)? {
-    for isTombstone in [false, true] {
-      let key = RevisionKey.encode(revision, isTombstone: isTombstone)
-      var record: MDB_val = MDB_val()
-      if key.withValue({ mdb_get(handle, environment.table(.key), &$0, &record) }) == 0 {
-        return (record.bytes, isTombstone)
-      }
-    }
-    return nil
-  }
-
-  /// Keys written one after another are often read in the same order. Then their rows are neighbours, and a step
-  /// costs a small part of a search.
-  private func nextRow(ifAt revision: Revision) -> (record: UnsafeRawBufferPointer, isTombstone: Bool)? {
-    guard let last = standsOn, revision.follows(last), !isResting else { return nil }
-    var key = MDB_val()
-    var value = MDB_val()
-    standsOn = nil
-    guard mdb_cursor_get(rows, &key, &value, MDB_NEXT) == 0, let found = RevisionKey.decode(key.bytes),
-      found.revision == revision
-    else { return nil }
-    standsOn = revision
-    prefetchPage(behind: value)
-    return (value.bytes, found.isTombstone)
-  }
-
-  /// Leaves that were written together are neighbours in the file, but a processor does not read ahead across pages. So each row
-  /// loads its part of the next page. Larger values have pages of their own, and may not be read at all.
-  private func prefetchPage(behind value: MDB_val) {
-    let page: Int = 4096
-    guard value.mv_size < page / 2, let next: UnsafeMutableRawPointer = value.mv_data?.advanced(by: page) else {
-      return
-    }
-    clmdb_prefetch(next - Int(bitPattern: next) % page, 1)
-    clmdb_prefetch(next, value.mv_size)
-  }
-
-  /// Visits rows with `from <= revision`, ascending, until `visit` returns false or the cursor meets damage.
-  func seek(
-    from: Revision,
-    _ visit: (
-      _ key: (revision: Revision, isTombstone: Bool), _ record: UnsafeRawBufferPointer
-    ) -> Bool
-  ) {
-    wake()
-    standsOn = nil
-    isScanning = true
-    defer { isScanning = false }
-    withRowKey(from, isTombstone: false) { key in
-      var value = MDB_val()
-      var code = mdb_cursor_get(rows, &key, &value, MDB_SET_RANGE)
-      while code == 0, let decoded = RevisionKey.decode(key.bytes), visit(decoded, value.bytes) {
-        code = mdb_cursor_get(rows, &key, &value, MDB_NEXT)
-      }
-      // After an error LMDB refuses every call in this transaction.
-      if code != 0, code != MDB_NOTFOUND { rest() }
-    }
-  }
-
   /// The highest revision stored.
   var lastRevision: Revision? {
     wake()
-    standsOn = nil
     var key = MDB_val()
     var value = MDB_val()
     let code = mdb_cursor_get(rows, &key, &value, MDB_LAST)
@@ -287,23 +205,24 @@ final class LMDBView: FrozenView, @unchecked Sendable {
 
   func note(damage rule: String) { reader.environment.note(damage: rule) }
 
-  func verify() -> StoreVerdict {
+  func verify(isPaced: Bool) -> StoreVerdict {
+    let verdict: StoreVerdict = audit(isPaced: isPaced)
+    if case .damaged = verdict { unlink(reader.environment.indexPath) }
+    return verdict
+  }
+
+  private func audit(isPaced: Bool) -> StoreVerdict {
     do throws(BoltError) {
       guard let (reader, meta, fileBytes) = try reader.environment.newestCommit() else { return .unknown }
       defer { withExtendedLifetime(reader) {} }
+      var pace: ReadPace = ReadPace()
       let content: LMDBAudit.Content = try LMDBAudit.check(
-        reader.pages(of: meta.pageBytes, fileBytes: fileBytes), meta)
+        reader.pages(of: meta.pageBytes, fileBytes: fileBytes), meta
+      ) { _, _, record in if isPaced { pace.didRead(bytes: record.count) } }
       guard let expected: StoreChecksums = content.stored ?? reader.checksums else {
         return .damaged(rule: "its checksums are lost")
       }
       return content.found.difference(from: expected).map { .damaged(rule: $0) } ?? .intact
     } catch { return .damaged(rule: error.description) }
-  }
-}
-
-extension Revision {
-  /// True if this may be the next change behind `other`: of the same transaction, or the first of the next one.
-  fileprivate func follows(_ other: Revision) -> Bool {
-    main == other.main ? sub == other.sub + 1 : main == other.main + 1 && sub == 0
   }
 }

@@ -148,7 +148,9 @@ struct LMDBWriter: ~Copyable {
   }
 
   /// Adds a pair to a bucket that is filled in ascending order.
-  mutating func load(_ bucket: Bucket, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer)
+  mutating func load(
+    _ bucket: Bucket, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, _ index: RowIndexWriter?
+  )
     throws(BackendError)
   {
     if bucket != .key { return try put(bucket, Bytes(key), Bytes(value)) }
@@ -156,7 +158,17 @@ struct LMDBWriter: ~Copyable {
       throw .damaged(path: environment.path, rule: "the key \(hex(key)) of a row is no revision")
     }
     try append(revision, isTombstone: isTombstone, value)
-    change.add(RowChecksum(value, isTombstone: isTombstone), at: revision)
+    let checksum: RowChecksum = RowChecksum(value, isTombstone: isTombstone)
+    change.add(checksum, at: revision)
+    index?.add(revision, checksum, value)
+  }
+
+  /// Reverts the `load` of a row. Missing rows are ignored.
+  mutating func unload(_ revision: Revision, isTombstone: Bool) throws(BackendError) {
+    let key: Bytes = RevisionKey.encode(revision, isTombstone: isTombstone)
+    guard let record: UnsafeRawBufferPointer = try value(environment.table(.key), key) else { return }
+    change.subtract(RowChecksum(record, isTombstone: isTombstone), at: revision)
+    try deleteRow(revision, isTombstone: isTombstone)
   }
 
   /// See `LMDBFormat.importedIndexKey`.

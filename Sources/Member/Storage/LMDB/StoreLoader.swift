@@ -2,26 +2,55 @@ import EtcdBase
 import EtcdChecksums
 import EtcdPlatform
 
-/// Fills an empty store, in transactions of limited size.
+/// Fills an empty store, in transactions of limited size. Nothing is durable before `finish`.
+///
+/// Each transaction goes to the disk while the next one is filled. One fsync at the end would instead queue gigabytes in front of the WAL.
 struct StoreLoader {
-  private let environment: LMDBEnvironment
-  init(_ environment: LMDBEnvironment) {
-    self.environment = environment
-    environment.beginEmpty()
+  struct Slice {
+    /// Nil if it had no pair.
+    let lastKey: Bytes?
+    /// False at the end of the bucket.
+    let isFull: Bool
   }
 
-  /// Throws unless the copy has the checksums of the view. Otherwise damage would get checksums that match it.
-  func load(_ view: any FrozenView, unless stop: AtomicFlag) throws(BackendError) {
-    for bucket in Bucket.allCases {
+  private let environment: LMDBEnvironment
+  /// Saves the first start of the new store a scan of its values.
+  private let index: RowIndexWriter?
+
+  init(_ environment: LMDBEnvironment, writesIndex: Bool = false) {
+    self.environment = environment
+    index = writesIndex ? RowIndexWriter(creating: environment.path + RowIndex.suffix) : nil
+    environment.beginLoading()
+  }
+
+  func finish() throws(BackendError) {
+    try environment.finishLoading()
+    if try environment.sizes().inUseBytes >= environment.indexedBytes {
+      index?.finish()
+    } else {
+      index?.discard()
+    }
+  }
+
+  /// Throws unless the copy then has the checksums of the view. Otherwise damage would get checksums that match it.
+  func load(_ view: any FrozenView, _ buckets: [Bucket] = Bucket.allCases, unless stop: AtomicFlag)
+    throws(BackendError)
+  {
+    for bucket in buckets {
       try load(bucket) { (after, visit) throws(BackendError) in
         if stop.isRaised { throw .stopped(path: environment.path) }
         view.scan(bucket, after: after, visit)
       }
     }
-    let copied: StoreChecksums = try LMDBReader(environment).checksums ?? StoreChecksums()
+    let copied: StoreChecksums = try checksums()
     guard let difference: String = view.checksums.flatMap(copied.difference) else { return }
     view.note(damage: difference)
     throw .damaged(path: environment.storePath, rule: difference)
+  }
+
+  /// Of everything loaded so far.
+  func checksums() throws(BackendError) -> StoreChecksums {
+    try LMDBReader(environment).checksums ?? StoreChecksums()
   }
 
   /// Buckets unknown to etcd 3.4 are left out.
@@ -34,43 +63,60 @@ struct StoreLoader {
         }
       }
     }
+    try noteImport()
+  }
+
+  /// For a store that another member has written.
+  func noteImport() throws(BackendError) {
     let writer: LMDBWriter = try LMDBWriter(environment)
     try writer.noteImport()
     try writer.commit()
   }
 
-  /// One transaction for each slice of rows. A slice begins behind the last key of the one before.
-  private func load(_ bucket: Bucket, _ scan: (_ after: Bytes?, PairVisitor) throws(BackendError) -> Void)
-    throws(BackendError)
-  {
-    var last: Bytes?
-    repeat { last = try loadSlice(bucket, after: last, scan) } while last != nil
+  /// Deletes rows that were loaded before. Others are ignored.
+  func delete(_ rows: [Batch.DeletedRow]) throws(BackendError) {
+    var writer: LMDBWriter = try LMDBWriter(environment)
+    for row in rows { try writer.unload(row.revision, isTombstone: row.isTombstone) }
+    try writer.commit()
+    environment.writeBehind()
   }
 
-  /// Returns the last key of a full slice, and nil at the end of the bucket.
-  private func loadSlice(
-    _ bucket: Bucket, after: Bytes?, _ scan: (_ after: Bytes?, PairVisitor) throws(BackendError) -> Void
-  ) throws(BackendError) -> Bytes? {
+  /// One transaction for each slice of rows. A slice begins behind the last key of the one before.
+  private func load(
+    _ bucket: Bucket, _ scan: @escaping (_ after: Bytes?, PairVisitor) throws(BackendError) -> Void
+  )
+    throws(BackendError)
+  {
+    var slice: Slice = Slice(lastKey: nil, isFull: true)
+    while slice.isFull {
+      slice = try loadSlice(bucket) { [after = slice.lastKey] (visit) throws(BackendError) in
+        try scan(after, visit)
+      }
+    }
+  }
+
+  /// Loads the pairs that `scan` visits in one transaction, and ends the scan when that is full.
+  func loadSlice(_ bucket: Bucket, _ scan: (PairVisitor) throws(BackendError) -> Void) throws(BackendError)
+    -> Slice
+  {
     var writer: LMDBWriter = try LMDBWriter(environment)
-    var count = 0
-    var bytes: Int = 0
-    var last: Bytes?
+    var (count, bytes, isFull): (Int, Int, Bool) = (0, 0, false)
+    var last: Bytes = []
     var failure: BackendError?
-    try scan(after) { key, value in
-      do throws(BackendError) { try writer.load(bucket, key, value) } catch {
+    try scan { key, value in
+      do throws(BackendError) { try writer.load(bucket, key, value, index) } catch {
         failure = error
         return false
       }
       count += 1
       bytes += key.count + value.count
-      if count < Limits.Store.rowsPerLoadTransaction, bytes < Limits.Store.bytesPerLoadTransaction {
-        return true
-      }
-      last = Bytes(key)
-      return false
+      last.replaceSubrange(last.indices, with: key)
+      isFull = count >= Limits.Store.rowsPerLoadTransaction || bytes >= Limits.Store.bytesPerLoadTransaction
+      return !isFull
     }
     if let failure { throw failure }
     try writer.commit()
-    return last
+    environment.writeBehind()
+    return Slice(lastKey: count == 0 ? nil : last, isFull: isFull)
   }
 }

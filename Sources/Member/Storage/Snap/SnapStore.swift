@@ -154,9 +154,14 @@ package struct SnapStore {
   /// Removes received stores older than `index`. As etcd 3.4: snap/snapshotter.go, ReleaseSnapDBs.
   package func releaseDatabases(before index: UInt64) throws(SnapError) {
     try onDisk { () throws(DiskError) in
-      for name in try disk.names(in: directory) where name.hasSuffix(".snap.db") {
-        guard let found: UInt64 = number(hex16: name.utf8.dropLast(8)), found < index else { continue }
-        log(.warning, "found orphaned .snap.db file; deleting: \(name)")
+      // The engine's files beside a store begin with its name.
+      for name in try disk.names(in: directory) where name.dropFirst(16).hasPrefix(".snap.db") {
+        guard let found: UInt64 = number(hex16: name.utf8.prefix(16)), found < index else { continue }
+        if name.hasSuffix(".snap.db") {
+          log(.warning, "found orphaned .snap.db file; deleting: \(name)")
+        } else if !name.hasSuffix(".index"), !name.hasSuffix("-lock") {
+          continue
+        }
         try disk.remove(path(name))
       }
     }

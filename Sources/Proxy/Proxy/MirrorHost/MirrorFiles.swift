@@ -46,6 +46,7 @@ final class MirrorFiles {
         backend.close()
       }
       try? disk.remove(path(number))
+      defaultStoreEngine.removeRemains(of: path(number))
     }
     return kept
   }
@@ -53,7 +54,7 @@ final class MirrorFiles {
   /// A copy that cannot be opened, because it is damaged or of a later release, is no loss: the members have its keys.
   private func openOrExplain(_ number: Int) -> (any DurableStore)? {
     do throws(BackendError) {
-      try defaultStoreEngine.verify(path: path(number))
+      try defaultStoreEngine.verifyForStart(path: path(number))
       return try open(number)
     } catch {
       log(.warning, "the mirror is loaded anew: \(error)")
@@ -84,10 +85,12 @@ final class MirrorFiles {
     if let rule: String = backend.takeDamage() {
       log(.error, "the mirror has replaced \(path), which was damaged: \(rule)")
     }
+    backend.endDiskWaits()
     let given = TransferBox((backend: backend, keys: keys))
     _ = Thread(name: "mirror-discard") {
       given.value.backend.close()
       try? SystemDisk().remove(path)
+      defaultStoreEngine.removeRemains(of: path)
     }
   }
 

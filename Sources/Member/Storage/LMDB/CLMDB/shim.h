@@ -37,3 +37,59 @@ static inline int clmdb_open(MDB_env *environment, const char *path, unsigned fl
   rmdir(directory);
   return code;
 }
+
+// True if all pages of a mapped range are in the page cache, so that reading them does not wait for the disk. Also true if that is unknown.
+static inline _Bool clmdb_is_resident(const void *start, size_t count, size_t page) {
+  extern int mincore(void *, size_t, unsigned char *);
+  unsigned char flags[256];
+  const char *end = (const char *)start + count;
+  for (const char *next = (const char *)((size_t)start & ~(page - 1)); next < end; next += sizeof flags * page) {
+    size_t pages = ((size_t)(end - next) + page - 1) / page;
+    if (pages > sizeof flags) pages = sizeof flags;
+    if (mincore((void *)next, pages * page, flags) != 0) return 1;
+    for (size_t i = 0; i < pages; i++)
+      if (!(flags[i] & 1)) return 0;
+  }
+  return 1;
+}
+
+// Maps every page of a range into the process, and waits for the disk if necessary.
+static inline void clmdb_touch(const void *start, size_t count, size_t page) {
+  for (size_t offset = 0; offset < count; offset += page) (void)((const volatile char *)start)[offset];
+}
+
+// A clock that costs one instruction. Its rate is only roughly known: see `clmdb_ticks_per_microsecond`.
+static inline unsigned long long clmdb_ticks(void) {
+#if defined(__aarch64__)
+  unsigned long long ticks;
+  __asm__ volatile("mrs %0, cntvct_el0" : "=r"(ticks));
+  return ticks;
+#else
+  return __builtin_readcyclecounter();
+#endif
+}
+
+static inline unsigned long long clmdb_ticks_per_microsecond(void) {
+#if defined(__aarch64__)
+  unsigned long long rate;
+  __asm__("mrs %0, cntfrq_el0" : "=r"(rate));
+  return rate / 1000000 + 1;
+#else
+  return 3000;
+#endif
+}
+
+// Waits for the file's writes that are in flight, then starts writing its dirty pages. This makes nothing durable.
+static inline void clmdb_write_behind(int descriptor) {
+  extern int sync_file_range(int, off_t, off_t, unsigned);
+  const unsigned wait_before = 1, write = 2;
+  sync_file_range(descriptor, 0, 0, wait_before | write);
+}
+
+// True if no other descriptor or mapping, in any process, refers to the file. The kernel grants a write lease only in that case.
+static inline _Bool clmdb_is_only_user(int descriptor) {
+  extern int fcntl(int, int, ...);
+  const int set_signal = 10, set_lease = 1024, write_lock = 1, unlock = 2, ignored_signal = 23;  // SIGURG, instead of the fatal SIGIO
+  if (fcntl(descriptor, set_signal, ignored_signal) != 0 || fcntl(descriptor, set_lease, write_lock) != 0) return 0;
+  return fcntl(descriptor, set_lease, unlock) == 0;
+}

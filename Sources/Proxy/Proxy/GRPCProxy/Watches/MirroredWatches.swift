@@ -35,7 +35,7 @@ final class MirroredWatches {
     do throws(WatchRefusal) {
       _ = try mirror.hub.create(
         on: stream, key: range.keys.key, rangeEnd: range.keys.rangeEnd, startRevision: start,
-        options: .progressNotify, requestedID: group)
+        options: [.progressNotify, .ownerReadsPrevious], requestedID: group)
     } catch { return hub.ended(group, WatchResponse(header: mirror.header, cancelReason: error.reason)) }
     groups[group] = range
     hub.created(group, mirror.header)

@@ -1,0 +1,106 @@
+import EtcdAPI
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdHTTP
+import EtcdInterfaces
+import EtcdMonitoring
+import EtcdPeers
+import EtcdStateMachine
+import EtcdTelemetry
+import EtcdTransport
+import EtcdWire
+
+/// Defragments the store when that frees `--auto-defrag-threshold-megabytes`, on one member at a time.
+///
+/// A member first declares itself busy, then asks all other data members, and starts only if each of them replies that it is not busy. Of
+/// two members that ask at the same time, at least one therefore sees the other. A member that does not reply may be defragmenting too, so
+/// nothing starts while one is unreachable. Nothing is stored, so a crash leaves no claim behind.
+final class AutoDefragmenter {
+  private static let path: String = "/members/defragmentation"
+  private static let busy: String = "busy\n"
+  private static let idle: String = "idle\n"
+
+  private let member: MemberContext
+  private unowned let storage: any StoreMaintenance
+  private let defragmenter: Defragmenter
+  private let transport: PeerTransport
+  /// 0 if the flag is not set. Other members are answered nevertheless.
+  private let thresholdBytes: Int64
+  private var isClaiming: Bool = false
+  private var earliest: Instant
+  /// The last reason to wait, so that it is logged once.
+  private var obstacle: String?
+
+  init(
+    _ member: MemberContext, storage: any StoreMaintenance, _ defragmenter: Defragmenter,
+    _ transport: PeerTransport
+  ) {
+    (self.member, self.storage, self.defragmenter, self.transport) = (member, storage, defragmenter, transport)
+    thresholdBytes = min(Int64(clamping: member.settings.autoDefragmentMegabytes), .max >> 20) << 20
+    earliest = member.loop.now
+  }
+
+  /// Of the peer port.
+  var pages: [String: Route] {
+    [
+      Self.path: .get { [unowned self] request in
+        PlainText.reply(request.exchange, 200, isClaiming || defragmenter.isRunning ? Self.busy : Self.idle)
+      }
+    ]
+  }
+
+  private var freeBytes: Int64 { storage.storeSizeBytes - storage.storeSizeInUseBytes }
+
+  /// Call it about once a second while the member serves.
+  func step(now: Instant) {
+    guard thresholdBytes > 0, now >= earliest, !isClaiming, !defragmenter.isRunning,
+      freeBytes >= thresholdBytes,
+      !member.stateMachine.store.isCompacting
+    else { return }
+    if let reason: String = ownObstacle { return wait(because: reason) }
+    isClaiming = true
+    // Go members and earlier releases do not defragment by themselves.
+    let releases: ClusterReleases = member.proposer.releases
+    let others: [MemberRecord] = releases.members.filter { $0.id != member.status.id && !$0.isWitness }
+    var obstacles: [String] = []
+    transport.fetch(from: others, { _ in PeerPage(Self.path, timeout: Limits.Peer.replyTimeout) }) {
+      other, reply in
+      switch reply {
+      case .success(let reply)
+      where reply.status == 404 || reply.status == 200 && reply.body == Self.idle.bytes: break
+      case .success(let reply) where reply.status == 200:
+        obstacles.append("member \(other.shownName) goes first")
+      default: obstacles.append("member \(other.shownName) does not reply")
+      }
+    } done: { [weak self] in
+      if let reason: String = obstacles.min() { self?.wait(because: reason) } else { self?.begin() }
+    }
+  }
+
+  private var ownObstacle: String? {
+    if member.status.leaderID == 0 { return "there is no leader" }
+    if member.metrics.scrub.isStoreDamaged || member.stateMachine.alarms.isActive(.corrupt) {
+      return "the store may be damaged"
+    }
+    return storage.lackOfSpaceForCopy == nil ? nil : "the disk has no space for a copy of the store"
+  }
+
+  /// Members retry after different times, so that two which have asked at once do not do so again.
+  private func wait(because reason: String) {
+    isClaiming = false
+    let rank: Int = member.stateMachine.membership.members.count { $0.id.rawValue < member.status.id.rawValue }
+    earliest = member.loop.now + Limits.Store.autoDefragmentRetryInterval + TimeSpan.seconds(Int64(2 * rank))
+    guard exchange(&obstacle, with: reason) != reason else { return }
+    member.log(.info, "automatic defragmentation would free \(sizeText(freeBytes)), but waits: \(reason)")
+  }
+
+  private func begin() {
+    obstacle = nil
+    member.log(.notice, "starting automatic defragmentation to free \(sizeText(freeBytes))")
+    defragmenter.run { [weak self] _ in
+      guard let self else { return }
+      (isClaiming, earliest) = (false, member.loop.now + Limits.Store.autoDefragmentInterval)
+    }
+  }
+}

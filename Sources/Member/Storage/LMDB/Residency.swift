@@ -1,0 +1,60 @@
+import CEtcdLMDB
+import EtcdBase
+import Glibc
+
+// Asking the kernel whether a page is in memory costs a system call, so a store has two modes:
+//
+// - A warm store reads its map without asking. Two things make it cold: a sample of its rows, taken every second, that is not entirely in
+//   memory, and a major page fault on the loop. In the second case the loop has waited for one row.
+// - A cold store asks before every read, and has missing pages fetched in the background. It becomes warm again when nothing has been
+//   missing for several seconds, in a larger sample too.
+
+/// Notices that the loop's thread has waited for the disk, at the cost of one look at the cycle counter per row.
+struct FaultDetector {
+  /// When the current turn first read a row, or when the faults were last counted in it. 0 before its first row.
+  private var since: UInt64 = 0
+  private var majorFaults: Int = 0
+  private let ticksPerCheck: UInt64 =
+    clmdb_ticks_per_microsecond() * UInt64(Limits.DiskReads.faultCheckInterval.nanoseconds / 1_000)
+
+  @inline(__always) mutating func willRead() { if since == 0 { since = clmdb_ticks() } }
+  /// True if the reads of this turn have taken long enough to ask `hasFaulted`.
+  @inline(__always) var isCheckDue: Bool { clmdb_ticks() &- since > ticksPerCheck }
+  @inline(__always) mutating func endTurn() { since = 0 }
+
+  /// True if the calling thread has had a major page fault since the last call.
+  mutating func hasFaulted() -> Bool {
+    let callingThread: Int32 = 1
+    var usage: rusage = rusage()
+    getrusage(callingThread, &usage)
+    since = 0
+    return exchange(&majorFaults, with: usage.ru_majflt) != usage.ru_majflt
+  }
+}
+
+/// Asks the kernel which parts of the map are in memory. Answers about the pages of the tree are reused within a turn.
+struct ResidentPages {
+  private var known: [UInt64: Bool] = [:]
+  private let systemPageBytes: Int = Int(getpagesize())
+
+  mutating func endTurn() { if !known.isEmpty { known.removeAll(keepingCapacity: true) } }
+
+  /// The offsets in the file of the first pages on the way to a row that are not in memory. Nil if the row can be read at once.
+  mutating func missingPages(of revision: Revision, _ cursor: inout RowCursor) -> Range<Int>? {
+    let tree: RowTree = cursor.tree
+    var missing: Range<Int>?
+    let value: UnsafeRawBufferPointer? = cursor.separateValue(at: revision) { page in
+      let start: Int = Int(page) * tree.pageBytes
+      let isResident: Bool = known[page] ?? clmdb_is_resident(tree.map + start, tree.pageBytes, systemPageBytes)
+      known[page] = isResident
+      if !isResident { missing = start..<start + tree.pageBytes }
+      return isResident
+    }
+    guard let value, let address: UnsafeRawPointer = value.baseAddress,
+      !clmdb_is_resident(address, value.count, systemPageBytes)
+    else { return missing }
+    let start: Int = address - tree.map - LMDBPages.headerBytes
+    let pages: Int = (LMDBPages.headerBytes + value.count + tree.pageBytes - 1) / tree.pageBytes
+    return start..<start + pages * tree.pageBytes
+  }
+}
