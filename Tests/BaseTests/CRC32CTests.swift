@@ -29,6 +29,17 @@ import Testing
     }
   }
 
+  @Test func `the processor and the table agree on inputs that are split into interleaved streams`() {
+    var random = SeededRandom(seed: 6)
+    let bytes = (0..<5000).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+    for count in [767, 768, 769, 1535, 1536, 1543, 4096, 4999] {
+      let part = Bytes(bytes.suffix(count))
+      var sum = CRC32C(7)
+      sum.update(part)
+      #expect(sum.value == table(7, part), "\(count) bytes")
+    }
+  }
+
   @Test func `a sum may be taken in parts and continued from its value`() {
     let bytes = Bytes(0...255)
     for cut in stride(from: 0, through: 256, by: 5) {
