@@ -179,7 +179,7 @@ package final class Replica {
       proposeHeld(now: now)
     }
     if let batch = ready.batch { write(ready, batch) }
-    send(ready.messages)
+    send(isLeader ? ready.messages : ProposalBatches.combine(ready.messages))
     for state in ready.readStates { reads.confirm(state) }
     applying.entries = ready.committed[...]
     return true
