@@ -27,7 +27,8 @@ extension Replica {
     guard let entry = applying.entries.popFirst() else { return nil }
     history.committed(entry)
     let formerVersion = stateMachine.membership.version
-    let applied = stateMachine.apply(entry, now: now) { proposals.contains($0) }
+    let decoded: InternalRaftRequest? = waiters.decoded.remove(for: entry)
+    let applied = stateMachine.apply(entry, decoded: decoded, now: now) { proposals.contains($0) }
     if let formerVersion, let version = stateMachine.membership.version, version < formerVersion {
       snapshots.replacesLog = true
     }

@@ -30,6 +30,16 @@ extension Replica {
     if let caller { proposals.add(id, caller, deadline: now + options.requestTimeout) }
   }
 
+  /// Proposes a client's request, whose header has an ID from `requestIDs`.
+  package func propose(_ request: consuming InternalRaftRequest, by caller: any ReplicaCaller, now: Instant)
+    throws(RPCStatus)
+  {
+    let data: Bytes = request.encoded()
+    let isRevocation: Bool = request.body?.isRevocation ?? false
+    try propose(data, id: request.header?.id ?? 0, by: caller, isRevocation: isRevocation, now: now)
+    waiters.decoded.add(request, encoded: data)
+  }
+
   /// Proposes a request of the member itself, with the rights of root.
   /// As etcd 3.4: auth/store.go, WithRoot.
   package func proposeOwn(
@@ -111,6 +121,7 @@ extension Replica {
       output.failures.append((waiting.caller, node.lead == 0 ? .noLeader : .timeout))
     }
     waiters.held.drop(now: now, electionTimeout: options.electionTimeout) { proposals.contains($0) }
+    waiters.decoded.dropFinished { proposals.contains($0) }
   }
 }
 

@@ -142,6 +142,8 @@ struct ReplicaWaiters {
   var changes: [WaitingChange] = []
   /// Proposals that wait for a leader.
   var held = HeldProposals()
+  /// Proposals that wait to be applied, in decoded form.
+  var decoded: DecodedProposals = DecodedProposals()
   /// Only on a witness.
   var appends: DelayedAppends?
 }

@@ -94,14 +94,17 @@ package final class StateMachine {
   /// Applies one committed entry. Entries come in order, each once. After a crash, entries at or below the backend's
   /// consistent index come again. They change only what is not stored in the backend.
   ///
+  /// - Parameter decoded: the request that the entry's data decodes to, if the caller already has it.
   /// - Parameter needsReply: true if a caller on this member waits for the reply to this request number.
-  package func apply(_ entry: Entry, now: Instant, needsReply: (UInt64) -> Bool) -> Applied {
+  package func apply(
+    _ entry: Entry, decoded: consuming InternalRaftRequest? = nil, now: Instant, needsReply: (UInt64) -> Bool
+  ) -> Applied {
     if entry.term != storedTerm { storeTerm(of: entry) }
     changes.removeAll(keepingCapacity: true)
     let isNew = entry.index > backend.consistentIndex
     if isNew { backend.consistentIndex = entry.index }
     switch entry.type {
-    case .normal: return applyNormal(entry, isNew: isNew, now: now, needsReply: needsReply)
+    case .normal: return applyNormal(entry, decoded, isNew: isNew, now: now, needsReply: needsReply)
     case .confChange: return applyConfChange(entry)
     // etcd 3.4 never proposes other types, but any client of the peer port could.
     default: return Applied(requestID: 0, result: .failed(.unreadableEntry))
@@ -109,11 +112,13 @@ package final class StateMachine {
   }
 
   private func applyNormal(
-    _ entry: Entry, isNew: Bool, now: Instant, needsReply: (UInt64) -> Bool
+    _ entry: Entry, _ decoded: consuming InternalRaftRequest?, isNew: Bool, now: Instant,
+    needsReply: (UInt64) -> Bool
   ) -> Applied {
     guard let data = entry.data, !data.isEmpty else { return Applied(requestID: 0, result: .nothing) }
     // A v2 request can never be decoded as the other type.
-    guard let request = try? InternalRaftRequest(decoding: data) else {
+    if case nil = decoded { decoded = try? InternalRaftRequest(decoding: data) }
+    guard let request = consume decoded else {
       guard let old = try? V2Request(decoding: data) else {
         return Applied(requestID: 0, result: .failed(.unreadableEntry))
       }
@@ -150,7 +155,7 @@ package final class StateMachine {
   }
 
   private func apply(
-    _ body: InternalRaftRequest.Body, now: Instant, needsReply: Bool
+    _ body: InternalRaftRequest.Body, now: Instant, needsReply: @autoclosure () -> Bool
   ) throws(RPCStatus) -> ApplyResult {
     try refuseUnderAlarm(body)
     switch body {
@@ -159,9 +164,9 @@ package final class StateMachine {
       let result = try store.put(put, into: &changes)
       return fits ? .put(result) : .failed(.noSpace)
     case .deleteRange(let delete):
-      return .deleteRange(store.deleteRange(delete, needsReply: needsReply, into: &changes))
+      return .deleteRange(store.deleteRange(delete, needsReply: needsReply(), into: &changes))
     case .txn(let txn):
-      let rules = TxnRules(skipsTopLevelRanges: skipsTopLevelRanges, needsReply: needsReply)
+      let rules = TxnRules(skipsTopLevelRanges: skipsTopLevelRanges, needsReply: needsReply())
       let fits = admits(cost: Quota.cost(txn))
       let result = try store.txn(txn, rules: rules, into: &changes)
       if let error = result.rangeError { return .failed(error) }

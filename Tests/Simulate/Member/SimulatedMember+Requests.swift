@@ -95,7 +95,7 @@ extension SimulatedMember {
     let requestID = replica.requestIDs.next()
     world.operations[number].requestID = requestID
     let request = InternalRaftRequest(body: body, header: RequestHeader(id: requestID))
-    do throws(RPCStatus) { try replica.propose(request.encoded(), id: requestID, by: caller, now: now) } catch {
+    do throws(RPCStatus) { try replica.propose(request, by: caller, now: now) } catch {
       world.truth.refused(requestID)
       throw error
     }

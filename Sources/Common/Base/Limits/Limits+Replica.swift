@@ -17,6 +17,9 @@ extension Limits {
     package static var waitingChanges: Int { 16 }
     /// Finished proposals that may stay in the queue of deadlines before it is compacted: a busy tick's worth.
     package static var finishedProposals: Int { 16_384 }
+    /// Encoded bytes of the waiting proposals whose decoded requests are kept: several busy turns' worth. Further ones are decoded
+    /// again when they are applied.
+    package static var decodedProposalBytes: Int { 4 * 1024 * 1024 }
     /// After this time a turn applies no further entry.
     package static var applyTimePerTurn: TimeSpan { .milliseconds(5) }
     /// Entries kept behind a snapshot, so that a slow follower can catch up from the log. As etcd 3.4:

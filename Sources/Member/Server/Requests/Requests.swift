@@ -74,7 +74,7 @@ final class Requests: ClientRequests {
       body: body, header: try authorizer.proposalHeader(id: id, body, call))
     try own.requireReaders(body)
     try admission.admit(cost: Quota.cost(body))
-    try replica.propose(request.encoded(), id: id, by: caller, isRevocation: body.isRevocation, now: loop.now)
+    try replica.propose(request, by: caller, now: loop.now)
   }
 
   // MARK: Reads
