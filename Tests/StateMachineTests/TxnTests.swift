@@ -213,6 +213,17 @@ private func refused(_ request: TxnRequest, limit: Int = 128) -> RPCStatus? {
   #expect(refused(TxnRequest(success: [op(txn: TxnRequest(success: puts(128)))])) == .tooManyOperations)
 }
 
+@Test func `keys with the same checksum are not duplicates`() {
+  // Any message that is followed by its own CRC has the same CRC.
+  let keys: [Bytes] = ["a".bytes, "b".bytes].map {
+    $0 + withUnsafeBytes(of: CRC32C.of($0).littleEndian) { Bytes($0) }
+  }
+  #expect(CRC32C.of(keys[0]) == CRC32C.of(keys[1]))
+  let puts: [RequestOp] = keys.map { RequestOp(request: .requestPut(PutRequest(key: $0))) }
+  #expect(refused(TxnRequest(success: puts)) == nil)
+  #expect(refused(TxnRequest(failure: puts + [op(put: "c", ""), puts[0]])) == .duplicateKey)
+}
+
 @Test func `a key may be written once on each way`() {
   #expect(refused(TxnRequest(success: [op(put: "a", "1"), op(put: "a", "2")])) == .duplicateKey)
   #expect(refused(TxnRequest(success: [op(put: "b", "1"), op(delete: "a", "c".bytes)])) == .duplicateKey)

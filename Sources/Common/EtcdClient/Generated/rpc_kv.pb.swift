@@ -295,6 +295,7 @@ nonisolated struct Etcdserverpb_RequestOp: Sendable {
 
   var request: Etcdserverpb_RequestOp.OneOf_Request? = nil
 
+  /// swift-indirect
   var requestRange: Etcdserverpb_RangeRequest {
     get {
       if case .requestRange(let v)? = request {return v}
@@ -330,6 +331,7 @@ nonisolated struct Etcdserverpb_RequestOp: Sendable {
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   nonisolated enum OneOf_Request: Equatable, Sendable {
+    /// swift-indirect
     case requestRange(Etcdserverpb_RangeRequest)
     case requestPut(Etcdserverpb_PutRequest)
     case requestDeleteRange(Etcdserverpb_DeleteRangeRequest)

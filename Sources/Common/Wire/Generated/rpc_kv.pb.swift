@@ -521,7 +521,7 @@ package struct DeleteRangeResponse: WireMessage {
 
 package struct RequestOp: WireMessage {
   package enum Request: Sendable, Equatable {
-    case requestRange(RangeRequest)
+    indirect case requestRange(RangeRequest)
     case requestPut(PutRequest)
     case requestDeleteRange(DeleteRangeRequest)
     case requestTxn(TxnRequest)

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdStateMachine
 import EtcdWire
 
@@ -10,7 +11,7 @@ extension Responder {
     case .deleteRange(let result): reply(call, result)
     case .txn(var response):
       response.header = status.header(revision: response.header?.revision ?? 0)
-      call.reply(response)
+      reply(call, response)
     case .compaction(var response):
       response.header = status.header(revision: response.header?.revision ?? 0)
       call.reply(response)
@@ -33,6 +34,16 @@ extension Responder {
     var response = response
     response.header = status.header()
     call.reply(response)
+  }
+
+  /// The puts of a transaction all have the same response unless they return previous key-values, so it is encoded only once.
+  private func reply(_ call: ServerCall, _ response: TxnResponse) {
+    guard let repeated: Bytes = response.repeatedPutField else { return call.reply(response) }
+    let head: TxnResponse = TxnResponse(header: response.header, succeeded: response.succeeded)
+    call.reply(byteCount: head.encodedSize + repeated.count * response.responses.count) { writer in
+      head.encode(to: &writer)
+      repeated.withUnsafeBytes { for _ in response.responses.indices { writer.raw($0) } }
+    }
   }
 
   /// Copies the previous record from the store into the reply without decoding it.
@@ -73,6 +84,19 @@ extension Responder {
         writer.bytes(record)
       }
     }
+  }
+}
+
+extension TxnResponse {
+  /// One encoded element of `responses`, with its tag, if there are several and all are the same response to a put.
+  var repeatedPutField: Bytes? {
+    guard responses.count > 2, case .responsePut(let first) = responses[0].response else { return nil }
+    let all: Span<ResponseOp> = responses.span
+    for place in all.indices {
+      guard case .responsePut(let put) = all[place].response, case nil = put.prevKv, put.header == first.header
+      else { return nil }
+    }
+    return TxnResponse(responses: [responses[0]]).encoded()
   }
 }
 

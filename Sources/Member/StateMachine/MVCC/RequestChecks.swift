@@ -26,8 +26,8 @@ package enum RequestChecks {
     var total = 0
     try checkOperations(request, limit: operationLimit, &total)
     // After the limits, so that the work here is bounded.
-    _ = try writes(of: request.success)
-    _ = try writes(of: request.failure)
+    if mayWriteTwice(request.success) { _ = try writes(of: request.success) }
+    if mayWriteTwice(request.failure) { _ = try writes(of: request.failure) }
   }
 
   private static func checkOperations(
@@ -52,6 +52,23 @@ package enum RequestChecks {
   }
 
   // MARK: Duplicate keys
+
+  /// False if the list certainly has no duplicate keys. Most lists have only puts and ranges, and keys with different checksums
+  /// are different. Sorting the checksums costs much less than building a set of the keys.
+  private static func mayWriteTwice(_ operations: [RequestOp]) -> Bool {
+    if operations.isEmpty { return false }
+    var checksums: [UInt32] = []
+    checksums.reserveCapacity(operations.count)
+    for operation in operations {
+      switch operation.request {
+      case .requestPut(let put): checksums.append(CRC32C.of(put.key))
+      case .requestDeleteRange, .requestTxn: return true
+      case .requestRange, nil: break
+      }
+    }
+    checksums.sort()
+    return checksums.indices.dropFirst().contains { checksums[$0] == checksums[$0 - 1] }
+  }
 
   /// Keys that one list of operations may write.
   private struct Writes {
