@@ -65,8 +65,11 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     bootstrap.onCommitted = { wake.signal() }
     let isForced: Bool = bootstrap.isForced
     if bootstrap.repairFiles.cluster != nil, !isForced { Restart.onDamage() }
-    // After damage or a crash, only a verification of every row shows whether the store is the cause.
-    if restartReason != nil { defaultStoreEngine.requireFullScan(path: settings.directory.snap + "/db") }
+    // After damage or a crash, only a verification of every row shows whether the store is the cause. A forced start
+    // must find the damage too, because it is the last resort against it.
+    if restartReason != nil || isForced {
+      defaultStoreEngine.requireFullScan(path: settings.directory.snap + "/db")
+    }
     let start: MemberStart = try bootstrap.openOrRepair(found: restartReason?.damage)
     if !settings.join.isOn { try joinFiles.removeRecord() }
     if case .crash? = restartReason {

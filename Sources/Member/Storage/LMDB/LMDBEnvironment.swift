@@ -26,6 +26,7 @@ final class LMDBEnvironment: @unchecked Sendable {
   let formatTable: MDB_dbi
   /// An exclusive flock on the file while it is open. LMDB itself would let a second process write.
   private let lock: Int32
+  let randomAccess: RandomAccess
   /// Another environment of the same file holds the lock too.
   private let isLockShared: AtomicFlag = AtomicFlag()
 
@@ -74,10 +75,11 @@ final class LMDBEnvironment: @unchecked Sendable {
     self.handle = handle
     self.path = path
     self.storePath = storePath
-    posix_fadvise(lock, 0, 0, POSIX_FADV_RANDOM)
+    randomAccess = RandomAccess(lock)
   }
 
   deinit {
+    randomAccess.close()
     if !isLockShared.isRaised,
       let replaced = ReplacedFile(handle, descriptor: lock, mapAddress: mapAddress.load(ordering: .relaxed))
     {
@@ -91,8 +93,6 @@ final class LMDBEnvironment: @unchecked Sendable {
 
   var skipsSync: Bool { flags & MDB_NOSYNC != 0 }
 
-  /// For reads without read-ahead. LMDB and its map use other descriptors.
-  var randomAccessDescriptor: Int32 { lock }
   var indexPath: String { (isInstalled.isRaised ? storePath : path) + RowIndex.suffix }
 
   func table(_ bucket: Bucket) -> MDB_dbi { tables[Int(bucket.rawValue)] }

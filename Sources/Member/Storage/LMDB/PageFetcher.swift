@@ -139,10 +139,10 @@ final class PageFetcher {
     return number
   }
 
-  /// A page fault would also read the kernel's whole read-ahead window, often a hundred times the page, so `pread` comes first. Touching
-  /// the pages afterwards saves the loop a minor fault, and turns a read error into the SIGBUS that any other reader of the map would get.
+  /// Touching the pages in the store's map saves the loop a minor fault, and turns a read error into the SIGBUS that any other reader of the
+  /// map would get.
   private static func read(_ extent: Extent, into buffer: UnsafeMutableRawPointer) {
-    _ = pread(extent.file.randomAccessDescriptor, buffer, extent.bytes.count, extent.bytes.lowerBound)
+    extent.file.randomAccess.fetch(extent.bytes, buffer: buffer)
     clmdb_touch(
       UnsafeRawPointer(bitPattern: extent.mapAddress + extent.bytes.lowerBound), extent.bytes.count,
       Int(getpagesize()))
