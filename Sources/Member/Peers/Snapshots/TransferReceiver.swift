@@ -100,7 +100,7 @@ final class TransferReceiver: IncomingSnapshot {
     }
     // The sender has given up on an earlier request for the same part.
     Swift.exchange(&waiting, with: exchange)?.respond(408)
-    silence = nil
+    if outcome == nil { silence = nil }
     reply()
   }
 
@@ -127,7 +127,11 @@ final class TransferReceiver: IncomingSnapshot {
   }
 
   private func ended(_ result: Result<TimeSpan, Problem>) {
-    (outcome, silence) = (result.map { _ in }, nil)
+    outcome = result.map { _ in }
+    silence = Timer(network.loop, after: Limits.Snapshot.resumeTime * 2) { [weak self] in
+      guard let self, network.lastTransfer === self else { return }
+      network.lastTransfer = nil
+    }
     // Parts that arrived after a failure.
     _ = parts.takeAll()
     switch result {

@@ -11,10 +11,18 @@ extension BoltReader {
     for root in roots {
       var walk = BoltWalk(pages, after: nil)
       walk.onPage = { (number, span) throws(BoltError) in try use.mark(number, span) }
-      _ = try walk.tree(root) { (_, _, _) throws(BoltError) in true }
+      _ = try walk.tree(root) { (flags, _, _) throws(BoltError) in
+        if root != meta.root, flags & BoltPage.bucketFlag != 0 {
+          throw BoltError(page: root, "a bucket inside a bucket")
+        }
+        return true
+      }
     }
     // Inline pages are not counted, but their rules hold as well.
-    for bucket in bucketNames.indices { try scan(bucket) { _, _ in true } }
+    for bucket in bucketNames.indices {
+      if case .page = root(of: bucket) { continue }
+      try scan(bucket) { _, _ in true }
+    }
     if meta.freeList != BoltPage.noFreeList { try checkFreeList(use) }
     try checkStamp()
   }

@@ -235,17 +235,14 @@ final class LMDBEnvironment: @unchecked Sendable {
 
   // MARK: Loading a new file
 
-  /// Commits do not fsync until `finishLoading`.
-  func beginLoading() {
-    beginEmpty()
-    mdb_env_set_flags(handle, UInt32(MDB_NOSYNC), 1)
-  }
+  /// Commits do not fsync until `resumeSync`.
+  func suspendSync() { mdb_env_set_flags(handle, UInt32(MDB_NOSYNC), 1) }
 
   /// Waits until the previous commit has reached the disk, and starts writing the last one. The kernel reports a write error once per
   /// descriptor, so this must not use the descriptor of `sync`.
   func writeBehind() { if !skipsSync { clmdb_write_behind(lock) } }
 
-  func finishLoading() throws(BackendError) {
+  func resumeSync() throws(BackendError) {
     mdb_env_set_flags(handle, UInt32(MDB_NOSYNC), skipsSync ? 1 : 0)
     try sync()
   }

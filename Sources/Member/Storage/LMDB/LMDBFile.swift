@@ -56,7 +56,7 @@ enum LMDBFile {
       try reader.check()
       if !isChecked { try reader.checkContent() }
     } catch { throw .damaged(path: image, rule: error.description) }
-    return try make(path + importSuffix, unsafeNoSync: unsafeNoSync, writesIndex: true) {
+    return try make(path + importSuffix, unsafeNoSync: unsafeNoSync, for: .replacement) {
       (loader) throws(BackendError) in
       try loader.load(reader, path: image)
     }
@@ -67,7 +67,8 @@ enum LMDBFile {
   static func copy(_ view: any FrozenView, path: String, unsafeNoSync: Bool, unless stop: AtomicFlag)
     throws(BackendError) -> LMDBEnvironment
   {
-    try make(path + StoreFile.copySuffix, unsafeNoSync: unsafeNoSync) { (loader) throws(BackendError) in
+    try make(path + StoreFile.copySuffix, unsafeNoSync: unsafeNoSync, for: .copy) {
+      (loader) throws(BackendError) in
       try loader.load(view, unless: stop)
     }
   }
@@ -82,12 +83,12 @@ enum LMDBFile {
   }
 
   private static func make(
-    _ path: String, unsafeNoSync: Bool, writesIndex: Bool = false,
+    _ path: String, unsafeNoSync: Bool, for purpose: StoreLoader.Purpose,
     _ fill: (StoreLoader) throws(BackendError) -> Void
   ) throws(BackendError) -> LMDBEnvironment {
     let environment: LMDBEnvironment = try create(path, unsafeNoSync: unsafeNoSync)
     do throws(BackendError) {
-      let loader: StoreLoader = StoreLoader(environment, writesIndex: writesIndex)
+      let loader: StoreLoader = StoreLoader(environment, for: purpose)
       try fill(loader)
       try loader.finish()
       return environment

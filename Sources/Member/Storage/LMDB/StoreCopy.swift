@@ -20,7 +20,7 @@ final class StoreCopy: @unchecked Sendable {
     self.source = source
     target = try LMDBFile.create(source.storePath + StoreFile.copySuffix, unsafeNoSync: unsafeNoSync)
     target.indexedBytes = source.indexedBytes
-    loader = StoreLoader(target)
+    loader = StoreLoader(target, for: .copy)
   }
 
   /// Call it after each commit to the source.
@@ -39,7 +39,6 @@ final class StoreCopy: @unchecked Sendable {
       }
       if slices == 0 { break }
     }
-    try target.sync()
   }
 
   /// Makes the copy equal to the source, and durable. Nothing may be committed to the source meanwhile.

@@ -2,10 +2,18 @@ import EtcdBase
 import EtcdChecksums
 import EtcdPlatform
 
-/// Fills an empty store, in transactions of limited size. Nothing is durable before `finish`.
+/// Fills an empty store, in transactions of limited size.
 ///
-/// Each transaction goes to the disk while the next one is filled. One fsync at the end would instead queue gigabytes in front of the WAL.
+/// Each transaction goes to the disk soon. One fsync at the end would instead queue gigabytes in front of the WAL.
 struct StoreLoader {
+  enum Purpose {
+    /// The member may be serving, so each transaction is fsynced before the next begins. Otherwise an fsync of the WAL, which flushes the
+    /// disk's cache, would have to flush these writes too. The row index of the original stays valid.
+    case copy
+    /// The member is waiting for this store, so each transaction is written while the next is filled. The store gets a row index.
+    case replacement
+  }
+
   struct Slice {
     /// Nil if it had no pair.
     let lastKey: Bytes?
@@ -14,17 +22,20 @@ struct StoreLoader {
   }
 
   private let environment: LMDBEnvironment
+  private let purpose: Purpose
   /// Saves the first start of the new store a scan of its values.
   private let index: RowIndexWriter?
 
-  init(_ environment: LMDBEnvironment, writesIndex: Bool = false) {
-    self.environment = environment
-    index = writesIndex ? RowIndexWriter(creating: environment.path + RowIndex.suffix) : nil
-    environment.beginLoading()
+  init(_ environment: LMDBEnvironment, for purpose: Purpose) {
+    (self.environment, self.purpose) = (environment, purpose)
+    index = purpose == .replacement ? RowIndexWriter(creating: environment.path + RowIndex.suffix) : nil
+    environment.beginEmpty()
+    if purpose == .replacement { environment.suspendSync() }
   }
 
+  /// Makes the store durable.
   func finish() throws(BackendError) {
-    try environment.finishLoading()
+    try environment.resumeSync()
     if try environment.sizes().inUseBytes >= environment.indexedBytes {
       index?.finish()
     } else {
@@ -78,7 +89,6 @@ struct StoreLoader {
     var writer: LMDBWriter = try LMDBWriter(environment)
     for row in rows { try writer.unload(row.revision, isTombstone: row.isTombstone) }
     try writer.commit()
-    environment.writeBehind()
   }
 
   /// One transaction for each slice of rows. A slice begins behind the last key of the one before.
@@ -116,7 +126,7 @@ struct StoreLoader {
     }
     if let failure { throw failure }
     try writer.commit()
-    environment.writeBehind()
+    if purpose == .replacement { environment.writeBehind() }
     return Slice(lastKey: count == 0 ? nil : last, isFull: isFull)
   }
 }

@@ -15,7 +15,7 @@ final class StreamedStore: IncomingStore {
   init(path: String, finalPath: String, snapshot: RaftSnapshot, unsafeNoSync: Bool) throws(BackendError) {
     (self.path, self.finalPath) = (path, finalPath)
     snapshotChecksum = TransferStamp.checksum(of: snapshot)
-    loader = StoreLoader(try LMDBFile.create(path, unsafeNoSync: unsafeNoSync), writesIndex: true)
+    loader = StoreLoader(try LMDBFile.create(path, unsafeNoSync: unsafeNoSync), for: .replacement)
   }
 
   deinit { if loader != nil { LMDBFile.remove(path) } }
