@@ -1,7 +1,7 @@
 """A large store: the time, memory and disk space that it takes to load, list, restart, transfer, defragment, back up and restore.
 
 Each ETCD is etcd-swift or Go etcd, and runs alone as a single member. A gigabyte is 250,000 values of 4,000 bytes. The steps run in the
-order list, restart, join, defrag, backup, restore, after the load. Memory is the peak of RssAnon, sampled every 50 ms.
+order join, list, restart, defrag, backup, restore, after the load. Memory is the peak of RssAnon, sampled every 50 ms.
 The script keeps at most two copies of the store. A server that needs a third fails its step before the disk is full.
 Needs python3-grpcio and an otherwise idle machine.
 """
@@ -166,6 +166,9 @@ class Benchmark:
         quota = 4 * self.count * VALUE_BYTES + (2 << 30)
         self.cluster = Cluster([], flags=["--quota-backend-bytes", str(quota), "--snapshot-count", str(SNAPSHOT_COUNT)])
         self.member = ClusterMember(self.cluster, "leader", binary, data=str(directory / "leader"))
+        self.wal = Path(tempfile.mkdtemp(dir=options.wal_directory)) / "wal" if options.wal_directory else None
+        if self.wal:
+            self.member.flags += ["--wal-dir", str(self.wal)]
         self.cluster.members.append(self.member)
         self.snapshot = directory / "snapshot.db"
 
@@ -180,6 +183,8 @@ class Benchmark:
             return False
         finally:
             self.cluster.kill()
+            if self.wal:
+                shutil.rmtree(self.wal.parent)
         return True
 
     def load(self):
@@ -199,6 +204,9 @@ class Benchmark:
             for reply in in_flight:
                 reply.result()
         self.report(f"{self.count:,} keys in {time.monotonic() - began:.2f} s, memory {memory}, db {size(self.db_bytes)}")
+        # Servers delete their old WAL files every 30 seconds. Gigabytes of them would stall the disk during the next step.
+        until(lambda: len(list((self.wal or Path(self.member.data, "member/wal")).glob("*.wal"))) <= 16, 35)
+        os.sync()
 
     def list_keys(self):
         """Bounds each page by its end key. With a limit, Go etcd counts all remaining keys for every page, which takes quadratic time."""
@@ -265,6 +273,7 @@ class Benchmark:
         member = self.member
         member.kill()
         shutil.rmtree(member.data)
+        member.flags = []
         seconds, memory = self.tool("etcdutl", "snapshot", "restore", self.snapshot, "--data-dir", member.data, "--name", member.name,
                                     "--initial-cluster", self.cluster.initial, "--initial-advertise-peer-urls", member.peer_url)
         self.report(f"etcdutl {seconds:.2f} s, memory {memory}")
@@ -332,12 +341,15 @@ class Benchmark:
         print(f"{self.step:8} {text}", flush=True)
 
 
-STEPS = {"load": Benchmark.load, "list": Benchmark.list_keys, "restart": Benchmark.restart, "join": Benchmark.join,
+STEPS = {"load": Benchmark.load, "join": Benchmark.join, "list": Benchmark.list_keys, "restart": Benchmark.restart,
          "defrag": Benchmark.defragment, "backup": Benchmark.backup, "restore": Benchmark.restore}
 
 
 def steps(text):
-    """The steps after the load. Their order is fixed, so that the snapshot file never exists beside a learner or a defragmentation."""
+    """The steps after the load. Their order is fixed, so that the snapshot file never exists beside a learner or a defragmentation.
+
+    The join comes first, because a restart leaves the store in the page cache only if the server reads all of it.
+    """
     names = set(text.split(","))
     if unknown := names - set(STEPS):
         raise argparse.ArgumentTypeError(f"unknown step {min(unknown)!r}; choose from {', '.join(STEPS)}")
@@ -350,6 +362,7 @@ def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--gigabytes", type=float, default=1, help="the size of all values (default: 1)")
     parser.add_argument("--steps", type=steps, default=",".join(STEPS), help="separated by commas; restore implies backup (default: all)")
+    parser.add_argument("--wal-directory", help="a place for the leader's WAL, such as /dev/shm, to see the waits that are not the disk's")
     parser.add_argument("--directory", type=Path, help="where the data goes (default: the temporary directory)")
     parser.add_argument("--tools", type=Path, default=Path(ROOT, "bin"), help="the directory of etcdctl and etcdutl (default: bin)")
     parser.add_argument("binaries", metavar="ETCD", nargs="+")
