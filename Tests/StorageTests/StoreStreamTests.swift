@@ -52,7 +52,9 @@ import Testing
   @Test func `an incomplete or changed stream leaves no file`() throws {
     #expect(try !receive(parts.dropLast()) && target.names == [])
     var random = SeededRandom(seed: 1)
-    var streams: [[Bytes]] = [Array(parts.dropFirst()), Array(parts.prefix(2) + parts.dropFirst()), [[]], [[77]], [[255]]]
+    var streams: [[Bytes]] = [
+      Array(parts.dropFirst()), Array(parts.prefix(2) + parts.dropFirst()), [[]], [[77]], [[255]],
+    ]
     for part in parts.indices {
       for place in [0, 1, 5, random.below(parts[part].count)] {
         streams.append(parts)
