@@ -48,13 +48,25 @@ extension Bootstrap {
     if let obstacle: String = try repair(damage, cluster) {
       if settings.forceNewCluster { warnOfIgnoredFlag(cluster.members.filter { $0.id != cluster.own }) }
       throw BootstrapError.refused(
-        "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(repairAdvice()). "
+        "\(damage.reason). It was not repaired: \(obstacle). The next start tries again. \(intactStoreHint(damage))\(repairAdvice()). "
           + lastResort(isLogUnreadable: isLogUnreadable)
       )
     }
     var start: MemberStart = try open()
     start.isRepaired = true
     return start
+  }
+
+  /// A pending repair outlives its cause, such as a read error that has passed, and this may be the only good copy. Checksums do not show
+  /// every kind of damage, so the decision is the operator's.
+  private func intactStoreHint(_ damage: Damage) -> String {
+    guard !damage.isLogLost, damage.sources.isEmpty, repairFiles.damage != nil,
+      (try? engine.hasStore(at: storePath)) == true,
+      (try? engine.verify(path: storePath)) != nil
+    else { return "" }
+    return
+      "This member's store matches its checksums now. If the reason above no longer applies, remove \(directory.member)/damage "
+      + "to start with this store. "
   }
 
   /// `--force-new-cluster` accepts a log that has lost its end, but not one with a wrong record in it.

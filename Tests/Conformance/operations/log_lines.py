@@ -98,8 +98,10 @@ def quota(score):
         # Without the time, and the place in the source.
         return [re.sub(r'^\d\S+ \S+ |"(ts|caller)":"[^"]*",', "", line).strip() for line in lines]
     for form in ("capnslog", "zap"):
-        for quota in ("-1", "0", "1000000000", "8589934593"):
-            score.equal("a quota of %s, %s" % (quota, form), said(OURS, form, quota), said(GO, form, quota))
+        for quota in ("-1", "0", "1000000000", str((32 << 30) + 1)):
+            # Our recommended maximum is 32 GiB.
+            theirs = [line.replace(str(8 << 30), str(32 << 30)).replace('"8.6 GB"', '"34 GB"') for line in said(GO, form, quota)]
+            score.equal("a quota of %s, %s" % (quota, form), said(OURS, form, quota), theirs)
 
 
 # The lines that 3.5's own tests wait for beside those above.

@@ -94,6 +94,26 @@ def cold_restart(score: Score) -> None:
     score.check("and writes the index again", os.path.exists(store_of(member) + ".index") and before.hash != after.hash)
 
 
+def damaged_value(score: Score) -> None:
+    """A start from the row index does not see the damage."""
+    member = Server(OURS, flags=SHORT_LOG)
+    Client(member.endpoint).call("KV/Put", key=b"damaged", value=b"a marked value" + VALUE)
+    bulk.put_keys(member, range(KEYS), VALUE)
+    assert until(lambda: os.path.exists(store_of(member) + ".index"))
+    member.stop()
+    with open(store_of(member), "r+b") as store:
+        store.seek(store.read(16 << 20).index(b"a marked value"))
+        store.write(b"A")
+    member.start()
+    client = Client(member.endpoint)
+    score.check("the log says that values were skipped", "opened the store from its row index" in log_of(member))
+    score.check("HashKV fails instead of hashing around the value", client.attempt("Maintenance/HashKV")[0] != "ok")
+    score.check("the value is refused", client.attempt("KV/Range", key=b"damaged")[0] != "ok")
+    score.check("other values are served", client.call("KV/Range", key=bulk.key(1)).kvs[0].value == VALUE)
+    score.check("the alarm is raised", until(lambda: client.call("Maintenance/Alarm").alarms))
+    score.check("the next start will verify everything", not os.path.exists(store_of(member) + ".index"))
+
+
 class BreakingRelay(Relay):
     """Breaks all its connections in the middle of the third part of a transfer, and again before the reply to the fifth."""
 
@@ -170,4 +190,4 @@ def automatic_defragmentation(score: Score) -> None:
     score.check("no write is lost", not load.lost(stopped) and cluster.is_equal())
 
 
-Score("large_stores").run([cold_restart, resumed_transfer, automatic_defragmentation])
+Score("large_stores").run([cold_restart, damaged_value, resumed_transfer, automatic_defragmentation])

@@ -506,7 +506,7 @@ def no_source(score):
     until(lambda: FOUND.search(log_of(member)))
     score.equal("SIGTERM ends the wait for a source", member.stop(), -signal.SIGTERM)
     member.start(wait=False)
-    ended_with_advice(score, "without a source", member, "The next start tries again")
+    ended_with_advice(score, "without a source", member, "The next start tries again", "matches its checksums now", "member/damage")
     copy = scratch("copy")
     run(["cp", "-a", "--sparse=always", member.data, copy])
     for each in [*others, member]:

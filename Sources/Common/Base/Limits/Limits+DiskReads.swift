@@ -13,7 +13,7 @@ extension Limits {
     package static var aheadBytes: Int { 4 * 1024 * 1024 }
     /// A request that must run in one step waits for its rows at most this often, and then reads them on the event loop. A cold tree takes
     /// one round per level, so only a page cache that is too small for the request gets this far.
-    package static var rounds: Int { 32 }
+    package static var rounds: Int { 16 }
     /// While a turn reads rows, it checks this often whether it has waited for the disk. Each check is a system call.
     package static var faultCheckInterval: TimeSpan { .microseconds(500) }
     /// Rows whose residency is sampled every second while the store is believed to be in memory, and while it is not.

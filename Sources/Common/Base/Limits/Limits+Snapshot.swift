@@ -21,6 +21,8 @@ extension Limits {
     package static var resumeTime: TimeSpan { .seconds(60) }
     /// Pause before a part is sent again.
     package static var resumeInterval: TimeSpan { .milliseconds(250) }
+    /// Pause before a member whose disk has no room is offered the store again. Each attempt is logged on both sides.
+    package static var noSpacePause: TimeSpan { .seconds(5) }
     /// An fsync of the leader's WAL that takes longer than this counts as a sign that a transfer is in the way.
     package static var tolerableSyncTime: TimeSpan { .milliseconds(20) }
     /// A transfer then pauses for as long as that fsync took, but at most this long per part, so that it still ends on a slow disk.

@@ -12,6 +12,8 @@ package final class HashQueue {
   private struct Task {
     let computation: HashComputation
     let began: Instant
+    /// A peer gets the hash of a damaged store, which differs from its own. A client gets an error.
+    let isForClient: Bool
     let isCancelled: () -> Bool
     let done: (Result<KVHash, RPCStatus>) -> Void
   }
@@ -52,7 +54,10 @@ package final class HashQueue {
     do throws(RPCStatus) {
       let computation: HashComputation = try HashComputation(
         store: store, revision: revision, allowsCompacted: membership.isAtLeast(.v36))
-      tasks.append(Task(computation: computation, began: loop.now, isCancelled: isCancelled, done: done))
+      tasks.append(
+        Task(
+          computation: computation, began: loop.now, isForClient: forClient, isCancelled: isCancelled,
+          done: done))
     } catch { done(.failure(error)) }
   }
 
@@ -67,9 +72,10 @@ package final class HashQueue {
   private func step(_ task: Task) -> Bool {
     if task.isCancelled() { return true }
     do throws(RPCStatus) {
-      guard let hash = try task.computation.step(budgetRows: Limits.Store.hashedRowsPerTurn) else {
-        return false
-      }
+      let damagedReads: Int = store.damagedReads
+      let result: KVHash? = try task.computation.step(budgetRows: Limits.Store.hashedRowsPerTurn)
+      if task.isForClient { try store.requireIntactReads(since: damagedReads) }
+      guard let hash: KVHash = result else { return false }
       metrics.hashAtRevision.observe(loop.now - task.began)
       task.done(.success(hash))
     } catch { task.done(.failure(error)) }

@@ -41,7 +41,10 @@ final class TransferReceiver: IncomingSnapshot {
   /// Set at the end. The sender may still ask, if the last reply was lost.
   private var outcome: Result<Void, Problem>?
 
-  private struct Problem: Error, CustomStringConvertible { let description: String }
+  private struct Problem: Error, CustomStringConvertible {
+    let description: String
+    var status: Int = 500
+  }
 
   /// Handles one request of a transfer.
   static func receive(_ part: Bytes, _ exchange: Exchange, _ network: PeerNetwork, _ files: ReceivingFiles) {
@@ -84,7 +87,7 @@ final class TransferReceiver: IncomingSnapshot {
         let next: () -> [Bytes]? = { parts.waitForAll().flatMap { isCancelled.isRaised ? nil : $0 } }
         ended(
           .success(try Self.write(snapshot, storeBytes, to: given.value, skipsSync: skipsSync, next, wrote)))
-      } catch { ended(.failure(Problem(description: "\(error)"))) }
+      } catch { ended(.failure(error as? Problem ?? Problem(description: "\(error)"))) }
     }
   }
 
@@ -110,7 +113,7 @@ final class TransferReceiver: IncomingSnapshot {
     case .success?: waiting.take()?.respond(204, header)
     case .failure(let problem)?:
       waiting.take().map {
-        PlainText.reply($0, 500, "failed to save incoming database snapshot: \(problem)\n", header)
+        PlainText.reply($0, problem.status, "failed to save incoming database snapshot: \(problem)\n", header)
       }
     case nil:
       guard !hasLastPart, unwrittenParts <= Limits.Snapshot.bufferedParts,
@@ -160,7 +163,8 @@ final class TransferReceiver: IncomingSnapshot {
     let needed: Int64 = min(storeBytes, .max / 2) + Limits.Store.diskReserveBytes
     if let free: Int64 = try? SystemDisk().freeBytes(at: snapshots.directory), free < needed {
       throw Problem(
-        description: "installing it takes \(needed) bytes, and \(free) are free in \(snapshots.directory)")
+        description: "installing it takes \(needed) bytes, and \(free) are free in \(snapshots.directory)",
+        status: TransferRequest.noSpace)
     }
     let store: any IncomingStore = try files.engine.receive(
       at: snapshots.databasePartPath(index: index), finalPath: snapshots.databasePath(index: index),

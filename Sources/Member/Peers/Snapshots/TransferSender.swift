@@ -22,6 +22,8 @@ enum TransferRequest {
   static let numberHeader: String = "x-transfer-part"
   /// The approximate size of the store, so that a receiver without space can refuse it at once.
   static let sizeHeader: String = "x-store-bytes"
+  /// The status of that refusal: Insufficient Storage.
+  static let noSpace: Int = 507
 }
 
 /// A snapshot that is on its way to another member.
@@ -141,9 +143,12 @@ final class TransferSender: OutgoingSnapshot {
     // The peer URL may lead to another release than the one that last reported its level.
     if reply.status == 404 { network.transport.peers[receiver]?.needsImage = true }
     guard reply.status == 204 else {
-      return end(
+      let reason: String =
         "unexpected http status \(reply.status): \(String(utf8: reply.body).split(separator: "\n").first ?? "")"
-      )
+      guard reply.status == TransferRequest.noSpace else { return end(reason) }
+      // Raft would try again with its next heartbeat.
+      (parts, part) = (nil, nil)
+      return after(Limits.Snapshot.noSpacePause) { $0.end(reason) }
     }
     if failure.take() != nil {
       network.transport.log(.info, "resumed the database snapshot to member \(receiver.hex) at part \(number)")

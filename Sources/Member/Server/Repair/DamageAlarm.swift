@@ -45,7 +45,8 @@ final class DamageAlarm {
     log(
       .error,
       "\(subject) is damaged: \(rule). No other member can repair it, so it raises the alarm CORRUPT. Intact keys can still be read; "
-        + "requests that need a damaged value fail. \(Self.remedy). If only values are damaged, you can instead run "
+        + "requests that need a damaged value fail. Copy the data that you need before a restart, which succeeds only if the damage "
+        + "is limited to values. \(Self.remedy). If only values are damaged, you can instead run "
         + "`etcdctl alarm disarm`, write or delete those keys, and compact")
   }
 

@@ -20,7 +20,22 @@ struct LMDBEngine: StoreEngine {
     let inventory: LMDBInventory? = try inventory(of: path)
     let environment = try LMDBFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
     environment.indexedBytes = indexedBytes
+    if let inventory { try logIndex(of: inventory, environment, log) }
     return try LMDBBackend(environment, inventory, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
+  }
+
+  private func logIndex(of inventory: LMDBInventory, _ environment: LMDBEnvironment, _ log: Log)
+    throws(BackendError)
+  {
+    let path: LogField = LogField("path", environment.indexPath)
+    if inventory.hasSkippedValues {
+      log(
+        .info, "opened the store from its row index; values are verified when they are read or scrubbed", path)
+    } else if inventory.index != nil {
+      log(.info, "verified the whole store, and wrote its row index", path)
+    } else if inventory.suspects == nil, try environment.sizes().inUseBytes >= indexedBytes {
+      log(.warning, "the row index cannot be written, so the next start may have to read the whole store", path)
+    }
   }
 
   private func inventory(of path: String) throws(BackendError) -> LMDBInventory? {
