@@ -14,7 +14,6 @@ struct BoltOutput {
     next += UInt64(span)
     guard writes else { return number }
     let start = output.count
-    output.reserveCapacity(start + span * BoltWriter.pageBytes)
     appendHeader(to: &output, number, flags, count: count, overflow: span - 1)
     body(&output)
     output.append(contentsOf: repeatElement(0, count: start + span * BoltWriter.pageBytes - output.count))
