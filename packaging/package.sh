@@ -28,8 +28,7 @@ credit() {
   shift
   mkdir -p "$licenses/common-licenses"
   for file; do
-    if owner=$(dpkg-query -S "*/$(basename "$(realpath "$file")")" 2> /dev/null); then
-      owner=${owner%%:*}
+    if owner=$(packaging/owner.sh "$file"); then
       cp "/usr/share/doc/$owner/copyright" "$licenses/$owner"
       dpkg-query -W -f '${Package}: ${source:Package} ${source:Version}\n' "$owner" >> "$licenses/SOURCES"
     else

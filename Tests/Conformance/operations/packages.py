@@ -211,15 +211,32 @@ def part_containers():
     score.check("the member is reached from elsewhere", run([OURCTL, "--endpoints", machine.address + ":2379", "get", "greeting"], env=PATIENT_ETCDCTL)[1] == "greeting\nhello\n")
 
 
+def owner_among_namesakes():
+    """Asks a package database in which three packages have a library of the same name, as on a machine with cross compilers."""
+    database = scratch("dpkg")
+    os.makedirs(database + "/info")
+    with open(database + "/status", "w") as status:
+        for name in ("cross-a", "native", "other-cross"):
+            library = "%s/%s/libsame.so.1" % (database, name)
+            os.mkdir(os.path.dirname(library))
+            open(library, "w").close()
+            with open("%s/info/%s.list" % (database, name), "w") as files:
+                print(library, file=files)
+            print("Package: %s\nStatus: install ok installed\nVersion: 1\nArchitecture: all\n" % name, file=status)
+    return command(["env", "DPKG_ADMINDIR=" + database, os.path.join(ROOT, "packaging/owner.sh"), database + "/native/libsame.so.1"]).strip()
+
+
 def part_licences():
     """Each library has its licence beside it, and lintian finds nothing."""
     largest = max(glob.glob(made("*-image") + "/blobs/sha256/*"), key=os.path.getsize)
+    triplet = command(["dpkg-architecture", "-qDEB_HOST_MULTIARCH"]).strip()
     for title, path, more in (("archive", made("*.tar.gz"), []), ("image", largest, ["libc6", "ca-certificates"])):
         names = command(["tar", "-tzf", path]).split()
-        patterns = ["*/" + os.path.basename(name) for name in names if re.search(r"lib/etcd-swift/.", name)]
+        patterns = ["*/lib/%s/%s" % (triplet, os.path.basename(name)) for name in names if re.search(r"lib/etcd-swift/.", name)]
         owners = [line.split(":")[0] for line in command(["dpkg-query", "-S"] + patterns).splitlines()]
         wanted = ["copyright", "licenses/SOURCES", "licenses/common-licenses/Apache-2.0"] + ["licenses/" + owner for owner in owners + more]
         score.equal("licences that the %s lacks" % title, set(wanted) - {name.partition("share/doc/etcd-swift/")[2] for name in names}, set())
+    score.equal("the owner of a library whose name another package has too", owner_among_namesakes(), "native")
     if not shutil.which("lintian"):
         return print("SKIPPED: lintian is missing")
     # Only the tests' package is not compressed.
