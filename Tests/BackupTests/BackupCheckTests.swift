@@ -55,6 +55,43 @@ private func seconds(_ count: Int64) -> BackupTime { BackupTime(milliseconds: co
     #expect(after.last == 4 && after.problem == nil && !after.needsSnapshot)
   }
 
+  /// Adds the file of the next entry between two pieces of a snapshot, and returns what each of those passes reports.
+  private func interrupting(_ uploader: BackupUploader, _ body: () throws -> BackupProgress) throws -> [UInt64?]
+  {
+    var reported: [UInt64?] = []
+    uploader.betweenPieces = { [spool, target, unowned uploader] in
+      let index = spool.last + 1
+      #expect(throws: Never.self) {
+        try spool.add(batch([(index...index, Int64(index))]))
+        let file = try #require(try spool.close())
+        reported.append(try uploader.passBetweenPieces(now: seconds(Int64(index) * 100))?.last)
+        #expect(target.files.keys.contains { $0.hasSuffix(file.name) })
+      }
+    }
+    defer { uploader.betweenPieces = {} }
+    let progress = try body()
+    #expect(progress.last == spool.last && progress.problem == nil && !progress.needsSnapshot)
+    return reported
+  }
+
+  @Test func `entries stay restorable while a snapshot is written and read back`() throws {
+    let reported = try interrupting(uploader) { try save(4, at: 20) }
+    #expect(reported.count > 2 && reported == (5...spool.last).map { $0 })
+  }
+
+  @Test func `a snapshot restores nothing until it has been read back`() throws {
+    target.files[paths[0]] = nil
+    #expect(try uploader.pass(now: seconds(20)).last == 0)
+    let reported = try interrupting(uploader) { try save(4, at: 21) }
+    #expect(Set(reported) == [0])
+  }
+
+  @Test func `entries are copied but not reported while a restarted member verifies its snapshot`() throws {
+    let uploader = restarted()
+    let reported = try interrupting(uploader) { try uploader.pass(now: seconds(20)) }
+    #expect(reported == [nil])
+  }
+
   @Test func `decay is found after a restart, and after a day`() throws {
     target.files[paths[0]]?[100] ^= 1
     #expect(try uploader.pass(now: seconds(20)).last == 4)

@@ -24,18 +24,24 @@ final class BackupAudit {
   /// A file on the member's disk for one file of entries.
   private let scratch: String
   private let stop: AtomicFlag
+  /// Called often while a snapshot is read. It may call `wrote`.
+  private let betweenPieces: () -> Void
   private var records: [BackupFile: Record] = [:]
   /// Files that are listed but cannot be used. They are left in the target.
   private(set) var damaged: Set<BackupFile> = []
   /// The file that the last check could not read. One failure may be the network's, but a second one counts as damage.
   private var unreadable: BackupFile?
 
-  init(_ folder: String, in target: any BackupTarget, _ disk: any Disk, spool: String, stop: AtomicFlag) {
+  init(
+    _ folder: String, in target: any BackupTarget, _ disk: any Disk, spool: String, stop: AtomicFlag,
+    betweenPieces: @escaping () -> Void
+  ) {
     self.folder = folder
     self.target = target
     self.disk = disk
     scratch = spool + "/audit.part"
     self.stop = stop
+    self.betweenPieces = betweenPieces
   }
 
   /// The file has just been written and read back.
@@ -108,6 +114,7 @@ final class BackupAudit {
     var tail: Bytes = []
     try target.read(path) { piece throws(BackupError) in
       if stop.isRaised { throw .stopped }
+      betweenPieces()
       whole.update(piece)
       tail += piece
       let count: Int = max(0, tail.count - Self.digestBytes)

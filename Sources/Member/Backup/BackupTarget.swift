@@ -3,7 +3,7 @@ import EtcdPlatform
 import EtcdStorage
 
 /// Where backups are kept: a directory or a bucket. Calls block their thread. Paths are relative to the target, with `/` between
-/// their parts.
+/// their parts. The callbacks of `write` and `read` may make further calls to the same target.
 package protocol BackupTarget: AnyObject {
   /// For log lines and errors.
   var text: String { get }
@@ -26,13 +26,16 @@ extension BackupTarget {
   }
 
   /// Writes a file and compares what the target returns.
+  ///
+  /// - Parameter betweenPieces: called before each piece that is written or read back.
   func writeChecked(
-    _ path: String, stop: AtomicFlag, _ next: () throws(BackupError) -> Bytes?
+    _ path: String, stop: AtomicFlag, betweenPieces: () -> Void = {}, _ next: () throws(BackupError) -> Bytes?
   ) throws(BackupError) -> WrittenFile {
     let written: Digest256 = Digest256()
     var count: UInt64 = 0
     try write(path) { () throws(BackupError) in
       if stop.isRaised { throw .stopped }
+      betweenPieces()
       guard let piece: Bytes = try next() else { return nil }
       piece.withUnsafeBytes { written.update($0) }
       count += UInt64(piece.count)
@@ -42,6 +45,7 @@ extension BackupTarget {
     do throws(BackupError) {
       try read(path) { piece throws(BackupError) in
         if stop.isRaised { throw .stopped }
+        betweenPieces()
         found.update(piece)
       }
       let digest: Bytes = written.finish()

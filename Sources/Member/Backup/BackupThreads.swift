@@ -21,17 +21,7 @@ package final class BackupThreads: Sendable {
     case checkpoint(Checkpoint)
   }
 
-  private enum CopyTask: Sendable {
-    /// The directory of the spool, and its last entry.
-    case begin(String, inherited: UInt64)
-    /// Nothing is copied before the first of these.
-    case identify(History?)
-    case entries
-    case checkpoint(Checkpoint)
-    case snapshot(BackupFile, any FrozenView, V2TreeCopy)
-  }
-
-  private struct CleanTask: Sendable {
+  struct CleanTask: Sendable {
     var spool: String
     var chain: String
     /// Old backups are removed only behind a new snapshot.
@@ -76,7 +66,7 @@ package final class BackupThreads: Sendable {
   /// From the first two threads. The loop looks ten times a second.
   package let reports: Mailbox<Report> = Mailbox()
   private let writes = Mailbox<WriteTask>()
-  private let copies = Mailbox<CopyTask>()
+  private let copies = Mailbox<UploadLoop.Task>()
   private let cleanups: Mailbox<CleanTask> = Mailbox()
   /// Bytes of entries that are not written yet.
   private let queued = Atomic(0)
@@ -172,68 +162,15 @@ package final class BackupThreads: Sendable {
 
   private func copyAll() {
     defer { isCopied.raise() }
-    var uploader: BackupUploader?
-    var directory: String = ""
-    var hasCleaned: Bool = false
-    var (history, isIdentified): (History?, Bool) = (nil, false)
-    while let tasks = copies.waitForAll() {
-      var hasEntries = false
-      var hasSnapshot: Bool = false
-      for task in tasks {
-        switch task {
-        case .begin(let spool, let inherited):
-          (uploader, directory) = (opened(spool, inherited: inherited), spool)
-          uploader?.history = history
-        case .identify(let known):
-          (history, isIdentified, hasEntries) = (known, true, true)
-          uploader?.history = known
-        case .entries: hasEntries = true
-        case .checkpoint(let checkpoint):
-          uploader?.add(checkpoint.file, checkpoint.hash)
-          hasEntries = true
-        case .snapshot(let file, let view, let v2):
-          copyEntries(with: uploader)
-          perform(.snapshot, uploader) { (uploader) throws(BackupError) in
-            let progress: BackupProgress = try uploader.save(file, view, v2: v2, now: now)
-            hasSnapshot = true
-            return .savedSnapshot(file, progress)
-          }
-        }
-      }
-      // One pass takes everything, however many requests there are for it.
-      if hasEntries, isIdentified { copyEntries(with: uploader) }
-      // Also once after the start: the last process may have ended in the middle of a merge.
-      if hasSnapshot || !hasCleaned, let chain: String = uploader?.path {
-        cleanups.post(CleanTask(spool: directory, chain: chain, removesOld: hasSnapshot))
-        hasCleaned = true
-      }
-    }
+    UploadLoop(tasks: copies, reports: reports, cleanups: cleanups, stop: stopFlag, open: openUploader).run()
   }
 
-  private func copyEntries(with uploader: BackupUploader?) {
-    perform(.copying, uploader) { uploader throws(BackupError) in .copied(try uploader.pass(now: now)) }
-  }
-
-  private var now: BackupTime { BackupTime(roundingUp: cshim_realtime_now()) }
-
-  private func opened(_ spool: String, inherited: UInt64) -> BackupUploader? {
-    do throws(BackupError) {
-      let target: any BackupTarget = try settings.target.open(keys: settings.keys, stop: stopFlag)
-      return BackupUploader(
-        ObservedTarget(target, activity, observesSnapshots: settings.target.isDirectory),
-        interval: settings.interval, SystemDisk(), spool: spool,
-        folder: settings.folder, inherited: inherited, keys: settings.keys, log: log, stop: stopFlag)
-    } catch {
-      reports.post(.failed(error, .copying))
-      return nil
-    }
-  }
-
-  private func perform(
-    _ work: Work, _ uploader: BackupUploader?, _ body: (BackupUploader) throws(BackupError) -> Report
-  ) {
-    guard let uploader, !stopFlag.isRaised else { return }
-    do throws(BackupError) { reports.post(try body(uploader)) } catch { reports.post(.failed(error, work)) }
+  private func openUploader(_ spool: String, inherited: UInt64) throws(BackupError) -> BackupUploader {
+    let target: any BackupTarget = try settings.target.open(keys: settings.keys, stop: stopFlag)
+    return BackupUploader(
+      ObservedTarget(target, activity, observesSnapshots: settings.target.isDirectory),
+      interval: settings.interval, SystemDisk(), spool: spool,
+      folder: settings.folder, inherited: inherited, keys: settings.keys, log: log, stop: stopFlag)
   }
 
   // MARK: The thread of old files
@@ -249,6 +186,7 @@ package final class BackupThreads: Sendable {
         cleaner = BackupCleaner(
           target, SystemDisk(), spool: task.spool, metadata: settings.metadata, log: log, stop: stopFlag)
       }
+      let now: BackupTime = .current
       let oldest: BackupTime? = task.removesOld && settings.retention > .zero ? now - settings.retention : nil
       cleaner?.clean(task.chain, keepingSince: oldest, now: now)
     }

@@ -17,10 +17,20 @@ extension BackupUploader {
     return progress
   }
 
+  /// A pass that interrupts the transfer of a snapshot. While a check is still verifying a snapshot, it is unknown what can be restored.
+  /// The entries are then only copied, and the result is nil.
+  func passBetweenPieces(now: BackupTime) throws(BackupError) -> BackupProgress? {
+    guard checks.isRunning else { return try pass(now: now) }
+    if chain != nil { _ = try copyEntries(now: now) }
+    return nil
+  }
+
   /// Lists the member's folder, and replaces what the member believes by what is there.
   func check(now: BackupTime) throws(BackupError) {
+    checks.isRunning = true
+    defer { checks.isRunning = false }
     let known: BackupChain = try knownChain(now: now)
-    let objects: [BackupObject] = try target.scan(known.path)
+    let objects: [BackupObject] = try scan(known.path)
     let found: BackupChain =
       BackupChain.chains(of: objects.map(\.path)).first { $0.path == known.path }
       ?? BackupChain(path: known.path, [])
@@ -53,7 +63,9 @@ extension BackupUploader {
 
   func audit(of folder: String) -> BackupAudit {
     if let audit: BackupAudit = checks.audit, audit.folder == folder { return audit }
-    let audit: BackupAudit = BackupAudit(folder, in: target, disk, spool: spool, stop: stop)
+    let audit: BackupAudit = BackupAudit(folder, in: target, disk, spool: spool, stop: stop) { [unowned self] in
+      betweenPieces()
+    }
     checks.audit = audit
     return audit
   }
@@ -115,6 +127,7 @@ extension BackupUploader {
   /// What the checks remember between two passes.
   struct Checks {
     var audit: BackupAudit?
+    var isRunning: Bool = false
     /// The time and the size of the last listing that showed no loss.
     var last: BackupTime?
     var listedObjects: Int = 0

@@ -43,6 +43,10 @@ package final class BackupUploader {
   private let inherited: UInt64
   /// Nil while it is unknown.
   package var history: History? { didSet { if history != oldValue { chain = nil } } }
+  /// Called often while a snapshot is written or read. It may call `add` and `passBetweenPieces`, but not from inside the latter.
+  var betweenPieces: () -> Void = {}
+  /// The path of the snapshot that is being saved. It does not count as a backup until it has been read back.
+  private var unverifiedSnapshot: String?
 
   /// - Parameters:
   ///   - spool: the directory of a `BackupSpool`.
@@ -122,22 +126,16 @@ package final class BackupUploader {
     _ file: BackupFile, _ view: any FrozenView, v2: V2TreeCopy, now: BackupTime
   ) throws(BackupError) -> BackupProgress {
     do throws(BackupError) {
-      var chain = try knownChain(now: now)
-      let writer = SnapshotWriter(ExportSource(view, v2: v2, history: history))
-      var isAtEnd = false
-      let written: WrittenFile = try target.writeChecked("\(chain.path)/\(file.name)", stop: stop) {
-        () throws(BackupError) in
-        if isAtEnd { return nil }
-        do throws(BoltError) {
-          if let piece = try writer.nextChunk(bytes: Limits.Backup.pieceBytes) { return piece }
-        } catch { throw BackupError("the store cannot be read: \(error)") }
-        isAtEnd = true
-        return writer.digest()
-      }
+      let folder: String = try knownChain(now: now).path
+      let written: WrittenFile = try write(
+        SnapshotWriter(ExportSource(view, v2: v2, history: history)), to: "\(folder)/\(file.name)")
       checks.writtenBytes += written.bytes
-      audit(of: chain.path).wrote(file, written, now: now)
-      chain.add(file)
-      (self.chain, checks.isSnapshotOwed) = (chain, false)
+      // If the backups have moved to another folder meanwhile, that folder still needs a snapshot.
+      if try knownChain(now: now).path == folder {
+        audit(of: folder).wrote(file, written, now: now)
+        chain?.add(file)
+        checks.isSnapshotOwed = false
+      }
       // Files were merged or removed since the last snapshot.
       try check(now: now)
       var progress: BackupProgress = progress(try knownChain(now: now), now: now)
@@ -149,10 +147,29 @@ package final class BackupUploader {
     }
   }
 
+  private func write(_ writer: SnapshotWriter, to path: String) throws(BackupError) -> WrittenFile {
+    unverifiedSnapshot = path
+    defer { unverifiedSnapshot = nil }
+    let next: () throws(BoltError) -> ImagePiece? = writer.pieces(bytes: Limits.Backup.pieceBytes)
+    return try target.writeChecked(path, stop: stop, betweenPieces: betweenPieces) { () throws(BackupError) in
+      do throws(BoltError) {
+        return switch try next() {
+        case .counting?, .counted?: []
+        case .bytes(let bytes)?, .digest(let bytes)?: bytes
+        case nil: nil
+        }
+      } catch { throw BackupError("the store cannot be read: \(error)") }
+    }
+  }
+
   // MARK: The target
 
+  func scan(_ folder: String) throws(BackupError) -> [BackupObject] {
+    try target.scan(folder).filter { $0.path != unverifiedSnapshot }
+  }
+
   private func listed() throws(BackupError) -> [BackupChain] {
-    BackupChain.chains(of: try target.scan(folder).map(\.path))
+    BackupChain.chains(of: try scan(folder).map(\.path))
   }
 
   func knownChain(now: BackupTime) throws(BackupError) -> BackupChain {

@@ -75,10 +75,13 @@ package final class DirectoryTarget: BackupTarget {
     let file = try onDisk(disk.open(part, .create))
     defer { file.close() }
     try onDisk(file.truncate(to: 0))
-    var offset = 0
+    var (offset, synced) = (0, 0)
     while let piece = try next() {
       try onDisk(file.write(piece, at: offset))
       offset += piece.count
+      guard offset - synced >= Limits.Backup.unsyncedBytes else { continue }
+      try onDisk(file.syncData())
+      synced = offset
     }
     try onDisk(file.sync())
   }

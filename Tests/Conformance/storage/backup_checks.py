@@ -1,9 +1,12 @@
 """Backups are reported as good only if they can be restored: lost targets, `backup verify`, encryption, and object stores.
 
-usage: backup_checks.py [part] ...   only some of the parts; `hanging`, `slow_completion` and `real_store` run only when they are named
+usage: backup_checks.py [part] ...   only some of the parts
+
+`hanging`, `slow_completion`, `long_snapshot` and `real_store` run only when they are named.
 """
 import base64
 import glob
+import io
 import json
 import os
 import shutil
@@ -406,6 +409,47 @@ def slow_completion(score):
     score.equal("at the first attempt", server.metric("etcd_backup_failures_total"), 0)
 
 
+def long_snapshot(score):
+    """Change files do not wait for a snapshot, whether it is being uploaded or read back."""
+    store, server, copied = ObjectStore(), Server(OURS, flags=QUICK), {}
+
+    def is_copied(revision):
+        return any(".r%d." % revision in name for name in store.names(".log"))
+
+    def delay_upload(request):
+        if request.query.get("partNumber") == "1":
+            copied["revision"] = put(server, "during the upload")
+            until(lambda: glob.glob(server.data + "/member/backup/*/*.r%d.*.log" % copied["revision"]))
+        elif request.method == "POST" and "uploadId" in request.query:
+            copied["upload"] = is_copied(copied["revision"])
+
+    class SlowDownload(object_store.Handler):
+        def do_GET(self):  # noqa: N802
+            if not self.path.endswith(".db"):
+                return self.serve()
+            content, _ = store.answer("GET", self.path, self.headers, b"")
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(content)))
+            self.end_headers()
+            revision, pieces = put(server, "during the download"), io.BytesIO(content)
+            copied["download"] = until(lambda: self.wfile.write(pieces.read(1000)) and is_copied(revision))
+            copied["early"] = server.metric(RESTORABLE)
+            return self.wfile.write(pieces.read())
+    store.before, store.server.RequestHandlerClass = delay_upload, SlowDownload
+    for number in range(40):
+        put(server, "v" * 10**6, "large%d" % number)
+    server.stop()
+    server.flags, server.env = server.flags + ["--backup-dir", "s3://backups"], {**os.environ, **store.env}
+    server.start()
+    score.check("the snapshot arrives", until(lambda: server.metric(RESTORABLE) > 0, 120), server.tail())
+    score.equal("a change file overtakes its upload and its download", (copied["upload"], copied["download"]), (True, True))
+    score.equal("nothing is reported as restorable before it is read back", copied["early"], 0)
+    score.equal("no request fails", server.metric("etcd_backup_failures_total"), 0)
+    server.kill()
+    store.server.RequestHandlerClass = object_store.Handler
+    score.equal("the last write is restored", restored_value("s3://backups", env=store.env), "during the download")
+
+
 def real_store(score):
     """An encrypted backup in a real S3 server, with a multipart snapshot and a listing of several pages, is restored to chosen moments."""
     try:
@@ -446,4 +490,4 @@ def real_store(score):
 
 
 Score("backup_checks").run([never, losses, read_only, slow_at_stop, verify, busy, encrypted, rotation, aws_settings],
-                           also={"hanging": hanging, "slow_completion": slow_completion, "real_store": real_store})
+                           also={"hanging": hanging, "slow_completion": slow_completion, "long_snapshot": long_snapshot, "real_store": real_store})

@@ -59,7 +59,7 @@ LONG = [
     "live_fuzzing --seconds 2", "random_workloads 1200 12", "doctor changes", "grpc_services @3.5", "upgrades rolling", "upgrades under_load",
     "upgrades with_witness", "auth guessing load", "grpc_proxy profiles", "followers cost long_entry", "grpc_upstream paces", "witness losses",
     "hanging_disks leader leader_beside_witness follower_beside_witness blocked_log"]
-LONG += ["join large_volume", "join_manifests"]
+LONG += ["join large_volume", "join_manifests", "backup_checks long_snapshot"]
 LONG += MIXED + MATRIX + SHORT_MATRIX
 
 # `make proof` runs these one at a time. They count system calls or memory, flood the machine, or run several clusters.

@@ -24,6 +24,9 @@ extension Limits {
     package static var stopTime: TimeSpan { .seconds(7) }
     /// Content that is written or read at once.
     package static var pieceBytes: Int { 1024 * 1024 }
+    /// A large file in a directory is fsynced after this many bytes. One fsync of gigabytes would look like a hanging target, and would
+    /// delay the change files.
+    package static var unsyncedBytes: Int { 16 * 1024 * 1024 }
     /// Parts of a large file in an object store, which accepts 10,000 of them: 160 GB. One part is in memory.
     package static var partBytes: Int { 16 * 1024 * 1024 }
     /// Reply of an object store that is no file. A page of a list has a thousand names.

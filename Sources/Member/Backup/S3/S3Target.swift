@@ -7,7 +7,8 @@ import EtcdStorage
 package final class S3Target: BackupTarget {
   private let location: S3Location
   private let caFile: String?
-  private let client: WebClient
+  /// A client makes one request at a time, so a request from the callback of a download needs a second one.
+  private var idleClients: [WebClient]
   private let stop: AtomicFlag?
   /// Requests name the bucket in the host name.
   private var isVirtual: Bool
@@ -18,7 +19,11 @@ package final class S3Target: BackupTarget {
     resolved.region = location.resolvedRegion
     (self.location, caFile) = (resolved, location.caFile)
     self.stop = stop
-    do throws(WebClient.Missing) { client = try WebClient(proxy: nil) } catch {
+    idleClients = [try Self.makeClient()]
+  }
+
+  private static func makeClient() throws(BackupError) -> WebClient {
+    do throws(WebClient.Missing) { return try WebClient(proxy: nil) } catch {
       throw BackupError("backups to s3:// need libcurl (Debian's libcurl4): \(error.reason)")
     }
   }
@@ -127,6 +132,9 @@ package final class S3Target: BackupTarget {
         return receive(piece)
       }
     }
+    let client: WebClient =
+      if let idle: WebClient = idleClients.popLast() { idle } else { try Self.makeClient() }
+    defer { idleClients.append(client) }
     var hasRenewed: Bool = false
     var attempt: Int = 1
     while true {

@@ -13,7 +13,7 @@ package enum ImagePiece: Sendable {
 
 extension SnapshotWriter {
   /// Returns a function that does one step with each call, and returns nil after the last one.
-  package func pieces() -> () throws(BoltError) -> ImagePiece? {
+  package func pieces(bytes: Int = Limits.Snapshot.pieceBytes) -> () throws(BoltError) -> ImagePiece? {
     var (isCounted, isFinished): (Bool, Bool) = (false, false)
     return { [self] () throws(BoltError) in
       guard isCounted else {
@@ -21,7 +21,7 @@ extension SnapshotWriter {
         return isCounted ? .counted(bytes: imageBytes) : .counting
       }
       if isFinished { return nil }
-      if let chunk: Bytes = try nextChunk(bytes: Limits.Snapshot.pieceBytes) { return .bytes(chunk) }
+      if let chunk: Bytes = try nextChunk(bytes: bytes) { return .bytes(chunk) }
       isFinished = true
       return .digest(digest())
     }
