@@ -79,6 +79,8 @@ extension BackupReplay {
       }
       return (file, v2)
     }
+    // The replay has its own copy of the store.
+    defer { try? SystemDisk().remove(local) }
     return try BackupReplay(file, v2, in: directory, until: moment, through: plan.witnessed)
   }
 

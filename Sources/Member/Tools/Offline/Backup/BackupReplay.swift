@@ -11,6 +11,7 @@ final class BackupReplay {
   /// Entries up to this one belong to the moment, although this member applied them later.
   private let through: UInt64
   private var isPastMoment = false
+  private let directory: String
   private let backend: any DurableStore
   private let state: StateMachine
   /// The index of the last applied entry.
@@ -38,6 +39,7 @@ final class BackupReplay {
   ) throws {
     self.moment = moment
     self.through = through
+    self.directory = directory
     history = file.history
     let store: any StagedStore = try defaultStoreEngine.stage(
       image: file.path, path: directory + "/db", unsafeNoSync: true)
@@ -107,7 +109,8 @@ final class BackupReplay {
 
   var lastTimeField: [(String, String)] { lastTime == 0 ? [] : [("last-change", V2Time.text(lastTime))] }
 
-  /// Writes the state as a snapshot file of the given history, and returns its revision.
+  /// Writes the state as a snapshot file of the given history, and returns its revision. The replay's directory is removed, because the
+  /// caller may need its space for another copy of the store.
   func finish(to path: String, history: History?) throws -> Int64 {
     backend.commitAndWait()
     let revision = state.store.currentRevision
@@ -118,6 +121,7 @@ final class BackupReplay {
     try SnapshotWriter(ExportSource(backend.frozenView(), v2: v2, history: history)).write(
       to: path, withDigest: true)
     backend.close()
+    try SystemDisk().removeTree(directory)
     return revision
   }
 
