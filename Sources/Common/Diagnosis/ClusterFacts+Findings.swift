@@ -5,7 +5,7 @@ extension ClusterFacts {
   package func findings() -> [Finding] {
     // A blocked election explains the missing leader, and the silent client port of a member that waits for one.
     var found: [Finding] = blockedElection().map { [$0] } ?? availability()
-    found += members.compactMap(fitness)
+    found = refusedTransfers() + found + members.compactMap(fitness)
     // A member that holds another history must not simply be restarted or replaced, as the other findings would advise.
     let conflicts: [Finding] = historyConflicts()
     found = conflicts + found.filter { finding in !conflicts.contains { $0.member == finding.member } }

@@ -168,6 +168,19 @@ extension ClusterFacts {
     return found
   }
 
+  /// The leader reports these, because a new member serves no clients until it has the store.
+  func refusedTransfers() -> [Finding] {
+    replies.flatMap(\.facts.refusedTransfers).compactMap { refusal in
+      guard let member: Member = member(refusal.member) else { return nil }
+      return Finding(
+        .problem, .disk, member: member.title,
+        "cannot catch up, because it has no disk space for the leader's store (\(refusal.reason))",
+        remedy: Finding.Step(
+          "on the machine of \(member.title), free up disk space or enlarge the volume. The leader retries automatically"
+        ))
+    }
+  }
+
   static func clear(_ disk: DiskFacts, of member: Member) -> Finding.Step {
     onMachine(
       of: member, "free up disk space",

@@ -30,6 +30,8 @@ package struct MemberFacts: Hashable, Sendable {
   package var impairment: Impairment?
   /// Only on a leader: the voters that it cannot count on.
   package var unfitVoters: [MemberID]?
+  /// Only on a leader: the members that need its store, and have no disk space for it.
+  package var refusedTransfers: [RefusedTransfer] = []
   /// It has found damage that no other member can repair.
   package var isStoreDamaged: Bool = false
   /// Within the last hour, or since the start of the process if that is later.
@@ -108,6 +110,15 @@ package struct RepairFacts: Hashable, Sendable {
   package init() {}
 }
 
+/// A state transfer that its receiver has refused for lack of disk space.
+package struct RefusedTransfer: Hashable, Sendable {
+  package var member: MemberID = .none
+  /// As the receiver has stated it.
+  package var reason: String = ""
+  package init() {}
+  package init(by member: MemberID, _ reason: String) { (self.member, self.reason) = (member, reason) }
+}
+
 package struct AlarmFacts: Hashable, Sendable {
   /// `NOSPACE` or `CORRUPT`.
   package var kind = ""
@@ -135,7 +146,7 @@ extension MemberFacts: JSONRecord {
       JSONField("isWitness", \.isWitness), JSONField("leaderPriority", \.leaderPriority),
       JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("repair", \.repair),
       JSONField("impairment", \.impairment), JSONField("unfitVoters", \.unfitVoters),
-      JSONField("isStoreDamaged", \.isStoreDamaged),
+      JSONField("isStoreDamaged", \.isStoreDamaged), JSONField("refusedTransfers", \.refusedTransfers),
       JSONField("difference", \.difference), JSONField("lastTerm", \.lastTerm),
       JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
       JSONField("compactRevision", \.compactRevision), JSONField("backupTarget", \.backupTarget),
@@ -171,6 +182,12 @@ extension RepairFacts: JSONRecord {
       JSONField("count", \.count), JSONField("timeSeconds", \.time), JSONField("reason", \.reason),
       JSONField("directory", \.directory), JSONField("source", \.source),
     ]
+  }
+}
+
+extension RefusedTransfer: JSONRecord {
+  package static var fields: [JSONField<Self>] {
+    [JSONField("member", \.member), JSONField("reason", \.reason)]
   }
 }
 

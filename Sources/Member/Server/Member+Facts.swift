@@ -90,6 +90,7 @@ extension Member {
     facts.reliesOnWitness = reliesOnWitness
     (facts.impairment, facts.isStoreDamaged) = (driver.replica.impairment, context.metrics.scrub.isStoreDamaged)
     facts.unfitVoters = driver.isLeader ? driver.replica.voterFitness.filter { !$0.isFit }.map(\.id) : nil
+    facts.refusedTransfers = peers.refusedTransfers
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
     (facts.history, facts.conflicts) = (context.history.current?.name, checks.history.conflicts)
     facts.joinPlan = join?.findings

@@ -6,10 +6,12 @@ import glob
 import os
 import socket
 import threading
+import time
 
 from support import bulk
-from support.clusters import Cluster, ClusterMember, Load
-from support.lib import OURS, Client, Score, Server, message, need, until
+from support.clusters import PATIENT_ETCDCTL, Cluster, ClusterMember, Load
+from support.lib import OURCTL, OURS, Client, Score, Server, message, need, run, until
+from support.mounts import may_mount, mounted, resize
 from support.relays import Relay, RelayedCluster
 
 need(OURS, "our etcd")
@@ -166,6 +168,34 @@ def resumed_transfer(score: Score) -> None:
     score.check("it has them after a crash", cluster.is_equal())
 
 
+def refused_transfer(score: Score) -> None:
+    """A new member has space for its WAL, but not for the store."""
+    if not may_mount():
+        return
+    cluster = Cluster([OURS], SHORT_LOG + STEADY)
+    leader = cluster.leader()
+    bulk.put_keys(leader, range(3_000), VALUE)
+
+    def doctor() -> tuple[int, str]:
+        return run([OURCTL, "--endpoints", leader.endpoint, "doctor", "--no-hash"], env=PATIENT_ETCDCTL, timeout=120)[:2]
+    with mounted(150) as place:
+        learner = ClusterMember(cluster, "learner", OURS, state="existing", data=place + "/data")
+        cluster.added_id(message("MemberAddRequest")(peerURLs=[learner.peer_url], isLearner=True))
+        cluster.members.append(learner)
+        began = time.monotonic()
+        learner.start(wait=False)
+        score.check("the leader tries again", until(lambda: log_of(leader).count("installing it takes") > 1), cluster.tails())
+        code, report = doctor()
+        score.check("the doctor names the cause", code == 1 and "no disk space for the leader's store" in report, report)
+        attempts = log_of(leader).count("installing it takes")
+        score.check("it pauses between the attempts", attempts <= (time.monotonic() - began) / 4, attempts)
+        resize(place, 600)
+        learner.wait_ready(120)
+        score.equal("with more space, the member gets the keys", learner.read_range(key=bulk.key(2_999), serializable=True).kvs[0].value, VALUE)
+        score.check("and the doctor no longer reports it", "no disk space" not in doctor()[1])
+        learner.kill()
+
+
 def automatic_defragmentation(score: Score) -> None:
     cluster = Cluster([OURS] * 3, bulk.FLAGS + STEADY + ["--auto-defrag-threshold-megabytes", "20"])
     leader = cluster.leader()
@@ -190,4 +220,4 @@ def automatic_defragmentation(score: Score) -> None:
     score.check("no write is lost", not load.lost(stopped) and cluster.is_equal())
 
 
-Score("large_stores").run([cold_restart, damaged_value, resumed_transfer, automatic_defragmentation])
+Score("large_stores").run([cold_restart, damaged_value, resumed_transfer, refused_transfer, automatic_defragmentation])

@@ -38,6 +38,8 @@ final class Peer {
   var silentSnapshots: Int = 0
   /// It has refused a direct state transfer as unknown, so the next snapshot goes as a bbolt image.
   var needsImage: Bool = false
+  /// Set if it has refused the last state transfer for lack of disk space.
+  var shortage: (reason: String, time: Instant)?
 
   init(_ id: MemberID, urls: [EndpointURL], _ transport: PeerTransport) {
     self.id = id

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMonitoring
@@ -51,6 +52,16 @@ extension PeerNetwork {
         : SnapshotSender(
           merged, captured.view, transport, member.completions, to: url, patience: patience, done: done)
       if let sender { transport.snapshotSenders.append(sender) }
+    }
+  }
+
+  /// A refusal counts only while the leader keeps repeating the transfer.
+  package var refusedTransfers: [RefusedTransfer] {
+    transport.peers.sorted { $0.key.rawValue < $1.key.rawValue }.compactMap { id, peer in
+      guard replica.isLeader, let (reason, time) = peer.shortage,
+        loop.now - time < Limits.Snapshot.noSpacePause * 2
+      else { return nil }
+      return RefusedTransfer(by: id, reason)
     }
   }
 

@@ -142,10 +142,12 @@ final class TransferSender: OutgoingSnapshot {
   private func received(_ reply: PeerFetch.Reply) {
     // The peer URL may lead to another release than the one that last reported its level.
     if reply.status == 404 { network.transport.peers[receiver]?.needsImage = true }
+    network.transport.peers[receiver]?.shortage = nil
     guard reply.status == 204 else {
-      let reason: String =
-        "unexpected http status \(reply.status): \(String(utf8: reply.body).split(separator: "\n").first ?? "")"
+      let text: String = String(String(utf8: reply.body).split(separator: "\n").first ?? "")
+      let reason: String = "unexpected http status \(reply.status): \(text)"
       guard reply.status == TransferRequest.noSpace else { return end(reason) }
+      network.transport.peers[receiver]?.shortage = (text, network.loop.now)
       // Raft would try again with its next heartbeat.
       (parts, part) = (nil, nil)
       return after(Limits.Snapshot.noSpacePause) { $0.end(reason) }
