@@ -92,12 +92,14 @@ import Testing
   @Test func `a small range writes nothing until its rows are in memory`() throws {
     let range = RangeRequest(key: "k1001".bytes, rangeEnd: "k1003".bytes)
     var output = ByteWriter()
+    let counted = store.counters.ranges
     backend.evict()
     try run {
       #expect(output.count == 0)
       return try store.appendRangeResponse(range, header: ResponseHeader(), wait: DiskWait(), to: &output)
     }
     #expect(backend.blockingReads == 0)
+    #expect(store.counters.ranges == counted + 1)
     #expect(try output.bytes == store.range(range).encoded())
   }
 

@@ -85,6 +85,8 @@ extension Store {
       if !mustWait { append(hit, keysOnly: request.keysOnly, to: &output) }
       if mustWait || output.count - start > byteLimit {
         output.truncate(to: start)
+        // The next attempt counts the request.
+        counters.ranges -= 1
         return false
       }
     }
