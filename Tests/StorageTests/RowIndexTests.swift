@@ -120,7 +120,7 @@ private final class IndexedStore {
     #expect(store.hasSkippedValues && store.takeDamage() == nil)
     #expect(row(store, Revision(main: 70))?.count ?? 0 < 100 && store.damagedReads == 1)
     store.close()
-    #expect(throws: BackendError.self) { try indexed.engine.verifyForStart(path: indexed.path) }
+    #expect(throws: BackendError.self) { try indexed.engine.verifyForStart(path: indexed.path, log: .silent) }
   }
 
   @Test func `an index of mostly obsolete entries is rebuilt while the store is written`() throws {

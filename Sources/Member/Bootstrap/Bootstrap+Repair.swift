@@ -80,7 +80,8 @@ extension Bootstrap {
   /// Only where a repair can follow: any other member serves what it can still read.
   private func verifyStore() throws(BackendError) {
     guard !isForced, repairFiles.cluster != nil else { return }
-    do throws(BackendError) { try engine.verifyForStart(path: storePath) } catch {
+    do throws(BackendError) { try engine.verifyForStart(path: storePath, log: log.named("mvcc/backend")) } catch
+    {
       // `open` reports the rest, such as a second process.
       if case .damaged = error { throw error }
     }

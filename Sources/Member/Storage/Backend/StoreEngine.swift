@@ -31,7 +31,7 @@ package protocol StoreEngine: Sendable {
   /// Throws `damaged` if a store of this engine has damage that its structure or its checksums show. Reads all of it.
   func verify(path: String) throws(BackendError)
   /// Throws for all damage that `open` would find, also if it would open the store with it.
-  func verifyForStart(path: String) throws(BackendError)
+  func verifyForStart(path: String, log: Log) throws(BackendError)
   /// Makes the next `open` verify the whole store, whatever its size.
   func requireFullScan(path: String)
   /// The last entry that this program has applied to the store. The log had that entry on disk before. Index 0 if unknown, as in a
@@ -58,7 +58,7 @@ package protocol StagedStore: AnyObject, Sendable {
 extension StoreEngine {
   /// Without a structure on disk there is nothing to verify.
   package func verify(path: String) throws(BackendError) {}
-  package func verifyForStart(path: String) throws(BackendError) { try verify(path: path) }
+  package func verifyForStart(path: String, log: Log) throws(BackendError) { try verify(path: path) }
   package func requireFullScan(path: String) {}
   package func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
     throws(BackendError) -> any IncomingStore

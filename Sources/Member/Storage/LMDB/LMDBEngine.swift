@@ -17,7 +17,7 @@ struct LMDBEngine: StoreEngine {
     throws(BackendError) -> any DurableStore
   {
     // Before LMDB sees the file: it follows a damaged page into a memory fault.
-    let inventory: LMDBInventory? = try inventory(of: path)
+    let inventory: LMDBInventory? = try inventory(of: path, log)
     let environment = try LMDBFile.open(path, unsafeNoSync: unsafeNoSync, log: log)
     environment.indexedBytes = indexedBytes
     if let inventory { try logIndex(of: inventory, environment, log) }
@@ -31,18 +31,22 @@ struct LMDBEngine: StoreEngine {
     if inventory.hasSkippedValues {
       log(
         .info, "opened the store from its row index; values are verified when they are read or scrubbed", path)
-    } else if inventory.index != nil {
-      log(.info, "verified the whole store, and wrote its row index", path)
-    } else if inventory.suspects == nil, try environment.sizes().inUseBytes >= indexedBytes {
+    } else if inventory.index == nil, inventory.suspects == nil,
+      try environment.sizes().inUseBytes >= indexedBytes
+    {
       log(.warning, "the row index cannot be written, so the next start may have to read the whole store", path)
     }
   }
 
-  private func inventory(of path: String) throws(BackendError) -> LMDBInventory? {
-    try reading(path) { (pages, meta) throws(BoltError) in
+  private func inventory(of path: String, _ log: Log) throws(BackendError) -> LMDBInventory? {
+    let found: LMDBInventory? = try reading(path) { (pages, meta) throws(BoltError) in
       if LMDBImage.isOfAnotherProgram(pages, meta) { return nil }
       return try LMDBInventory(pages, meta, indexPath: path + RowIndex.suffix, indexedBytes: indexedBytes)
     }
+    if let found, !found.hasSkippedValues, let index: String = found.index?.path {
+      log(.info, "verified the whole store, and wrote its row index", LogField("path", index))
+    }
+    return found
   }
 
   func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
@@ -63,8 +67,8 @@ struct LMDBEngine: StoreEngine {
     _ = try reading(path) { (pages, meta) throws(BoltError) in try LMDBAudit.check(pages, meta) }
   }
 
-  func verifyForStart(path: String) throws(BackendError) {
-    guard try inventory(of: path)?.suspects != nil else { return }
+  func verifyForStart(path: String, log: Log) throws(BackendError) {
+    guard try inventory(of: path, log)?.suspects != nil else { return }
     throw .damaged(path: path, rule: StoreChecksums.mismatch(in: [.key]))
   }
 

@@ -54,7 +54,7 @@ final class MirrorFiles {
   /// A copy that cannot be opened, because it is damaged or of a later release, is no loss: the members have its keys.
   private func openOrExplain(_ number: Int) -> (any DurableStore)? {
     do throws(BackendError) {
-      try defaultStoreEngine.verifyForStart(path: path(number))
+      try defaultStoreEngine.verifyForStart(path: path(number), log: log)
       return try open(number)
     } catch {
       log(.warning, "the mirror is loaded anew: \(error)")
