@@ -78,7 +78,7 @@ package final class PeerPortHandler: ExchangeHandler {
     } else if path == "/raft/snapshot" {
       guard isCompatiblePost(exchange) else { return transport.snapshotReceiveFailed(from: nil) }
       exchange.connection?.isLink = true
-      exchange.userData = SnapshotReceiver(exchange, network, files.snapshots, from: sender(of: exchange))
+      exchange.userData = SnapshotReceiver(exchange, network, files.snapshots)
     } else if path == TransferRequest.path {
       guard isCompatiblePost(exchange) else { return transport.snapshotReceiveFailed(from: nil) }
       exchange.connection?.isLink = true
@@ -102,7 +102,7 @@ package final class PeerPortHandler: ExchangeHandler {
     } else if path == History.path {
       guard allows(exchange, .get, "GET") else { return }
       // The statement in the request only shows whether the sender has news, which this member then asks for.
-      if let from = sender(of: exchange), transport.peers[from] != nil {
+      if let from = exchange.claimedSender, transport.peers[from] != nil {
         _ = transport.histories.admitsRequest(exchange.headers, from: from)
       }
       exchange.userData = IgnoredBody()
@@ -148,7 +148,7 @@ package final class PeerPortHandler: ExchangeHandler {
     switch exchange.userData {
     case let receiving as SnapshotReceiver: receiving.cancel()
     case let sending as StateSender: sending.cancel()
-    case is Request: if exchange.path == "/raft" { transport.receiveFailed(from: sender(of: exchange)) }
+    case is Request: if exchange.path == "/raft" { transport.receiveFailed(from: exchange.claimedSender) }
     case is IgnoredBody: for peer in transport.peers.values { peer.detach(exchange) }
     default: pages.requestCancelled(exchange)
     }
@@ -197,7 +197,8 @@ package final class PeerPortHandler: ExchangeHandler {
       transport.warnings.refusedOtherCluster(clusterID, sender: headers["x-server-from"] ?? "")
     }
     if let refusal = identity.refusal(headers) { return refusal }
-    let isClone = sender(of: exchange).map { network.isFromClone($0, peerURLs: headers["x-peerurls"]) } ?? false
+    let isClone =
+      exchange.claimedSender.map { network.isFromClone($0, peerURLs: headers["x-peerurls"]) } ?? false
     return isClone ? "another process has this member ID" : nil
   }
 
@@ -256,7 +257,7 @@ package final class PeerPortHandler: ExchangeHandler {
       refuse(exchange, 412, refusal)
       return false
     }
-    if let from = sender(of: exchange) {
+    if let from = exchange.claimedSender {
       // A removed member gets the reply that tells it so.
       guard membership.isRemoved(from) || transport.histories.admitsRequest(exchange.headers, from: from) else {
         refuse(exchange, 412, LinkObstacle.otherHistoryText)
@@ -268,13 +269,9 @@ package final class PeerPortHandler: ExchangeHandler {
     return true
   }
 
-  private func sender(of exchange: Exchange) -> MemberID? {
-    UInt64(exchange.headers["x-server-from"] ?? "", radix: 16).map { MemberID($0) }
-  }
-
   private func receiveMessage(_ exchange: Exchange, _ body: Bytes) {
     guard let message = try? RaftMessage(decoding: body) else {
-      transport.receiveFailed(from: sender(of: exchange))
+      transport.receiveFailed(from: exchange.claimedSender)
       return refuse(exchange, 400, "error unmarshalling raft message")
     }
     // A snapshot without its store cannot be installed.
@@ -346,4 +343,9 @@ package final class PeerPortHandler: ExchangeHandler {
       }
     }
   }
+}
+
+extension Exchange {
+  /// The member that sent a request to the peer port, according to its headers. This is not verified.
+  var claimedSender: MemberID? { UInt64(headers["x-server-from"] ?? "", radix: 16).map { MemberID($0) } }
 }

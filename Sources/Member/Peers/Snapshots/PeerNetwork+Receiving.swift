@@ -5,6 +5,7 @@ import EtcdInterfaces
 import EtcdMonitoring
 import EtcdRaft
 import EtcdReplica
+import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 
@@ -31,8 +32,7 @@ extension PeerNetwork {
   func refuseSnapshot(_ exchange: Exchange, _ status: Int, _ reason: String) {
     log(.warning, "refused a snapshot: \(reason)")
     PlainText.reply(exchange, status, reason + "\n", transport.identity.clusterHeader)
-    transport.snapshotReceiveFailed(
-      from: UInt64(exchange.headers["x-server-from"] ?? "", radix: 16).map { MemberID($0) })
+    transport.snapshotReceiveFailed(from: exchange.claimedSender)
   }
 
   func beganReceiving(_ message: RaftMessage) {
@@ -58,5 +58,14 @@ extension PeerNetwork {
       zap: ZapLine(
         .info, "received and saved database snapshot", LogField("remote-snapshot-sender-id", from.hex),
         LogField("incoming-snapshot-index", index), LogField("download-took", took)))
+  }
+}
+
+extension SnapStore {
+  /// Why a further store of this size would take the space that the WAL needs. Nil if it fits, or if the free space is unknown.
+  func shortage(forStoreOf bytes: Int64) -> String? {
+    let needed: Int64 = min(bytes, .max / 2) + Limits.Store.diskReserveBytes
+    guard let free: Int64 = try? SystemDisk().freeBytes(at: directory), free < needed else { return nil }
+    return "installing it takes \(needed) bytes, and \(free) are free in \(directory)"
   }
 }

@@ -24,8 +24,6 @@ final class SnapshotReceiver: IncomingSnapshot {
   private let exchange: Exchange
   private unowned let network: PeerNetwork
   private let snapshots: SnapStore
-  /// The sender according to the headers; not verified.
-  private let sender: MemberID?
   /// The beginning of the body, until the message in it is complete.
   private var head = Bytes()
   private var message: RaftMessage?
@@ -48,9 +46,8 @@ final class SnapshotReceiver: IncomingSnapshot {
     var syncTime: TimeSpan?
   }
 
-  init(_ exchange: Exchange, _ network: PeerNetwork, _ snapshots: SnapStore, from sender: MemberID?) {
+  init(_ exchange: Exchange, _ network: PeerNetwork, _ snapshots: SnapStore) {
     self.exchange = exchange
-    self.sender = sender
     self.network = network
     self.snapshots = snapshots
     began = network.loop.now
@@ -122,7 +119,7 @@ final class SnapshotReceiver: IncomingSnapshot {
     guard !isCancelled else { return }
     isCancelled = true
     pieces?.post(.giveUp)
-    if pieces == nil { network.transport.snapshotReceiveFailed(from: sender) }
+    if pieces == nil { network.transport.snapshotReceiveFailed(from: exchange.claimedSender) }
   }
 
   private func refuse(_ status: Int, _ text: String) {
@@ -158,10 +155,8 @@ final class SnapshotReceiver: IncomingSnapshot {
       let began: Instant = clock
       try file.sync()
       // Both checks come now: once the log has the snapshot, there is no way back.
-      let needed: Int64 = Int64(size) + Limits.Store.diskReserveBytes
-      if let free = try? disk.freeBytes(at: snapshots.directory), free < needed {
-        throw Problem(
-          description: "installing it takes \(needed) bytes, and \(free) are free in \(snapshots.directory)")
+      if let shortage: String = snapshots.shortage(forStoreOf: Int64(size)) {
+        throw Problem(description: shortage)
       }
       outcome.syncTime = clock - began
       outcome.rebuiltTree = try check(snapshot, storeAt: path)

@@ -159,12 +159,8 @@ final class TransferReceiver: IncomingSnapshot {
     do { try SnapshotValidator.check(snapshot) } catch {
       throw Problem(description: "it cannot be used: \(error)")
     }
-    // A copy that fails later would first have taken the space that the WAL needs.
-    let needed: Int64 = min(storeBytes, .max / 2) + Limits.Store.diskReserveBytes
-    if let free: Int64 = try? SystemDisk().freeBytes(at: snapshots.directory), free < needed {
-      throw Problem(
-        description: "installing it takes \(needed) bytes, and \(free) are free in \(snapshots.directory)",
-        status: TransferRequest.noSpace)
+    if let shortage: String = snapshots.shortage(forStoreOf: storeBytes) {
+      throw Problem(description: shortage, status: TransferRequest.noSpace)
     }
     let store: any IncomingStore = try files.engine.receive(
       at: snapshots.databasePartPath(index: index), finalPath: snapshots.databasePath(index: index),

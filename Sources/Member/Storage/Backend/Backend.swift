@@ -129,6 +129,20 @@ package protocol FrozenView: AnyObject, Sendable {
   func note(damage rule: String)
 }
 
+extension FrozenView {
+  /// The checksums of what the view contains, whatever was written. Reads all of it.
+  func computeChecksums() -> StoreChecksums {
+    var sums: StoreChecksums = StoreChecksums()
+    for bucket in Bucket.allCases {
+      scan(bucket) { key, value in
+        sums.add(bucket, key, value)
+        return true
+      }
+    }
+    return sums
+  }
+}
+
 /// The result of verifying a store that is in use.
 package enum StoreVerdict: Equatable, Sendable {
   case intact

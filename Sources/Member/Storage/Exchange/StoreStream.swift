@@ -42,41 +42,22 @@ package final class StoreStreamWriter {
     guard !exchange(&isFinished, with: true) else { return nil }
     var end: Bytes = [Self.endMark]
     end.append(u32: snapshotChecksum)
-    return end + CommitChecksums(transaction: 0, sums: view.checksums ?? computedChecksums).bytes
+    return end + CommitChecksums(transaction: 0, sums: view.checksums ?? view.computeChecksums()).bytes
   }
 
   private func nextPart(of bucket: Bucket) throws(BoltError) -> Bytes {
-    var part: Bytes = [bucket.rawValue]
-    if bucket == .key { part.reserveCapacity(partBytes + partBytes / 8) }
+    var part: ByteWriter = ByteWriter()
+    if bucket == .key { part.reserve(partBytes + partBytes / 8) }
+    part.append(bucket.rawValue)
     try scan.scan(bucket, after: lastKey.take()) { key, value in
-      Self.append(key, to: &part)
-      Self.append(value, to: &part)
+      part.append(varint: UInt64(key.count))
+      part.append(key)
+      part.append(varint: UInt64(value.count))
+      part.append(value)
       if part.count >= partBytes { lastKey = Bytes(key) }
       return lastKey == nil
     }
-    return part
-  }
-
-  private static func append(_ bytes: UnsafeRawBufferPointer, to part: inout Bytes) {
-    var length: Int = bytes.count
-    while length >= 0x80 {
-      part.append(UInt8(truncatingIfNeeded: length) | 0x80)
-      length >>= 7
-    }
-    part.append(UInt8(length))
-    part.append(contentsOf: bytes)
-  }
-
-  /// For a view in memory.
-  private var computedChecksums: StoreChecksums {
-    var sums: StoreChecksums = StoreChecksums()
-    for bucket in Bucket.allCases {
-      view.scan(bucket) { key, value in
-        sums.add(bucket, key, value)
-        return true
-      }
-    }
-    return sums
+    return part.bytes
   }
 }
 

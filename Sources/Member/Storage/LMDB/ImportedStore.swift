@@ -8,7 +8,6 @@ final class ImportedStore: StagedStore {
   let unsafeNoSync: Bool
   /// The file is the received one itself. The WAL may depend on it, so it is never removed here.
   private let isOriginal: Bool
-  private let isInPlace = AtomicFlag()
 
   init(image: String, path: String, unsafeNoSync: Bool = false) throws(BackendError) {
     self.unsafeNoSync = unsafeNoSync
@@ -19,15 +18,14 @@ final class ImportedStore: StagedStore {
       : try LMDBFile.importImage(image, into: path, unsafeNoSync: unsafeNoSync, isChecked: true)
   }
 
-  deinit { if !isInPlace.isRaised, !isOriginal { LMDBFile.discard(environment) } }
+  deinit { if !environment.isInstalled.isRaised, !isOriginal { LMDBFile.discard(environment) } }
 
   func open(onCommitted: @escaping @Sendable () -> Void) throws(BackendError) -> any DurableStore {
     try LMDBBackend(environment, unsafeNoSync: unsafeNoSync, onCommitted: onCommitted)
   }
 
   func install() throws(BackendError) {
-    invariant(!isInPlace.isRaised, "an imported store is installed twice")
+    invariant(!environment.isInstalled.isRaised, "an imported store is installed twice")
     try LMDBFile.replace(with: environment)
-    isInPlace.raise()
   }
 }

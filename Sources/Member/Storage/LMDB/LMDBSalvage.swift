@@ -32,13 +32,7 @@ final class LMDBSalvage: FrozenView {
     let environment: LMDBEnvironment = try LMDBEnvironment(path: path, unsafeNoSync: false)
     let view: LMDBView = try LMDBView(environment)
     let stored: StoreChecksums? = view.storedChecksums
-    var found: StoreChecksums = StoreChecksums()
-    for bucket in Bucket.allCases {
-      view.scan(bucket) { key, value in
-        found.add(bucket, key, value)
-        return true
-      }
-    }
+    let found: StoreChecksums = view.computeChecksums()
     if let rule: String = environment.takeDamage() { throw .damaged(path: path, rule: rule) }
     var dropped: [Bytes] = []
     view.scan(.key) { key, record in

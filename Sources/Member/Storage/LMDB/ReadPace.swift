@@ -23,10 +23,15 @@ struct ReadPace {
     (uncheckedBytes, diskBytes, checkedAt) = (0, diskBytes + read, cshim_monotonic_now())
   }
 
-  private static var threadDiskBytes: Int {
+  private static var threadDiskBytes: Int { rusage.ofCallingThread.ru_inblock * 512 }
+}
+
+extension rusage {
+  static var ofCallingThread: rusage {
+    // RUSAGE_THREAD, which Glibc does not import.
     let callingThread: Int32 = 1
     var usage: rusage = rusage()
     getrusage(callingThread, &usage)
-    return usage.ru_inblock * 512
+    return usage
   }
 }

@@ -24,11 +24,9 @@ struct FaultDetector {
 
   /// True if the calling thread has had a major page fault since the last call.
   mutating func hasFaulted() -> Bool {
-    let callingThread: Int32 = 1
-    var usage: rusage = rusage()
-    getrusage(callingThread, &usage)
+    let faults: Int = rusage.ofCallingThread.ru_majflt
     since = 0
-    return exchange(&majorFaults, with: usage.ru_majflt) != usage.ru_majflt
+    return exchange(&majorFaults, with: faults) != faults
   }
 }
 
