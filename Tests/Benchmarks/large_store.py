@@ -3,12 +3,14 @@
 Each ETCD is etcd-swift or Go etcd, and runs alone as a single member. A gigabyte is 250,000 values of 4,000 bytes. The steps run in the
 order join, list, restart, defrag, backup, restore, after the load. Memory is the peak of RssAnon, sampled every 50 ms.
 The script keeps at most two copies of the store. A server that needs a third fails its step before the disk is full.
+The steps scrub, repair and continuous run only if they are named, and only with etcd-swift. The last two need space for a third copy.
 Needs python3-grpcio and an otherwise idle machine.
 """
 import argparse
 import collections
 import contextlib
 import math
+import mmap
 import os
 import random
 import shutil
@@ -20,6 +22,7 @@ import time
 import traceback
 from pathlib import Path
 
+from support import damage
 from support.bulk import key
 from support.clusters import Cluster, ClusterMember, put_many
 from support.lib import ROOT, Client, message, scratch, until
@@ -36,6 +39,7 @@ RESERVED_DISK_BYTES = 256 << 20
 SNAPSHOT_COUNT = 1000
 # The entries that every server retains after a snapshot. Go etcd 3.5 has no flag for this.
 CATCH_UP_ENTRIES = 5000
+RESTORABLE = "etcd_backup_last_success_timestamp_seconds"
 NOISE = random.Random(0).randbytes((1 << 20) + VALUE_BYTES)
 
 
@@ -77,6 +81,16 @@ def evict(directory):
         with open(path, "rb") as file:
             os.fsync(file)  # The kernel does not drop dirty pages.
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def occupy_memory(remaining_bytes):
+    """Allocates all available memory but `remaining_bytes`, which are then left for the servers and the page cache."""
+    available = next(int(line.split()[1]) * 1024 for line in Path("/proc/meminfo").read_text().splitlines() if line.startswith("MemAvailable:"))
+    # If memory runs out nevertheless, the kernel should kill this script.
+    Path("/proc/self/oom_score_adj").write_text("1000")
+    ballast = mmap.mmap(-1, max(mmap.PAGESIZE, available - remaining_bytes), flags=mmap.MAP_SHARED | mmap.MAP_POPULATE)
+    ballast.madvise(mmap.MADV_DONTFORK)
+    return ballast
 
 
 def serves(member, wanted, expected, serializable=False):
@@ -233,15 +247,28 @@ class Benchmark:
         read = process_figure(self.member.process, "io", "read_bytes")
         self.report(f"{title}, first read after {seconds:.2f} s, memory {memory}, {size(read)} from disk ({read / self.db_bytes:.1%} of the db)")
 
-    def join(self):
+    @contextlib.contextmanager
+    def learner(self):
+        """A new member that is not started yet, and will need a snapshot."""
         # A small load has too few entries for the leader to truncate its log, and the learner would replay the log instead.
         missing = CATCH_UP_ENTRIES + 2 * SNAPSHOT_COUNT - self.member.status().raftIndex
         if missing > 0:
             put_many(self.member, missing)
-        sent = self.snapshots_sent()
         learner = ClusterMember(self.cluster, "learner", self.member.binary, state="existing", data=str(self.directory / "learner"))
         identifier = self.cluster.added_id(message("MemberAddRequest")(peerURLs=[learner.peer_url], isLearner=True))
         self.cluster.members.append(learner)
+        yield learner
+        learner.kill()
+        self.cluster.members.remove(learner)
+        self.cluster.retry("Cluster/MemberRemove", message("MemberRemoveRequest")(ID=identifier))
+        shutil.rmtree(learner.data)
+
+    def join(self):
+        with self.learner() as learner:
+            self.measure_join(learner)
+
+    def measure_join(self, learner):
+        sent = self.snapshots_sent()
         with PacedWriter(self.member) as writer, peak_memory(self.member.process) as sender, Peak(lambda: allocated_bytes(learner.data)) as disk:
             seconds, memory = self.start(learner, key(self.last_written), value(self.last_written), serializable=True)
             self.report(f"the learner serves after {seconds:.2f} s, memory {memory}")
@@ -250,10 +277,54 @@ class Benchmark:
         self.report(f"puts: {writer}")
         assert until(lambda: self.snapshots_sent() > sent), "the learner caught up without a snapshot"
         self.report(f"snapshots sent: {self.snapshots_sent() - sent:.0f}")
-        learner.kill()
-        self.cluster.members.remove(learner)
-        self.cluster.retry("Cluster/MemberRemove", message("MemberRemoveRequest")(ID=identifier))
-        shutil.rmtree(learner.data)
+
+    def repair(self):
+        """Damages the first value in the store of a learner, and waits until the learner serves it again."""
+        with self.learner() as learner:
+            self.measure_join(learner)
+            learner.stop(TIMEOUT_SECONDS)
+            with open(damage.store_path(learner), "rb") as store:
+                place = store.read(64 << 20).index(value(0))
+            damage.flip(damage.store_path(learner), place)
+            with PacedWriter(self.member) as writer:
+                seconds, memory = self.start(learner, key(0), value(0), serializable=True)
+            assert "repaired with the state" in learner.tail(1000), "the learner did not repair itself"
+            self.report(f"the damaged value is served after {seconds:.2f} s, memory {memory}, the leader's puts: {writer}")
+
+    def scrub(self):
+        """Starts without the row index, because the first scrub then begins at once."""
+        self.member.stop(TIMEOUT_SECONDS)
+        Path(self.member.data, "member/snap/db.index").unlink(missing_ok=True)
+        self.cold_start("without the row index", key(self.last_written), value(self.last_written))
+        with PacedWriter(self.member) as writer, peak_memory(self.member.process) as memory:
+            self.wait_for(lambda: self.member.metric("etcd_disk_scrub_passes_total") > 0, pause=1)
+        self.report(f"{self.member.metric('etcd_disk_scrub_last_duration_seconds'):.2f} s, memory {memory}, puts: {writer}")
+
+    def continuous(self):
+        """Lets the member write two snapshots back to back, and restores a write from the time of the second one."""
+        member, target = self.member, self.directory / "backups"
+        target.mkdir()
+        member.stop(TIMEOUT_SECONDS)
+        member.flags += ["--backup-dir", str(target), "--backup-interval", "1s"]
+        self.start(member, key(self.last_written), value(self.last_written))
+        began, ages = time.monotonic(), []
+
+        def is_second_complete():
+            ages.append(time.time() - member.metric(RESTORABLE))
+            return len(list(target.rglob("*.db"))) > 1 and any(target.rglob("*.db.part"))
+        with PacedWriter(member) as writer, peak_memory(member.process) as memory:
+            self.wait_for(lambda: member.metric(RESTORABLE) > 0, pause=0.5)
+            self.report(f"the first snapshot is restorable after {time.monotonic() - began:.2f} s")
+            member.call("KV/Put", key=b"during the snapshot", value=b"kept", timeout=600)
+            written = time.time()
+            self.wait_for(lambda: is_second_complete() and member.metric(RESTORABLE) > written, pause=0.5)
+        self.report(f"during the second, the latest restorable time was at most {max(ages):.1f} s old; "
+                    f"{member.metric('etcd_backup_failures_total'):.0f} failures, memory {memory}, puts: {writer}")
+        member.kill()
+        for snapshot in sorted(target.rglob("*.db"))[1:] + list(target.rglob("*.db.part")):
+            snapshot.unlink()
+        self.replace_data("--from", target)
+        assert serves(member, b"during the snapshot", b"kept"), "the write during the snapshot is lost"
 
     def defragment(self):
         before = self.db_bytes
@@ -270,14 +341,21 @@ class Benchmark:
         self.report(f"puts: {writer}")
 
     def restore(self):
+        self.member.kill()
+        self.replace_data(self.snapshot)
+
+    def replace_data(self, *source):
+        """Restores the stopped member from a snapshot file or a backup target, which is then deleted."""
         member = self.member
-        member.kill()
         shutil.rmtree(member.data)
         member.flags = []
-        seconds, memory = self.tool("etcdutl", "snapshot", "restore", self.snapshot, "--data-dir", member.data, "--name", member.name,
+        seconds, memory = self.tool("etcdutl", "snapshot", "restore", *source, "--data-dir", member.data, "--name", member.name,
                                     "--initial-cluster", self.cluster.initial, "--initial-advertise-peer-urls", member.peer_url)
         self.report(f"etcdutl {seconds:.2f} s, memory {memory}")
-        self.snapshot.unlink()
+        if source[-1].is_dir():
+            shutil.rmtree(source[-1])
+        else:
+            source[-1].unlink()
         seconds, memory = self.start(member, key(self.last_written), value(self.last_written))
         self.report(f"first read after {seconds:.2f} s, memory {memory}, db {size(self.db_bytes)}")
         self.verify()
@@ -318,13 +396,13 @@ class Benchmark:
         assert process.returncode == 0, f"{name} exited with {process.returncode}:\n{log.read_text()}"
         return time.monotonic() - began, memory
 
-    def wait_for(self, holds):
+    def wait_for(self, holds, pause=0.02):
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while not holds():
             assert time.monotonic() < deadline, f"timed out after {TIMEOUT_SECONDS} s"
-            assert self.member.process.poll() is None or self.step == "restore", f"the leader exited with {self.member.process.returncode}"
+            assert self.member.process.poll() is None or self.step in ("restore", "continuous"), f"the leader exited with {self.member.process.returncode}"
             self.check_disk()
-            time.sleep(0.02)
+            time.sleep(pause)
 
     def check_disk(self):
         assert shutil.disk_usage(self.directory).free > RESERVED_DISK_BYTES, f"less than {size(RESERVED_DISK_BYTES)} of disk space is left"
@@ -342,7 +420,9 @@ class Benchmark:
 
 
 STEPS = {"load": Benchmark.load, "join": Benchmark.join, "list": Benchmark.list_keys, "restart": Benchmark.restart,
-         "defrag": Benchmark.defragment, "backup": Benchmark.backup, "restore": Benchmark.restore}
+         "defrag": Benchmark.defragment, "backup": Benchmark.backup, "restore": Benchmark.restore,
+         "scrub": Benchmark.scrub, "repair": Benchmark.repair, "continuous": Benchmark.continuous}
+DEFAULT_STEPS = "join,list,restart,defrag,backup,restore"
 
 
 def steps(text):
@@ -361,7 +441,8 @@ def steps(text):
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--gigabytes", type=float, default=1, help="the size of all values (default: 1)")
-    parser.add_argument("--steps", type=steps, default=",".join(STEPS), help="separated by commas; restore implies backup (default: all)")
+    parser.add_argument("--steps", type=steps, default=DEFAULT_STEPS, help="separated by commas; restore implies backup (default: %(default)s)")
+    parser.add_argument("--memory-gigabytes", type=float, help="occupy all memory but this much, so that a smaller store does not fit either")
     parser.add_argument("--wal-directory", help="a place for the leader's WAL, such as /dev/shm, to see the waits that are not the disk's")
     parser.add_argument("--directory", type=Path, help="where the data goes (default: the temporary directory)")
     parser.add_argument("--tools", type=Path, default=Path(ROOT, "bin"), help="the directory of etcdctl and etcdutl (default: bin)")
@@ -371,7 +452,7 @@ def parse_options():
         parser.error("--gigabytes must be positive")
     if options.directory and not options.directory.is_dir():
         parser.error(f"{options.directory} is not a directory")
-    tools = [options.tools / name for name, users in (("etcdctl", {"defrag", "backup"}), ("etcdutl", {"restore"})) if users & set(options.steps)]
+    tools = [options.tools / name for name, users in (("etcdctl", {"defrag", "backup"}), ("etcdutl", {"restore", "continuous"})) if users & set(options.steps)]
     for program in options.binaries + tools:
         if not shutil.which(program):
             parser.error(f"{program} is not an executable file")
@@ -380,10 +461,11 @@ def parse_options():
 
 def main():
     options, succeeded = parse_options(), []
-    for binary in options.binaries:
-        print(f"== {binary}, {options.gigabytes:g} GB", flush=True)
-        with tempfile.TemporaryDirectory(prefix="etcd-large-store-", dir=options.directory) as directory:
-            succeeded.append(Benchmark(binary, options, Path(directory)).run())
+    with occupy_memory(int(options.memory_gigabytes * 1e9)) if options.memory_gigabytes else contextlib.nullcontext():
+        for binary in options.binaries:
+            print(f"== {binary}, {options.gigabytes:g} GB", flush=True)
+            with tempfile.TemporaryDirectory(prefix="etcd-large-store-", dir=options.directory) as directory:
+                succeeded.append(Benchmark(binary, options, Path(directory)).run())
     sys.exit(0 if all(succeeded) else 1)
 
 
