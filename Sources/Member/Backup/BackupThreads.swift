@@ -68,7 +68,7 @@ package final class BackupThreads: Sendable {
   private let writes = Mailbox<WriteTask>()
   private let copies = Mailbox<UploadLoop.Task>()
   private let cleanups: Mailbox<CleanTask> = Mailbox()
-  /// Bytes of entries that are not written yet.
+  /// The sum of `queuedBytes(of:)` for the batches that are not written yet.
   private let queued = Atomic(0)
   private let stopFlag = AtomicFlag()
   private let isCopied = AtomicFlag()
@@ -91,15 +91,23 @@ package final class BackupThreads: Sendable {
 
   // MARK: Called on the loop
 
-  package var queuedBytes: Int { queued.load(ordering: .relaxed) }
-
   /// How long the target has kept the uploader waiting without any progress.
   package var silence: TimeSpan { activity.silence }
 
   package func add(_ checkpoint: Checkpoint) { writes.post(.checkpoint(checkpoint)) }
-  package func add(_ batch: BackupBatch) {
-    queued.add(batch.bytes, ordering: .relaxed)
+
+  /// False if the batch was dropped, because too much is waiting for the disk.
+  package func add(_ batch: BackupBatch) -> Bool {
+    guard queued.load(ordering: .relaxed) <= Limits.Backup.queuedBytes else { return false }
+    queued.add(queuedBytes(of: batch), ordering: .relaxed)
     writes.post(.add(batch))
+    return true
+  }
+
+  /// A start replays the WAL much faster than the spool's thread takes the entries, and only the last few are missing in the spool. They
+  /// must not be dropped. The replayed entries are in memory anyway, so they do not count.
+  private func queuedBytes(of batch: BackupBatch) -> Int {
+    batch.entries.last?.index ?? 0 <= settings.replayedThrough ? 0 : batch.bytes
   }
 
   package func close(wall: Int64?) { writes.post(.close(wall: wall)) }
@@ -144,7 +152,7 @@ package final class BackupThreads: Sendable {
         } catch { reports.post(.failed(BackupError("entries are missing in the backups: \(error)"), .writing)) }
         // Also if the file could not be closed: a snapshot needs no entries before it.
         if case .snapshot(let file, let view, let v2) = task { copies.post(.snapshot(file, view, v2)) }
-        if case .add(let batch) = task { queued.subtract(batch.bytes, ordering: .relaxed) }
+        if case .add(let batch) = task { queued.subtract(queuedBytes(of: batch), ordering: .relaxed) }
       }
     }
   }

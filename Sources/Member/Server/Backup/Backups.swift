@@ -127,13 +127,9 @@ final class Backups {
   private func pass() {
     guard !batch.isEmpty else { return }
     var full: BackupBatch = exchange(&batch, with: BackupBatch())
-    if threads.queuedBytes > Limits.Backup.queuedBytes {
-      isBehindGap = true
-      return
-    }
     full.followsGap = isBehindGap
+    guard threads.add(full) else { return isBehindGap = true }
     if driver.leaderID != 0 { isBehindGap = false }
-    threads.add(full)
     if openSince == nil { openSince = loop.now }
   }
 
