@@ -5,7 +5,7 @@ extension ClusterFacts {
   package func findings() -> [Finding] {
     // A blocked election explains the missing leader, and the silent client port of a member that waits for one.
     var found: [Finding] = blockedElection().map { [$0] } ?? availability()
-    found = refusedTransfers() + found + members.compactMap(fitness)
+    found += members.compactMap(fitness)
     // A member that holds another history must not simply be restarted or replaced, as the other findings would advise.
     let conflicts: [Finding] = historyConflicts()
     found = conflicts + found.filter { finding in !conflicts.contains { $0.member == finding.member } }
@@ -16,6 +16,13 @@ extension ClusterFacts {
     found += members.compactMap(backups)
     for finding in replies.flatMap({ $0.facts.joinPlan ?? [] }) where !found.contains(finding) {
       found.append(finding)
+    }
+    // A member that waits for the leader's store looks as if it had a fault of the network, or had no entries to catch up on.
+    for refusal in refusedTransfers() {
+      found.removeAll {
+        $0.member == refusal.member && [.reachability, .leader, .lag, .learner].contains($0.subject)
+      }
+      found.insert(refusal, at: 0)
     }
     // The members of one side do not lag behind the leader of the other.
     if isSplit { found.removeAll { $0.subject == .lag } }

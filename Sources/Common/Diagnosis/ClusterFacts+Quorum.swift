@@ -222,7 +222,7 @@ extension ClusterFacts {
     let missing = newest - min(newest, facts.appliedIndex)
     let isLate = missing > Threshold.lateEntries
     if member.isLearner, isSelfManaged { return nil }
-    if member.isLearner { return learner(member, missing: isLate ? missing : 0) }
+    if member.isLearner { return learner(member, missing: isLate || facts.appliedIndex == 0 ? missing : 0) }
     guard isLate, facts.appliedIndex > 0 else { return nil }
     return Finding(
       .warning, .lag, member: member.title,

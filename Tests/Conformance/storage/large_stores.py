@@ -187,6 +187,7 @@ def refused_transfer(score: Score) -> None:
         score.check("the leader tries again", until(lambda: log_of(leader).count("installing it takes") > 1), cluster.tails())
         code, report = doctor()
         score.check("the doctor names the cause", code == 1 and "no disk space for the leader's store" in report, report)
+        score.check("and gives no other advice about the learner", "promote" not in report and "peer URL" not in report, report)
         attempts = log_of(leader).count("installing it takes")
         score.check("it pauses between the attempts", attempts <= (time.monotonic() - began) / 4, attempts)
         resize(place, 600)
