@@ -36,7 +36,7 @@ package final class BackupReader {
   ) throws -> BackupFile {
     do { try target.copy("\(folder)/\(file.name)", to: local, on: disk, received) } catch {
       // The file is there, so another listing would explain nothing.
-      if let error = error as? BackupError, error.kind != .other { throw error }
+      guard (error as? BackupError)?.kind == .other else { throw error }
       if relisted?.path != folder || relisted?.files.contains(file) == true {
         guard let paths: [String] = try? target.list(folder).map(\.path) else { throw error }
         relisted = BackupChain.chains(of: paths).first { $0.path == folder } ?? BackupChain(path: folder, [])
@@ -117,7 +117,7 @@ package final class BackupReader {
     var wall: Int64 = .min
     for file in chain.entries where file.through.nanoseconds >= time && wall <= later {
       // A member whose file cannot be read is no witness.
-      guard (try? copy(file, in: chain.path, to: local)) != nil else { return nil }
+      do { _ = try copy(file, in: chain.path, to: local) } catch  where !(error is DiskError) { return nil }
       let source: any DiskFile = try disk.open(local, .read)
       defer { source.close() }
       let reader: AppliedLogReader = AppliedLogReader(source)

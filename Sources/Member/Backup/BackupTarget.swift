@@ -55,7 +55,7 @@ extension BackupTarget {
     throw BackupError("\(text)/\(path) was not what had been written, and \(outcome)")
   }
 
-  /// Copies a file to the local disk. `received` gets the bytes so far.
+  /// Copies a file to the local disk. `received` gets the bytes so far. An error of the local disk is a `DiskError`.
   func copy(_ path: String, to local: String, on disk: any Disk, _ received: (Int64) throws -> Void = { _ in })
     throws
   {
@@ -63,13 +63,19 @@ extension BackupTarget {
     defer { copy.close() }
     try copy.truncate(to: 0)
     var offset: Int = 0
-    try read(path) { piece throws(BackupError) in
-      do {
-        try copy.write(piece, at: offset)
-        offset += piece.count
-        try received(Int64(offset))
-      } catch { throw BackupError("\(error)") }
-    }
+    var localFailure: DiskError?
+    do throws(BackupError) {
+      try read(path) { piece throws(BackupError) in
+        do {
+          try copy.write(piece, at: offset)
+          offset += piece.count
+          try received(Int64(offset))
+        } catch {
+          localFailure = error as? DiskError
+          throw BackupError("\(error)")
+        }
+      }
+    } catch { throw localFailure ?? error }
   }
 }
 

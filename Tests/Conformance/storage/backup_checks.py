@@ -15,6 +15,7 @@ import time
 
 from support import logfiles, object_store, originals, pki
 from support.lib import OURCTL, OURS, Client, Score, Server, need, run, scratch, until
+from support.mounts import may_mount, mounted, resize
 from support.object_store import ObjectStore, Refusal
 from support.real_store import RealStore
 
@@ -384,6 +385,30 @@ def aws_settings(score):
     score.equal("the CA and the region: " + said, (code, set(scopes)), (0, {"eu-west-9"}))
 
 
+def small_disk(score):
+    """Wherever the tools run out of space, they say so at once, and do not blame the backups."""
+    if not may_mount():
+        return
+    place = new_place()
+    server = member(place)
+    for number in range(24):
+        revision = put(server, "v" * 10**6, "large%d" % (number % 6))
+        if number % 6 == 5:
+            Client(server.endpoint).call("KV/Compact", revision=revision, physical=True)
+    server.stop()
+    outcomes = []
+    with mounted(1) as small:
+        for megabytes in (1, 10, 18, 22, 26, 30, 200):
+            resize(small, megabytes)
+            for words in (["backup", "verify", place], ["snapshot", "restore", "--from", place, "--data-dir", small + "/data"]):
+                code, said = ctl(*words, env={"TMPDIR": small})
+                shutil.rmtree(small + "/data", ignore_errors=True)
+                outcomes.append(code)
+                is_honest = "no space left" in said.lower() and "--revision" not in said and "problem" not in said
+                score.check("%s with %d MB" % (words[1], megabytes), code == 0 or is_honest, (code, said))
+    score.check("they fail on the smallest disk, and succeed on the largest", all(outcomes[:2]) and not any(outcomes[-2:]), outcomes)
+
+
 def slow_completion(score):
     """The store needs 45 seconds to complete an upload, and sends a blank every five."""
     class Slow(object_store.Handler):
@@ -489,5 +514,5 @@ def real_store(score):
     score.equal("and filled again", restored_value(place, *given, env=store.env), "4")
 
 
-Score("backup_checks").run([never, losses, read_only, slow_at_stop, verify, busy, encrypted, rotation, aws_settings],
+Score("backup_checks").run([never, losses, read_only, slow_at_stop, verify, small_disk, busy, encrypted, rotation, aws_settings],
                            also={"hanging": hanging, "slow_completion": slow_completion, "long_snapshot": long_snapshot, "real_store": real_store})

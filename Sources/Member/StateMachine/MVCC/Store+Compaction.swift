@@ -64,11 +64,14 @@ extension Store {
   }
 
   /// Finishes all compactions. For tests and tools.
-  package func finishCompactions() {
+  package func finishCompactions() { finishCompactions(commit: backend.commitAndWait) }
+
+  /// - Parameter commit: makes the backend's writes durable.
+  package func finishCompactions(commit: () throws -> Void) rethrows {
     finishDeletions()
     while isCompacting {
       overridePins()
-      if compactSlice(fetchesRows: false) == .waitingForBackend { backend.commitAndWait() }
+      if compactSlice(fetchesRows: false) == .waitingForBackend { try commit() }
     }
   }
 

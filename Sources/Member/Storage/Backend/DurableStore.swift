@@ -29,6 +29,8 @@ package protocol DurableStore: Backend {
   /// Damage that was found since the last call, on any thread: at the start, by a read, or by a copy. Nil if there was none.
   func takeDamage() -> String?
 
+  /// As `commitAndWait`, but throws on a full disk instead of waiting for space. For tools, which must then close the store.
+  func commitUnlessFull() throws(BackendError)
   /// Sets the index after the log was numbered anew. It may fall. Durable when it returns.
   func renumber(consistentIndex: UInt64)
   /// Makes everything durable and closes the store. Frozen views stay readable. With a full disk it does not wait for
@@ -44,4 +46,5 @@ extension DurableStore {
   }
   package var hasSkippedValues: Bool { false }
   package func takeDamage() -> String? { nil }
+  package func commitUnlessFull() throws(BackendError) { commitAndWait() }
 }

@@ -24,7 +24,6 @@ final class LMDBBackend: DurableStore {
   private var running = Batch()
   /// Sealed, and passed to the commit thread. It is read until the loop has received the report.
   private var committing: Batch?
-  private var isClosing = false
   var holdsCommits: Bool = false
   private(set) var shortage: BackendError?
   /// An empty batch whose memory the next one uses.
@@ -72,8 +71,7 @@ final class LMDBBackend: DurableStore {
   }
 
   func close() {
-    isClosing = true
-    commitAndWait()
+    commit(waitsForSpace: false)
     committer.stop()
     verified.close()
     openReader = nil
@@ -279,14 +277,21 @@ final class LMDBBackend: DurableStore {
     return true
   }
 
-  func commitAndWait() {
-    waitForCommit()
-    seal()
-    waitForCommit()
+  func commitAndWait() { commit(waitsForSpace: true) }
+
+  func commitUnlessFull() throws(BackendError) {
+    commit(waitsForSpace: false)
+    if let shortage { throw shortage }
   }
 
-  private func waitForCommit() {
-    while isCommitting, !isClosing || shortage == nil {
+  private func commit(waitsForSpace: Bool) {
+    waitForCommit(waitsForSpace: waitsForSpace)
+    seal()
+    waitForCommit(waitsForSpace: waitsForSpace)
+  }
+
+  private func waitForCommit(waitsForSpace: Bool) {
+    while isCommitting, waitsForSpace || shortage == nil {
       guard let reports = committer.reports.waitForAll() else { return }
       for report in reports { handle(report) }
     }

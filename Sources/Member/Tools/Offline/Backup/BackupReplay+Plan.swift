@@ -109,10 +109,19 @@ extension BackupReplay {
   private static func using<Value>(_ file: BackupFile, in folder: String, _ body: () throws -> Value) throws
     -> Value
   {
-    do { return try body() } catch let error as DiskError { throw error } catch {
+    do { return try body() } catch  where isLocalDiskFault(error) { throw error } catch {
       throw UnusableFile(
         folder: folder, file: file, reason: "\(error)", lacksKey: (error as? BackupError)?.kind == .key)
     }
+  }
+}
+
+/// True if the error is about the tool's temporary files, and so says nothing about the backups. A target throws only `BackupError`.
+func isLocalDiskFault(_ error: any Error) -> Bool {
+  switch error {
+  case is DiskError, SnapshotError.failed: true
+  case let error as BackendError: error.isOutOfSpace
+  default: false
   }
 }
 

@@ -99,11 +99,11 @@ final class BackupReplay {
     appliedCount += 1
     if store.isCompacting {
       search?.advance(in: store)
-      store.finishCompactions()
+      try store.finishCompactions(commit: backend.commitUnlessFull)
     }
     onEntry?(last, store)
     if appliedCount % Limits.Backup.restoredEntries == 0 || backend.pendingBytes >= Limits.Store.batchBytes {
-      backend.commitAndWait()
+      try backend.commitUnlessFull()
     }
   }
 
@@ -112,7 +112,7 @@ final class BackupReplay {
   /// Writes the state as a snapshot file of the given history, and returns its revision. The replay's directory is removed, because the
   /// caller may need its space for another copy of the store.
   func finish(to path: String, history: History?) throws -> Int64 {
-    backend.commitAndWait()
+    try backend.commitUnlessFull()
     let revision = state.store.currentRevision
     if case .revision(let wanted) = moment, revision != wanted {
       throw BackupError("the backup has revision \(revision) and not \(wanted)")

@@ -28,6 +28,15 @@ final class BackupVerification {
   }
 
   func run() throws {
+    do { try verify() } catch  where isLocalDiskFault(error) {
+      progress.clear()
+      throw BackupError(
+        "the backups were not verified, because a temporary file cannot be used: \(error). Set TMPDIR to choose another directory"
+      )
+    }
+  }
+
+  private func verify() throws {
     if chains.allSatisfy(\.isEmpty) {
       throw BackupError(
         "there are no backups in \(target.text), so nothing can be restored: check the location")
@@ -38,7 +47,7 @@ final class BackupVerification {
     let catalog: BackupCatalog = BackupCatalog(chains, in: target)
     for timeline in catalog.timelines { try compareLogs(of: timeline, timeline.gaps).forEach(report) }
     for history in histories(in: catalog) {
-      do { try restore(catalog.lineage(named: history)) } catch {
+      do { try restore(catalog.lineage(named: history)) } catch  where !isLocalDiskFault(error) {
         report("the newest state\(history.isEmpty ? "" : " of " + history) cannot be restored: \(error)")
       }
     }
@@ -86,7 +95,7 @@ final class BackupVerification {
         try Self.check(local, found, label: chain.label)
       } catch is BackupReader.Expired {
         continue
-      } catch { report(error, of: file.name, in: chain) }
+      } catch  where !isLocalDiskFault(error) { report(error, of: file.name, in: chain) }
     }
     for label in chain.labels {
       do throws(BackupError) { _ = try label.read(in: chain.path, of: target) } catch {
