@@ -50,8 +50,9 @@ final class ObservedTarget: BackupTarget {
     activity.advance()
     defer { activity.rest() }
     try target.read(path) { piece throws(BackupError) in
-      activity.advance()
       try receive(piece)
+      // Afterwards, because `receive` may have made a call of its own, whose end has reset the activity.
+      activity.advance()
     }
   }
 
