@@ -409,6 +409,15 @@ def small_disk(score):
     score.check("they fail on the smallest disk, and succeed on the largest", all(outcomes[:2]) and not any(outcomes[-2:]), outcomes)
 
 
+def fill_and_enable_backups(server, store, megabytes):
+    """The keys are written first, so that the member's first snapshot contains them."""
+    for number in range(megabytes):
+        put(server, "v" * 10**6, "large%d" % number)
+    server.stop()
+    server.flags, server.env = server.flags + ["--backup-dir", "s3://backups"], {**os.environ, **store.env}
+    server.start()
+
+
 def slow_completion(score):
     """The store needs 45 seconds to complete an upload, and sends a blank every five."""
     class Slow(object_store.Handler):
@@ -425,11 +434,7 @@ def slow_completion(score):
             return self.wfile.write(content)
     store, server = ObjectStore(), Server(OURS, flags=QUICK)
     store.server.RequestHandlerClass = Slow
-    for number in range(18):
-        put(server, "v" * 10**6, "large%d" % number)
-    server.stop()
-    server.flags, server.env = server.flags + ["--backup-dir", "s3://backups"], {**os.environ, **store.env}
-    server.start()
+    fill_and_enable_backups(server, store, megabytes=18)
     score.check("the snapshot arrives", until(lambda: server.metric(RESTORABLE) > 0, 90), server.tail())
     score.equal("at the first attempt", server.metric("etcd_backup_failures_total"), 0)
 
@@ -461,11 +466,7 @@ def long_snapshot(score):
             copied["early"] = server.metric(RESTORABLE)
             return self.wfile.write(pieces.read())
     store.before, store.server.RequestHandlerClass = delay_upload, SlowDownload
-    for number in range(40):
-        put(server, "v" * 10**6, "large%d" % number)
-    server.stop()
-    server.flags, server.env = server.flags + ["--backup-dir", "s3://backups"], {**os.environ, **store.env}
-    server.start()
+    fill_and_enable_backups(server, store, megabytes=40)
     score.check("the snapshot arrives", until(lambda: server.metric(RESTORABLE) > 0, 120), server.tail())
     score.equal("a change file overtakes its upload and its download", (copied["upload"], copied["download"]), (True, True))
     score.equal("nothing is reported as restorable before it is read back", copied["early"], 0)
