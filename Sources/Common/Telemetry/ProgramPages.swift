@@ -17,6 +17,10 @@ package enum ProgramPages {
     }
   }
 
+  /// Limits the code that one page fault makes resident. By default, Linux maps 64 KiB around the fault, or a whole large folio of the
+  /// page cache, so a little scattered code keeps half of the program mapped.
+  package static func limitFaultAround(toBytes bytes: Int) { cshim_limit_fault_around(bytes) }
+
   /// Releases the program's pages and the free heap now.
   package static func release() {
     cshim_trim_heap()

@@ -578,8 +578,7 @@ def costs(score):
     anonymous = sizes.anonymous(cluster.witness) / 1e6
     score.budget("10,000 writes a second", rate >= 10_000, rate)
     score.check("at most 7 MB of memory besides the program's code", anonymous <= 7, anonymous)
-    # The kernel maps cached code around each page fault, so the total varies by 2 MB between runs.
-    score.budget("at most 16 MB of memory", memory <= 16, memory)
+    score.check("at most 16 MB of memory", memory <= 16, memory)
     score.check("at most 10 MB of disk", disk <= 10, disk)
     score.budget("at most 5 % of a core", share <= 5, share)
 

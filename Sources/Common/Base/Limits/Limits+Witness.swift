@@ -9,6 +9,8 @@ extension Limits {
     package static var keptFiles: Int { 2 }
     /// How often it removes old files and releases memory. Most of its memory is code that an election or a new link has touched once.
     package static var cleanUpInterval: TimeSpan { .seconds(1) }
+    /// Code that one page fault maps. A smaller value keeps less code resident, but costs more faults after each cleanup.
+    package static var faultAroundBytes: Int { 16 * 1024 }
     /// Appends that wait for their commit: several times the window of Go's leaders.
     package static var delayedAppends: Int { 4_096 }
     /// While a leader of Go's needs the witness, appends wait for this many ticks, to see whether it still does. Writes wait as long.

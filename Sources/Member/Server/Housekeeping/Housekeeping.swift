@@ -85,7 +85,10 @@ final class Housekeeping {
     every(Limits.V2.expiryInterval) { [treeExpiry] in treeExpiry.step() }
     every(.seconds(1)) { [unowned self] in everySecond() }
     every(settings.isWitness ? Limits.Witness.cleanUpInterval : .seconds(30)) { [unowned self] in purge() }
-    if settings.isWitness { every(Limits.Witness.cleanUpInterval, ProgramPages.release) }
+    if settings.isWitness {
+      ProgramPages.limitFaultAround(toBytes: Limits.Witness.faultAroundBytes)
+      every(Limits.Witness.cleanUpInterval, ProgramPages.release)
+    }
     purge()
   }
 

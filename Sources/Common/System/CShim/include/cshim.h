@@ -37,6 +37,8 @@ void cshim_trim_heap(void);
 /// Takes the pages of the program and its libraries that cannot be written out of this process: those that are needed again
 /// come back from the page cache, one cheap fault for sixteen of them.
 void cshim_release_program_pages(void);
+/// Makes a page fault in the program's code map at most this many bytes, rounded up to whole pages.
+void cshim_limit_fault_around(size_t bytes);
 
 /// Asks the name servers of /etc/resolv.conf for the records of a kind (33: SRV), with its search list. The answer's
 /// length, which may be beyond `room`; or -1 and a `reason` of netdb.h (HOST_NOT_FOUND ...). Blocks.
