@@ -1,6 +1,6 @@
 """A seeded fault test on real processes, in the manner of Jepsen. See docs/chaos.md.
 
-Without seeds, it runs the self-tests, which show that the checks can fail. Those named old_* run the last release, and only on request.
+Without seeds, it runs the self-tests, which show that the checks can fail. Those named old_* run release 0.2.0, and only on request.
 """
 import argparse
 import dataclasses
@@ -36,7 +36,7 @@ def seeded_run(seed, steps):
 def self_test(name, is_fixed):
     plan, expected = (PLANTED | HISTORICAL)[name]
     if is_fixed and name in HISTORICAL:
-        return name, dataclasses.replace(plan, last_release_only=False), name + " --fixed"
+        return name, dataclasses.replace(plan, historical=False), name + " --fixed"
     return name, plan, name, expected
 
 

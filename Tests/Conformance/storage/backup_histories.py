@@ -7,14 +7,13 @@ import json
 import os
 import shutil
 
-from support import originals
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, need, run, scratch, until
 from support.object_store import ObjectStore
+from support.own_releases import EARLIER, EARLIER_CTL
 
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
-EARLIER = os.environ.get("EARLIER_ETCD", os.path.join(originals.FOLDER, "cb27cf38", "etcd"))
 STEP = 10**9
 QUICK = ["--heartbeat-interval", "20", "--election-timeout", "200"]
 SHORT_RETENTION = ["--backup-interval", "1s", "--backup-retention", "1s"]
@@ -412,10 +411,9 @@ def releases(score):
     put(server.start(), "2")
     server.stop()
     score.equal("the last release goes on in a new folder too", len(glob.glob(place + "/*/*/*")), 1)
-    earlier_ctl = os.path.join(os.path.dirname(EARLIER), "etcdctl")
-    for source in ([file], ["--from", place]) if os.path.exists(earlier_ctl) else ():
+    for source in ([file], ["--from", place]) if os.path.exists(EARLIER_CTL) else ():
         data = scratch("restored")
-        code, _, err = run([earlier_ctl, "snapshot", "restore", *source, "--data-dir", data, *AS_TWIN], env={"ETCDCTL_API": "3"})
+        code, _, err = run([EARLIER_CTL, "snapshot", "restore", *source, "--data-dir", data, *AS_TWIN], env={"ETCDCTL_API": "3"})
         score.equal("its tool restores %s %s" % (source, err), get(twin(data=data, binary=EARLIER)), ["2"])
 
 

@@ -10,10 +10,6 @@ import fcntl, os, re, shutil, subprocess, sys, tempfile
 # Scripts reach this folder through a link.
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "..", ".."))
 FOLDER = os.path.join(ROOT, ".originals")
-# The commit of our own last release, and its `etcd`, which `upgrades.py build` builds.
-LAST_RELEASE = "cb27cf38"
-EARLIER = os.environ.get("EARLIER_ETCD", os.path.join(FOLDER, LAST_RELEASE, "etcd"))
-EARLIER_TOOLS = [os.path.join(os.path.dirname(EARLIER), name) for name in ("etcdctl", "etcdutl")]
 UNPACKED = os.path.join(FOLDER, "3.5")
 ETCD = os.environ.get("NEWER_ETCD", os.path.join(UNPACKED, "usr/bin/etcd"))
 ETCDCTL = os.environ.get("NEWER_ETCDCTL", os.path.join(UNPACKED, "usr/bin/etcdctl"))

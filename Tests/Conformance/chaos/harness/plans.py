@@ -5,11 +5,13 @@ import random
 
 from harness import backup_faults, faults, joining, maintenance, mistakes, restores, volumes
 from harness.processes import FRONTS, PATIENCE_SECONDS
-from support import originals
+from support import own_releases
 from support.lib import OURCTL, OURS, OURUTL
 
 # `versions/upgrades.py build` makes this program.
-LAST_RELEASE = originals.EARLIER
+LAST_RELEASE = own_releases.EARLIER
+# The release whose known bugs the old_* self-tests must find.
+HISTORICAL_COMMIT = "cb27cf38"
 STEPS_PER_RUN = 8
 # These steps, and the restores, use `--initial-cluster` or change the membership by hand.
 MANUAL_STEPS = [maintenance.add_and_remove_member, maintenance.replace_member, volumes.emptied_volume, volumes.emptied_majority, volumes.stranger,
@@ -46,7 +48,7 @@ class Plan:
     targets_leader: bool = False
     targets_witness: bool = False
     mislabels_reads: bool = False
-    last_release_only: bool = False
+    historical: bool = False
 
     @property
     def first_binary(self):
@@ -54,11 +56,11 @@ class Plan:
 
     @property
     def last_binary(self):
-        return LAST_RELEASE if self.last_release_only else OURS
+        return own_releases.program(HISTORICAL_COMMIT) if self.historical else OURS
 
     @property
     def tools(self):
-        return originals.EARLIER_TOOLS if self.last_release_only else (OURCTL, OURUTL)
+        return [own_releases.program(HISTORICAL_COMMIT, name) for name in own_releases.TOOLS] if self.historical else (OURCTL, OURUTL)
 
     def __str__(self):
         shown = [field.name for field in dataclasses.fields(self)[1:] if field.name == "members" or getattr(self, field.name) != field.default]

@@ -8,7 +8,7 @@ PLANTED = {
 
 
 def old(*steps, **configuration):
-    return Plan(steps=steps, last_release_only=True, targets_leader=True, fault_seconds=[22], patience_seconds=45, **configuration)
+    return Plan(steps=steps, historical=True, targets_leader=True, fault_seconds=[22], patience_seconds=45, **configuration)
 
 
 # Bugs of the release cb27cf38.

@@ -1,0 +1,237 @@
+"""The files that each release wrote still open with all their content. `release_volumes.py` covers the volumes of `--join`.
+
+usage: release_files.py [CASE ...]
+       release_files.py write    adds the files of the last release to Tests/Releases, after `upgrades.py build_tools`
+"""
+import glob
+import json
+import os
+import pathlib
+
+from support import bulk, damage
+from support.clusters import STEADY, Cluster, ClusterMember
+from support.fronts import proxy
+from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, message, plain, run, scratch, until
+from support.own_releases import EARLIER, EARLIER_CTL
+from support.proxies import ask
+from support.release_data import add_root, describe, history_of, pack, signed_in, succeed, unpacked
+from support.repairs import is_healthy, repair_of
+
+
+def content(server):
+    """Everything that a member holds. It enables authentication, to try the password."""
+    client = Client(server.endpoint)
+    found = {
+        "keys": plain(client.call("KV/Range", key=b"\0", range_end=b"\0")), "history": plain(client.call("KV/Range", key=b"k0", revision=20)),
+        "hash": client.call("Maintenance/HashKV").hash, "lease": client.call("Lease/LeaseTimeToLive", ID=7).grantedTTL,
+        "role": str(client.call("Auth/RoleGet", role="reader").perm), "v2": json.loads(server.get("/v2/keys/?recursive=true&sorted=true"))}
+    client.call("Auth/AuthEnable")
+    return dict(found, users=list(client.call("Auth/UserList", metadata=signed_in(client)).users))
+
+
+class StoredMember(ClusterMember):
+    """Its paths are relative to the cluster's folder, and so is its peer URL, a unix socket. The files therefore work in any place."""
+
+    @property
+    def peer_url(self):
+        return "unix://%s:2380" % self.name
+
+    def arguments(self):
+        return ["env", "-C", self.cluster.folder] + super().arguments()
+
+
+class StoredCluster(Cluster):
+    """Three members with data and a witness, none of them started."""
+
+    def __init__(self, binary, folder):
+        self.folder, self.flags, self.pair = folder, STEADY + ["--snapshot-count", "25"], None
+        self.members = [StoredMember(self, name, binary, data=name, flags=["--witness"] * (name == "w")) for name in ("m0", "m1", "m2", "w")]
+
+    def start(self, members):
+        for member in members:
+            member.start(wait=False)
+        for member in members:
+            member.wait_ready()
+
+
+def events_of(member):
+    return json.loads(member.get("/diagnosis/events"))["events"]
+
+
+def write_cluster(folder):
+    """m1 has repaired itself once. m2 has a damaged value, and has stopped before its repair."""
+    os.makedirs(folder)
+    cluster = StoredCluster(EARLIER, folder)
+    healthy, repaired, damaged, _ = cluster.members
+    cluster.start(cluster.members)
+    for number in range(30):
+        healthy.call("KV/Put", key=b"k%d" % number, value=b"value %02d" % number)
+    assert until(lambda: len(glob.glob(folder + "/*/*/peers")) == len(glob.glob(folder + "/*/*/snap/history")) == 4)
+    for member in (repaired, damaged):
+        member.stop()
+        # At the limit of repairs, a member exits instead of restarting.
+        member.env = dict(os.environ, MEMBER_REPAIRS="20") if member is damaged else None
+        member.start()
+        # That limit does not apply to damage that a start finds.
+        with damage.frozen(member):
+            damage.flip_text("%s/%s/member/snap/db" % (folder, member.name), b"value 07")
+        healthy.call("KV/Compact", revision=healthy.call("KV/Put", key=b"compaction").header.revision)
+        assert until(lambda: not member.is_up() or (repair_of(member) or {}).get("count") and is_healthy(member)), member.tail()
+    assert not damaged.is_up()
+    seen = {"repair": repair_of(repaired)["reason"], "events": [event["id"] for event in events_of(healthy)], "history": history_of(healthy)}
+    for member in reversed(cluster.up()):
+        member.stop()
+    return seen
+
+
+def filled_member(place, *flags):
+    """A member of the release with users, a lease, v2 keys, a compacted history and backups."""
+    os.makedirs(place + "/backups")
+    server = Server(EARLIER, data=place + "/data", flags=["--backup-dir", place + "/backups", "--snapshot-count", "25", "--bcrypt-cost", "4", *flags])
+    assert until(lambda: glob.glob(place + "/backups/*/*/*/*.db"))
+    client = Client(server.endpoint)
+    add_root(client)
+    client.call("Auth/RoleAdd", name="reader")
+    client.call("Auth/RoleGrantPermission", name="reader", perm=dict(key=b"k", range_end=b"l"))
+    client.call("Lease/LeaseGrant", ID=7, TTL=3600)
+    for number in range(30):
+        client.call("KV/Put", key=b"k%d" % (number % 7), value=bytes([number]) * number, lease=7 * (number % 2))
+        ask(server.client, "PUT", "/v2/keys/folder/k%d?value=%d" % (number % 3, number))
+    client.call("KV/DeleteRange", key=b"k3")
+    client.call("KV/Compact", revision=10, physical=True)
+    return server
+
+
+def write_plain():
+    place = scratch("release")
+    server = filled_member(place)
+    client = Client(server.endpoint)
+    front = proxy(EARLIER, server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror")
+    assert server.watched(1)
+    front.process.terminate()
+    front.process.wait()
+    with open(place + "/snapshot.db", "wb") as file:
+        file.writelines(reply.blob for reply in client.download("Maintenance/Snapshot", message("SnapshotRequest")()))
+    server.stop()
+    cluster = write_cluster(place + "/cluster")
+    pack(place)
+    describe(dict(content(server.start()), cluster=cluster))
+
+
+def write_encrypted():
+    place = scratch("release")
+    os.makedirs(place)
+    pathlib.Path(place, "key").write_text(bytes(range(32)).hex() + "\n")
+    server = filled_member(place, "--backup-encryption-key-file", place + "/key")
+    server.stop()
+    pack(place, "-encrypted")
+    describe(content(server.start()), "-encrypted")
+
+
+def summary(server):
+    """What a store holds that is too large to list. The hash covers every value."""
+    client = Client(server.endpoint)
+    return {"first": plain(client.call("KV/Range", key=b"k", range_end=b"l", limit=5, keys_only=True)), "hash": client.call("Maintenance/HashKV").hash}
+
+
+def write_row_index():
+    """Only a store of 256 MiB has a row index. Restoring it from a snapshot keeps the values out of the WAL, and later writes extend the index."""
+    source, snapshot, place = Server(EARLIER, flags=bulk.FLAGS), scratch("snapshot"), scratch("release")
+    bulk.put_keys(source, range(280), bytes(1_000_000))
+    succeed(EARLIER_CTL, "--endpoints", source.endpoint, "snapshot", "save", snapshot)
+    succeed(EARLIER_CTL, "snapshot", "restore", snapshot, "--data-dir", place)
+    server = Server(EARLIER, data=place)
+    assert until(lambda: os.path.exists(place + "/member/snap/db.index"))
+    bulk.put_keys(server, range(2), b"new")
+    client = Client(server.endpoint)
+    client.call("KV/Compact", revision=client.call("KV/DeleteRange", key=bulk.key(3)).header.revision, physical=True)
+    describe(summary(server), "-row-index")
+    server.stop()
+    pack(place, "-row-index")
+
+
+def write():
+    write_plain()
+    write_encrypted()
+    write_row_index()
+
+
+def restored(*source):
+    data = scratch("data")
+    succeed(OURCTL, "snapshot", "restore", *source, "--data-dir", data)
+    return Server(OURS, data=data)
+
+
+def files(score):
+    """A data directory, a snapshot, backups and a mirror of each release open with the content that it saw itself."""
+    for name, place, expected in unpacked(score):
+        expected.pop("cluster", None)
+        for store in ("/snapshot.db", "/data/member/snap/db"):
+            score.equal(name + ": the hash of " + store, json.loads(succeed(OURUTL, "hashkv", place + store, "-w", "json"))["hash"], expected["hash"])
+        for source in ([place + "/snapshot.db"], ["--from", place + "/backups", "--bump-revision", "0"]):
+            score.equal("%s: restored from %s" % (name, source), content(restored(*source)), expected)
+        server = Server(OURS, data=place + "/data", flags=["--backup-dir", place + "/backups"])
+        front = proxy(OURS, server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror")
+        score.check(name + ": the mirror is kept", until(lambda: "the mirror continues" in front.tail()), front.tail())
+        score.equal(name + ": its keys", plain(Client(front.endpoint).call("KV/Range", key=b"\0", range_end=b"\0")), expected["keys"])
+        score.equal(name + ": the data directory", content(server), expected)
+        server.stop()
+        score.equal(name + ": its backups go on", succeed(OURCTL, "backup", "verify", place + "/backups").count("files read"), 1)
+
+
+def check_refused_repair(score, name, damaged):
+    """A directory of 0.2.0 has no identity, so nothing proves that the others hold the same history."""
+    store = pathlib.Path(damaged.cluster.folder, "m2/member/snap/db")
+    before = store.read_bytes()
+    score.equal(name + ": a member whose repair is due does not serve", damaged.start(wait=False).process.wait(60), 1)
+    score.check(name + ": it says why", all(text in damaged.tail(1) for text in ("differs from m0, m1", "history is unknown")), damaged.tail())
+    score.check(name + ": and keeps its store", store.read_bytes() == before)
+
+
+def cluster_files(score):
+    """The directories of members and of a witness open with their journals and the records of their repairs."""
+    for name, place, expected in unpacked(score):
+        if not (seen := expected.get("cluster")):
+            continue
+        cluster = StoredCluster(OURS, place + "/cluster")
+        healthy, repaired, damaged, witness = cluster.members
+        (replaced,) = glob.glob(cluster.folder + "/m1/member/snap/db*.broken*")
+        size = os.path.getsize(replaced)
+        cluster.start([healthy, repaired, witness])
+        score.equal(name + ": the witness completes the quorum", healthy.call("KV/Put", key=b"new").header.revision, 34)
+        score.equal(name + ": the last repair", repair_of(repaired).get("reason"), seen["repair"])
+        score.equal(name + ": the store that it replaced is kept", os.path.getsize(replaced), size)
+        score.equal(name + ": missing events", set(seen["events"]) - {event["id"] for event in events_of(healthy)}, set())
+        if "history" in seen:
+            damaged.start()
+            score.equal(name + ": the repair that was due is made", repair_of(damaged).get("count"), 1)
+            score.equal(name + ": the history", [history_of(member) for member in cluster.members], [seen["history"]] * 4)
+        else:
+            check_refused_repair(score, name, damaged)
+        for member in [member for member in cluster.up() if member is not witness]:
+            values = {pair.key: pair.value for pair in member.call("KV/Range", key=b"k", range_end=b"l").kvs}
+            score.equal("%s: the keys of %s" % (name, member.name), values, {b"k%d" % number: b"value %02d" % number for number in range(30)})
+
+
+def encrypted_backups(score):
+    for name, place, expected in unpacked(score, "-encrypted"):
+        backups, key = place + "/backups", ["--encryption-key-file", place + "/key"]
+        code, _, err = run([OURCTL, "snapshot", "restore", "--from", backups, "--data-dir", scratch("data")])
+        score.check(name + ": a restore needs the key", code != 0 and "encrypt" in err, err)
+        score.equal(name + ": restored with the key", content(restored("--from", backups, *key, "--bump-revision", "0")), expected)
+        server = Server(OURS, data=place + "/data", flags=["--backup-dir", backups, "--backup-encryption-key-file", place + "/key"])
+        Client(server.endpoint).call("KV/Put", key=b"after the upgrade")
+        server.stop()
+        succeed(OURCTL, "backup", "verify", backups, *key)
+        client = Client(restored("--from", backups, *key).endpoint)
+        score.equal(name + ": the backups continue", client.call("KV/Range", key=b"after the upgrade").count, 1)
+
+
+def row_index(score):
+    for name, place, expected in unpacked(score, "-row-index"):
+        server = Server(OURS, data=place)
+        score.check(name + ": the start uses the index", "opened the store from its row index" in server.tail(1000), server.tail())
+        score.equal(name + ": the keys and values", summary(server), expected)
+
+
+Score("release_files").run([files, cluster_files, encrypted_backups, row_index], also={"write": write})
