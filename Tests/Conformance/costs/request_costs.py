@@ -1,9 +1,10 @@
 """Ceilings on what one request may cost: system calls, syncs and allocations per put, read and watch event.
 
-Counts do not depend on the machine's speed, so they are tests; nor does what an idle process holds. Needs strace, h2load and a C compiler (clang or cc);
-each missing one skips its part with a notice.
+Counts do not depend on the machine's speed, so they are tests; nor does what an idle process holds. A part is skipped with a notice if strace or
+h2load is missing. `workload_costs.py` has the ceilings for lists, watches and replicated puts.
 """
-import base64, contextlib, glob, json, queue, re, shutil, struct, sys, threading
+import base64, json, queue, shutil, struct, sys, threading
+from support.counters import FEW_TIMERS, HeapCounter, traced
 from support.fronts import FrontProcess
 from support.lib import *
 from support.proxies import Proxy
@@ -29,40 +30,10 @@ def load(server, path, request, count, connections, streams=1):
     assert code == 0 and "%d succeeded" % count in out, out + err
 
 
-def is_attached(tracer, server):
-    for path in glob.glob("/proc/%d/task/*/status" % server.process.pid):
-        with contextlib.suppress(OSError), open(path) as status:
-            if "TracerPid:\t%d\n" % tracer.pid not in status.read():
-                return False
-    return True
-
-
-def traced(server, work):
-    """System calls by name during `work`. The entry "timers" is negative, and cancels what an idle process calls in that time."""
-    out = scratch("strace")
-    tracer = subprocess.Popen(["strace", "-f", "--decode-pids=comm", "--raw=all", "-q", "-o", out, "-p", str(server.process.pid)], stderr=subprocess.DEVNULL)
-    began = time.monotonic()
-    assert until(lambda: is_attached(tracer, server)), "strace does not attach"
-    work()
-    tracer.send_signal(signal.SIGINT)
-    tracer.wait(20)
-    calls = {}
-    for line in open(out):
-        found = re.match(r"\d+<(.*?)> +(\w+)\(", line)
-        # Every few seconds a scrub reads the whole WAL, whatever the requests are.
-        if found and found[1] != "etcd-scrub":
-            calls[found[2]] = calls.get(found[2], 0) + 1
-    assert calls, "strace counted nothing"
-    return dict(calls, timers=-int(IDLE_CALLS_PER_SECOND * (time.monotonic() - began)))
-
-
 PUT = dict(key=b"k" * 8, value=b"v" * 256)
 JSON_PUT = dict((name, base64.b64encode(content).decode()) for name, content in PUT.items())
 JSON_GET = dict(key=JSON_PUT["key"])
 V2_PUT, V2_GET = 66, 44
-# Raft ticks and timed commits of the store grow with the duration of a run, not with its requests.
-FEW_TIMERS = ["--heartbeat-interval=500", "--election-timeout=50000", "--backend-batch-interval=1h"]
-IDLE_CALLS_PER_SECOND = 20
 
 
 def syscalls(score):
@@ -101,10 +72,8 @@ def proxied(score):
     """The same for what passes the HTTP proxy: GETs of v2, calls of gRPC."""
     if not shutil.which("strace"):
         return print("SKIPPED: strace is missing")
-    compiler = shutil.which("cc") or shutil.which("clang")
-    if not compiler:
-        return print("SKIPPED: no C compiler")
-    environment, allocated = counting(compiler)
+    heap = HeapCounter()
+    environment, allocated = heap.environment, heap.allocations
     member = Server(OURS, flags=["--enable-v2", *FEW_TIMERS])
     Client(member.endpoint).call("KV/Put", **PUT)
     code, out, err = run(["curl", "-sf", "-X", "PUT", member.url + "/v2/keys/foo", "-d", "value=" + "v" * 256])
@@ -130,30 +99,9 @@ def proxied(score):
     member.kill()
 
 
-def counting(compiler):
-    """An environment whose processes count their allocations, and a function that says how many `work` made."""
-    library, counter = scratch("count") + ".so", scratch("counter")
-    code, out, err = run([compiler, "-shared", "-fPIC", "-O1", "-o", library, os.path.join(HERE, "malloc_count.c")])
-    assert code == 0, err
-    with open(counter, "wb") as f:
-        f.write(bytes(8))
-
-    def now():
-        return struct.unpack("<q", open(counter, "rb").read())[0]
-
-    def allocated(work):
-        before = now()
-        work()
-        return now() - before
-    return dict(os.environ, LD_PRELOAD=library, MALLOC_COUNT=counter), allocated
-
-
 def allocations(score):
-    compiler = shutil.which("cc") or shutil.which("clang")
-    if not compiler:
-        print("SKIPPED: no C compiler")
-        return
-    environment, allocated = counting(compiler)
+    heap = HeapCounter()
+    environment, allocated = heap.environment, heap.allocations
     server = Server(OURS, flags=FEW_TIMERS, env=environment)
     put, get = message("PutRequest")(**PUT), message("RangeRequest")(key=b"k" * 8)
 
