@@ -928,7 +928,7 @@ def guessing():
         between = len(refused) - before
         ahead += between
         score.check("%s signs in beside guesses" % name, answer[0] == "ok", str(answer))
-        score.budget("fewer than ten guesses come before %s" % name, between < 10, between)
+        score.check("fewer than ten guesses come before %s" % name, between < 10, between)
     score.check("they do not wait behind even half of the guesses", ahead < 3 * 150 / 2, ahead)
     # Who has signed in before does not wait behind those who guess its password.
     answers = [sign(attacker, "root", "x")[0] for _ in range(20)]

@@ -473,7 +473,7 @@ def profiles():
             break
         taken += count
     score.check("profile: samples, and where the program lies", taken > 0 and b"/etcd" in profile[at:], taken)
-    score.budget("profile: a busy proxy gets many samples", taken > 25, taken)
+    score.check("profile: a busy proxy gets many samples", taken > 25, taken)
     score.equal("health and metrics as ever", (fetch("http://%s/health" % front.endpoint)[1], status(front.port, "/metrics")),
                 ('{"health":"true"}', 200))
     front.kill()

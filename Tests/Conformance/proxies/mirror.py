@@ -54,7 +54,7 @@ def reads():
     spent = ranges() - before
     # Reads that have waited for a second are passed on, 200 at a time.
     score.check("reads: a member sees only some of many at once", spent < 2000, spent)
-    score.budget("reads: and few of them", spent < 400, spent)
+    score.check("reads: and few of them", spent < 400, spent)
     streams = [client.stream("Watch/Watch", iter([message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k", range_end=b"l"))]))
                for _ in range(20)]
     for stream in streams:
@@ -270,7 +270,7 @@ def v2():
             own += answered() - mark
         score.equal(name + "replies", differing[:2], [])
         score.check(name + "many are the mirror's", own > len(V2_READS), own)
-        score.budget(name + "most are the mirror's", own > len(V2_WRITES) * len(V2_READS) / 2, own)
+        score.check(name + "most are the mirror's", own > len(V2_WRITES) * len(V2_READS) / 2, own)
         # All writes but the refused one have an event, and one key expires.
         count = len(V2_WRITES)
         score.equal(name + "events", [stream.readline() for _ in range(count)], [direct.readline() for _ in range(count)])

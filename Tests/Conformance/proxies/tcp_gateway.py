@@ -245,7 +245,7 @@ def choice():
     front = gateway(OURS, [a.endpoint], "--retry-delay", "0")
     time.sleep(0.5)
     score.check("retry-delay 0", ask(front.port) == b"x")
-    score.budget("and causes no busy loop", front.cpu() < 0.5, front.cpu())
+    score.check("and causes no busy loop", front.cpu() < 0.5, front.cpu())
     front.kill()
     # An endpoint that answers nothing at all (a full backlog) is given up in time.
     with socket.socket() as deaf:

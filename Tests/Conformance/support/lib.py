@@ -468,7 +468,8 @@ class Score:
         return holds
 
     def budget(self, name, holds, detail=""):
-        """A bound on time or speed. Only `make budgets` enforces it, because its result depends on what else the machine is doing."""
+        """A bound on time or speed. Only `make budgets` enforces it, because its result depends on what else the machine is doing.
+        Use `check` or `memory` for a bound on a count or a size, so that CI enforces it."""
         if IS_BENCHMARK:
             self.check(name, holds, detail)
 
