@@ -8,7 +8,7 @@ usage: acceptance.py [--at KIND] [--at-once COUNT] [part of a case's name, or of
 --at asks the cases about keys, transactions, watches and leases at another kind of endpoint than a single member: `endpoints.py`.
 --at-once asks each question that often at once.
 """
-import concurrent.futures, importlib, os, pprint, sys, threading
+import concurrent.futures, importlib, os, pprint, sys, threading, traceback
 from support import endpoints
 from support.table import *
 from acceptance_cases import releases
@@ -72,6 +72,14 @@ class Run:
         self.score, self.only, self.lock = score, only, threading.Lock()
 
     def lane(self, lane):
+        """An exception is a failed check at once, while the servers of this lane still have the newest logs."""
+        try:
+            self.compare(lane)
+        except Exception:
+            with self.lock:
+                self.score.check("%s ran to its end" % lane.name, False, "\n" + traceback.format_exc())
+
+    def compare(self, lane):
         chosen = [c for c in lane.cases if not self.only or any(part in c.name or part == lane.name for part in self.only)]
         if not chosen:
             return

@@ -39,6 +39,11 @@ class BehindGRPCProxy(Fronted):
         return proxy(OURS, self.endpoint)
 
 
+class BehindNamespace(Fronted):
+    def begin(self):
+        return proxy(OURS, self.endpoint, "--namespace", "tenant/")
+
+
 class BehindMirror(Fronted):
     """The proxy answers reads and watches itself."""
     lagging = "copy"
@@ -97,13 +102,21 @@ class GoFollower(Follower):
 KINDS = {
     "member": Twin, "follower": Follower, "follower-of-go": FollowerOfGo, "go-follower": GoFollower, "grpc-proxy": BehindGRPCProxy, "mirror": BehindMirror,
     "http-proxy": BehindHTTPProxy, "gateway": BehindGateway, "readonly-proxy": BehindReadOnlyProxy,
-    "readonly-proxy-with-users": BehindReadOnlyProxyWithUsers, "readonly-grpc-proxy": BehindReadOnlyGRPCProxy,
+    "readonly-proxy-with-users": BehindReadOnlyProxyWithUsers, "readonly-grpc-proxy": BehindReadOnlyGRPCProxy, "namespace": BehindNamespace,
 }
 # Groups of cases that say the same at every kind of endpoint. The others are about the member itself: its flags, restarts, connections.
 GROUPS = ("KV", "TXN", "WATCH", "LEASE")
 EXCEPT = {
     # The mirror's history outlives a compaction of the cluster, so what is gone there is answered here.
     "mirror": {"WATCH-10 previous pairs that a compaction took"},
+    "namespace": {
+        # Hashes cover the prefix.
+        "KV-22 physical compaction", "KV-23, MAINT-10 hashes follow every write",
+        # An open range gets an end, so the member sees that it overlaps a put. The same happens behind Go etcd's proxy.
+        "TXN-07, ERR-06 keys given twice",
+        # The empty key is valid in a namespace; see docs/differences.md.
+        "KV-09 serializable reads", "KV-13, ERR-01 empty keys", "KV-16, ERR-02, ERR-03 keeping the value", "TXN-08, ERR-02 operations that say nothing",
+        "TXN-08, 09 what the request alone shows is refused on either branch"},
 }
 
 
