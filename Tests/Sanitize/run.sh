@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds `etcd` with a sanitizer, and runs the conformance and chaos tests on it. Any report from any process fails the run.
 #
-#   run.sh address|thread [--build | ARGUMENT OF run.py ...]
+#   run.sh address|thread [--build | --chaos | ARGUMENT OF run.py ...]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-kind=${1:?usage: run.sh address|thread [--build | ARGUMENT OF run.py ...]}
+kind=${1:?usage: run.sh address|thread [--build | --chaos | ARGUMENT OF run.py ...]}
 shift
 out=$PWD/.build-$kind
 reports=$out/reports
@@ -32,8 +32,8 @@ rm -rf "$reports"
 mkdir -m 1777 "$reports"
 export SWIFT_ETCD=$out/release/etcd
 status=0
-/usr/bin/python3 Tests/Conformance/run.py --sanitized "$@" || status=1
-[ $# -gt 0 ] || /usr/bin/python3 Tests/Conformance/chaos/chaos.py --minutes "${CHAOS_MINUTES:-10}" || status=1
+[ "${1:-}" = --chaos ] || /usr/bin/python3 Tests/Conformance/run.py --sanitized "$@" || status=1
+[ "${1:---chaos}" != --chaos ] || /usr/bin/python3 Tests/Conformance/chaos/chaos.py --minutes "${CHAOS_MINUTES:-10}" || status=1
 
 count=$(find "$reports" -type f | wc -l)
 echo "$kind sanitizer: $count processes left a report in $reports"

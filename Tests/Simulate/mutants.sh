@@ -5,6 +5,7 @@
 # (accident-…) with accidents. Those of --join (join-…) have a simulator of their own. Without any mistake, nothing may be found.
 #
 #   mutants.sh [name…]    SEEDS=1-600 SCENES=1-168 MINUTES=2 SCRATCH=…
+#   mutants.sh none       only the run without a mistake
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seeds=${SEEDS:-1-600}
@@ -56,13 +57,14 @@ play() {
 }
 
 names=("$@")
-if [ ${#names[@]} = 0 ]; then
+if [ ${#names[@]} = 0 ] || [ "$*" = none ]; then
   for patch in "$mutations"/*.patch; do names+=("$(basename "$patch" .patch)"); done
   if ! { play "$scratch/none.log" && play_proxies "$scratch/none.log" && play_accidents "$scratch/none.log" &&
     play_join "$scratch/none.log"; }; then
     echo "found without any mistake:"; tail -3 "$scratch/none.log"; exit 1
   fi
   echo "without a mistake: nothing found in scenes $scenes and seeds $seeds"
+  [ "$*" != none ] || exit 0
 fi
 missed=0
 for name in "${names[@]}"; do
