@@ -14,13 +14,19 @@ SEEDS ?= 30001-30600
 PROXY_SEEDS ?= 1-1000
 ACCIDENT_SEEDS ?= 1-150
 JOIN_SEEDS ?= 1-200
+# `make proof` runs the first of these seeds, and `make release-check` all of them.
+PROOF_SEEDS := SEEDS=30001-30150 PROXY_SEEDS=1-150 ACCIDENT_SEEDS=1-40 JOIN_SEEDS=1-50
 SECONDS ?=
 MINUTES ?= 1
 # `make chaos CHAOS='--seed 7'` repeats a seed.
 CHAOS ?= --minutes 10
 # `make test ONLY=watch`: only the tests whose names contain this word are built and run.
 ONLY ?=
+# `make release-check STAGES='budgets crashes'` runs only these stages.
+STAGES ?=
 PYTHON := /usr/bin/python3
+# Builds that no change to this repository affects, shared by all clones: earlier releases, and the client library's dependencies.
+CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/etcd-swift
 
 # The programs and their tests need none of the packages on which the client library depends.
 SWIFT := WITHOUT_CLIENT=1 swift
@@ -29,6 +35,7 @@ CHECKED := --explicit-target-dependency-import-check error
 RELEASE := -c release $(CHECKED) --static-swift-stdlib -debug-info-format none
 # Debug information costs a third of the build, and a failure shows logs and values instead. SwiftPM needs the index to find the tests.
 DEBUG := $(CHECKED) -debug-info-format none
+RELEASE_TARGETS := etcd etcdctl etcdutl
 DEBUG_PROGRAMS := .build/debug
 SIMULATE := Tests/Simulate/run.sh --built
 UNIT_LOG := .build/unit.log
@@ -37,17 +44,18 @@ DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOAL
 # SwiftPM asks for batch mode, which Package.swift overrides, and the compiler says so twice for every module.
 QUIET := sed -u -e '/ignoring .-enable-batch-mode/d' -e '/Incremental compilation has been disabled/d'
 PROTOS := Sources/Common/Wire/Protos
-# The package that tests the client library. It has a build directory of its own.
+# The package that tests the client library.
 CLIENT := Tests/ClientLibrary
+CLIENT_PRODUCTS := $(CACHE)/client/debug
 # With a cached build plan, SwiftPM would miss a file that is added to the library.
-CLIENT_BUILD := swift build --package-path $(CLIENT) -debug-info-format none --disable-build-manifest-caching
+CLIENT_BUILD := swift build --package-path $(CLIENT) --scratch-path "$(CACHE)/client" -debug-info-format none --disable-build-manifest-caching
 
 LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev pkg-config binutils
 PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
 # The originals and independent clients that tests compare with.
 PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \
 	protobuf-compiler python3-etcd3gw python3-etcd golang-cfssl etcd-discovery dnsmasq-base iproute2 curl strace prometheus zsh \
-	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium $(PACKAGERS)
+	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium valgrind $(PACKAGERS)
 # Debian 12 has no ruff. Unless one is on the PATH, this release is installed from PyPI.
 RUFF_RELEASE := 0.17.8
 OWN_RUFF := .build-ruff/$(RUFF_RELEASE)/bin/ruff
@@ -60,6 +68,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts
 .PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check client client-build
+.PHONY: proof-build simulators release-status
 
 run: build
 	@echo
@@ -72,7 +81,7 @@ run: build
 	bin/etcd --data-dir $(DATA)
 
 build: libraries
-	ONLY_TARGETS=etcd,etcdctl,etcdutl $(SWIFT) build $(RELEASE)
+	ONLY_TARGETS='$(RELEASE_TARGETS)' $(SWIFT) build $(RELEASE)
 	@mkdir -p bin
 	@for program in etcd etcdctl etcdutl; do \
 	  strip -o bin/$$program.new .build/release/$$program && mv -f bin/$$program.new bin/$$program; done
@@ -85,17 +94,23 @@ test: libraries peer-packages
 	$(MAKE) --assume-old=debug unit conformance
 
 # What takes long: the release build, cost ceilings, series of crashes and losses, the simulator.
-proof: peers build
-	+$(call beside,$(MAKE) simulate,$(MAKE) proof-inputs)
+proof: proof-build
+	+$(call beside,$(MAKE) --assume-old=simulators simulate $(PROOF_SEEDS),$(MAKE) proof-inputs)
 	$(PYTHON) Tests/Conformance/run.py --proof
-	$(MAKE) --assume-old=build --assume-old=peers client
+
+# Each of these builds leaves a core idle at times.
+proof-build: libraries peers
+	+$(call beside,$(MAKE) build RELEASE_TARGETS="$(RELEASE_TARGETS) Simulator JoinSimulator",$(MAKE) client-build)
 
 # The client library for Swift, against the programs in bin/ and Go etcd.
 client: peers build client-build
 	$(PYTHON) Tests/Conformance/run.py --client $(if $(ONLY),-k '$(ONLY)')
 
+# The tests run copies, because another clone may build in the cache meanwhile.
 client-build:
-	$(CLIENT_BUILD) --build-tests
+	@mkdir -p "$(CACHE)" .build-client
+	{ flock 9 && $(CLIENT_BUILD) --build-tests && \
+	  cp -f "$(CLIENT_PRODUCTS)/client-libraryPackageTests.xctest" "$(CLIENT_PRODUCTS)/example" .build-client; } 9> "$(CACHE)/client.lock"
 
 # What the comparisons of `make proof` install or start, beside the programs in bin/.
 proof-inputs:
@@ -139,12 +154,14 @@ conformance: debug
 	  $(PYTHON) Tests/Conformance/run.py $(if $(ONLY),-k '$(ONLY)') $(if $(and $(UNIT_TARGETS),$(filter unit,$(MAKECMDGOALS))),--allow-empty)
 
 # Whole clusters in simulated time, under faults; a failing seed prints how to see it again. A simulator has one thread.
-simulate: libraries
-	Tests/Simulate/run.sh --build
-	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(MINUTES),\
+simulate: simulators
+	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(MINUTES) && \
+	  SIMULATOR=simulate-join $(SIMULATE) --seeds $(JOIN_SEEDS),\
 	  $(SIMULATE) --scenes --seeds 1-40 --minutes 2 && $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5 && \
 	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
-	SIMULATOR=simulate-join Tests/Simulate/run.sh --seeds $(JOIN_SEEDS)
+
+simulators: libraries
+	ONLY_TARGETS='Simulator JoinSimulator' $(SWIFT) build $(RELEASE)
 
 # Every mistake of Tests/Simulate/Mutations must be found by the simulator, and nothing without them.
 mutants: libraries
@@ -163,19 +180,12 @@ sanitize: build peers
 	Tests/Sanitize/run.sh address
 	Tests/Sanitize/run.sh thread
 
-# Everything that CI has no time for. It takes hours, and needs an otherwise idle machine.
+# CI's tests, and everything that CI has no time for. It takes hours on an otherwise idle machine, and continues where it was interrupted.
 release-check:
-	@test -x "$$GO_ETCD_36" -a -x "$$GO_ETCD_37" || { echo "Set GO_ETCD_36 and GO_ETCD_37 to the paths of Go etcd 3.6 and 3.7."; exit 1; }
-	$(MAKE) test proof budgets mutants sanitize crash
-	$(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
-	$(MAKE) chaos CHAOS='old_ --jobs 2'
-	$(MAKE) chaos CHAOS='old_ --fixed --jobs 2'
-	$(MAKE) chaos CHAOS='--minutes 180 --jobs 2'
-	$(PYTHON) Tests/Conformance/storage/backups.py long
-	$(PYTHON) Tests/Conformance/discovery/join.py ten_generations
-	$(PYTHON) Tests/Conformance/clients/swift_client.py long long_go
-	$(PYTHON) Tests/Conformance/clients/swift_package.py long
-	$(PYTHON) Tests/Conformance/versions/end_to_end.py
+	@$(PYTHON) Tests/ReleaseCheck/release_check.py $(STAGES)
+
+release-status:
+	@$(PYTHON) Tests/ReleaseCheck/release_check.py --status
 
 bench: budgets
 	$(PYTHON) Tests/Benchmarks/bench.py
@@ -194,7 +204,7 @@ messages:
 	$(SWIFT) build $(DEBUG) --product wiregen
 	protoc -I $(PROTOS) --plugin=protoc-gen-wire=$(DEBUG_PROGRAMS)/wiregen --wire_out=Sources/Common/Wire/Generated $(PROTOS)/*.proto
 	$(CLIENT_BUILD) --product protoc-gen-swift
-	protoc -I $(PROTOS) --plugin=$(CLIENT)/.build/debug/protoc-gen-swift --swift_opt=UseAccessLevelOnImports=true \
+	protoc -I $(PROTOS) --plugin="$(CLIENT_PRODUCTS)/protoc-gen-swift" --swift_opt=UseAccessLevelOnImports=true \
 	  --swift_out=Sources/Common/EtcdClient/Generated $(PROTOS)/auth.proto $(PROTOS)/kv.proto $(PROTOS)/rpc_*.proto
 
 format:
@@ -209,7 +219,7 @@ package: $(if $(PROGRAMS),,build)
 	PROGRAMS='$(PROGRAMS)' packaging/package.sh
 
 clean:
-	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread $(CLIENT)/.build bin dist
+	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client $(CLIENT)/.build bin dist
 
 # Installs what is missing, and nothing else; needs root or sudo only then. The policy file keeps Debian from
 # starting an etcd of its own on the ports that `make run` uses.

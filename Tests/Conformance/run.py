@@ -1,15 +1,17 @@
 """Runs the conformance scenarios in parallel, each exactly once. `support/suites.py` lists them.
 
-usage: run.py [--proof | --client | --sanitized | --budgets] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
+usage: run.py [--proof | --extended | --latest-go | --client | --sanitized | --budgets] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
 
   --proof      the scenarios of `make proof` instead of those of `make test`
+  --extended   the longer variants that only `make release-check` runs
+  --latest-go  the comparisons with Go etcd 3.6 and 3.7
   --client     the scenarios of `make client`
   --sanitized  the short scenarios of both, except those that cannot run under a sanitizer
-  --budgets    the scenarios with bounds on time, one at a time, and with these bounds enforced
+  --budgets    the scenarios with bounds on time, with these bounds enforced
   -k WORD      only cases whose name, or whose script's name, holds this word, in any case
   -j COUNT     at most so many processes at a time
   -v           print everything, not only what the failed ones say
-  SCRIPT       all of this script, also its part of --proof: `auth`
+  SCRIPT       all of this script, also its long scenarios: `auth`
   FOLDER       all scripts of this folder: `storage`
 
 A scenario fails if a check fails, if its process fails, or if it reports neither a check nor a reason to be skipped. A run without any
@@ -17,7 +19,7 @@ scenario fails too, unless it has --allow-empty.
 """
 import argparse, concurrent.futures, glob, os, re, resource, signal, subprocess, sys, tempfile, threading, time
 from support import acceptance_rows, originals
-from support.suites import ALONE, BUDGETS, CLIENT, DEFERRED, LONG, SPLIT, UNSANITIZED, WHOLE
+from support.suites import ALONE, BUDGETS, CLIENT, DEFERRED, EXTENDED, HEAVY, LATEST_GO, LONG, SHORT_CLIENT, SPLIT, UNSANITIZED, WAITING_BUDGETS, WHOLE
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # The suites name a script without its folder, so no two scripts may have the same name.
@@ -147,15 +149,15 @@ def cases_of(script, release):
     return [] if done.stdout.startswith("SKIPPED") else done.stdout.splitlines()
 
 
-def jobs_of(line, words):
-    """The processes for a line of the tables above."""
+def jobs_of(line, words, others):
+    """The processes for a line of the suites, without the cases that `others` name."""
     script, *arguments = line.split()
     release = arguments.pop(0) if arguments and arguments[0][0] == "@" else ""
     if any(word in script.lower() for word in words):
         words = []
     if arguments:
         return [] if words else [Job(script, arguments, release)]
-    elsewhere = {case for entry in LONG + ALONE if entry.split()[0] == script for case in entry.split()[1:]}
+    elsewhere = {case for entry in others if entry.split()[0] == script for case in entry.split()[1:]}
     if not words and (script not in SPLIT + CLIENT or release):
         return [Job(script, [], release)]
     cases = [case for case in cases_of(script, release) if case not in elsewhere and (not words or any(word in case.lower() for word in words))]
@@ -188,7 +190,7 @@ def available(lines):
 def main():
     parser = argparse.ArgumentParser(usage=__doc__.split("usage: ")[1].split("\n")[0])
     suite = parser.add_mutually_exclusive_group()
-    for name in ("--proof", "--client", "--sanitized", "--budgets"):
+    for name in ("--proof", "--extended", "--latest-go", "--client", "--sanitized", "--budgets"):
         suite.add_argument(name, action="store_true")
     parser.add_argument("-k", action="append", default=[], metavar="WORD", type=str.lower)
     parser.add_argument("-j", type=int, default=SIDE_BY_SIDE, metavar="COUNT")
@@ -198,39 +200,48 @@ def main():
     options = parser.parse_args()
     began = time.time()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    parallel, serial = select(options)
-    if not (parallel or serial or options.allow_empty):
-        sys.exit("FAILED: no scenario matches")
-    with tempfile.NamedTemporaryFile("r", errors="replace") as checks:
+    with tempfile.NamedTemporaryFile("r", errors="replace") as checks, tempfile.TemporaryDirectory(prefix="etcd-bytecode-") as bytecode:
+        # Without a cache, each of the hundreds of processes would compile the support modules again.
+        if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):
+            os.environ["PYTHONPYCACHEPREFIX"] = bytecode
+        phases = select(options)
+        if not (any(jobs for jobs, _ in phases) or options.allow_empty):
+            sys.exit("FAILED: no scenario matches")
         os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets, CONFORMANCE_SANITIZED="1" * options.sanitized)
-        jobs = run(parallel, options.j, options) + run(serial, 1, options)
-        is_complete = not (options.scripts or options.k or options.client or options.sanitized or options.budgets)
+        jobs = [job for jobs, width in phases for job in run(jobs, min(width, options.j), options)]
+        is_complete = not (options.scripts or options.k or options.client or options.sanitized or options.budgets or options.extended or options.latest_go)
         uncovered = acceptance_rows.missing(checks.read().splitlines(), options.proof) if is_complete else []
     summarise(jobs, uncovered, time.time() - began)
 
 
 def select(options):
-    """The jobs that run in parallel, and those that then run one at a time."""
-    def jobs(lines):
+    """The phases of the run, each as its jobs and the number of them that may run at a time."""
+    long = LONG + HEAVY + ALONE + EXTENDED + LATEST_GO
+
+    def phases(*groups):
+        lines = [line for group, _ in groups for line in group]
+        chosen = available(named(options.scripts, lines) if options.scripts else lines)
         with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
-            return [job for found in pool.map(lambda line: jobs_of(line, options.k), available(lines)) for job in found]
+            found = dict(zip(chosen, pool.map(lambda line: jobs_of(line, options.k, [] if options.budgets else long), chosen)))
+        return [([job for line in group for job in found.get(line, [])], width) for group, width in groups]
 
-    def chosen(lines):
-        return named(options.scripts, lines) if options.scripts else lines
+    def short_jobs(is_wanted):
+        (jobs, _), = phases((short, options.j))
+        return [job for job in jobs if is_wanted(job)]
 
-    short = [line for line in WHOLE + SPLIT if line not in LONG + ALONE]
+    short = [line for line in WHOLE + SPLIT if line not in long]
     if options.budgets:
-        return [], jobs(chosen(BUDGETS))
-    if options.client:
-        return jobs(chosen(CLIENT)), []
+        return phases((BUDGETS, 1), (WAITING_BUDGETS, 2 * CORES))
+    if options.client or options.extended or options.latest_go:
+        return phases((CLIENT if options.client else EXTENDED if options.extended else LATEST_GO, options.j))
     if options.sanitized:
-        return [job for job in jobs(chosen(short)) if not job.is_among(UNSANITIZED)], []
+        return [(short_jobs(lambda job: not job.is_among(UNSANITIZED)), options.j)]
     if options.scripts:
-        lines = chosen(LONG + short + ALONE)
-        return jobs([line for line in lines if line not in ALONE]), jobs([line for line in lines if line in ALONE])
+        return phases((EXTENDED + LATEST_GO + LONG + short, options.j), (HEAVY, CORES), (ALONE, 1))
     if options.proof:
-        return jobs(LONG) + [job for job in jobs(short) if job.is_among(DEFERRED)], jobs(ALONE)
-    return [job for job in jobs(short) if options.k or not job.is_among(DEFERRED)], []
+        (jobs, width), *later = phases((SHORT_CLIENT + LONG, options.j), (HEAVY, CORES), (ALONE, 1))
+        return [(jobs + short_jobs(lambda job: job.is_among(DEFERRED)), width), *later]
+    return [(short_jobs(lambda job: options.k or not job.is_among(DEFERRED)), options.j)]
 
 
 def run(jobs, side_by_side, options):

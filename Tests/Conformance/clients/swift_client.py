@@ -11,7 +11,7 @@ from cryptography import x509
 from support import pki
 from support.lib import GO, GOCTL, NEWER, NEWERCTL, OURCTL, OURS, ROOT, Score, free_port, need_newer, run, scratch
 
-TESTS = os.path.join(ROOT, "Tests/ClientLibrary/.build/debug/client-libraryPackageTests.xctest")
+TESTS = os.path.join(ROOT, ".build-client/client-libraryPackageTests.xctest")
 
 
 def certificates():

@@ -62,7 +62,7 @@ def names(score):
     build(score, application(), "--target", "Server")
 
 
-def example(score, program=os.path.join(ROOT, "Tests/ClientLibrary/.build/debug/example")):
+def example(score, program=os.path.join(ROOT, ".build-client/example")):
     server, instances = Server(OURS), {}
 
     def says(name, line):

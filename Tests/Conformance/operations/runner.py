@@ -17,7 +17,8 @@ def output(script, uncovered=(), arguments=()):
     files = {"cases/stand_in.py": script,
              "support/originals.py": "",
              "support/acceptance_rows.py": "def missing(names, is_proof): return %r" % list(uncovered),
-             "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = DEFERRED = LONG = SPLIT = CLIENT = UNSANITIZED = []"}
+             "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = DEFERRED = LONG = SPLIT = CLIENT = UNSANITIZED = []\n"
+                                  "EXTENDED = HEAVY = LATEST_GO = SHORT_CLIENT = WAITING_BUDGETS = []"}
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)

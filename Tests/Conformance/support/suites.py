@@ -8,9 +8,9 @@ A line is the name of a script, without its folder, and its arguments. `@3.5` co
 SPLIT = [
     "migration", "leasing", "etcdctl_cluster", "grpc_proxy", "srv_records", "peer_links", "member_replace", "followers", "doctor", "etcdctl_v2",
     "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
-    "grpc_upstream", "http_transport", "upgrades", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
+    "grpc_upstream", "http_transport", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
-    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores"]
+    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -18,12 +18,11 @@ WHOLE = [
     "tcp_gateway", "certificates", "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate",
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
-    "reference_pages", "runner", "peer_handshakes", "chaos checkers", "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH",
-    "acceptance --at mirror KV"]
+    "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes"]
 
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
-    "acceptance --at follower LEASE", "acceptance --at grpc-proxy WATCH", "acceptance --at mirror KV", "console", "etcdutl", "etcdctl_v2",
+    "large_stores", "release_files row_index", "console", "etcdutl", "etcdctl_v2",
     "etcdctl_cluster", "witness_tools", "member_replace", "followers", "peer_links", "large_deletions", "guides", "proxy_certificates",
     "extreme_inputs", "range_streams", "certificates", "backup_checks", "backup_histories", "proxy_history", "log_lines", "hidden_faults",
     "stop_checks", "false_alarms", "random_damage", "repair_restarts", "events", "undelete", "failing_disks", "kubernetes_calls", "leasing lost",
@@ -33,53 +32,81 @@ DEFERRED = [
     "join all_volumes", "join adoption", "join other_names", "join silent_address", "join lost_majority", "join restores",
     "join leaving", "join split_by_clone", "join with_witness", "join idle_connections"]
 
-# The cases about keys at each kind of endpoint (`endpoints.py`), beside each release, and asked by many at once.
-MATRIX = ["acceptance %s--at %s" % (release, kind) for release in ("", "@3.5 ", "@3.6 ", "@3.7 ") for kind in ("follower-of-go", "go-follower")]
-MATRIX += ["acceptance --at " + kind for kind in ("follower", "grpc-proxy", "mirror", "http-proxy", "gateway", "readonly-proxy",
-                                                  "readonly-proxy-with-users", "readonly-grpc-proxy")]
-SHORT_MATRIX = ["acceptance --at %s --at-once 200 KV-15 TXN-11 LEASE-03 LEASE-09" % kind for kind in (
-    "member", "follower", "follower-of-go", "go-follower", "grpc-proxy", "mirror", "http-proxy", "gateway")]
-SHORT_MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
+
+def at_once(kind, *cases):
+    return "acceptance %s --at-once 200 %s" % (kind, " ".join(cases))
+
+
+# The acceptance cases run at each kind of endpoint (`endpoints.py`), beside each Go release, and with one or 200 calls at once. CI covers
+# pairs of these values instead of all combinations: a kind gets every case once, and one case concurrently, beside the other Go release.
+CONCURRENT_CASES = ["KV-15", "TXN-11", "LEASE-03", "LEASE-09"]
+CONCURRENT_KINDS = ["--at member", "--at follower", "@3.5 --at follower-of-go", "--at go-follower", "--at grpc-proxy", "--at mirror", "--at http-proxy",
+                    "--at gateway", "--at namespace"]
+MATRIX = ["acceptance @3.5 --at go-follower"] + ["acceptance --at " + kind for kind in (
+    "readonly-grpc-proxy", "readonly-proxy", "follower", "follower-of-go", "mirror", "grpc-proxy", "namespace", "http-proxy", "gateway",
+    "readonly-proxy-with-users KV")]
+MATRIX += [at_once(kind, CONCURRENT_CASES[number % len(CONCURRENT_CASES)]) for number, kind in enumerate(CONCURRENT_KINDS)]
+MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
     "v2 keys fields random history", "grpc_services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "json_gateway GW-04 GW-08 GW-11")]
-MIXED = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in (
-    "there_and_back_37", "in_place", "snapshots", "failing_ranges", "down_and_up", "upgraded", "founded", "joining", "downgraded")]
-MIXED += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
-MIXED += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
 
 # The long scenarios of `make proof`.
 LONG = [
-    "packages guide", "health_table three", "health_table witness", "health_table single", "crashes 200", "failing_disks again_and_again",
-    "backups clocks", "leader_priority once_a_minute", "console state keyboard full", "console rights fronts lists locks", "console million",
-    "packages", "migration", "night", "recovery", "backups throttled", "backup_checks real_store", "backup_checks hanging",
-    "backup_checks slow_completion", "hanging_disks single_member silent_behind_gateway full_disk_with_priority", "backup_histories bucket releases",
-    "proxy_history long", "proxy_memory", "kubernetes direct", "kubernetes mirrored", "acceptance @3.5", "leasing together", "leasing sequence",
-    "v2_cluster snapshots", "etcdctl_long_commands", "etcdctl_long_commands @3.5", "self_repair quiet five large", "self_repair doubtful together",
-    "self_repair rows no_source check_flags kills", "self_repair meta_pages superseded learner witness go_leader secure descriptors",
-    "witness takeovers quiet joining beside_go", "etcdctl @3.5 steps", "http_transport readers large_reads", "http_pages @3.5",
-    "live_fuzzing --seconds 2", "random_workloads 1200 12", "doctor changes", "grpc_services @3.5", "upgrades rolling", "upgrades under_load",
-    "upgrades with_witness", "auth guessing load", "grpc_proxy profiles", "followers cost long_entry", "grpc_upstream paces", "witness losses",
-    "hanging_disks leader leader_beside_witness follower_beside_witness blocked_log"]
-LONG += ["join large_volume", "join_manifests", "backup_checks long_snapshot"]
-LONG += MIXED + MATRIX + SHORT_MATRIX
+    "health_table three", "backups clocks", "leader_priority once_a_minute", "console state keyboard full", "console rights fronts lists locks",
+    "chaos stale_reads missing_fsync", "packages", "migration", "night", "recovery", "backups throttled", "backup_checks real_store",
+    "backup_checks hanging", "backup_checks slow_completion", "hanging_disks single_member silent_behind_gateway full_disk_with_priority",
+    "backup_histories bucket releases", "proxy_history long", "proxy_memory", "kubernetes mirrored", "acceptance @3.5", "leasing together",
+    "v2_cluster snapshots", "etcdctl_long_commands", "self_repair doubtful together", "self_repair rows no_source check_flags kills",
+    "self_repair meta_pages superseded learner witness go_leader secure descriptors", "witness quiet joining beside_go", "crashes 40",
+    "http_transport readers large_reads", "live_fuzzing --seconds 2", "random_workloads 300 12", "doctor changes", "grpc_services @3.5",
+    "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
+    "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
+    "backup_checks long_snapshot"] + MATRIX
 
-# `make proof` runs these one at a time. They count system calls or memory, flood the machine, or run several clusters.
-ALONE = [
-    "request_costs", "large_ranges", "range_streams cost", "slow_readers", "crowded_ports", "bad_clients", "memory_formulas", "threads",
-    "failing_disks copy_memory", "witness costs", "chaos stale_reads missing_fsync", "chaos --seeds 14-17 --jobs 4"]
+# `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
+HEAVY = [
+    "bad_clients", "chaos --seeds 14-17 --jobs 4", "crowded_ports", "workload_costs heap instructions memory", "memory_formulas", "witness costs",
+    "witness costs_relied_on", "large_ranges", "slow_readers", "failing_disks copy_memory", "range_streams cost"]
+
+# `make proof` runs these one at a time, because what they count depends on how requests are batched or scheduled.
+ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth guessing", "grpc_proxy profiles", "mirror reads"]
+
+# Only `make release-check` runs these. Each is a longer run or another setting of a kind of fault that CI covers. A case that is named here
+# is left out wherever a list names only its script.
+EXTENDED = [
+    "packages guide", "health_table witness", "health_table single", "failing_disks again_and_again", "kubernetes direct", "etcdctl @3.5 steps",
+    "witness takeovers", "witness costs_beside_go", "console million", "self_repair quiet five large", "etcdctl_long_commands @3.5",
+    "random_workloads 1200 12", "migration from_34", "migration leaders", "leasing sequence", "http_pages @3.5",
+    "hanging_disks leader_beside_witness", "night slow_disk another_token cut_off", "night expired_and_restarted another_host old_directory",
+    "acceptance @3.5 --at follower-of-go", "acceptance --at go-follower", "acceptance --at readonly-proxy-with-users"]
+EXTENDED += [at_once(kind, *CONCURRENT_CASES) for kind in CONCURRENT_KINDS + ["--at follower-of-go"]]
+
+# The comparisons with Go etcd 3.6 and 3.7, which CI cannot install.
+LATEST_GO = ["beside_36_and_37 @3.6 there_and_back"] + ["beside_36_and_37 @3.7 " + case for case in (
+    "there_and_back_37", "in_place", "snapshots", "failing_ranges", "down_and_up", "upgraded", "founded", "joining", "downgraded")]
+LATEST_GO += ["range_streams @3.7 original", "kubernetes @3.6 from_36", "kubernetes @3.7 from_37"]
+LATEST_GO += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3.7 go_directory go_leader"]
+LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", "@3.7") for kind in ("follower-of-go", "go-follower")]
 
 # `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
 CLIENT = ["swift_client", "swift_package"]
+# `make proof` runs each deployment once, half of them with TLS and users.
+SHORT_CLIENT = ["swift_client " + case for case in (
+    "go_35_secure", "go_34", "members_secure", "http_proxy", "grpc_proxy_secure", "mirror_secure", "gateway", "namespace", "leasing", "leader_kills")]
+SHORT_CLIENT += ["swift_package example programs"]
 
-# `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`.
+# `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`. These mostly wait for timeouts,
+# so two of them share a core.
+WAITING_BUDGETS = [
+    "leasing lost", "leader_priority once_a_minute", "grpc_proxy leases keepalives closing leaving", "srv_records gateway gateway_moves",
+    "srv_records grpcproxy httpproxy", "http_proxy v2 failures slow_calls drain", "migration from_34 from_35 leaders", "recovery majority paused",
+    "hanging_disks leader leader_beside_witness", "hanging_disks follower_beside_witness silent_behind_gateway", "console cost", "peer_links probes",
+    "failing_disks", "night", "v2 ttl", "http_pages HTTP-17 MET-01", "followers swallowed_snapshot", "mirror outage", "tcp_gateway choice service",
+    "etcdctl_cluster causes", "undelete accident"]
+# These measure latency or throughput, and run one at a time.
 BUDGETS = [
-    "auth guessing load", "range_streams cost", "console cost million", "v2 ttl", "http_pages HTTP-17 MET-01", "writes_once stalled ends",
-    "crowded_ports", "threads http_proxy gateway", "bad_clients", "slow_readers", "night", "recovery killed ended majority paused behind",
-    "followers cost swallowed_snapshot", "hanging_disks leader leader_beside_witness follower_beside_witness silent_behind_gateway",
-    "witness losses costs", "leader_priority once_a_minute", "peer_links probes", "backups away moments", "self_repair large", "crashes 200",
-    "http_proxy v2 failures slow_calls crowds drain kills", "grpc_proxy leases keepalives profiles closing leaving", "grpc_upstream paces",
-    "leasing owned lost", "mirror reads outage v2", "tcp_gateway choice service", "srv_records gateway gateway_moves grpcproxy httpproxy",
-    "undelete accident", "etcdctl_cluster causes", "join bootstrap large_volume",
-    "migration from_34 from_35 leaders", "failing_disks"]
+    "bad_clients", "crowded_ports", "witness losses costs", "auth guessing load", "range_streams cost", "console million", "writes_once stalled ends",
+    "threads http_proxy gateway", "slow_readers", "recovery killed ended behind", "followers cost", "backups away moments", "self_repair large",
+    "http_proxy crowds kills", "grpc_upstream paces", "leasing owned", "join bootstrap large_volume", "crashes 200"]
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.
 UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages"]
