@@ -14,6 +14,8 @@ import EtcdWire
 /// Maintenance RPCs. As etcd 3.4: etcdserver/api/v3rpc/maintenance.go.
 final class MaintenanceService: Service {
   static let name = "etcdserverpb.Maintenance"
+  /// Each download has a thread. If a burst of requests started them all at once, the event loop would wait for a CPU behind them.
+  private static let downloadStartInterval: TimeSpan = .milliseconds(5)
   private unowned let requests: any ClientRequests
   private unowned let status: any ReplicaStatus
   private unowned let changes: any ClusterChanges
@@ -33,6 +35,7 @@ final class MaintenanceService: Service {
   /// Bounded by `Limits.Snapshot.clients`.
   /// Only the call owns its download, so the view ends with the call. While a view is open, the store reuses no page.
   private var snapshotCalls: [ServerCall] = []
+  private lazy var downloadPause: Timer = Timer(loop) { [unowned self] in startNextDownload() }
 
   init(
     _ member: MemberContext, _ requests: any ClientRequests, _ changes: any ClusterChanges,
@@ -159,21 +162,30 @@ final class MaintenanceService: Service {
     maintenance.captureState { [unowned self] captured in
       guard !call.isFinished else { return }
       limitDownloads()
-      let download = SnapshotDownload(
-        captured, call, history: history.current, version: storageVersion, scheduler, longWork.completions,
-        loop: loop, metrics: metrics,
+      call.state = SnapshotDownload(
+        captured, call, history: history.current, version: storageVersion, loop: loop, metrics: metrics,
         log: log)
-      call.state = download
       snapshotCalls.append(call)
+      startNextDownload()
     }
+  }
+
+  private var downloads: [SnapshotDownload] {
+    snapshotCalls.compactMap { $0.isFinished ? nil : $0.state as? SnapshotDownload }
+  }
+
+  private func startNextDownload() {
+    guard !downloadPause.isRunning, let next = downloads.first(where: { !$0.isStarted }) else { return }
+    next.start(scheduler, longWork.completions)
+    downloadPause.once(after: Self.downloadStartInterval)
   }
 
   /// Each download holds a view of the store, and the number of views is limited. One more ends the slowest download of the
   /// connection that has most, so that no client can end the downloads of others by starting many.
   private func limitDownloads() {
     snapshotCalls.removeAll { $0.isFinished }
-    let downloads: [SnapshotDownload] = snapshotCalls.compactMap { $0.state as? SnapshotDownload }
-    guard downloads.count >= Limits.Snapshot.clients else { return }
+    guard snapshotCalls.count >= Limits.Snapshot.clients else { return }
+    let downloads = downloads
     let connections = downloads.map { $0.call.exchange.connection.map { ObjectIdentifier($0) } }
     let counts = Dictionary(connections.map { ($0, 1) }, uniquingKeysWith: +)
     let most = counts.values.max()

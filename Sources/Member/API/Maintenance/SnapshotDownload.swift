@@ -17,6 +17,8 @@ final class SnapshotDownload: ResponseSender {
   let call: ServerCall
   /// The version of etcd that can restore it.
   private let version: String
+  /// Nil once `start` has given it to the thread.
+  private var source: ExportSource?
   private var pieces: BackgroundSequence<ImagePiece>?
   /// The part of the last piece that is not sent yet.
   private var unsent: ArraySlice<UInt8> = []
@@ -32,8 +34,7 @@ final class SnapshotDownload: ResponseSender {
   let reservedRows = 0
 
   init(
-    _ captured: CapturedState, _ call: ServerCall, history: History?, version: String,
-    _ scheduler: ResponseScheduler, _ completions: Completions, loop: EventLoop,
+    _ captured: CapturedState, _ call: ServerCall, history: History?, version: String, loop: EventLoop,
     metrics: Metrics, log: Log
   ) {
     self.call = call
@@ -43,7 +44,15 @@ final class SnapshotDownload: ResponseSender {
     self.log = log
     began = loop.now
     lastProgress = began
-    let writer: SnapshotWriter = SnapshotWriter(ExportSource(captured.view, v2: captured.v2, history: history))
+    source = ExportSource(captured.view, v2: captured.v2, history: history)
+  }
+
+  var isStarted: Bool { source == nil }
+
+  /// Starts the thread that reads the store.
+  func start(_ scheduler: ResponseScheduler, _ completions: Completions) {
+    guard let source = source.take() else { return }
+    let writer = SnapshotWriter(source)
     pieces = BackgroundSequence(completions, writer.pieces()) { [unowned self, unowned scheduler] in
       scheduler.resume(self)
     }
