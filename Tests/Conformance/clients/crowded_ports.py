@@ -234,7 +234,8 @@ def crowds(score):
         open_slow.append(misbehave(port, context))
         if IS_BENCHMARK:
             # While a crowd comes it takes processors from all; what it costs the loop is seen by `handshakes`.
-            coming, during = people.p99(began, time.monotonic()), people.calm(0.7)
+            # Five seconds give over a thousand samples, so that a few slow fsyncs do not decide the p99.
+            coming, during = people.p99(began, time.monotonic()), people.calm(5)
             print("connections: %d at %s, others' p99 %.2f ms before, %.2f ms while they come, %.2f ms then"
                   % (2 * CROWD, name, calm * 1e3, coming * 1e3, during * 1e3), flush=True)
             score.budget("others at %s wait at most three times as long" % name, during <= max(3 * calm, 0.01), (calm, during))
