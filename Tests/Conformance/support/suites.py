@@ -89,9 +89,9 @@ LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", 
 
 # `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
 CLIENT = ["swift_client", "swift_package"]
-# `make proof` runs each deployment once, half of them with TLS and users.
+# `make proof` runs each kind of endpoint once, about half of them with TLS and users.
 SHORT_CLIENT = ["swift_client " + case for case in (
-    "go_35_secure", "go_34", "members_secure", "http_proxy", "grpc_proxy_secure", "mirror_secure", "gateway", "namespace", "leasing", "leader_kills")]
+    "go_35_secure", "members_secure", "http_proxy", "grpc_proxy_secure", "mirror_secure", "gateway", "namespace", "leasing", "leader_kills")]
 SHORT_CLIENT += ["swift_package example programs"]
 
 # `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`. These mostly wait for timeouts,
