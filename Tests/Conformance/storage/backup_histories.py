@@ -10,11 +10,12 @@ import shutil
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, need, run, scratch, until
 from support.object_store import ObjectStore
-from support.own_releases import EARLIER, EARLIER_CTL
+from support.own_releases import EARLIER, EARLIER_CTL, EARLIER_RELEASE
 
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
 STEP = 10**9
+EARLIER_HAS_HISTORIES = EARLIER_RELEASE not in ("b4669b76", "cb27cf38")
 QUICK = ["--heartbeat-interval", "20", "--election-timeout", "200"]
 SHORT_RETENTION = ["--backup-interval", "1s", "--backup-retention", "1s"]
 # All twins advertise this URL, so they have the same cluster ID and member ID. Nobody connects to it.
@@ -45,7 +46,7 @@ def listed(place, env=None):
 
 def wait_for_backup(server, place, env=None):
     """Until the member's history has a snapshot."""
-    own = name(history(server)) if server.binary == OURS else "unknown"
+    own = name(history(server)) if server.binary == OURS or EARLIER_HAS_HISTORIES else "unknown"
     assert until(lambda: any(row["history"] == own and row["snapshots"] for row in listed(place, env)), 40), server.tail()
 
 
