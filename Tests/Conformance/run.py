@@ -187,6 +187,12 @@ def available(lines):
     return [line for line in lines if not missing.keys() & set(line.split())]
 
 
+def spread(few, many):
+    """Both lists as one, with the few at equal distances."""
+    step = len(many) // len(few)
+    return [line for number, one in enumerate(few) for line in [one] + many[number * step:(number + 1) * step]] + many[len(few) * step:]
+
+
 def main():
     parser = argparse.ArgumentParser(usage=__doc__.split("usage: ")[1].split("\n")[0])
     suite = parser.add_mutually_exclusive_group()
@@ -239,7 +245,7 @@ def select(options):
     if options.scripts:
         return phases((EXTENDED + LATEST_GO + LONG + short, options.j), (HEAVY, CORES), (ALONE, 1))
     if options.proof:
-        (jobs, width), *later = phases((SHORT_CLIENT + LONG, options.j), (HEAVY, CORES), (ALONE, 1))
+        (jobs, width), *later = phases((spread(SHORT_CLIENT, LONG), options.j), (HEAVY, CORES), (ALONE, 1))
         return [(jobs + short_jobs(lambda job: job.is_among(DEFERRED)), width), *later]
     return [(short_jobs(lambda job: options.k or not job.is_among(DEFERRED)), options.j)]
 

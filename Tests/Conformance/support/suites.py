@@ -89,7 +89,8 @@ LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", 
 
 # `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
 CLIENT = ["swift_client", "swift_package"]
-# `make proof` runs each kind of endpoint once, about half of them with TLS and users.
+# `make proof` runs each kind of endpoint once, about half of them with TLS and users. They start far apart: each waits for an election and
+# then runs 45 tests at once, so the load at its start says nothing about the load to come.
 SHORT_CLIENT = ["swift_client " + case for case in (
     "go_35_secure", "members_secure", "http_proxy", "grpc_proxy_secure", "mirror_secure", "gateway", "namespace", "leasing", "leader_kills")]
 SHORT_CLIENT += ["swift_package example programs"]
