@@ -93,10 +93,10 @@ test: libraries peer-packages
 	+$(call beside,$(MAKE) debug,nice $(MAKE) peers $(if $(ONLY),,lint))
 	$(MAKE) --assume-old=debug unit conformance
 
-# What takes long: the release build, cost ceilings, series of crashes and losses, the simulator.
+# What takes long: the release build, cost ceilings, series of crashes and losses, the simulator. The simulator uses the CPU time that
+# the scenarios leave.
 proof: proof-build
-	+$(call beside,$(MAKE) --assume-old=simulators simulate $(PROOF_SEEDS),$(MAKE) proof-inputs)
-	$(PYTHON) Tests/Conformance/run.py --proof
+	+$(call beside,$(MAKE) proof-inputs && $(PYTHON) Tests/Conformance/run.py --proof,nice $(MAKE) --assume-old=simulators simulate $(PROOF_SEEDS))
 
 # Each of these builds leaves a core idle at times.
 proof-build: libraries peers

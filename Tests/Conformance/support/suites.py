@@ -64,7 +64,7 @@ LONG = [
 
 # `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [
-    "bad_clients", "chaos --seeds 14-17 --jobs 4", "crowded_ports", "workload_costs heap instructions memory", "memory_formulas", "witness costs",
+    "bad_clients", "chaos --seeds 14-15 --jobs 2", "crowded_ports", "workload_costs heap instructions memory", "memory_formulas", "witness costs",
     "witness costs_relied_on", "large_ranges", "slow_readers", "failing_disks copy_memory", "range_streams cost"]
 
 # `make proof` runs these one at a time, because what they count depends on how requests are batched or scheduled.
@@ -77,7 +77,8 @@ EXTENDED = [
     "witness takeovers", "witness costs_beside_go", "console million", "self_repair quiet five large", "etcdctl_long_commands @3.5",
     "random_workloads 1200 12", "migration from_34", "migration leaders", "leasing sequence", "http_pages @3.5",
     "hanging_disks leader_beside_witness", "night slow_disk another_token cut_off", "night expired_and_restarted another_host old_directory",
-    "acceptance @3.5 --at follower-of-go", "acceptance --at go-follower", "acceptance --at readonly-proxy-with-users"]
+    "acceptance @3.5 --at follower-of-go", "acceptance --at go-follower", "acceptance --at readonly-proxy-with-users",
+    "chaos --seeds 16-17 --jobs 2", "night quota clock flood full_disk power_cut"]
 EXTENDED += [at_once(kind, *CONCURRENT_CASES) for kind in CONCURRENT_KINDS + ["--at follower-of-go"]]
 
 # The comparisons with Go etcd 3.6 and 3.7, which CI cannot install.
