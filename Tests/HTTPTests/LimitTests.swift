@@ -165,6 +165,18 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(second.rounds <= Limits.HTTP2.resetBurst + 2 && goAway(second.said)?.hasPrefix("11 ") == true)
   }
 
+  @Test(arguments: [
+    frame(3, 0, 3, [0, 0, 0, 8]), frame(8, 0, 3, [0, 0, 0, 1]), frame(0, 1, 3, [1, 2]), frame(2, 0, 3, [0, 0, 0, 3, 9]),
+  ])
+  func `a frame for a stream that was never opened is ignored, unless it is one of a flood`(stray: Bytes) {
+    let bench = Bench(.http2)
+    let output = bench.feed(greeting + stray + frame(1, 5, 5, getFields))
+    #expect(goAway(output) == nil && bench.recorder.events == ["began GET /", "ended"])
+    let flooded = Bench(.http2)
+    _ = flooded.feed(greeting)
+    #expect(goAway(flooded.flood(1_000_000) { _ in stray }.said)?.hasPrefix("11 ") == true)
+  }
+
   @Test func `CONTINUATION frames`() {
     let bench = Bench(.http2)
     _ = bench.feed(greeting + frame(1, 1, 1, getFields))

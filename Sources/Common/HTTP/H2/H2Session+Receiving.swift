@@ -83,15 +83,15 @@ extension H2Session {
     case Kind.pushPromise: fail(.protocolError)
     case Kind.priority where head.stream == 0: fail(.protocolError)
     case Kind.priority where payload.count != 5: fail(.frameSizeError)
-    case Kind.priority where dependsOnItself(head, payload, at: 0): fail(.protocolError)
     // Priorities are not used, and unknown kinds are ignored.
     default: noteIdleFrame()
     }
   }
 
-  /// A stream must not depend on itself (RFC 7540, 5.3.1).
-  private func dependsOnItself(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer, at start: Int) -> Bool {
-    Int32(payload.bigEndian(at: start) & UInt32(Int32.max)) == head.stream
+  /// RFC 9113 makes a frame for a stream that was never opened a connection error. Servers ignore it instead, within the flood limits,
+  /// because gRPC's C core resets a call that expires before its headers are written. As grpc-go: http2_server.go, HandleStreams.
+  private func toleratesFrame(for stream: Int32) -> Bool {
+    numbers.isUsed(stream) || role == .server && stream != 0
   }
 
   // MARK: Fields
@@ -106,7 +106,6 @@ extension H2Session {
     }
     if head.has(Flag.priority) { start += 5 }
     guard start <= end else { return fail(.protocolError) }
-    if head.has(Flag.priority), dependsOnItself(head, payload, at: start - 5) { return fail(.protocolError) }
     let block = UnsafeRawBufferPointer(rebasing: payload[start..<end])
     let isEnd = head.has(Flag.endStream)
     if head.has(Flag.endHeaders) { return blockReceived(head.stream, block, isEnd: isEnd) }
@@ -209,12 +208,14 @@ extension H2Session {
 
   /// Counts a DATA frame in the windows, and passes on what has arrived of it.
   private func beginData(_ head: H2FrameHead, _ rest: inout UnsafeRawBufferPointer) {
-    guard numbers.isUsed(head.stream) else { return fail(.protocolError) }
+    guard toleratesFrame(for: head.stream) else { return fail(.protocolError) }
     guard receiveWindow.take(head.length, of: Int(Limits.HTTP2.connectionWindowBytes)) else {
       return fail(.flowControlError)
     }
     let stream: MessageStream? = streams.find(head.stream)
-    if stream == nil, role == .server, numbers.clientKnowsEnd(of: head.stream) {
+    if !numbers.isUsed(head.stream) {
+      noteIdleFrame()
+    } else if stream == nil, role == .server, numbers.clientKnowsEnd(of: head.stream) {
       writeReset(head.stream, .streamClosed)
     }
     if let stream, !stream.h2.isResetting {
@@ -361,7 +362,7 @@ extension H2Session {
 
   private func resetReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
     guard payload.count == 4 else { return fail(.frameSizeError) }
-    guard numbers.isUsed(head.stream) else { return fail(.protocolError) }
+    guard toleratesFrame(for: head.stream) else { return fail(.protocolError) }
     if role == .server { noteReset() }
     guard !isDead, let stream = streams.find(head.stream) else { return }
     closeStream(stream, H2Error(rawValue: payload.bigEndian(at: 0)))
@@ -432,7 +433,7 @@ extension H2Session {
       if increment == 0 { return fail(.protocolError) }
       return sendWindow > Int(Int32.max) ? fail(.flowControlError) : resumeStalled()
     }
-    guard numbers.isUsed(head.stream) else { return fail(.protocolError) }
+    guard toleratesFrame(for: head.stream) else { return fail(.protocolError) }
     guard !isDead, let stream = streams.find(head.stream), !stream.h2.isResetting else { return }
     if increment == 0 { return refuse(stream) }
     stream.h2.sendWindow += increment
