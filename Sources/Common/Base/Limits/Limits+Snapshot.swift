@@ -3,6 +3,8 @@ extension Limits {
   package enum Snapshot {
     /// Snapshots sent to clients at one time. Each holds a reader of the store (`Store.readers`).
     package static var clients: Int { 64 }
+    /// Each download has a thread. If a burst of requests started them all at once, the event loop would wait for a CPU behind them.
+    package static var startInterval: TimeSpan { .milliseconds(5) }
     /// Image bytes in one message of a snapshot stream. As etcd 3.4: v3rpc/maintenance.go.
     package static var chunkBytes: Int { 32 * 1024 }
     /// Image bytes written to a file at once.

@@ -14,8 +14,6 @@ import EtcdWire
 /// Maintenance RPCs. As etcd 3.4: etcdserver/api/v3rpc/maintenance.go.
 final class MaintenanceService: Service {
   static let name = "etcdserverpb.Maintenance"
-  /// Each download has a thread. If a burst of requests started them all at once, the event loop would wait for a CPU behind them.
-  private static let downloadStartInterval: TimeSpan = .milliseconds(5)
   private unowned let requests: any ClientRequests
   private unowned let status: any ReplicaStatus
   private unowned let changes: any ClusterChanges
@@ -177,7 +175,7 @@ final class MaintenanceService: Service {
   private func startNextDownload() {
     guard !downloadPause.isRunning, let next = downloads.first(where: { !$0.isStarted }) else { return }
     next.start(scheduler, longWork.completions)
-    downloadPause.once(after: Self.downloadStartInterval)
+    downloadPause.once(after: Limits.Snapshot.startInterval)
   }
 
   /// Each download holds a view of the store, and the number of views is limited. One more ends the slowest download of the
