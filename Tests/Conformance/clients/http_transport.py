@@ -164,7 +164,7 @@ def frames(score):
         score.equal("fields for " + name, connection.farewell(), (code, ""))
     connection, _ = answered(1)
     connection.send(frame(HEADERS, END_HEADERS | END_STREAM | 0x20, 3, struct.pack(">IB", 3, 0) + get))
-    score.equal("a stream that depends on itself", connection.farewell(), (1, ""))
+    score.check("a stream that depends on itself is served, as by grpc-go", b"etcdserver" in connection.reply(3)[0])
     connection, _ = answered(1)
     connection.send(frame(DATA, 0, 1, b"late"))
     score.equal("data for a closed stream", next_frame(connection, wire.RST_STREAM)[3], struct.pack(">I", 5))

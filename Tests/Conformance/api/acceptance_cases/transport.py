@@ -81,7 +81,8 @@ def broken(*parts, **more):
     return run_broken
 
 
-case("GRPC-03 frames that end an idle connection here", broken(h2(DATA, END, 1, b"x")), broken(h2(GOAWAY, 0, 0, b"\0" * 8)), differs="DATA on an unopened HTTP/2 stream, or a client's GOAWAY on an idle connection", ours={0: (True, []), 1: (True, [])})
+case("GRPC-03 frames that end an idle connection here", broken(h2(GOAWAY, 0, 0, b"\0" * 8)), differs="A client's GOAWAY on an idle connection", ours={0: (True, [])})
+case("GRPC-03 frames for a stream that was never opened", broken(h2(DATA, END, 1, b"x")), broken(h2(3, 0, 1, b"\0\0\0\x08")), broken(h2(WINDOW, 0, 1, b"\0\0\0\1")))
 case("GRPC-03 frames that are none", broken(h2(SETTINGS, 0, 1)), broken(h2(SETTINGS, 0, 0, b"12345")), broken(h2(PING, 0, 0, b"123")), broken(h2(PING, 0, 1, b"12345678")), broken(h2(WINDOW, 0, 0, b"\0\0\0\0")), broken(h2(CONTINUATION, ENDED_HEAD, 1, head())),
      broken(h2(HEADERS, ENDED_HEAD, 2, head())), broken(h2(HEADERS, ENDED_HEAD, 0, head())), broken(h2(HEADERS, 0, 1, head()) + h2(PING, 0, 0, b"12345678")), broken(h2(HEADERS, ENDED_HEAD, 1, b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff")), broken(h2(DATA, 0, 0, b"x")), broken(b"\xff\xff\xff\0\0\0\0\0\0" + b"x" * 100),
      broken(h2(99, 0, 0, b"unknown") + CALL + h2(DATA, END, 1, frame(KEY))))
