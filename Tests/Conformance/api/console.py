@@ -487,6 +487,14 @@ def rights(score):
             page.fill("password", password)
             page.click("Sign in", "dialog button")
             score.check("%s sees the members" % name, page.shows("1 of 1 member reachable" if name == "root" else "1 member, default leads"), page.text)
+            score.check("a late refusal of an anonymous request does not end the session", page.driver.execute_async_script("""
+                import(performance.getEntriesByType('resource').find(each => each.name.includes('api.js')).name).then(async ({ session, page }) => {
+                  const token = session.token
+                  session.token = ''
+                  const refusal = page('console/activity').catch(error => error)
+                  session.token = token
+                  arguments[0]((await refusal).needsSignIn && session.token === token)
+                })"""))
             is_root = name == "root"
             score.check("the names of keys are for root", page.shows("secret/" if is_root else "Only users with the root role"), page.text)
             score.check("and for nobody else", is_root or "secret" not in page.text and "app/" not in page.text, page.text)

@@ -58,7 +58,9 @@ async function request(path, options = {}) {
   // The common name of a client certificate is no user for JSON calls, so this request was anonymous.
   if (text.startsWith('CommonName of client')) problem.message = 'etcdserver: user name is empty'
   const failure = new Failure(problem.message ?? problem.error ?? (text.trim().slice(0, 300) || reply.statusText), reply.status, problem.code)
-  if (failure.needsSignIn && !path.endsWith('auth/authenticate')) session.onNeeded(failure)
+  // The refusal of a request from before a sign-in says nothing about the new session.
+  const isOutdated = session.token && headers.authorization !== session.token
+  if (failure.needsSignIn && !isOutdated && !path.endsWith('auth/authenticate')) session.onNeeded(failure)
   throw failure
 }
 
