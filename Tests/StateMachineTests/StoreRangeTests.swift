@@ -191,7 +191,7 @@ private func chunked(_ test: TestStore, _ request: RangeRequest, between: () -> 
   let (now, before) = (request { $0.keysOnly = true }, request { ($0.keysOnly, $0.revision) = (true, past) })
   #expect(try test.range(now).kvs.map(\.lease) == [0, 7, 0])
   #expect(try test.range(before).kvs.map(\.lease) == [0, 7, 7])
-  #expect(try test.store.plan(now).hits.map { $0.indexed != nil } == [true, false, true])
+  #expect(try test.store.plan(now).hits.map { $0.indexed() != nil } == [true, false, true])
 }
 
 @Test func `a range in slices gives what it would have given at once, whatever happens meanwhile`() throws {

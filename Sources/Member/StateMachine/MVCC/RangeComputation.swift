@@ -11,11 +11,15 @@ import EtcdWire
 /// compaction stops waiting (see `Store.overridePins`), the range ends as *compacted*.
 ///
 /// A step that is given a `DiskWait` stops at the first row that is not in memory, and has that row and the next ones fetched.
+///
+/// Many properties: they are the local variables of one computation that stops and resumes.
 package final class RangeComputation: SlicedReply {
   private let store: Store
   private let request: RangeRequest
   private let header: ResponseHeader
   private let isDeletion: Bool
+  /// See `ReplyRecord`.
+  private let hiddenKeyBytes: Int
   private let generation: Int
   /// The revision that is read. The header has the revision at the beginning.
   private let revision: Int64
@@ -65,10 +69,14 @@ package final class RangeComputation: SlicedReply {
   /// Errors: the revision is compacted or in the future.
   ///
   /// - Parameter isDeletion: the request is a `DeleteResult.omitted`, and the message is the reply to that deletion.
-  package init(store: Store, request: RangeRequest, header: ResponseHeader, isDeletion: Bool = false)
+  package init(
+    store: Store, request: RangeRequest, header: ResponseHeader, isDeletion: Bool = false,
+    hiddenKeyBytes: Int = 0
+  )
     throws(RPCStatus)
   {
     self.isDeletion = isDeletion
+    self.hiddenKeyBytes = hiddenKeyBytes
     let at = try store.revisionToRead(request.revision)
     range = KeyRange(request.key, request.rangeEnd)
     self.store = store
@@ -104,7 +112,7 @@ package final class RangeComputation: SlicedReply {
     switch stage {
     case .recounting(let next): recount(from: next, rows * 4, wait)
     case .sizing(let rest):
-      visit(rest, rows, wait) { byteCount += store.pairBytes($0, keysOnly: request.keysOnly) }
+      visit(rest, rows, wait) { byteCount += pairBytes($0) }
     case .collecting(let rest): collect(rest, keyBudget: rows * 8)  // a key costs a small part of a row
     case .readingValues: try readValues(rows, wait)
     case .sorting(var sort):
@@ -171,15 +179,24 @@ package final class RangeComputation: SlicedReply {
 
   private var pairTag: UInt8 { isDeletion ? DeletionField.pair : RangeField.pair }
 
+  private func pairBytes(_ hit: RangePlan.Hit) -> Int {
+    store.pairBytes(hit, keysOnly: request.keysOnly, hiddenKeyBytes: hiddenKeyBytes)
+  }
+
   /// Writes a row, or as much more of it as fits into the slice.
   private func write(_ hit: RangePlan.Hit, from offset: Int = 0, _ slice: Slice, to output: inout ByteWriter) {
     split = nil
     let tag: UInt8 = pairTag
     if !slice.splitsRows || request.keysOnly {
-      return store.append(hit, keysOnly: request.keysOnly, tag: tag, to: &output)
+      return store.append(
+        hit, keysOnly: request.keysOnly, hiddenKeyBytes: hiddenKeyBytes, tag: tag, to: &output)
     }
     let limit = max(1, slice.end - output.count)
-    if let next = store.append(hit, from: offset, limit: limit, tag: tag, to: &output) { split = (hit, next) }
+    if let next = store.append(
+      hit, from: offset, limit: limit, hiddenKeyBytes: hiddenKeyBytes, tag: tag, to: &output)
+    {
+      split = (hit, next)
+    }
   }
 
   private func checkRevision() throws(RPCStatus) {
@@ -235,7 +252,7 @@ package final class RangeComputation: SlicedReply {
   /// Bytes of the current chunk that later calls of `writeChunk` will append.
   package var restOfChunk: Int {
     guard let (hit, written) = split else { return 0 }
-    return store.pairBytes(hit, keysOnly: false) - written + (didBegin ? store.endBytes(plan) : 0)
+    return pairBytes(hit) - written + (didBegin ? store.endBytes(plan) : 0)
   }
 
   // MARK: Keys in order
@@ -413,7 +430,7 @@ package final class RangeComputation: SlicedReply {
   private func sizeHits(_ rows: Int, _ wait: DiskWait?) {
     let end = min(rowCount, done + rows)
     while done < end, !mustWait(forHit: done, keysOnly: request.keysOnly, wait) {
-      byteCount += store.pairBytes(plan.hits[done], keysOnly: request.keysOnly)
+      byteCount += pairBytes(plan.hits[done])
       done += 1
     }
     guard done == rowCount else { return }
@@ -425,7 +442,8 @@ package final class RangeComputation: SlicedReply {
     let end = min(plan.hits.count, done + slice.rows)
     let firstChecked: Int = done + uncheckedRows
     if !request.keysOnly {
-      done += store.append(plan.hits[done..<end], within: slice.end, tag: pairTag, to: &output)
+      done += store.append(
+        plan.hits[done..<end], within: slice.end, hiddenKeyBytes: hiddenKeyBytes, tag: pairTag, to: &output)
     }
     while done < end, output.count < slice.end {
       if done >= firstChecked, mustWait(forHit: done, keysOnly: request.keysOnly, slice.wait) { return }

@@ -24,9 +24,11 @@ struct RangePlan {
     }
 
     /// The pair without its value, if the index has all of it. Only a row names its lease.
-    var indexed: IndexedPair? {
+    func indexed(hiddenKeyBytes: Int = 0) -> IndexedPair? {
       guard !record.isLeased, record.modified == modified else { return nil }
-      return IndexedPair(key: record.key, created: created, modified: modified.main, version: version)
+      return IndexedPair(
+        key: UnsafeRawBufferPointer(rebasing: record.key[hiddenKeyBytes...]), created: created,
+        modified: modified.main, version: version)
     }
   }
   /// The revision for the reply's header.
@@ -75,14 +77,14 @@ extension Store {
   @discardableResult
   package func appendRangeResponse(
     _ request: RangeRequest, header: ResponseHeader, byteLimit: Int = .max, wait: DiskWait? = nil,
-    to output: inout ByteWriter
+    hiddenKeyBytes: Int = 0, to output: inout ByteWriter
   ) throws(RPCStatus) -> Bool {
     let plan = try plan(request)
     let start = output.count
     appendHeader(header, revision: plan.revision, to: &output)
     for hit in plan.hits {
       let mustWait: Bool = mustWait(for: hit, keysOnly: request.keysOnly, wait)
-      if !mustWait { append(hit, keysOnly: request.keysOnly, to: &output) }
+      if !mustWait { append(hit, keysOnly: request.keysOnly, hiddenKeyBytes: hiddenKeyBytes, to: &output) }
       if mustWait || output.count - start > byteLimit {
         output.truncate(to: start)
         // The next attempt counts the request.
@@ -102,27 +104,32 @@ extension Store {
     header.append(to: &output)
   }
 
-  func append(_ hit: RangePlan.Hit, keysOnly: Bool, tag: UInt8 = RangeField.pair, to output: inout ByteWriter) {
-    if keysOnly, let pair: IndexedPair = hit.indexed {
-      appendPairHead(pair.byteCount, tag: tag, to: &output)
+  func append(
+    _ hit: RangePlan.Hit, keysOnly: Bool, hiddenKeyBytes: Int, tag: UInt8 = RangeField.pair,
+    to output: inout ByteWriter
+  ) {
+    if keysOnly, let pair: IndexedPair = hit.indexed(hiddenKeyBytes: hiddenKeyBytes) {
+      output.append(tag)
+      output.append(varint: UInt64(pair.byteCount))
       return pair.append(to: &output)
     }
     withRow(at: hit.modified) { record in
       if keysOnly {
         let (head, tail) = StoredRecord(record).withoutValue
-        appendPairHead(head.count + tail.count, tag: tag, to: &output)
-        output.append(head)
+        ReplyRecord(head, hiddenKeyBytes: hiddenKeyBytes).append(tag: tag, tailBytes: tail.count, to: &output)
         output.append(tail)
       } else {
-        appendPairHead(record.count, tag: tag, to: &output)
-        output.append(record)
+        ReplyRecord(record, hiddenKeyBytes: hiddenKeyBytes).append(tag: tag, to: &output)
       }
     }
   }
 
   /// Appends whole rows while the output stays within `end` bytes, and returns their number. It retains the backend only once:
   /// each change of a reference count would wait for the copy before it. It stops as soon as the store is cold.
-  func append(_ hits: ArraySlice<RangePlan.Hit>, within end: Int, tag: UInt8, to output: inout ByteWriter)
+  func append(
+    _ hits: ArraySlice<RangePlan.Hit>, within end: Int, hiddenKeyBytes: Int, tag: UInt8,
+    to output: inout ByteWriter
+  )
     -> Int
   {
     if isDeleting { return 0 }
@@ -131,10 +138,9 @@ extension Store {
       if reads?.isCold == true { return count }
       var fits: Bool = false
       _ = backend.row(at: place(of: hit.modified)) { record, _ in
+        let record = ReplyRecord(record, hiddenKeyBytes: hiddenKeyBytes)
         fits = 1 + WireSize.delimited(record.count) <= end - output.count
-        guard fits else { return }
-        appendPairHead(record.count, tag: tag, to: &output)
-        output.append(record)
+        if fits { record.append(tag: tag, to: &output) }
       }
       if !fits { return count }
     }
@@ -143,16 +149,17 @@ extension Store {
 
   /// Appends at most `limit` bytes of a row, from byte `offset` on. Returns the offset to continue at, or nil when
   /// the row is complete.
-  func append(_ hit: RangePlan.Hit, from offset: Int, limit: Int, tag: UInt8, to output: inout ByteWriter)
+  func append(
+    _ hit: RangePlan.Hit, from offset: Int, limit: Int, hiddenKeyBytes: Int, tag: UInt8,
+    to output: inout ByteWriter
+  )
     -> Int?
   {
     var next: Int?
     withRow(at: hit.modified) { record in
+      let record = ReplyRecord(record, hiddenKeyBytes: hiddenKeyBytes)
       let size = 1 + WireSize.delimited(record.count)
-      if offset == 0, size <= limit {
-        appendPairHead(record.count, tag: tag, to: &output)
-        return output.append(record)
-      }
+      if offset == 0, size <= limit { return record.append(tag: tag, to: &output) }
       let end = min(size, offset + limit)
       appendPart(record, offset..<end, tag: tag, to: &output)
       if end < size { next = end }
@@ -161,40 +168,35 @@ extension Store {
   }
 
   private func appendPart(
-    _ record: UnsafeRawBufferPointer, _ part: Range<Int>, tag: UInt8, to output: inout ByteWriter
+    _ record: ReplyRecord, _ part: Range<Int>, tag: UInt8, to output: inout ByteWriter
   ) {
     var head = ByteWriter()
-    head.append(tag)
-    head.append(varint: UInt64(record.count))
+    record.appendHead(tag: tag, to: &head)
     let headCount = head.count
     head.withUnsafeBytes {
       output.append(UnsafeRawBufferPointer(rebasing: $0[part.clamped(to: 0..<headCount)]))
     }
-    let inRecord = part.clamped(to: headCount..<headCount + record.count)
+    let inRecord = part.clamped(to: headCount..<headCount + record.rest.count)
     output.append(
       UnsafeRawBufferPointer(
-        rebasing: record[inRecord.lowerBound - headCount..<inRecord.upperBound - headCount]))
+        rebasing: record.rest[inRecord.lowerBound - headCount..<inRecord.upperBound - headCount]))
   }
 
   /// Bytes that `append` will write.
-  func pairBytes(_ hit: RangePlan.Hit, keysOnly: Bool) -> Int {
-    if keysOnly, let pair: IndexedPair = hit.indexed { return 1 + WireSize.delimited(pair.byteCount) }
+  func pairBytes(_ hit: RangePlan.Hit, keysOnly: Bool, hiddenKeyBytes: Int = 0) -> Int {
+    if keysOnly, let pair: IndexedPair = hit.indexed(hiddenKeyBytes: hiddenKeyBytes) {
+      return 1 + WireSize.delimited(pair.byteCount)
+    }
     var count = 0
     withRow(at: hit.modified) { record in
       if keysOnly {
         let (head, tail) = StoredRecord(record).withoutValue
-        count = head.count + tail.count
+        count = ReplyRecord(head, hiddenKeyBytes: hiddenKeyBytes).count + tail.count
       } else {
-        count = record.count
+        count = ReplyRecord(record, hiddenKeyBytes: hiddenKeyBytes).count
       }
     }
     return 1 + WireSize.delimited(count)
-  }
-
-  private func appendPairHead(_ length: Int, tag: UInt8, to output: inout ByteWriter) {
-    output.reserve(length + 11)
-    output.append(tag)
-    output.append(varint: UInt64(length))
   }
 
   /// Bytes around the rows.

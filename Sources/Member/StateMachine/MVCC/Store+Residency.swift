@@ -31,7 +31,7 @@ extension Store {
   @inline(__always)
   func mustWait(for hit: RangePlan.Hit, keysOnly: Bool, _ wait: DiskWait?) -> Bool {
     guard isCold, let wait else { return false }
-    return !(keysOnly && hit.indexed != nil) && !isInMemory(hit.modified, wait)
+    return !(keysOnly && hit.indexed() != nil) && !isInMemory(hit.modified, wait)
   }
 
   /// Visits the rows from `from` to the end of a main revision. With a wait, it stops at a row that is not in memory, and returns its revision.

@@ -7,7 +7,7 @@ import EtcdWire
 struct StoredRecord {
   let raw: UnsafeRawBufferPointer
 
-  fileprivate static let keyTag: UInt32 = 1 << 3 | 2
+  static let keyTag: UInt32 = 1 << 3 | 2
   fileprivate static let createTag: UInt32 = 2 << 3
   fileprivate static let modifiedTag: UInt32 = 3 << 3
   fileprivate static let versionTag: UInt32 = 4 << 3

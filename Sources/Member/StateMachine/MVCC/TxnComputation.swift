@@ -36,30 +36,35 @@ package final class TxnComputation: SlicedReply {
   }
 
   /// Errors: a range's revision is compacted or in the future.
-  package init(store: Store, request: TxnRequest, header: ResponseHeader) throws(RPCStatus) {
+  package init(store: Store, request: TxnRequest, header: ResponseHeader, hiddenKeyBytes: Int = 0)
+    throws(RPCStatus)
+  {
     let branch = store.chosenBranch(of: request)
     try store.checkRanges(of: request, branch)
     var header = header
     header.revision = store.currentRevision
     self.header = header
     var ranges: [RangeComputation] = []
-    root = try Self.node(request, branch, store, &ranges)
+    root = try Self.node(request, branch, store, hiddenKeyBytes, &ranges)
     self.ranges = ranges
   }
 
   private static func node(
-    _ request: TxnRequest, _ branch: ChosenBranch, _ store: Store, _ ranges: inout [RangeComputation]
+    _ request: TxnRequest, _ branch: ChosenBranch, _ store: Store, _ hiddenKeyBytes: Int,
+    _ ranges: inout [RangeComputation]
   ) throws(RPCStatus) -> Node {
     var nested = branch.nested[...]
     var operations: [Operation] = []
     for operation in branch.succeeded ? request.success : request.failure {
       switch operation.request {
       case .requestRange(let range)?:
-        ranges.append(try RangeComputation(store: store, request: range, header: ResponseHeader()))
+        ranges.append(
+          try RangeComputation(
+            store: store, request: range, header: ResponseHeader(), hiddenKeyBytes: hiddenKeyBytes))
         operations.append(.range)
       case .requestTxn(let inner)?:
         guard let innerBranch = nested.popFirst() else { broken("a nested transaction without its branch") }
-        operations.append(.txn(try node(inner, innerBranch, store, &ranges)))
+        operations.append(.txn(try node(inner, innerBranch, store, hiddenKeyBytes, &ranges)))
       case .requestPut?, .requestDeleteRange?: broken("a transaction that writes is answered as one that reads")
       case nil: operations.append(.nothing)
       }
