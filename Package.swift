@@ -225,17 +225,47 @@ let package = Package(
         "ProxyHistory", "Downstream",
       ]),
     module(
-      "Proxy", "Proxy/Proxy",
+      "Forwarding", "Proxy/Forwarding",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Console", "Client", "Telemetry",
-        "Transport", "Storage", "V2Tree", "Watchers", "StateMachine", "Services", "Mirror", "Upstream",
-        "ProxyHistory", "Downstream", "Policy",
+        "Base", "Wire", "Event", "HTTP", "Client", "Telemetry", "Transport", "Services", "Upstream",
+        "Downstream", "Policy",
+      ]),
+    module(
+      "Mirroring", "Proxy/Mirroring",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Telemetry", "Storage",
+        "V2Tree", "StateMachine", "Services", "Mirror", "ProxyHistory", "Upstream", "Downstream", "Policy",
+        "Forwarding",
+      ]),
+    module(
+      "Sharing", "Proxy/Sharing",
+      uses: [
+        "Base", "Wire", "Event", "HTTP", "Client", "Telemetry", "Watchers", "StateMachine", "Services",
+        "Mirror", "Upstream", "Downstream", "Policy", "Forwarding", "Mirroring",
+      ]),
+    module(
+      "Leasing", "Proxy/Leasing",
+      uses: [
+        "Base", "Wire", "Event", "HTTP", "Telemetry", "Services", "Upstream", "Downstream", "Policy",
+        "Forwarding", "Sharing",
+      ]),
+    module(
+      "Pipeline", "Proxy/Pipeline",
+      uses: [
+        "Base", "Wire", "Config", "Event", "HTTP", "Console", "Client", "Telemetry", "Transport", "Services",
+        "ProxyHistory", "Upstream", "Downstream", "Policy", "Forwarding", "Mirroring", "Sharing", "Leasing",
+      ]),
+    module(
+      "ProxyServer", "Proxy/ProxyServer",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Mirror",
+        "Upstream", "Downstream", "Forwarding", "Pipeline",
       ]),
     program(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "JoinHost", "TCPGateway", "Proxy",
+        "JoinHost", "TCPGateway", "ProxyServer",
       ]),
     module(
       "CLI", "Member/Tools/CLI",
@@ -355,7 +385,8 @@ let package = Package(
       "ProxyTests",
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery", "StateMachine",
-        "Upstream", "Downstream", "Policy", "TCPGateway", "Proxy", "ProxyHistory", "MemoryNetwork",
+        "Upstream", "Downstream", "Policy", "TCPGateway", "Forwarding", "Sharing", "Leasing", "Pipeline",
+        "ProxyServer", "ProxyHistory", "MemoryNetwork",
       ]),
     tests(
       "MirrorTests",

@@ -422,6 +422,10 @@ proxy-namespace:
 # maintenance, membership and user changes, and the v2 API. Not in Go etcd.
 proxy-namespace-isolation: false
 
+# Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that
+# clients that follow the list stay behind the proxy. Not in Go etcd.
+proxy-advertise-self: false
+
 # Ensure that the revisions returned by serializable reads never decrease. Not in Go etcd.
 proxy-serializable-ordering: false
 

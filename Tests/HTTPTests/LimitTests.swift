@@ -166,7 +166,8 @@ private func goAway(_ output: Bytes) -> String? {
   }
 
   @Test(arguments: [
-    frame(3, 0, 3, [0, 0, 0, 8]), frame(8, 0, 3, [0, 0, 0, 1]), frame(0, 1, 3, [1, 2]), frame(2, 0, 3, [0, 0, 0, 3, 9]),
+    frame(3, 0, 3, [0, 0, 0, 8]), frame(8, 0, 3, [0, 0, 0, 1]), frame(0, 1, 3, [1, 2]),
+    frame(2, 0, 3, [0, 0, 0, 3, 9]),
   ])
   func `a frame for a stream that was never opened is ignored, unless it is one of a flood`(stray: Bytes) {
     let bench = Bench(.http2)

@@ -22,7 +22,7 @@ import Testing
   }
 
   @Test func `imports are recognized under their prefix`() {
-    #expect(Set(Project.files(of: "Proxy").flatMap(Project.imports)).isSuperset(of: ["Base", "Client"]))
+    #expect(Set(Project.files(of: "Forwarding").flatMap(Project.imports)).isSuperset(of: ["Base", "Client"]))
   }
 
   @Test(arguments: [
@@ -36,6 +36,18 @@ import Testing
   @Test func `only its own folder names the library of the store`() {
     let naming = Project.files.filter { $0.path.hasPrefix("Sources/") && $0.holds("LMDB") }.map(\.path)
     #expect(!naming.isEmpty && naming.filter { !$0.hasPrefix("Sources/Member/Storage/LMDB/") } == [])
+  }
+
+  @Test func `the diagram of the request pipeline names functions that exist`() throws {
+    let page = try #require(Project.files.first { $0.path == "ARCHITECTURE.md" })
+    let diagram = page.lines.drop { !$0.hasPrefix("  identify[") }.prefix { $0 != "```" }.joined(
+      separator: "\n")
+    let names = diagram.matches(of: /([A-Z]\w+)\.(\w+)/)
+    #expect(names.count > 10)
+    for name in names {
+      let file = Project.sources.first { $0.path.hasSuffix("/\(name.1).swift") }
+      #expect(file?.holds("func \(name.2)(") == true || file?.holds(" \(name.2): ") == true, "\(name.0)")
+    }
   }
 
   @Test func `ARCHITECTURE.md names the folder of every module`() throws {

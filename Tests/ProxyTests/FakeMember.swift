@@ -99,6 +99,9 @@ final class FakeMember: ExchangeHandler {
     if let status = refusal(exchange.path) {
       return exchange.replyError(Int(status.code.rawValue), status.message)
     }
+    if exchange.path.hasSuffix("Health/Check") {
+      return exchange.replyUnary(HealthCheckResponse(status: .serving).encoded())
+    }
     if holdsCalls, exchange.path.hasPrefix("/etcdserverpb.") { return held.append(exchange) }
     if exchange.path.hasSuffix("/Txn"), let txn = try? TxnRequest(decoding: message) {
       for case .requestRange(let range)? in txn.success.map(\.request) { keys.append(String(utf8: range.key)) }

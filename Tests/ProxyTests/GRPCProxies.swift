@@ -6,7 +6,7 @@ import EtcdMemoryNetwork
 import EtcdUpstream
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdProxyServer
 
 /// gRPC proxies as their command lines make them, with their members and clients on one event loop.
 final class GRPCProxies {

@@ -5,7 +5,7 @@ import EtcdInternalClient
 import EtcdWire
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdProxyServer
 @testable import EtcdUpstream
 
 /// The gRPC proxy as its command line makes it, and a member, on one event loop.

@@ -3,7 +3,7 @@ import EtcdStateMachine
 import EtcdWire
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdLeasing
 
 @Suite struct GuardedWriteTests {
   private let keys = LeasingKeys(prefix: "lz/".bytes)

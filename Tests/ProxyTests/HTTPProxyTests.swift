@@ -9,7 +9,7 @@ import EtcdWire
 import Testing
 
 @testable import EtcdConfig
-@testable import EtcdProxy
+@testable import EtcdProxyServer
 @testable import EtcdUpstream
 
 /// The HTTP proxy, two members and a client on one event loop.

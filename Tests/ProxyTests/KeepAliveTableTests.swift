@@ -1,7 +1,7 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdSharing
 
 @Suite struct KeepAliveTableTests {
   private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }

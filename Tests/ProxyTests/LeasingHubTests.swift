@@ -4,7 +4,7 @@ import EtcdInternalClient
 import EtcdWire
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdProxyServer
 
 /// Two proxies with the same leasing prefix, and one member.
 @Suite final class LeasingHubTests {

@@ -1,11 +1,13 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdPolicy
 import EtcdStateMachine
 import EtcdTransport
 import EtcdWire
 
-@testable import EtcdProxy
+@testable import EtcdForwarding
+@testable import EtcdLeasing
 
 /// A member with what leasing needs: transactions, leases and watches, on a `LeasingStore`.
 final class LeasingMember: ExchangeHandler {

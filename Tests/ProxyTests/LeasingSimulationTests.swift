@@ -3,7 +3,7 @@ import EtcdStateMachine
 import EtcdWire
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdLeasing
 
 /// Three proxies share one store. The network delivers in any order, and sometimes loses a reply. Every read that a proxy answers itself must
 /// match the store at that moment.

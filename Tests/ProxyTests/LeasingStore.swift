@@ -1,8 +1,9 @@
 import EtcdBase
+import EtcdPolicy
 import EtcdStateMachine
 import EtcdWire
 
-@testable import EtcdProxy
+@testable import EtcdLeasing
 
 /// A simple store with what leasing needs: transactions, leases that end, and all changes in order.
 final class LeasingStore {

@@ -3,7 +3,7 @@ import EtcdStateMachine
 import EtcdWire
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdLeasing
 
 @Suite struct LeasingTableTests {
   private let now = Instant(nanoseconds: 1_000_000_000)

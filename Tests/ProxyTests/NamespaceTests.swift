@@ -4,7 +4,8 @@ import EtcdStateMachine
 import EtcdWire
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdLeasing
+@testable import EtcdSharing
 
 @Suite struct NamespaceTests {
   private let space = Namespace("ns/".bytes)
@@ -78,6 +79,46 @@ import Testing
     let event = KVEvent(kv: KeyValue(key: "ns/w".bytes), prevKv: KeyValue(key: "ns/w".bytes))
     let watched = try upstream("/etcdserverpb.Watch/Watch", WatchResponse(events: [event]))
     #expect(watched.events[0].kv?.key == "w".bytes && watched.events[0].prevKv?.key == "w".bytes)
+  }
+
+  @Test func `a range is rewritten alike however it is encoded`() throws {
+    var inPlace = 0
+    let fields: [Bytes] = [
+      [], [0x0A, 1, 0x61], [0x0A, 0], [0x8A, 0, 1, 0x62], [0x12, 1, 0x7A], [0x12, 1, 0], [0x12, 0], [0x38, 1],
+      [0x38, 0], [0x18, 0x80, 1],
+    ]
+    for message in fields.flatMap({ a in fields.flatMap { b in fields.map { a + b + $0 } } }) {
+      var expected = try RangeRequest(decoding: message)
+      space.into(&expected)
+      var rewritten = Bytes()
+      if message.withUnsafeBytes({ EncodedRange.withPrefix(space.prefix, $0) { rewritten = Bytes($0) } }) {
+        inPlace += 1
+        #expect(try RangeRequest(decoding: rewritten) == expected)
+      }
+      #expect(try message.withUnsafeBytes { try EncodedRange.isSerializable($0) } == expected.serializable)
+    }
+    #expect(inPlace > 100)
+  }
+
+  @Test func `two namespaces share neither cached replies nor encoded events`() throws {
+    let keys = [("a/", "k"), ("b/", "k"), ("a/", "b/k"), ("a/b/", "k")].map { prefix, key in
+      var request = RangeRequest(key: key.bytes)
+      Namespace(prefix.bytes).into(&request)
+      return request.encoded().withUnsafeBytes { CachedReads.key(of: $0, hiddenKeyBytes: prefix.count) }
+    }
+    #expect(Set(keys).count == 4)
+    let events = SharedEvents(WatchResponse(events: [KVEvent(kv: KeyValue(key: "a/b/k".bytes))]))
+    let seen = try ["", "a/", "a/b/"].map {
+      try WatchResponse(decoding: events.encoded([], from: 0, in: Namespace($0.bytes)).bytes).events[0].kv?.key
+    }
+    #expect(seen == ["a/b/k", "b/k", "k"].map(\.bytes))
+  }
+
+  @Test func `leasing keys lie inside the namespace`() {
+    let keys = LeasingKeys(prefix: "lz/".bytes, within: space)
+    #expect(keys.of(Key("ns/k")) == "ns/lz/k".bytes && keys.owned(by: "ns/lz/k".bytes) == Key("ns/k"))
+    #expect(keys.of(KeyRange("ns/a".bytes, "ns/b".bytes)) == KeyRange("ns/lz/a".bytes, "ns/lz/b".bytes))
+    #expect(keys.of(space.into(KeyRange("a".bytes, [0]))) == KeyRange("ns/lz/a".bytes, "ns/lz0".bytes))
   }
 
   @Test func `without a name space messages pass as they are`() throws {

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdHTTP
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdForwarding
 @testable import EtcdUpstream
 
 @Suite struct PassedFieldsTests {

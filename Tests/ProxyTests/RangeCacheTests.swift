@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdStateMachine
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdSharing
 
 @Suite struct RangeCacheTests {
   private let now = Instant(nanoseconds: 1_000_000_000)

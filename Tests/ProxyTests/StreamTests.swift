@@ -2,7 +2,9 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdForwarding
+@testable import EtcdPipeline
+@testable import EtcdSharing
 
 @Suite struct StreamTests {
   @Test(arguments: 1...7)

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdStateMachine
 import Testing
 
-@testable import EtcdProxy
+@testable import EtcdSharing
 
 @Suite struct WatchTableTests {
   private let key = WatchTable.Range(keys: KeyRange("k".bytes, []), requiresLeader: false)

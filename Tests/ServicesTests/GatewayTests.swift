@@ -58,11 +58,12 @@ private final class TestDispatcher: ExchangeHandler, CallOwner {
       method = gateway.method(of: exchange)
     }
     guard let method else { return }
-    gateway.adoptMetadata(exchange)
+    exchange.replaceHeaders(Gateway.metadata(of: exchange, isSocket: isSocket))
     exchange.userData = ServerCall(
       exchange: exchange, method: method, service: service, began: Instant(nanoseconds: 0), deadline: nil,
       messageLimit: 1000, json: JSONTranscoder(gateway, isSocket: isSocket), owner: self)
   }
+  func returnWindow(_ call: ServerCall, _ count: Int) { call.exchange.consumed(count) }
   func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
     exchange.consumed(bytes.count)
     if let call = exchange.userData as? ServerCall { call.json?.receive(bytes, for: call) }

@@ -11,7 +11,7 @@ import EtcdWire
 
 /// The least that the services need: a store, a hub, and no users. A proxy with a copy of the keys is such a server.
 ///
-/// Keys below `far/` belong to another server, as do all services but KV and Watch.
+/// Keys below `far/` belong to another server, as does the Lease service.
 final class KeySpaceServer: ServerStatus, RequestHandling, ReadAccounting {
   let store = Store(backend: MemoryBackend(), leases: NoLeases())
   let hub = WatchHub(revision: 1, compactedRevision: 0, seed: 1)
@@ -33,7 +33,7 @@ final class KeySpaceServer: ServerStatus, RequestHandling, ReadAccounting {
       requests: self, status: self, responder: responder, store: store, rights: nil,
       limits: .init(requestBytes: 1 << 20, txnOperations: 128))
     dispatcher = CallDispatcher(
-      services: [NearOrFar(near: kv, far: other), watch, health], others: other,
+      services: [NearOrFar(near: kv, far: other), watch, health, other],
       pages: Pages(PageTable(), access: nil, log: .silent), gateway: Gateway(messageLimit: 1 << 20),
       status: self,
       rights: nil, deferral: nil, metrics: metrics, loop: loop, options: .init(messageLimit: 1 << 20))
@@ -69,18 +69,19 @@ private final class NearOrFar: Service {
     if call.method.name == "Range" {
       let range = try decode(RangeRequest.self, message)
       if !range.key.starts(with: "far/".bytes) {
-        call.service = near
         return try near.range(range, call)
       }
     }
-    call.service = far
     far.receive(message, for: call)
   }
+
+  func drained(_ call: ServerCall) { near.drained(call) }
+  func cancelled(_ call: ServerCall) { call === far.call ? far.cancelled(call) : near.cancelled(call) }
 }
 
 /// Stands for another server: the test replies to its last call.
 final class OtherServer: Service {
-  static let name = ""
+  static let name = "etcdserverpb.Lease"
   private(set) var requests: [Bytes] = []
   private(set) var call: ServerCall?
   private(set) var cancelledCalls = 0

@@ -46,7 +46,7 @@ package final class Exchange: MessageStream {
   package internal(set) var report: ExchangeReport = ExchangeReport()
   var memory: RequestMemory = RequestMemory()
 
-  /// Fields added to the head of every reply, except gRPC's.
+  /// Fields added to the head of every reply, except a gRPC error.
   package var replyFields = HeaderList()
 
   /// The connection while the exchange is open. It outlives its open exchanges: its `deinit` closes them.

@@ -13,6 +13,11 @@ package enum GRPC {
     }
   }
 
+  /// How a member with `--listen-client-http-urls` refuses a request at the wrong port. Proxies recognize these texts.
+  package static let onlyGRPC: String =
+    "this port serves gRPC only; HTTP has the ports of --listen-client-http-urls\n"
+  package static let onlyHTTP: String = "this port serves HTTP only; gRPC has the ports of --listen-client-urls"
+
   /// `application/grpc`, alone or followed by `+` or `;`. As grpc-go 1.33: grpcutil, ContentSubtype.
   package static func isContentType(_ value: UnsafeRawBufferPointer) -> Bool {
     let base: StaticString = "application/grpc"

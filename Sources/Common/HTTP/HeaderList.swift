@@ -68,7 +68,7 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   package mutating func append(_ other: HeaderList) { append(other) { _ in true } }
 
   /// Adds the fields of another list whose names are wanted.
-  mutating func append(_ other: HeaderList, where isWanted: (UnsafeRawBufferPointer) -> Bool) {
+  package mutating func append(_ other: HeaderList, where isWanted: (UnsafeRawBufferPointer) -> Bool) {
     other.withRawFields { list in
       // Neighbours are copied together: their bytes follow each other.
       var start = 0

@@ -64,6 +64,9 @@ extension ServerConnection {
 
   func startGRPC(_ exchange: Exchange) {
     if let h1 { return h1.sendHead(200, ["content-type": "application/grpc"]) }
+    guard exchange.replyFields.isEmpty else {
+      return exchange.sendHeaders(200, ["content-type": "application/grpc"])
+    }
     exchange.didSendHead = true
     exchange.status = 200
     h2?.submitGRPCResponse(exchange)
@@ -71,7 +74,7 @@ extension ServerConnection {
   }
 
   func replyUnary(_ exchange: Exchange, count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
-    if let h2, h2.sendReply(exchange, count: count, fill) {
+    if let h2, exchange.replyFields.isEmpty, h2.sendReply(exchange, count: count, fill) {
       exchange.didSendHead = true
       exchange.status = 200
       return wantFlush()

@@ -30,6 +30,12 @@ extension WatchHub {
     }
   }
 
+  /// Ends the stream's progress interval now, for an owner that follows the clock of another server.
+  package func notifyProgress(on stream: StreamID, now: Instant, into output: inout WatchOutput) {
+    reportProgress(stream.index, parts: 1, into: &output)
+    streams[stream.index].progressDue = nextProgress(after: now + progressInterval)
+  }
+
   func settleProgress(into output: inout WatchOutput) {
     while let stream = settled.popLast() {
       guard streams.contains(stream), streams[stream].owesProgress, streams[stream].behind == 0 else {

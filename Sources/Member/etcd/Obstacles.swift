@@ -1,5 +1,5 @@
 import EtcdConfig
-import EtcdProxy
+import EtcdProxyServer
 import EtcdServer
 import EtcdStorage
 import EtcdTransport

@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdJoinHost
-import EtcdProxy
+import EtcdProxyServer
 import EtcdServer
 import EtcdStorage
 import EtcdTelemetry

@@ -4,7 +4,7 @@ import EtcdDiscovery
 import EtcdEvent
 import EtcdJoinHost
 import EtcdPlatform
-import EtcdProxy
+import EtcdProxyServer
 import EtcdTCPGateway
 import EtcdTelemetry
 import Glibc

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdHTTP
 import EtcdTelemetry
 
-/// `/metrics`, and where the proxy has them `/health` and `/debug/pprof/`. Other requests go to the next part, or get 404.
+/// `/metrics`, and where the proxy has them `/health` and `/debug/pprof/`. Other requests get 404.
 package final class StatusPages: ExchangeHandler {
   private let metrics: MetricsPage
   /// Calls back once, now or later, with true if the cluster can be reached. nil: the page is not served here.
@@ -14,22 +14,24 @@ package final class StatusPages: ExchangeHandler {
   /// Gets the query of a request that `health` has passed. Calls back once, with the reason if a member reports a problem.
   package var askMember: (_ query: String, @escaping (String?) -> Void) -> Void = { $1(nil) }
   private let profiles: Pages?
-  private let next: (any ExchangeHandler)?
   /// Replies to `/metrics`, given the proxy's own page; nil where that page is the whole reply. `/proxy/metrics` is always only that page.
   package var extendMetrics: ((Exchange, Bytes) -> Void)?
 
   package init(
     _ metrics: MetricsPage, health: ((@escaping (Bool) -> Void) -> Void)? = nil,
     problem: @escaping () -> String? = { nil }, mirrorAge: @escaping () -> UInt64? = { nil },
-    profiles: Pages? = nil,
-    next: (any ExchangeHandler)? = nil
+    profiles: Pages? = nil
   ) {
     self.metrics = metrics
     self.health = health
     self.problem = problem
     self.mirrorAge = mirrorAge
     self.profiles = profiles
-    self.next = next
+  }
+
+  package func serves(_ exchange: Exchange) -> Bool {
+    Self.isMetrics(exchange) || exchange.isPage(Self.ownMetricsPath) || servesProfile(exchange)
+      || health != nil && (exchange.isPage(Self.healthPath) || exchange.isPage(Self.ownHealthPath))
   }
 
   package func requestBegan(_ exchange: Exchange) {
@@ -40,7 +42,7 @@ package final class StatusPages: ExchangeHandler {
     if let health, exchange.isPage(Self.healthPath) || exchange.isPage(Self.ownHealthPath) {
       return sendHealth(exchange, health)
     }
-    if let other = other(for: exchange) { other.requestBegan(exchange) } else { PlainText.notFound(exchange) }
+    if let profiles { profiles.requestBegan(exchange) } else { PlainText.notFound(exchange) }
   }
 
   private static let metricsPath = "/metrics".bytes
@@ -67,14 +69,7 @@ package final class StatusPages: ExchangeHandler {
       return PlainText.methodNotAllowed(exchange, allow: "GET")
     }
     let reply: (Bool, String?) -> Void = { [mirrorAge] isHealthy, problem in
-      let age = mirrorAge().map { ",\"mirror_age_seconds\":\"\($0)\"" } ?? ""
-      if isHealthy {
-        exchange.respond(200, body: "{\"health\":\"true\"\(age)}".bytes)
-      } else {
-        let reason: String =
-          problem.map { ",\"reason\":" + String(utf8: JSONValue.string($0).serialized()) } ?? ""
-        PlainText.reply(exchange, 503, "{\"health\":\"false\"\(reason)\(age)}\n")
-      }
+      Self.sendHealth(isHealthy, problem: problem, mirrorAge: mirrorAge(), exchange)
     }
     let query: String = String(utf8: Bytes(exchange.target.drop { $0 != UInt8(ascii: "?") }))
     health { [askMember, problem] isHealthy in
@@ -82,25 +77,31 @@ package final class StatusPages: ExchangeHandler {
     }
   }
 
-  // MARK: Requests of others
+  package static func sendHealth(
+    _ isHealthy: Bool, problem: String?, mirrorAge: UInt64? = nil, _ exchange: Exchange
+  ) {
+    let age = mirrorAge.map { ",\"mirror_age_seconds\":\"\($0)\"" } ?? ""
+    if isHealthy { return exchange.respond(200, body: "{\"health\":\"true\"\(age)}".bytes) }
+    let reason = problem.map { ",\"reason\":" + String(utf8: JSONValue.string($0).serialized()) } ?? ""
+    PlainText.reply(exchange, 503, "{\"health\":\"false\"\(reason)\(age)}\n")
+  }
 
-  package static func isProfile(_ exchange: Exchange) -> Bool { exchange.target.starts(with: profilesPath) }
+  // MARK: Profiles
 
-  private func other(for exchange: Exchange) -> (any ExchangeHandler)? {
-    if let profiles, next == nil || Self.isProfile(exchange) { return profiles }
-    return next
+  package func servesProfile(_ exchange: Exchange) -> Bool {
+    profiles != nil && exchange.target.starts(with: Self.profilesPath)
   }
 
   package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
-    if let other = other(for: exchange) {
-      other.requestBody(exchange, bytes)
+    if let profiles {
+      profiles.requestBody(exchange, bytes)
     } else {
       exchange.consumed(bytes.count)
     }
   }
-  package func requestEnded(_ exchange: Exchange) { other(for: exchange)?.requestEnded(exchange) }
-  package func requestCancelled(_ exchange: Exchange) { other(for: exchange)?.requestCancelled(exchange) }
-  package func exchangeDrained(_ exchange: Exchange) { other(for: exchange)?.exchangeDrained(exchange) }
+  package func requestEnded(_ exchange: Exchange) { profiles?.requestEnded(exchange) }
+  package func requestCancelled(_ exchange: Exchange) { profiles?.requestCancelled(exchange) }
+  package func exchangeDrained(_ exchange: Exchange) { profiles?.exchangeDrained(exchange) }
 }
 
 extension Exchange {

@@ -20,8 +20,19 @@ package struct Coverage: Equatable, Sendable {
   /// All keys that begin with one of these.
   package init(prefixes: [Bytes]) { self.init(prefixes.map { KeyRange($0, RangeEnd.ofPrefix($0)) }) }
 
+  @inline(__always)
+  private var onlyInterval: (first: Bytes, end: Bytes)? {
+    guard ranges.count == 1, case .before(let end) = ranges[0].end else { return nil }
+    return (ranges[0].key, end)
+  }
+
   /// True if every key of the requested range is mirrored. The arguments are those of a request.
   package func contains(_ key: Bytes, _ rangeEnd: Bytes) -> Bool {
-    isEverything || intervals.contains(key: key, rangeEnd: rangeEnd)
+    if isEverything { return true }
+    // The usual read of a namespace needs no search.
+    if rangeEnd.isEmpty, let (first, end) = onlyInterval {
+      return compareBytes(first, key) <= 0 && compareBytes(key, end) < 0
+    }
+    return intervals.contains(key: key, rangeEnd: rangeEnd)
   }
 }

@@ -24,10 +24,8 @@ package final class Mirror {
   package struct Options: Sendable {
     /// The mirrored keys.
     package var coverage = Coverage([.everything])
-    /// The cluster has further keys, although the mirrored ones look like all: the proxy shows a part of them under shorter names.
-    package var isNameSpace = false
     /// Each revision of the cluster changes a mirrored key.
-    package var hasAllRevisions: Bool { coverage.isEverything && !isNameSpace }
+    package var hasAllRevisions: Bool { coverage.isEverything }
     /// Bytes that the mirror may take in its store. If the keys need more, it stops (`--proxy-mirror-max-bytes`).
     package var maxBytes: Int64 = .max
     /// A serializable read gets a state that is at most this old (`--proxy-max-staleness`).
@@ -38,7 +36,6 @@ package final class Mirror {
     package var historyTime = Limits.Mirror.historyTime
     /// Seeds the watch index's hash and the intervals of progress reports.
     package var seed: UInt64
-    package var watchProgressInterval = TimeSpan.seconds(600)
     package init(seed: UInt64) { self.seed = seed }
 
     /// A state of this age may be shown while the cluster cannot be reached.
@@ -92,8 +89,7 @@ package final class Mirror {
     let isUsable = kept?.coverage == options.coverage
     store = Store(backend: isUsable ? backend ?? MemoryBackend() : MemoryBackend(), leases: NoLeases())
     hub = WatchHub(
-      revision: store.currentRevision, compactedRevision: store.compactRevision + 1, seed: options.seed,
-      progressInterval: options.watchProgressInterval)
+      revision: store.currentRevision, compactedRevision: store.compactRevision + 1, seed: options.seed)
     if isUsable, let kept {
       lineage = Lineage(history: kept.history, recent: RecentChanges(in: store), isDoubted: true)
       lastHeader = kept.header

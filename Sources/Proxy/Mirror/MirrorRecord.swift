@@ -14,6 +14,9 @@ struct MirrorRecord {
   /// A row of its own, which earlier releases ignore.
   private static let historyKey = "mirrorHistory".bytes
 
+  /// Marks a copy with absolute keys. Before 0.4.0, a proxy with a namespace stored its keys without the prefix.
+  static let absoluteKeysMark: Bytes = "mirrorAbsoluteKeys".bytes
+
   static func store(_ history: History, in backend: any Backend) {
     backend.put(.meta, historyKey, history.json.serialized())
   }
@@ -25,6 +28,7 @@ struct MirrorRecord {
   func store(in backend: any Backend) {
     let ranges = coverage.ranges.map { KeyValue(key: $0.key, value: $0.rangeEnd) }
     backend.put(.meta, Self.key, RangeResponse(header: header, kvs: ranges).encoded())
+    backend.put(.meta, Self.absoluteKeysMark, [1])
     if let history { Self.store(history, in: backend) }
   }
 }

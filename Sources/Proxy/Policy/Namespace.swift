@@ -25,6 +25,11 @@ package struct Namespace: Sendable {
     return (prefix + key, end == [0] ? RangeEnd.ofPrefix(prefix) : prefix + end)
   }
 
+  package func into(_ range: KeyRange) -> KeyRange {
+    let (key, end) = into(range.key, range.rangeEnd)
+    return KeyRange(key, end)
+  }
+
   package func out(_ key: Bytes) -> Bytes {
     key.starts(with: prefix) ? Bytes(key.dropFirst(prefix.count)) : key
   }
@@ -38,8 +43,9 @@ package struct Namespace: Sendable {
   package func into(_ request: inout DeleteRangeRequest) {
     (request.key, request.rangeEnd) = into(request.key, request.rangeEnd)
   }
-  package func into(_ request: inout WatchCreateRequest) {
-    (request.key, request.rangeEnd) = into(request.key, request.rangeEnd)
+  private func into(_ request: inout WatchCreateRequest) {
+    // As at a member, an empty key means the smallest key.
+    (request.key, request.rangeEnd) = into(request.key.isEmpty ? [0] : request.key, request.rangeEnd)
   }
 
   package func into(_ request: inout TxnRequest) {
@@ -106,11 +112,13 @@ package struct Namespace: Sendable {
     }
   }
 
-  package func out(_ reply: inout WatchResponse) {
-    for index in reply.events.indices {
-      out(&reply.events[index].kv)
-      out(&reply.events[index].prevKv)
-    }
+  package func out(_ event: inout KVEvent) {
+    out(&event.kv)
+    out(&event.prevKv)
+  }
+
+  private func out(_ reply: inout WatchResponse) {
+    for index in reply.events.indices { out(&reply.events[index]) }
   }
 }
 

@@ -71,12 +71,12 @@ package struct NamespaceLeases: Sendable {
     case "/etcdserverpb.Lease/LeaseTimeToLive":
       let hidden: HiddenLeases = HiddenLeases(self)
       return Rewriting(
-        LeaseTimeToLiveRequest.self, LeaseTimeToLiveResponse.self,
+        LeaseTimeToLiveRequest.self, LeaseTimeToLiveResponse.self, keepsState: true,
         { request throws(RPCStatus) in try hidden.hide(&request.id) }, { hidden.restore(&$0.id) })
     case "/etcdserverpb.Lease/LeaseKeepAlive":
       let hidden: HiddenLeases = HiddenLeases(self)
       return Rewriting(
-        LeaseKeepAliveRequest.self, LeaseKeepAliveResponse.self,
+        LeaseKeepAliveRequest.self, LeaseKeepAliveResponse.self, keepsState: true,
         { request throws(RPCStatus) in try hidden.hide(&request.id) }, { hidden.restore(&$0.id) })
     default: return Rewriting()
     }

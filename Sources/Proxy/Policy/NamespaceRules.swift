@@ -3,8 +3,11 @@ import EtcdConfig
 import EtcdHTTP
 import EtcdWire
 
-/// Decides from `RouteTable` which requests a proxy with a namespace or with leasing may pass to a member.
-package struct NamespaceRules {
+/// The namespace of some clients: which of their requests may pass according to `RouteTable`, and how their messages are rewritten.
+package final class NamespaceRules {
+  package let namespace: Namespace
+  /// By `Method.id`; nil for a method whose rewriting keeps state, and is therefore made for each call.
+  private let rewritings: [Rewriting?]
   private let hasNamespace: Bool
   private let isIsolated: Bool
   private let isReadOnly: Bool
@@ -12,10 +15,17 @@ package struct NamespaceRules {
   private let forwardsOnlyKnownPages: Bool
 
   package init(_ features: ProxyFeatures) {
+    let namespace = Namespace(features.namespace.bytes, isIsolated: features.isolatesNamespace)
+    self.namespace = namespace
+    rewritings = EtcdWire.Method.all.map(namespace.rewriting).map { $0.keepsState ? nil : $0 }
     hasNamespace = !features.namespace.isEmpty
     isIsolated = features.isolatesNamespace
     isReadOnly = features.isReadOnly
-    forwardsOnlyKnownPages = hasNamespace || !features.leasingPrefix.isEmpty
+    forwardsOnlyKnownPages = features.changesCalls
+  }
+
+  package func rewriting(of method: EtcdWire.Method) -> Rewriting {
+    rewritings[method.id] ?? namespace.rewriting(of: method)
   }
 
   /// The error for a call that reaches beyond the namespace; nil if the call may pass.

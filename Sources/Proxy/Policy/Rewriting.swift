@@ -6,15 +6,21 @@ package struct Rewriting {
   package typealias Change = (UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes
   package var request: Change?
   package var reply: Change?
+  /// Its replies depend on its earlier requests, so calls cannot share it.
+  var keepsState: Bool = false
 
-  package init(request: Change? = nil, reply: Change? = nil) { (self.request, self.reply) = (request, reply) }
 }
 
 extension Rewriting {
   init<Query: WireMessage, Reply: WireMessage>(
-    _: Query.Type, _: Reply.Type, _ into: @escaping (inout Query) throws(RPCStatus) -> Void,
+    _: Query.Type, _: Reply.Type, keepsState: Bool = false,
+    _ into: @escaping (inout Query) throws(RPCStatus) -> Void,
     _ out: @escaping (inout Reply) -> Void
-  ) { self.init(request: Self.change(into), reply: Self.change { (reply: inout Reply) in out(&reply) }) }
+  ) {
+    self.init(
+      request: Self.change(into), reply: Self.change { (reply: inout Reply) in out(&reply) },
+      keepsState: keepsState)
+  }
 
   /// Leaves the replies as they are.
   static func checking<Query: WireMessage>(
@@ -23,7 +29,9 @@ extension Rewriting {
 
   /// Requests pass this rewriting and then `inner`; replies pass them in the opposite order.
   func around(_ inner: Rewriting) -> Rewriting {
-    Rewriting(request: Self.chain(request, inner.request), reply: Self.chain(inner.reply, reply))
+    Rewriting(
+      request: Self.chain(request, inner.request), reply: Self.chain(inner.reply, reply),
+      keepsState: keepsState || inner.keepsState)
   }
 
   private static func change<Message: WireMessage>(_ body: @escaping (inout Message) throws(RPCStatus) -> Void)

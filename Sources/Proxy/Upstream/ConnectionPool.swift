@@ -35,6 +35,7 @@ package final class ConnectionPool {
   package private(set) var retiredAt: Instant?
   /// Why the last request or probe failed; empty if the endpoint has answered since.
   package internal(set) var lastError: String = ""
+  var protocols: EndpointProtocols = EndpointProtocols()
   /// The probe under way.
   var healthProbe: HealthProbe?
   /// The identity for which the last new connection was refused; nil if it was admitted, or failed for another reason.
@@ -79,6 +80,11 @@ package final class ConnectionPool {
   var connectionCount: Int { connections.count }
   var hasCalls: Bool { shared.contains(where: \.hasCalls) }
   var acceptsCalls: Bool { shared.contains { $0.lane == .calls && $0.isAvailable } }
+  /// A process that is exiting closes new connections too, so a refusal counts only while calls work.
+  package var servesOnlyGRPC: Bool {
+    protocols.isKnownAsGRPCOnly || protocols.refusedHTTPAt != nil && acceptsCalls
+  }
+  func refuses(_ lane: Lane) -> Bool { lane.isHTTP2 ? protocols.refusesGRPC : servesOnlyGRPC }
   private var isRetired: Bool { retiredAt != nil }
 
   /// Gives the waiter a connection, now or later: `connected` may be called from here.
@@ -102,9 +108,13 @@ package final class ConnectionPool {
     guard dialer.http1Count < dialer.http1Limit || isReserved else {
       return dialer.loop.post { [weak waiter, limit = dialer.http1Limit] in waiter?.noConnection(limit: limit) }
     }
+    waiting[.http1, default: []].append(waiter)
+    openHTTP1()
+  }
+
+  private func openHTTP1() {
     dialer.http1Count += 1
     openingCount += 1
-    waiting[.http1, default: []].append(waiter)
     connections.add(UpstreamConnection(.http1, dialer, pool: self))
   }
 
@@ -170,6 +180,13 @@ package final class ConnectionPool {
       openingCount -= 1
       return connectionFreed(connection)
     }
+    // Where all probes are gRPC calls, only the check of an HTTP/1.1 connection shows whether a Go member serves JSON on this port.
+    if dialer.standing != nil, connection.lane == .calls, connection.finding?.isFromPage == false,
+      connections.count == 1,
+      !servesOnlyGRPC, dialer.http1Count < dialer.http1Limit
+    {
+      openHTTP1()
+    }
     while connection.hasRoom, let waiter = nextWaiter(connection.lane) { waiter.connected(connection) }
     if waiting[connection.lane]?.isEmpty == false { openShared(connection.lane) }
   }
@@ -197,6 +214,8 @@ package final class ConnectionPool {
     var wasFree = connection.isReady
     if connection.lane.isHTTP2 {
       shared.removeAll { $0 === connection }
+      // The member may come back with other flags.
+      if connection.lane == .calls, connection.isReady { protocols = EndpointProtocols() }
       if !connection.isReady {
         nextPageProbe = max(nextPageProbe, dialer.loop.now + Limits.HTTPProxy.http2FailureInterval)
       }

@@ -90,6 +90,8 @@ package struct Director {
     var health: (found: Health, since: Instant)?
     /// When a probe last found it healthy.
     var healthyAt: Instant?
+    /// With `staysConnected`: the last probe found it leaderless or unresponsive.
+    var isCutOff: Bool = false
 
     var isFailed: Bool { if case .failed = state { true } else { false } }
 
@@ -291,6 +293,8 @@ package struct Director {
   /// With `staysConnected`: any call can go to some endpoint now.
   package var hasConnected: Bool { serving.contains { $0.isConnected == true } }
 
+  var reachesLeader: Bool { serving.contains { $0.isConnected == true && !$0.isCutOff } }
+
   private var serving: [Endpoint] {
     let role: EndpointRole = servingRole
     return endpoints.filter { $0.role == role }
@@ -357,6 +361,7 @@ package struct Director {
       if isCheap, endpoints.count > 1 { endpoints[index].nextProbe = now + Limits.Fitness.cheapProbeInterval }
       return effects + abandonIfStuck(index, health, at: now)
     }
+    endpoints[index].isCutOff = health == .leaderless || health == .silent
     // A single endpoint gets the calls whatever its health.
     let health: Health = endpoints.count > 1 ? health : .healthy
     return answered(index, health, reason, at: now) + checked(index, health, reason, at: now)

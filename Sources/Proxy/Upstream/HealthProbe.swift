@@ -14,13 +14,14 @@ package struct EndpointHealth: Sendable {
   var role: EndpointRole?
   /// The endpoint answers `/health` without a proposal, as our members and Go etcd since 3.5 do.
   var isCheap: Bool = false
+  var servesOnlyGRPC: Bool = false
 }
 
 /// Checks an endpoint once, on one of the proxy's own connections. The check also finds out whether the endpoint leads back to this proxy,
 /// perhaps through a load balancer.
 package final class HealthProbe: UpstreamWaiter {
   enum Question {
-    /// `GET /health`.
+    /// `GET /health`. If the endpoint does not serve it, a call follows.
     case health
     /// `GET /version` follows if that gets no reply in time, and needs neither disk nor quorum. An endpoint that answers it is unhealthy,
     /// any other is unreachable.
@@ -35,6 +36,8 @@ package final class HealthProbe: UpstreamWaiter {
   private let pool: ConnectionPool
   private let dialer: UpstreamDialer
   private var question: Question
+  /// The result if the call that replaces `GET /health` fails too.
+  private var fallback: (health: Director.Health, reason: String)?
   private var connection: UpstreamConnection?
   private var call: ProbeCall?
   private var timer: Timer?
@@ -50,6 +53,18 @@ package final class HealthProbe: UpstreamWaiter {
     self.question = question
     self.done = done
     timer = Timer(dialer.loop) { [weak self] in self?.timedOut() }
+    if case .health = question, pool.servesOnlyGRPC, let refused = pool.protocols.refusedHTTPAt,
+      dialer.loop.now - refused < Limits.HTTPProxy.httpRetryInterval
+    {
+      askOverGRPC(otherwise: .unreachable, "it answers no gRPC call")
+    } else {
+      connect()
+    }
+  }
+
+  private func askOverGRPC(otherwise health: Director.Health, _ reason: String) {
+    (question, fallback, connection) = (.call(DownstreamProxies()), (health, reason), nil)
+    timer?.once(after: Limits.HTTPProxy.probeTimeout)
     connect()
   }
 
@@ -71,9 +86,14 @@ package final class HealthProbe: UpstreamWaiter {
     case .call:
       // The reply may wait behind others. Only a connection without any input is silent.
       let rest: TimeSpan =
-        connection.map { $0.lastReceived + Limits.GRPCProxy.silentTime - dialer.loop.now } ?? .zero
+        connection.map { $0.lastReceived + silentTime - dialer.loop.now } ?? .zero
       if rest > .zero { timer?.once(after: rest) } else { finish(.silent, "it does not answer") }
     }
+  }
+
+  /// In place of `GET /health`, silence closes the endpoint's connections, so it gets as long as the two HTTP requests together.
+  private var silentTime: TimeSpan {
+    fallback == nil ? Limits.GRPCProxy.silentTime : Limits.HTTPProxy.probeTimeout * 2
   }
 
   private func finish(
@@ -81,9 +101,13 @@ package final class HealthProbe: UpstreamWaiter {
   ) {
     timer = nil
     call.take()?.cancel()
-    done.take()?(
-      EndpointHealth(
-        health: health, reason: reason, roundTrip: connection?.roundTrip, role: role, isCheap: isCheap))
+    var found = EndpointHealth(
+      health: health, reason: reason, roundTrip: connection?.roundTrip, role: role,
+      isCheap: isCheap || fallback != nil)
+    let hasReply = health != .unreachable && health != .silent
+    if !hasReply, let fallback { (found.health, found.reason) = fallback }
+    found.servesOnlyGRPC = hasReply && pool.protocols.refusedHTTPAt != nil && pool.acceptsCalls
+    done.take()?(found)
   }
 
   func connected(_ connection: UpstreamConnection) {
@@ -98,19 +122,24 @@ package final class HealthProbe: UpstreamWaiter {
       dialer.via.add(to: &metadata)
       downstream.add(to: &metadata)
       call = ProbeCall(connection, call: Self.callPath, metadata, ended)
-      timer?.once(after: Limits.GRPCProxy.silentTime)
+      timer?.once(after: silentTime)
     }
     if call == nil { finish(.unreachable, "the connection cannot be used") }
   }
 
-  func couldNotConnect(_ reason: String) { finish(.unreachable, reason) }
+  func couldNotConnect(_ reason: String) {
+    guard case .health = question, pool.protocols.refusedHTTPAt != nil else {
+      return finish(.unreachable, reason)
+    }
+    askOverGRPC(otherwise: .unreachable, reason)
+  }
+
   func noConnection(limit: Int) { finish(.unreachable, "all \(limit) connections are in use") }
 
   private func ended(_ call: Call, _ result: Result<Bytes, CallFailure>) {
     switch (question, result) {
     case (.call(let downstream), .success(let body)): judge(call, body, downstream)
-    // A reset is a reply too.
-    case (.call, .failure(.reset)): finish(.healthy)
+    case (.call, .failure(.reset)): finish(.unhealthy, "it resets the health check")
     case (_, .failure): finish(.unreachable, connection?.tlsFailure ?? CallFailure.connectionLost.text)
     case _ where call.status == 508 && dialer.via.isIn(call.headers): finish(.loop, ViaMark.refusal)
     case (.version, _): finish(.unhealthy, "no answer to GET /health in time")
@@ -119,7 +148,8 @@ package final class HealthProbe: UpstreamWaiter {
       let page: JSONValue? = try? JSONValue(parsing: body)
       let reason: String? = page?["reason"]?.string
       guard call.status == 503 || page?["health"]?.string == "false" else {
-        return finish(.healthy, isCheap: reason != nil)
+        if call.status == 200 { return finish(.healthy, isCheap: reason != nil) }
+        return askOverGRPC(otherwise: .unhealthy, "it answers GET /health with status \(call.status)")
       }
       let appliesNothing: Bool = [
         "RAFT NO LEADER", Impairment.walHangs.healthReason, Impairment.diskFull.healthReason,
@@ -140,10 +170,15 @@ package final class HealthProbe: UpstreamWaiter {
       return finish(.unhealthy, "it is a \(role)", role: role)
     }
     if status == .noLeader { return finish(.leaderless, "it has no leader", role: .voter) }
-    let isRefusing: Bool =
-      status.code == .unavailable
-      || (try? HealthCheckResponse(decoding: body.dropFirst(5)))?.status == .notServing
-    // An endpoint that does not know the call, such as another proxy, is there at least.
-    isRefusing ? finish(.unhealthy, "it asks for no calls") : finish(.healthy, role: .voter)
+    if status.code == .unavailable, status.message.hasPrefix("etcdproxy: ") {
+      return finish(.leaderless, status.message)
+    }
+    if status.message == GRPC.onlyHTTP { pool.protocols.refusesGRPC = true }
+    guard call.status == 200, status.message != GRPC.onlyHTTP else { return finish(.unhealthy, status.message) }
+    // A gRPC proxy does not have the health service, so it cannot say more than that.
+    let isServing =
+      status.code == .unimplemented
+      || status.code == .ok && (try? HealthCheckResponse(decoding: body.dropFirst(5)))?.status == .serving
+    isServing ? finish(.healthy, role: .voter) : finish(.unhealthy, "it asks for no calls")
   }
 }

@@ -15,6 +15,8 @@ extension MemberFetch {
       switch event {
       case .began(let code, _): status = code
       case .body(let bytes): if body.count + bytes.count <= Limits.Page.bodyBytes { body += bytes }
+      case .ended where status != 200 && members.servesOnlyGRPC:
+        withExtendedLifetime(fetch.take()) { members.checkHealthOverGRPC(done) }
       case .ended:
         let reason: String =
           (try? JSONValue(parsing: body))?["reason"]?.string ?? "no member reports that it is healthy"

@@ -87,24 +87,28 @@ package final class MemberRoute: UpstreamWaiter {
   package func send(_ request: any RoutedRequest) {
     self.request = request
     guard attempts < Limits.HTTPProxy.attempts else { return refuse(refusal) }
-    guard let pool = pick(for: request) else {
+    let lane = request.lane
+    guard let pool = pick(for: request, lane) else {
       return wait == nil ? refuse(refusal) : members.waiting.add(self)
     }
     attempts += 1
     self.pool = pool
     if wait == nil { isLastResort = members.requestStarted(pool.id) }
-    pool.connect(self, request.lane)
+    pool.connect(self, lane)
   }
 
-  private func pick(for request: any RoutedRequest) -> ConnectionPool? {
+  private func pick(for request: any RoutedRequest, _ lane: Lane) -> ConnectionPool? {
     if let onlyMember { return members.connectedPool(onlyMember) }
-    func pick() -> ConnectionPool? {
-      members.pick(without: tried, amongConnected: wait != nil) { request.isServedByLearner }
+    func pick(without excluded: [Director.ID]) -> ConnectionPool? {
+      members.pick(without: excluded, amongConnected: wait != nil) { request.isServedByLearner }
     }
-    if let pool = pick() { return pool }
+    if let pool = pick(without: tried) {
+      guard pool.refuses(lane) else { return pool }
+      return pick(without: tried + members.pools.filter { $0.refuses(lane) }.map(\.id)) ?? pool
+    }
     guard wait != nil else { return nil }
     tried = []
-    return pick()
+    return pick(without: [])
   }
 
   /// A member is connected now.
@@ -147,10 +151,15 @@ package final class MemberRoute: UpstreamWaiter {
     fail(ViaMark.refusal, isBlamed: true, isReplayable: isWhole)
   }
 
-  /// The member has refused the request because of its role, and has not executed it. Returns whether another member may serve it: then
-  /// cancel the call, and call `passOver` and `send`.
-  package func wasRefused(as role: EndpointRole) -> Bool {
-    pool.map { members.refused(as: role, $0.id) } ?? false
+  /// Returns true if this error says that the member has not executed the request, and another member may serve it. Then cancel the call,
+  /// and call `passOver` and `send`.
+  package func mayTryAnother(after error: String) -> Bool {
+    guard let pool else { return false }
+    // The proxy's knowledge of roles is late for a moment when a new member takes over an address.
+    if let role = EndpointRole(refusal: error) { return members.refused(as: role, pool.id) }
+    if error == GRPC.onlyHTTP { pool.protocols.refusesGRPC = true }
+    return [GRPC.onlyHTTP, RPCStatus.diskFull.message, RPCStatus.diskHangs.message].contains(error)
+      && members.availablePools.contains { $0 !== pool && !tried.contains($0.id) }
   }
 
   /// The call failed before anything of its reply was used. Sends the request again if that is safe, else refuses it.

@@ -139,6 +139,7 @@ package final class UpstreamConnection: Listed, CallConnection {
     isBusyWithCheck = !lane.isHTTP2
     check = ConnectionCheck(self) { [self] found in
       check = nil
+      pool.protocols.checked(lane, found, at: loop.now)
       guard let found else { return close(lastFailure ?? "the connection was lost before a reply came") }
       finding = found
       guard found.closesConnection || lastFailure != nil, !lane.isHTTP2 else { return submit() }

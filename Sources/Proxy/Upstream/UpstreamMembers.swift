@@ -123,7 +123,7 @@ package final class UpstreamMembers {
   private func startTimers() {
     guard ticker == nil else { return }
     deadlineTimer = Timer(loop) { [unowned self] in perform(director.tick(at: now)) }
-    loopTimer = Timer(loop) { [unowned self] in for pool in pools { probeSoon(pool.id) } }
+    loopTimer = Timer(loop) { [unowned self] in probeAllSoon() }
     ticker = Timer(loop, every: tickInterval) { [unowned self] in tick() }
     setDeadline()
   }
@@ -185,6 +185,7 @@ package final class UpstreamMembers {
   func requestFinished(_ id: Director.ID) { director.requestFinished(id) }
 
   func failed(_ id: Director.ID, _ reason: String, in lane: Lane) {
+    if !lane.isHTTP2, pool(id)?.servesOnlyGRPC == true { return }
     pool(id)?.lastError = reason
     // A port may serve calls and no pages. A request for a page must not keep the calls away.
     if dialer.standing != nil, !lane.isHTTP2 { return probeSoon(id) }
@@ -328,6 +329,7 @@ package final class UpstreamMembers {
 
   private func learned(_ found: EndpointHealth, of id: Director.ID) {
     pool(id)?.lastError = found.health == .healthy ? "" : found.reason
+    pool(id)?.protocols.isKnownAsGRPCOnly = found.servesOnlyGRPC
     if let roundTrip = found.roundTrip { director.measured(id, roundTrip) }
     if found.health == .unreachable || found.health == .loop { waiting.lastReason = found.reason }
     let effects: [Director.Effect] = found.role.map { director.found($0, at: id) } ?? []
@@ -350,6 +352,24 @@ package final class UpstreamMembers {
     setDeadline()
   }
 
+  package func probeAllSoon() { for pool in pools { probeSoon(pool.id) } }
+
+  /// Stands in for `/health` of members that serve only gRPC. Calls back once, with nil if a member is healthy, otherwise with the reason.
+  package func checkHealthOverGRPC(_ done: @escaping (String?) -> Void) {
+    guard let pool = pick(without: [], amongConnected: false, isServedByLearner: { false }) else {
+      return done("no endpoint is known")
+    }
+    // The closure keeps the probe until its result.
+    var probe: HealthProbe?
+    probe = HealthProbe(pool, dialer, .call(downstream)) { [loop] found in
+      loop.post {
+        withExtendedLifetime(probe.take()) {
+          done(found.health == .healthy ? nil : "\(pool.memberName): \(found.reason)")
+        }
+      }
+    }
+  }
+
   /// Another thread doubts an endpoint.
   package func probeSoon(_ url: EndpointURL) { if let id = director.endpoint(at: url) { probeSoon(id) } }
 
@@ -363,6 +383,13 @@ package final class UpstreamMembers {
 
   /// The endpoints that requests may go to now.
   package var available: [EndpointURL] { director.available }
+  var availablePools: [ConnectionPool] { pools.filter { [available] in available.contains($0.url) } }
+  /// No available endpoint serves HTTP requests other than gRPC.
+  package var servesOnlyGRPC: Bool {
+    pools.contains { $0.servesOnlyGRPC } && availablePools.allSatisfy { $0.servesOnlyGRPC }
+  }
+  /// With `StandingConnections`: a connected member responded to its last probe, and has a leader.
+  package var reachesLeader: Bool { director.reachesLeader }
   package var healthyCount: Int { director.healthyCount }
   package var openRequests: Int { director.openRequests }
   package var connectionCount: Int { pools.reduce(0) { $0 + $1.connectionCount } }

@@ -100,7 +100,10 @@ def websockets():
                 direct.call("KV/Put", key=b"k", value=value)
                 score.check("%s: an event of %d bytes" % (name, len(value)), base64.b64decode(watch.receive()["result"]["events"][0]["kv"]["value"]) == value)
             watch.close()
-            for path in ("/v3/kv/put", "/v3/kv/txn", "/v3/lease/keepalive", "/v3beta/kv/deleterange", "/v3/kv/%70ut"):
+            txn = JSONSocket(front.port, "/v3/kv/txn")
+            txn.send({"success": [{"request_put": {"key": "bmV3"}}]})
+            score.equal("%s: a transaction that writes is refused" % name, (txn.receive()["code"], direct.call("KV/Range", key=b"new").count), (7, 0))
+            for path in ("/v3/kv/put", "/v3/lease/keepalive", "/v3beta/kv/deleterange", "/v3/kv/%70ut"):
                 score.equal("%s: %s is refused" % (name, path), JSONSocket(front.port, path).status, 403)
             score.equal("%s: a foreign web page is refused" % name, JSONSocket(front.port, "/v3/watch", [("Origin", "http://other.test")]).status, 403)
             if "HTTP" in name:

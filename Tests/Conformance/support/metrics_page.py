@@ -40,8 +40,8 @@ SECTIONS = [
     ("HTTP proxy", "A gRPC proxy with `--forward-pages` also exports these metrics.", ["ForwarderMetrics"]),
     ("gRPC proxy", "An HTTP proxy that uses gRPC proxy features, such as `--proxy-share`, also exports these metrics. The `leasing` metrics\n"
      "require a leasing prefix. `etcd_grpc_proxy_member_scrape_success` appears only at the gRPC proxy's `--metrics-addr`.",
-     ["GRPCProxyMetrics", "MemberMetrics"]),
-    ("Readonly proxy", "Exported by an HTTP or gRPC proxy in readonly mode.", ["ReadOnlyGate"]),
+     ["RequestPipeline", "CachedReads", "SharedWatches", "SharedRenewals", "LeasedKeys", "MemberMetrics"]),
+    ("Readonly proxy", "Exported by an HTTP or gRPC proxy in readonly mode.", ["Admission"]),
     ("Mirror", "Exported by an HTTP or gRPC proxy that has a [mirror](mirror.md).", ["MirrorMetrics"]),
     ("TCP gateway", "The gateway serves metrics only if `--metrics-addr` is set.", ["RunGateway"]),
 ]

@@ -10,7 +10,8 @@ SPLIT = [
     "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
     "grpc_upstream", "http_transport", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
-    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files"]
+    "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
+    "pipeline", "member_flags"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -22,7 +23,8 @@ WHOLE = [
 
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
-    "large_stores", "release_files row_index", "console", "etcdutl", "etcdctl_v2",
+    "large_stores", "release_files row_index", "pipeline backpressure", "pipeline limits", "pipeline namespace", "member_flags",
+    "console", "etcdutl", "etcdctl_v2",
     "etcdctl_cluster", "witness_tools", "member_replace", "followers", "peer_links", "large_deletions", "guides", "proxy_certificates",
     "extreme_inputs", "range_streams", "certificates", "backup_checks", "backup_histories", "proxy_history", "log_lines", "hidden_faults",
     "stop_checks", "false_alarms", "random_damage", "repair_restarts", "events", "undelete", "failing_disks", "kubernetes_calls", "leasing lost",

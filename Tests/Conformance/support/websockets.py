@@ -16,7 +16,8 @@ class JSONSocket:
 
     def send(self, value):
         payload = json.dumps(value).encode()
-        length = bytes([0x80 | len(payload)]) if len(payload) < 126 else b"\xfe" + len(payload).to_bytes(2, "big")
+        size = len(payload)
+        length = bytes([0x80 | size]) if size < 126 else b"\xfe" + size.to_bytes(2, "big") if size < 1 << 16 else b"\xff" + size.to_bytes(8, "big")
         # A mask of zeros leaves the payload as it is.
         self.socket.sendall(b"\x81" + length + bytes(4) + payload)
 

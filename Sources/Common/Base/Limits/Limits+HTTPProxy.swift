@@ -1,10 +1,25 @@
 extension Limits {
-  /// The HTTP proxy (`--proxy on` or `readonly`). It streams requests of any size to a member, whose
-  /// `--max-request-bytes` is the limit. A readonly proxy reads each transaction whole: `--max-request-bytes` and
-  /// `Request.grpcOverheadBytes` is the largest that it accepts.
+  /// The HTTP proxy (`--proxy on` or `readonly`), and the forwarding that both proxies share.
   package enum HTTPProxy {
     /// Attempts of one request, over all endpoints and dead connections.
     package static var attempts: Int { 16 }
+    /// The longest message that a proxy buffers unless a flag says otherwise. It is the largest that etcd recommends for
+    /// `--max-request-bytes`, so that the members' own limit decides.
+    package static var messageBytes: Int { 10 * 1024 * 1024 + Limits.Request.grpcOverheadBytes }
+    /// An endpoint that serves only gRPC is probed over HTTP this rarely, because Go etcd logs each attempt.
+    package static var httpRetryInterval: TimeSpan { .seconds(30) }
+    /// Streams that require a leader end when the proxy has reached none for this long. It outlasts an election or a quick restart.
+    package static var leaderlessTime: TimeSpan { .seconds(4) }
+    /// A token that a client has used reaches the other members this much later, well within any useful `--auth-token-ttl`.
+    package static var tokenRefreshInterval: TimeSpan { .seconds(1) }
+    /// Tokens that each member receives in one such interval. This bounds the load that the proxy adds.
+    package static var refreshedTokens: Int { 128 }
+    /// Tokens that wait for their turn. The last one gets it after less than half of the default TTL.
+    package static var waitingTokens: Int { 16 * 1024 }
+    /// The share of one client address, so that invented tokens cannot displace those of other clients.
+    package static var waitingTokensPerClient: Int { 1024 }
+    /// A simple token has 16 letters and a Raft index. Longer tokens are signed, and using them does not extend them.
+    package static var simpleTokenBytes: Int { 64 }
     /// A request body up to this size is kept until some of it was sent, so that the request can go to another endpoint
     /// if the connection is dead.
     package static var replayedBodyBytes: Int { 64 * 1024 }

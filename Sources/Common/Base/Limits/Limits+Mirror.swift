@@ -20,6 +20,10 @@ extension Limits {
     package static var silentWatchTime: TimeSpan { .seconds(3) }
     /// A progress request without a reply is repeated after this time. Go members ignore it while a watcher is behind.
     package static var progressInterval: TimeSpan { .milliseconds(100) }
+    /// The default of `--max-txn-ops`. A longer transaction goes to a member, which knows the configured limit.
+    package static var txnOperations: Int { 128 }
+    /// The same for the longest message that members accept by default.
+    package static var requestBytes: Int { 2 * 1024 * 1024 }
     /// Pause before a failed page, watch or copy is tried again. It doubles with each failure up to the longest.
     package static var shortestPause: TimeSpan { .milliseconds(50) }
     package static var longestPause: TimeSpan { .seconds(5) }

@@ -356,6 +356,9 @@ extension MemberFlag {
       "proxy-namespace-isolation", .bool(\.proxyFeatures.isolatesNamespace), "false", .proxy,
       ProxyFeatures.helpOfIsolation + " Not in Go etcd."),
     MemberFlag(
+      "proxy-advertise-self", .bool(\.proxyFeatures.advertisesSelf), "false", .proxy,
+      ProxyFeatures.helpOfAdvertising + " Not in Go etcd."),
+    MemberFlag(
       "proxy-serializable-ordering", .bool(\.proxyFeatures.ordersReads), "false", .proxy,
       ProxyFeatures.helpOfOrdering + " Not in Go etcd."),
     MemberFlag(

@@ -8,6 +8,8 @@ package struct ProxyFeatures: Sendable, Equatable {
   package var namespace = ""
   /// Clients of the namespace see only its own leases, and cannot administer the cluster.
   package var isolatesNamespace: Bool = false
+  /// Every member list names the proxy instead of the members.
+  package var advertisesSelf: Bool = false
   /// Prefix of the keys by which proxies own other keys. Empty: they own none.
   package var leasingPrefix = ""
   /// No serializable read gets an older revision than a reply before.
@@ -22,6 +24,11 @@ package struct ProxyFeatures: Sendable, Equatable {
     sharesCalls || !namespace.isEmpty || !leasingPrefix.isEmpty || ordersReads || mirror.isOn
   }
 
+  /// A call must not reach a member as it came: it would miss the namespace, or bypass the owner of a key.
+  package var changesCalls: Bool { !namespace.isEmpty || !leasingPrefix.isEmpty }
+  /// A client that followed the real member list would leave an isolated namespace.
+  package var hidesMembers: Bool { advertisesSelf || isolatesNamespace }
+
   /// Why the features cannot be used; nil if they can.
   func fault(flagPrefix: String) -> String? {
     if isolatesNamespace, namespace.isEmpty {
@@ -33,6 +40,8 @@ package struct ProxyFeatures: Sendable, Equatable {
   static let helpOfNamespace = "Prefix added to all keys in all requests."
   static let helpOfIsolation: String =
     "Hide the leases of other namespaces, and reject cluster-wide operations: compaction, snapshots, maintenance, membership and user changes, and the v2 API."
+  static let helpOfAdvertising: String =
+    "Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that clients that follow the list stay behind the proxy."
   static let helpOfOrdering =
     "Ensure that the revisions returned by serializable reads never decrease."
   static let helpOfLeasing =

@@ -33,9 +33,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     }
   }
 
-  private unowned let status: any ServerStatus
+  /// Nil at a proxy, as are the metrics.
+  private unowned let status: (any ServerStatus)?
   let loop: EventLoop
-  private let metrics: CallMetrics
+  private let metrics: CallMetrics?
   private let rights: CallerRights?
   private let deferral: (any MessageDeferral)?
   private let pages: any ExchangeHandler
@@ -46,10 +47,8 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   private var routes: [Key: Route] = [:]
   /// By name on the wire.
   private let services: [String: any Service]
-  /// Gets the calls of all other services.
-  private let others: any Service
   /// Calls with a deadline. Bounded by the streams of all connections.
-  private var timedCalls: [ObjectIdentifier: ServerCall] = [:]
+  private var timedCalls: [ServerCall] = []
   /// Streams whose clients want them to end while there is no leader. Bounded as all streams are.
   private var leaderBoundCalls: [ObjectIdentifier: ServerCall] = [:]
 
@@ -63,7 +62,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     unowned let dispatcher: CallDispatcher
     let method: EtcdWire.Method
     let service: any Service
-    let origin: CallMetrics.Count
+    let origin: CallMetrics.Count?
     /// The client wants a stream to end while there is no leader.
     let requiresLeader: Bool
 
@@ -72,19 +71,18 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       method = route.method
       service = route.service
       let isUnary = method.kind == .unary
-      origin = dispatcher.metrics.count(
+      origin = dispatcher.metrics?.count(
         isUnary ? "unary" : "stream", version: headers["client-api-version"] ?? "unknown")
       requiresLeader = !isUnary && headers.has("hasleader", "true")
     }
   }
 
   /// - Parameters:
-  ///   - others: serves the methods of all services that are not in `services`. Nil: there are no others.
   ///   - deferral: nil on a server without users.
   ///   - gateway: nil on the peer port and without `--enable-grpc-gateway`.
   package init(
-    services: [any Service], others: (any Service)? = nil, pages: any ExchangeHandler, gateway: Gateway?,
-    status: any ServerStatus, rights: CallerRights?, deferral: (any MessageDeferral)?, metrics: CallMetrics,
+    services: [any Service], pages: any ExchangeHandler, gateway: Gateway?,
+    status: (any ServerStatus)?, rights: CallerRights?, deferral: (any MessageDeferral)?, metrics: CallMetrics?,
     loop: EventLoop, options: Options
   ) {
     self.status = status
@@ -92,17 +90,24 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     self.metrics = metrics
     self.rights = rights
     self.deferral = deferral
-    self.others = others ?? UnknownService()
     self.pages = pages
     accessRules = pages as? Pages
     self.gateway = gateway
     self.options = options
     self.services = Dictionary(uniqueKeysWithValues: services.map { (type(of: $0).name, $0) })
     for method in EtcdWire.Method.all {
-      if let service = self.services[method.service] ?? others {
+      if let service = self.services[method.service] {
         routes[Key(method.path)] = Route(method: method, service: service)
       }
     }
+  }
+
+  /// For a proxy, which routes and admits requests itself, and then calls `open`.
+  package convenience init(loop: EventLoop, grpcLimit: Int, jsonLimit: Int) {
+    self.init(
+      services: [], pages: Pages(PageTable(), access: nil, log: .silent),
+      gateway: Gateway(messageLimit: jsonLimit), status: nil, rights: nil, deferral: nil,
+      metrics: nil, loop: loop, options: Options(messageLimit: grpcLimit))
   }
 
   private var isAuthenticationOn: Bool { rights?.enforced != nil }
@@ -112,13 +117,13 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
 
   package func requestBegan(_ exchange: Exchange) {
     guard exchange.isGRPC else {
-      if options.requests == .grpc { return PlainText.reply(exchange, 421, Self.isForGRPC) }
+      if options.requests == .grpc { return PlainText.reply(exchange, 421, GRPC.onlyGRPC) }
       return beginOther(exchange)
     }
     if let known = exchange.headNote as? KnownHead, known.dispatcher === self {
       return open(exchange, known, json: nil)
     }
-    if options.requests == .http { return exchange.replyError(12, Self.isForHTTP) }
+    if options.requests == .http { return exchange.replyError(12, GRPC.onlyHTTP) }
     guard exchange.method == .post else {
       return exchange.replyError(13, "http2Server.operateHeaders parsed a :method field which should be POST")
     }
@@ -128,9 +133,6 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     exchange.headNote = known
     open(exchange, known, json: nil)
   }
-
-  private static let isForGRPC = "this port serves gRPC only; HTTP has the ports of --listen-client-http-urls\n"
-  private static let isForHTTP = "this port serves HTTP only; gRPC has the ports of --listen-client-urls"
 
   private enum Timeout {
     case none
@@ -149,6 +151,37 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   }
 
   private func open(_ exchange: Exchange, _ head: KnownHead, json: JSONTranscoder?) {
+    guard
+      let call = makeCall(exchange, head.method, head.service, requiresLeader: head.requiresLeader, json: json)
+    else {
+      return
+    }
+    head.origin?.value += 1
+    if let refusal = status?.refusal(of: exchange, head.method) { call.fail(refusal) }
+  }
+
+  /// Opens a call over gRPC, JSON or a WebSocket. Nil if the request is invalid, and has been answered.
+  package func open(
+    _ exchange: Exchange, _ method: EtcdWire.Method, for service: any Service, requiresLeader: Bool
+  )
+    -> ServerCall?
+  {
+    if exchange.isGRPC { return makeCall(exchange, method, service, requiresLeader: requiresLeader, json: nil) }
+    guard let gateway, let (method, json) = beginJSON(exchange, method, gateway) else { return nil }
+    let call = makeCall(exchange, method, service, requiresLeader: requiresLeader, json: json)
+    return call?.isFinished == false ? call : nil
+  }
+
+  /// Answers a request below the gateway's path that is no call.
+  package func refuseAtGateway(_ exchange: Exchange) {
+    if let gateway, beginJSON(exchange, nil, gateway) != nil { PlainText.notFound(exchange) }
+  }
+
+  @inline(__always)
+  private func makeCall(
+    _ exchange: Exchange, _ method: EtcdWire.Method, _ service: any Service, requiresLeader: Bool,
+    json: JSONTranscoder?
+  ) -> ServerCall? {
     var deadline: Instant?
     var malformedTimeout: String?
     switch timeout(of: exchange) {
@@ -157,21 +190,20 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     case .malformed(let text): malformedTimeout = text
     }
     if let malformedTimeout, json == nil {
-      return exchange.replyError(13, "malformed time-out: \(malformedTimeout)")
+      exchange.replyError(13, "malformed time-out: \(malformedTimeout)")
+      return nil
     }
-    let method = head.method
     let call = ServerCall(
-      exchange: exchange, method: method, service: head.service, began: loop.now, deadline: deadline,
+      exchange: exchange, method: method, service: service, began: loop.now, deadline: deadline,
       messageLimit: options.messageLimit, json: json, owner: self)
     exchange.userData = call
-    if deadline != nil { timedCalls[ObjectIdentifier(call)] = call }
-    if head.requiresLeader { leaderBoundCalls[ObjectIdentifier(call)] = call }
-    metrics.lines[method.id].started += 1
-    head.origin.value += 1
-    if let refusal = status.refusal(of: exchange, method) { call.fail(refusal) }
-    if let json, let malformedTimeout, exchange.userData === call {
+    if deadline != nil { timedCalls.add(call) }
+    if requiresLeader { leaderBoundCalls[ObjectIdentifier(call)] = call }
+    metrics?.lines[method.id].started += 1
+    if let json, let malformedTimeout {
       json.refuse(RPCStatus(.invalidArgument, "invalid grpc-timeout: \(malformedTimeout)"), call)
     }
+    return call
   }
 
   package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
@@ -189,9 +221,12 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     returnWindow(call, bytes.count)
   }
 
-  /// Lets the client send `count` more bytes, unless they belong to a message that is not complete.
-  private func returnWindow(_ call: ServerCall, _ count: Int) {
+  func returnWindow(_ call: ServerCall, _ count: Int) {
     let gathered = call.json?.gatheredCount ?? call.deframer.partialCount
+    if let paused = call.pausedBytes {
+      call.pausedBytes = paused + count
+      return call.exchange.noteGathered(gathered)
+    }
     if gathered == 0 || call.isFinished { return call.exchange.releaseRequest(count) }
     let whole = call.json.map { min($0.expectedCount, call.exchange.declaredLength ?? .max) }
     call.exchange.keepRequest(count, gathered: gathered, of: whole ?? call.deframer.wholeCount)
@@ -199,7 +234,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
 
   package func awaitsBody(_ exchange: Exchange) -> Bool {
     guard let call = exchange.userData as? ServerCall else { return pages.awaitsBody(exchange) }
-    if call.isFinished { return false }
+    if call.isFinished || call.pausedBytes != nil { return false }
     if let json = call.json { return !json.didReceiveRequest }
     return call.method.kind.streamsRequests ? call.deframer.isMidMessage : !call.didReceiveMessage
   }
@@ -218,8 +253,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       call.exchange.noteMessage()
     }
     call.didReceiveMessage = true
-    metrics.lines[call.method.id].received += 1
-    metrics.receivedBytes += UInt64(message.count)
+    if let metrics {
+      metrics.lines[call.method.id].received += 1
+      metrics.receivedBytes += UInt64(message.count)
+    }
     do throws(RPCStatus) {
       if isAuthenticationOn, try deferral?.deferUntilTokenIsKnown(message, call) == true { return }
       try call.service.receive(message, for: call)
@@ -231,7 +268,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
 
   private func refuse(_ call: ServerCall, _ status: RPCStatus) {
     guard call.method.kind.streamsRequests else { return call.fail(status) }
-    metrics.countStreamFailure(call.method)
+    metrics?.countStreamFailure(call.method)
     // Earlier messages of the stream may have created watchers, which the service must remove.
     end(call, status)
   }
@@ -265,19 +302,31 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     guard let gateway, Gateway.owns(exchange.target) else { return beginPage(exchange) }
     guard accessRules?.admits(exchange) ?? true else { return }
     if ignoresCertificate(of: exchange) { return PlainText.reply(exchange, 400, Self.certificateIsIgnored) }
+    guard let (method, json) = beginJSON(exchange, nil, gateway) else { return }
+    let route = Route(method: method, service: services[method.service] ?? UnknownService())
+    open(exchange, KnownHead(self, route, exchange.headers), json: json)
+  }
+
+  /// Completes the handshake of a WebSocket, and finds the method unless it is `known`. Nil if the request has been refused.
+  private func beginJSON(_ exchange: Exchange, _ known: EtcdWire.Method?, _ gateway: Gateway) -> (
+    EtcdWire.Method, JSONTranscoder
+  )? {
+    var method: EtcdWire.Method?
+    var isSocket = false
     switch WebSocket.handshake(exchange) {
-    case .notRequested:
-      guard let method = gateway.method(of: exchange) else { return }
-      beginJSON(exchange, method, gateway, isSocket: false)
+    case .notRequested: method = known ?? gateway.method(of: exchange)
     case .refused(let status): gateway.refuseSocket(exchange, status)
     case .accepted where accessRules?.isForeign(exchange) ?? false:
       // Browsers open WebSockets to any origin without a preflight request, so `--cors` is enforced here.
       gateway.refuseSocket(exchange, 403)
     case .accepted(let head):
-      guard gateway.openSocket(exchange, head) else { return }
-      guard let method = gateway.socketMethod(of: exchange) else { return gateway.endUnknownSocket(exchange) }
-      beginJSON(exchange, method, gateway, isSocket: true)
+      guard gateway.openSocket(exchange, head) else { return nil }
+      (method, isSocket) = (known ?? gateway.socketMethod(of: exchange), true)
+      if method == nil { gateway.endUnknownSocket(exchange) }
     }
+    guard let method else { return nil }
+    exchange.replaceHeaders(Gateway.metadata(of: exchange, isSocket: isSocket))
+    return (method, JSONTranscoder(gateway, isSocket: isSocket))
   }
 
   /// A client expects to be the user that its certificate names, but the gateway ignores certificates. So such a client is
@@ -306,13 +355,6 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       ])
   }
 
-  private func beginJSON(_ exchange: Exchange, _ method: EtcdWire.Method, _ gateway: Gateway, isSocket: Bool) {
-    gateway.adoptMetadata(exchange)
-    let json = JSONTranscoder(gateway, isSocket: isSocket)
-    let route = Route(method: method, service: services[method.service] ?? others)
-    open(exchange, KnownHead(self, route, exchange.headers), json: json)
-  }
-
   private func refuseUnknown(_ exchange: Exchange) {
     exchange.refuseUnknownMethod { service in
       EtcdWire.Method.all.contains { $0.service == service && routes[Key($0.path)] != nil }
@@ -323,13 +365,15 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
 
   /// As etcd 3.4, bytes are counted without gRPC's five-byte prefix: api/v3rpc/codec.go.
   func sent(_ call: ServerCall, bytes: Int) {
+    guard let metrics else { return }
     metrics.sentBytes += UInt64(bytes)
     metrics.lines[call.method.id].sent += 1
   }
 
   func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?) {
-    if call.deadline != nil { timedCalls[ObjectIdentifier(call)] = nil }
-    if !leaderBoundCalls.isEmpty { leaderBoundCalls[ObjectIdentifier(call)] = nil }
+    if call.deadline != nil { timedCalls.remove(call) }
+    if call.method.kind != .unary, !leaderBoundCalls.isEmpty { leaderBoundCalls[ObjectIdentifier(call)] = nil }
+    guard let metrics else { return }
     if let bytes { sent(call, bytes: bytes) }
     let line = call.method.id
     let index = Int(code.rawValue)
@@ -350,8 +394,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   /// Call it with every tick.
   package func endExpiredCalls(now: Instant) {
     guard !timedCalls.isEmpty else { return }
-    for call in timedCalls.values where (call.deadline ?? now) < now { end(call, .contextDeadlineExceeded) }
+    for call in timedCalls where (call.deadline ?? now) < now { end(call, .contextDeadlineExceeded) }
   }
+
+  package var hasLeaderBoundCalls: Bool { !leaderBoundCalls.isEmpty }
 
   /// The leader is lost. Clients that set `hasleader` on a stream then look for another member.
   /// As etcd 3.4: api/v3rpc/interceptor.go, monitorLeader.

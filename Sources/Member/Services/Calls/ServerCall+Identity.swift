@@ -22,11 +22,7 @@ extension ServerCall {
   /// As etcd 3.4: auth/store.go, AuthInfoFromTLS.
   private var presentedIdentity: ClaimedIdentity {
     let headers = exchange.headers
-    if let index = headers.index(of: "token") ?? headers.index(of: "authorization") {
-      // As etcd 3.7: auth/store.go, AuthInfoFromCtx.
-      let (value, scheme): (String, String) = (headers.value(at: index), "Bearer ")
-      return .token(value.utf8.starts(with: scheme.utf8) ? String(value.dropFirst(scheme.count)) : value)
-    }
+    if let token = headers.token { return .token(token) }
     guard json == nil, owner.acceptsCertificateUsers, !headers.contains("grpcgateway-accept"),
       let name = exchange.certificateName
     else { return .none }
@@ -37,4 +33,13 @@ extension ServerCall {
 extension Exchange {
   /// The common name of the client's certificate.
   var certificateName: String? { connection?.certificateName }
+}
+
+extension HeaderList {
+  /// The token in a call's metadata. As etcd 3.7: auth/store.go, AuthInfoFromCtx.
+  package var token: String? {
+    guard let index = index(of: "token") ?? index(of: "authorization") else { return nil }
+    let (value, scheme) = (value(at: index), "Bearer ")
+    return value.utf8.starts(with: scheme.utf8) ? String(value.dropFirst(scheme.count)) : value
+  }
 }

@@ -7,14 +7,18 @@ import EtcdWire
 ///
 /// A call finishes once. Everything sent later does nothing, so a service need not know that the client cancelled or that the
 /// deadline passed.
-package final class ServerCall {
+///
+/// Many properties: a second object would cost every request an allocation.
+package final class ServerCall: Listed {
   package let exchange: Exchange
   package let method: EtcdWire.Method
   /// Gets the events of the call.
-  package var service: any Service
+  package let service: any Service
   let began: Instant
   /// The end of the client's `grpc-timeout`; nil without one.
   let deadline: Instant?
+  /// In the list of calls with a deadline.
+  package var place: Int = -1
   var deframer: GRPCDeframer
   /// Translates requests and replies of the gateway; nil under gRPC.
   let json: JSONTranscoder?
@@ -37,6 +41,10 @@ package final class ServerCall {
   package var query: ReadQuery?
   /// Replies when the call's write is applied or its read may be served. Not counted: it outlives all calls.
   package unowned(unsafe) var responder: Responder?
+  /// Nil on a member.
+  package var context: (any CallContext)?
+  /// Request bytes whose flow-control window stays closed; nil unless the requests are paused.
+  var pausedBytes: Int?
   unowned let owner: any CallOwner
 
   init(
@@ -59,6 +67,16 @@ package final class ServerCall {
     heldBytes += change
     exchange.noteKept(heldBytes)
   }
+
+  /// Applies backpressure to a stream: the client can send only what its flow-control window still allows.
+  package func setRequestsPaused(_ isPaused: Bool) {
+    if isPaused { return pausedBytes = pausedBytes ?? 0 }
+    guard let count = pausedBytes.take(), count > 0 else { return }
+    // Posted, because the deframer may be delivering a message.
+    owner.loop.post { if !self.isFinished { self.owner.returnWindow(self, count) } }
+  }
+
+  var hiddenKeyBytes: Int { context?.hiddenKeyBytes ?? 0 }
 
   // MARK: Unary replies
 
@@ -100,7 +118,7 @@ package final class ServerCall {
   }
 
   /// A piece holds whole fields.
-  func sendPiece<E: Error>(_ encode: (inout ByteWriter) throws(E) -> Void) throws(E) {
+  package func sendPiece<E: Error>(_ encode: (inout ByteWriter) throws(E) -> Void) throws(E) {
     guard !isFinished else { return }
     guard let json else { return try exchange.sendPiece(encode) }
     var piece = ByteWriter()
@@ -184,8 +202,8 @@ package final class ServerCall {
     didFinish(status.code, sent: nil)
   }
 
-  /// Leaves the exchange to another handler, which replies and gets all later events.
-  package func handOver() {
+  /// Finishes a call whose reply was written directly to its exchange.
+  package func noteAnswered() {
     guard !isFinished else { return }
     didFinish(.ok, sent: nil)
   }
@@ -199,6 +217,8 @@ package final class ServerCall {
   private func didFinish(_ code: StatusCode, sent bytes: Int?) {
     isFinished = true
     owner.finished(self, code, sent: bytes)
+    if let count = pausedBytes.take() { exchange.consumed(count) }
+    context.take()?.callFinished()
     state = nil
   }
 }
@@ -210,6 +230,8 @@ protocol CallOwner: AnyObject {
   var acceptsCertificateUsers: Bool { get }
   /// Delivers one request message to the call's service.
   func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall)
+  /// Lets the client send `count` more bytes, unless they belong to a message that is not complete.
+  func returnWindow(_ call: ServerCall, _ count: Int)
   /// The client has gone.
   func requestCancelled(_ exchange: Exchange)
   /// One message of a stream was sent.

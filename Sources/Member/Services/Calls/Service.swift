@@ -1,9 +1,6 @@
 import EtcdWire
 
 /// One gRPC service. Its calls come from gRPC clients and through the JSON gateway.
-///
-/// A service may hand a call over to another one: it sets `ServerCall.service` and passes the message on. The other one then gets
-/// all later events of the call.
 package protocol Service: AnyObject {
   /// The service's name on the wire: `etcdserverpb.KV`.
   static var name: String { get }

@@ -62,24 +62,29 @@ package final class Gateway {
 
   // MARK: Headers
 
-  /// Replaces the request's headers by the metadata of a gRPC call: `Grpc-Metadata-X` becomes `x`, `Authorization` stays. Plain
+  /// The request's headers as the metadata of a gRPC call: `Grpc-Metadata-X` becomes `x`, `Authorization` stays. Plain
   /// `token` or `hasleader` headers are removed, since they are not metadata. As grpc-gateway 1.x: AnnotateContext.
-  func adoptMetadata(_ exchange: Exchange) {
-    let names = ["token", "hasleader", "client-api-version"]
-    let isPlain =
-      !exchange.headers.containsPrefix(Self.metadataPrefix) && !names.contains { exchange.headers.contains($0) }
-    if isPlain { return }
-    var fields = HeaderList()
-    for index in 0..<exchange.headers.count {
-      let name = exchange.headers.name(at: index)
-      if names.contains(name) { continue }
-      let isMetadata = name.hasPrefix(Self.metadataPrefix.description)
-      fields.add(
-        isMetadata ? String(name.dropFirst(Self.metadataPrefix.utf8CodeUnitCount)) : name,
-        exchange.headers.value(at: index))
+  package static func metadata(of exchange: Exchange, isSocket: Bool) -> HeaderList {
+    var headers = exchange.headers
+    if isSocket, let token = socketToken(of: exchange), !token.isEmpty {
+      headers.remove("authorization")
+      headers.add("authorization", String(token))
     }
-    exchange.replaceHeaders(fields)
+    guard headers.containsPrefix(metadataPrefix) || plainNames.contains(where: headers.contains) else {
+      return headers
+    }
+    var fields = HeaderList()
+    for index in 0..<headers.count {
+      let name = headers.name(at: index)
+      if plainNames.contains(name) { continue }
+      let isMetadata = name.hasPrefix(metadataPrefix.description)
+      fields.add(
+        isMetadata ? String(name.dropFirst(metadataPrefix.utf8CodeUnitCount)) : name, headers.value(at: index))
+    }
+    return fields
   }
+
+  private static let plainNames: [String] = ["token", "hasleader", "client-api-version"]
 
   /// True if the request authenticates with a password or carries a token. Its sender does not rely on a client certificate to be
   /// taken for a user.
@@ -107,19 +112,18 @@ package final class Gateway {
     PlainText.reply(exchange, status, text, ["sec-websocket-version": "13"])
   }
 
-  /// Accepts the handshake. Browsers cannot set `Authorization`; they send the token as the subprotocol `Bearer, TOKEN`.
+  /// Browsers cannot set `Authorization`; they send the token as the subprotocol `Bearer, TOKEN`.
+  private static func socketToken(of exchange: Exchange) -> Substring? {
+    guard let offered = exchange.headers["sec-websocket-protocol"], offered.hasPrefix("Bearer") else {
+      return nil
+    }
+    return offered.dropFirst("Bearer".count).drop { $0 == "," || $0 == " " }
+  }
+
+  /// Accepts the handshake.
   func openSocket(_ exchange: Exchange, _ head: HeaderList) -> Bool {
     var head = head
-    if let offered = exchange.headers["sec-websocket-protocol"], offered.hasPrefix("Bearer") {
-      head.add("sec-websocket-protocol", "Bearer")
-      let token = offered.dropFirst("Bearer".count).drop { $0 == "," || $0 == " " }
-      if !token.isEmpty {
-        var fields = exchange.headers
-        fields.remove("authorization")
-        fields.add("authorization", String(token))
-        exchange.replaceHeaders(fields)
-      }
-    }
+    if Self.socketToken(of: exchange) != nil { head.add("sec-websocket-protocol", "Bearer") }
     if exchange.upgrade(head) { return true }
     refuseSocket(exchange, 400)
     return false

@@ -64,7 +64,8 @@ package final class Responder {
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
     let damagedReads: Int = store.damagedReads
     let isWhole = try store.appendRangeResponse(
-      range, header: status.header(), byteLimit: replyBytes(call), wait: spareWait, to: &scratch)
+      range, header: status.header(), byteLimit: replyBytes(call), wait: spareWait,
+      hiddenKeyBytes: call.hiddenKeyBytes, to: &scratch)
     try store.requireIntactReads(since: damagedReads)
     guard isWhole else { return try serveLater(range, call) }
     scratch.withUnsafeBytes { call.method.kind == .unary ? call.reply(encoded: $0) : call.reply(onlyChunk: $0) }
@@ -130,6 +131,7 @@ package final class Responder {
     }
     var response = result.response
     response.header = status.header(revision: response.header?.revision ?? 0)
+    call.context?.restoreKeys(in: &response)
     call.reply(response)
     noteRead(.txn(txn), bytes: response.encodedSize, took: loop.clock - began)
   }

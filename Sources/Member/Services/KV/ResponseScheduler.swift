@@ -47,7 +47,10 @@ package final class ResponseScheduler {
 
   /// Begins to reply with the range as it is now; later changes do not show in it.
   func begin(_ request: RangeRequest, _ call: ServerCall) throws(RPCStatus) {
-    begin(.range(request), try RangeComputation(store: store, request: request, header: status.header()), call)
+    begin(
+      .range(request),
+      try RangeComputation(
+        store: store, request: request, header: status.header(), hiddenKeyBytes: call.hiddenKeyBytes), call)
   }
 
   /// The same for the records that a deletion returns.
@@ -59,7 +62,10 @@ package final class ResponseScheduler {
 
   /// The same for a transaction that only reads.
   func begin(_ request: TxnRequest, _ call: ServerCall) throws(RPCStatus) {
-    begin(.txn(request), try TxnComputation(store: store, request: request, header: status.header()), call)
+    begin(
+      .txn(request),
+      try TxnComputation(
+        store: store, request: request, header: status.header(), hiddenKeyBytes: call.hiddenKeyBytes), call)
   }
 
   private func begin(_ query: ReadQuery, _ computation: any SlicedReply, _ call: ServerCall) {

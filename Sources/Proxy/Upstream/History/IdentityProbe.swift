@@ -19,6 +19,8 @@ package final class IdentityProbe: CallHandler {
     package var mayChange: Bool = false
     /// The endpoint closes an HTTP/1.1 connection after each reply.
     var closesConnection: Bool = false
+    /// The member says that this port serves only gRPC.
+    var refusesHTTP: Bool = false
   }
 
   /// Marks the request. A proxy answers it with the identity that it serves, and does not forward it.
@@ -101,6 +103,7 @@ package final class IdentityProbe: CallHandler {
       return EndpointRole(refusal: call.grpcStatus.message) == nil ? finish(finding) : next()
     }
     finding.closesConnection = call.headers.has("connection", "close")
+    finding.refusesHTTP = call.status == 421 && body.elementsEqual(GRPC.onlyGRPC.utf8)
     guard call.status == 200, let json = try? JSONValue(parsing: body),
       json["cluster"] != nil || call.headers.contains(Self.field)
     else { return next() }

@@ -1,0 +1,40 @@
+import EtcdBase
+import EtcdHTTP
+import EtcdPolicy
+import EtcdServices
+import EtcdWire
+
+/// What the headers of a call say: its method, its encoding, its caller and the caller's namespace.
+///
+/// gRPC clients repeat their headers, so their calls share one head, which is identified and admitted only once.
+package final class CallHead {
+  package enum Encoding { case grpc, json, webSocket }
+
+  package let route: CallRoute
+  package let encoding: Encoding
+  package let rules: NamespaceRules
+  let prefix: Bytes
+  /// Why the namespace does not allow the method; nil if it does.
+  package let namespaceRefusal: RPCStatus?
+  /// Only anonymous calls share answers. A member judges each of the others by its user's permissions.
+  package let isAnonymous: Bool
+  /// The client wants this stream to end while there is no leader.
+  package let requiresLeader: Bool
+  package let token: String?
+  /// The `TokenRefresher.round` in which the token was last noted.
+  var tokenRound: Int = 0
+  /// The headers for a member, as far as they are the same for all calls. They are kept once a second call has needed them.
+  var forwardedFields: HeaderList?
+  var wasForwarded: Bool = false
+
+  package init(_ exchange: Exchange, _ route: CallRoute, _ encoding: Encoding, _ rules: NamespaceRules) {
+    (self.route, self.encoding, self.rules) = (route, encoding, rules)
+    prefix = rules.namespace.prefix
+    namespaceRefusal = rules.refusal(of: route.method)
+    let metadata =
+      encoding == .grpc ? exchange.headers : Gateway.metadata(of: exchange, isSocket: encoding == .webSocket)
+    isAnonymous = !metadata.namesCaller
+    token = isAnonymous ? nil : metadata.token
+    requiresLeader = route.method.kind != .unary && metadata.has("hasleader", "true")
+  }
+}

@@ -1,0 +1,26 @@
+import EtcdHTTP
+
+extension HeaderList {
+  /// The call has a token, in any field that a member may read. Such a call shares no reply with others, since the member judges it by its
+  /// user's rights. As etcd 3.4: auth/store.go, AuthInfoFromCtx.
+  var namesCaller: Bool { (0..<count).contains { withName(at: $0, Self.isCallerField) } }
+
+  /// The fields with the token, for calls that the proxy makes for the client.
+  package var callerFields: HeaderList {
+    var found = HeaderList()
+    for index in 0..<count where withName(at: index, Self.isCallerField) {
+      withName(at: index) { name in withValue(at: index) { found.add(name: name, value: $0) } }
+    }
+    return found
+  }
+
+  static func isCallerField(_ name: UnsafeRawBufferPointer) -> Bool {
+    switch name.count {
+    case 5: name.elementsEqual("token".utf8)
+    case 9: name.elementsEqual("token-bin".utf8)
+    case 13: name.elementsEqual("authorization".utf8)
+    case 17: name.elementsEqual("authorization-bin".utf8)
+    default: false
+    }
+  }
+}

@@ -1,0 +1,121 @@
+import EtcdBase
+import EtcdHTTP
+import EtcdServices
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
+
+/// Rewrites the headers of requests and replies that pass the proxy.
+///
+/// Each is written into the same memory, and used before the next one comes: that saves an allocation per request.
+final class ForwardedHeaders {
+  private let via: ViaMark
+  private let tls: UpstreamTLS
+  private var request = Request("", "", authority: "")
+  /// The method of `request`. Its text is made anew only for another one.
+  private var method: EtcdHTTP.Method = .other
+  private var fields = HeaderList()
+
+  init(_ via: ViaMark, _ tls: UpstreamTLS) {
+    self.via = via
+    self.tls = tls
+  }
+
+  /// Calls `use` with the client's request, rewritten for a member.
+  func withRequest<R>(
+    of forwarded: ForwardedRequest, to member: ConnectionPool, body: Request.Body, _ use: (Request) -> R
+  ) -> R {
+    let (exchange, isGRPC) = (forwarded.exchange, forwarded.isGRPC)
+    let decoded = forwarded.context?.server.method
+    writeFields(of: forwarded)
+    exchange.forwardTimeout(to: &request.headers)
+    if member.url.scheme.isSecure {
+      if tls.hasCommonName || CertificateName.emptyNameMatters(to: forwarded.head, exchange) {
+        CertificateName.disclaim(&request.headers, target: !isGRPC && tls.hasCommonName ? exchange.target : nil)
+      }
+      // Without this field, the JSON gateway of a Go member acts as the user in the member's own certificate.
+      if !isGRPC, !request.headers.contains("accept") { request.headers.add("accept", "*/*") }
+    }
+    let wanted = decoded == nil ? exchange.method : .post
+    if wanted != method || method == .other {
+      request.method = wanted == .post ? "POST" : String(utf8: exchange.methodText)
+    }
+    method = wanted
+    request.path = decoded?.path ?? String(decoding: exchange.target, as: UTF8.self)
+    request.authority =
+      forwarded.isOwnCall || exchange.authority.isEmpty
+      ? member.authority : String(decoding: exchange.authority, as: UTF8.self)
+    request.scheme = member.scheme
+    request.body = body
+    return use(request)
+  }
+
+  private func writeFields(of forwarded: ForwardedRequest) {
+    if let known = forwarded.head?.forwardedFields {
+      request.headers.removeAll()
+      return request.headers.append(known)
+    }
+    if forwarded.isTranslated { translateFields(of: forwarded.exchange) } else { copyFields(of: forwarded) }
+    via.add(to: &request.headers)
+    if let head = forwarded.head, exchange(&head.wasForwarded, with: true) {
+      head.forwardedFields = request.headers
+    }
+  }
+
+  private func copyFields(of forwarded: ForwardedRequest) {
+    let exchange = forwarded.exchange
+    ForwardedFields.request(
+      exchange.headers, client: exchange.clientAddress, keepsTE: exchange.isGRPC && !forwarded.isOwnCall,
+      into: &request.headers)
+    guard exchange.isGRPC else {
+      if forwarded.opensWebSocket { request.headers.append(Self.upgradeFields) }
+      // A member then leaves the names of keys out of its pages.
+      if forwarded.hasNamespace { request.headers.add("x-etcd-namespace", "1") }
+      return
+    }
+    if request.headers.contains("content-length") { request.headers.remove("content-length") }
+    if forwarded.isOwnCall { request.headers.add("te", "trailers") }
+    // Decoded messages go uncompressed. A Go member would also compress its reply.
+    if forwarded.context != nil, request.headers.contains("grpc-encoding") {
+      request.headers.remove("grpc-encoding")
+    }
+  }
+
+  /// For a call in JSON that goes to the member as gRPC.
+  private func translateFields(of exchange: Exchange) {
+    let headers = exchange.headers
+    request.headers.removeAll()
+    request.headers.append(grpcFields)
+    request.headers.append(headers) { name in
+      HeaderList.isCallerField(name)
+        || Self.metadata.contains { $0.count == name.count && $0.elementsEqual(name) }
+    }
+    ForwardedFields.addClients(headers, exchange.clientAddress, to: &request.headers)
+  }
+
+  private let grpcFields: HeaderList = ["content-type": "application/grpc", "te": "trailers"]
+  private static let metadata: [Bytes] = [
+    "hasleader", "client-api-version", "grpc-timeout", "user-agent", "via",
+  ].map(\.bytes)
+
+  /// These concern one connection only, so each side of a WebSocket gets its own.
+  static var upgradeFields: HeaderList { ["upgrade": "websocket", "connection": "Upgrade"] }
+
+  /// Calls `use` with a reply's fields, rewritten for the client.
+  func withReply<R>(_ headers: HeaderList, from member: ConnectionPool, _ use: (HeaderList) -> R) -> R {
+    if headers.count == 1, headers.has("content-type", "application/grpc") {
+      return use(member.grpcReplyFields)
+    }
+    ForwardedFields.reply(headers, into: &fields)
+    // Where the endpoint is another proxy, that one knows the member.
+    if !fields.contains(ConnectionPool.memberField) {
+      fields.add(ConnectionPool.memberField, member.memberName)
+    }
+    return use(fields)
+  }
+}
+
+extension Exchange {
+  /// For `X-Forwarded-For`; empty for a unix socket.
+  package var clientAddress: String { (connection?.owner as? Connection)?.clientAddress ?? "" }
+}

@@ -1,0 +1,459 @@
+import EtcdBase
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdPolicy
+import EtcdServices
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
+
+/// A client's request on its way to a member, and the reply on its way back. Both are streamed, and each side is read only as fast as the
+/// other one takes the bytes. Its `MemberRoute` chooses the member, and decides whether the request may be sent again.
+///
+/// With a `context`, it is the answer to a decoded call, and goes to the member as gRPC. Otherwise its bytes pass as they come.
+///
+/// Many properties: a second object would cost every request an allocation.
+final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed {
+  let exchange: Exchange
+  let context: ProxyCall?
+  /// The member gets a gRPC call.
+  let isGRPC: Bool
+  /// See `Forwarder.staysConnected`.
+  let isOwnCall: Bool
+  /// If the member accepts the handshake, both bodies carry the WebSocket's frames.
+  let opensWebSocket: Bool
+  var hasNamespace: Bool = false
+  /// The message only reads, although its method can write.
+  var isKnownToRead: Bool = false
+  var expectation: RevisionOrder.Expectation?
+  /// For a call without a context; see `ProxyCall.onEnd`.
+  var onEnd: (() -> Void)?
+  var place: Int = -1
+
+  let head: CallHead?
+  /// It lists this request until its end.
+  private unowned(unsafe) let forwarder: Forwarder
+  private let route: MemberRoute
+  private var call: EtcdHTTP.Call?
+  private var isOver: Bool = false
+  private let startedAt: Instant
+  /// The request has no end to wait for.
+  private let isStream: Bool
+  private var upload: Upload
+  private var reply: Reply
+  private var reader: ReplyReader = ReplyReader(nil)
+  private var retryTimer: Timer?
+
+  private struct Upload {
+    var gauge: FrameGauge
+    /// The request waits for its body before it takes a connection: its client may never finish it.
+    var isHeld: Bool = false
+    var hasBody: Bool = true
+    var isComplete: Bool = false
+    /// The body so far, for another attempt; nil once a streamed body is too long.
+    var resendable: Bytes? = []
+    var owed: OwedWindow = OwedWindow()
+    /// Decoded messages that the member has not taken yet. They may have been compressed, so no window bounds them.
+    var unsentBytes: Int = 0
+  }
+
+  private struct Reply {
+    var gauge: FrameGauge
+    var owed: OwedWindow = OwedWindow()
+    /// No other member can get the request any more.
+    var hasBegun: Bool = false
+    /// The body of a JSON error so far, while the client has not seen its head: the call may yet go to another member.
+    var heldError: Bytes?
+    /// Bytes since the last tick.
+    var recentBytes: Int = 0
+    /// The reply counts as large on this connection, which then takes fewer requests.
+    var largeOn: UpstreamConnection?
+    /// Replies of the JSON gateway's streams are made of lines.
+    var lastByte: UInt8 = lineEnd
+  }
+
+  init(_ exchange: Exchange, _ head: CallHead?, _ context: ProxyCall?, _ forwarder: Forwarder) {
+    (self.exchange, self.head, self.context) = (exchange, head, context)
+    self.forwarder = forwarder
+    isGRPC = exchange.isGRPC || context != nil
+    // A health check must fail at once.
+    isOwnCall = isGRPC && forwarder.staysConnected && head?.route.kind != .health
+    opensWebSocket = !isGRPC && exchange.opensWebSocket
+    // A method that this proxy does not know may be a newer member's stream.
+    isStream = head?.route.method.kind.streamsRequests ?? exchange.isGRPC
+    route = MemberRoute(forwarder.members, wait: isOwnCall ? .forProxy : nil)
+    startedAt = forwarder.members.now
+    upload = Upload(gauge: FrameGauge(limit: forwarder.limits.grpcRequest))
+    reply = Reply(gauge: FrameGauge(limit: forwarder.limits.reply))
+  }
+
+  /// - Parameter frame: the whole body of a decoded unary call. Any other body is still to come, if there is one.
+  func start(frame: Bytes?) {
+    forwarder.add(self)
+    if let frame {
+      (upload.resendable, upload.isComplete) = (frame, true)
+    } else if context == nil, exchange.didReceiveAll, exchange.receivedBytes == 0 {
+      (upload.hasBody, upload.isComplete) = (false, true)
+    }
+    upload.isHeld = awaitsBody
+    if !upload.isHeld { route.send(self) }
+  }
+
+  // MARK: The client's request
+
+  var awaitsBody: Bool { !isStream && !upload.isComplete && !isOver }
+
+  func received(_ bytes: UnsafeRawBufferPointer) {
+    if isOwnCall, let fault = upload.gauge.check(bytes) { fail(RPCStatus(fault)) }
+    guard !isOver else { return exchange.consumed(bytes.count) }
+    // The client's window stays closed until there is a connection. That bounds what is held.
+    upload.owed.add(bytes.count)
+    forward(bytes)
+  }
+
+  func receive(_ message: UnsafeRawBufferPointer, for context: ProxyCall) {
+    let frame = Bytes(framing: message)
+    frame.withUnsafeBytes { forward($0) }
+    guard call?.canSend != true, !isOver else { return }
+    upload.unsentBytes += frame.count
+    context.server.setRequestsPaused(true)
+    exchange.noteKept(upload.unsentBytes)
+  }
+
+  /// Sends bytes of the body, now or when there is a connection.
+  private func forward(_ bytes: UnsafeRawBufferPointer) {
+    if isStream, let head { forwarder.noteToken(of: head, exchange) }
+    let count = (upload.resendable?.count ?? 0) + bytes.count
+    let isShort = count <= Limits.HTTPProxy.replayedBodyBytes
+    if call == nil || isShort { upload.resendable?.append(contentsOf: bytes) } else { upload.resendable = nil }
+    if let call {
+      call.send(bytes)
+      if call.canSend { openClientWindow() }
+    } else if hasMessage || !isShort {
+      release()
+    } else if upload.isHeld {
+      exchange.noteGathered(count)
+    }
+  }
+
+  /// The member has taken what was sent of the request.
+  private func openClientWindow() {
+    exchange.consumed(upload.owed.settle())
+    guard Swift.exchange(&upload.unsentBytes, with: 0) > 0 else { return }
+    exchange.noteKept(0)
+    context?.server.setRequestsPaused(false)
+  }
+
+  /// The one message of a unary call is complete, though its client has not ended the stream yet.
+  private var hasMessage: Bool { isGRPC && upload.resendable?.startsWithWholeMessage == true }
+
+  /// The body can be sent from its beginning.
+  private var hasWholeBody: Bool { upload.resendable != nil }
+
+  private func release() {
+    guard upload.isHeld, !isOver else { return }
+    upload.isHeld = false
+    exchange.noteGathered(0)
+    route.send(self)
+  }
+
+  func requestEnded() {
+    upload.isComplete = true
+    call?.finish()
+    release()
+  }
+
+  func clientDrained() {
+    guard reply.owed.byteCount > 0, context?.server.canSend ?? exchange.canSend else { return }
+    call?.consumed(reply.owed.settle(), windowBytes: exchange.forwardedWindowBytes)
+  }
+
+  func requestsEnded(_ context: ProxyCall) { requestEnded() }
+  func drained(_ context: ProxyCall) { clientDrained() }
+  func ended(_ context: ProxyCall) { cancel() }
+
+  // MARK: The end
+
+  /// Cancels the request at its member too. The member is not to blame.
+  func cancel() { end {} }
+
+  func fail(_ status: RPCStatus) {
+    // As the member's own answer to an HTTP client that is above its limits.
+    if isTranslated, status.code == .unavailable, status.message.hasPrefix(RPCStatus.tooManyRequests.message) {
+      exchange.replyFields.add("retry-after", "1")
+    }
+    end { if let context { context.server.fail(status) } else { exchange.fail(status) } }
+  }
+
+  /// Ends the request with an error of the proxy itself, after which clients try another endpoint.
+  func fail(_ httpStatus: Int, _ text: String) {
+    if isGRPC { return fail(RPCStatus(.unavailable, "etcdproxy: \(text)")) }
+    end {
+      reply.hasBegun
+        ? exchange.reset(.cancel) : ProxyReplies.message(exchange, httpStatus, "httpproxy: \(text)")
+    }
+  }
+
+  /// Ends the request, unless it is over. `tellClient` gives the client its last reply.
+  private func end(_ tellClient: () -> Void) {
+    guard !isOver else { return }
+    isOver = true
+    tellClient()
+    dropCall()
+    route.end()
+    (upload.resendable, retryTimer) = (nil, nil)
+    exchange.consumed(upload.owed.settle())
+    forwarder.remove(self)
+    context?.server.noteAnswered()
+    onEnd.take()?()
+  }
+
+  // MARK: Choosing a member
+
+  var lane: Lane {
+    let isUpload = !isStream && !upload.isComplete && !hasMessage
+    return isGRPC ? isUpload ? .uploads : .calls : isUpload || opensWebSocket ? .http1 : .pages
+  }
+
+  /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner.
+  var isServedByLearner: Bool {
+    guard let route = head?.route else { return !isGRPC }
+    guard route.kind == .range || route.kind == .rangeStream else {
+      return ["Status", "Snapshot"].contains(route.method.name)
+    }
+    var message: Bytes?
+    var deframer = GRPCDeframer(limit: Limits.HTTPProxy.replayedBodyBytes, request: exchange)
+    upload.resendable?.withUnsafeBytes { body in
+      if isGRPC {
+        _ = deframer.read(body) { message = Bytes($0) }
+      } else {
+        message = try? route.method.request(json: body)
+      }
+    }
+    return message.flatMap { try? RangeRequest(decoding: $0) }?.serializable ?? false
+  }
+
+  func open(on connection: UpstreamConnection) -> Bool {
+    call = forwarder.headers.withRequest(
+      of: self, to: connection.pool, body: upload.hasBody ? .streamed : .none
+    ) {
+      connection.open($0, self)
+    }
+    guard let call else { return false }
+    exchange.noteUpstream(connection.pool.url.authority)
+    if let bytes = upload.resendable {
+      call.send(bytes)
+      // The message of a decoded unary call counts against its connection's memory, so it may stay.
+      if bytes.count > Limits.HTTPProxy.replayedBodyBytes, context == nil || isStream {
+        upload.resendable = nil
+      }
+    }
+    if upload.isComplete { call.finish() }
+    if call.canSend { openClientWindow() }
+    return true
+  }
+
+  func attemptFailed(_ reason: String) { forwarder.attemptFailed(self, reason) }
+  func refused(_ refusal: MemberRoute.Refusal) { if !isOver { forwarder.refuse(self, refusal) } }
+
+  /// Has a member probed that has not replied in time. Call it every second.
+  func tick(at now: Instant) {
+    if reply.recentBytes <= Limits.HTTPProxy.largeReplyBytesPerSecond, reply.owed.byteCount == 0 {
+      reply.largeOn.take()?.largeReplies -= 1
+    }
+    reply.recentBytes = 0
+    if upload.isComplete { route.probeIfLate(at: now) }
+  }
+
+  /// Drops the call at the member; the client's stays open.
+  private func dropCall() {
+    reply.largeOn.take()?.largeReplies -= 1
+    _ = reply.owed.settle()
+    reply.heldError = nil
+    call.take()?.cancel()
+  }
+
+  /// The member has not executed the request. Returns false if it cannot be sent again.
+  private func retriesElsewhere() -> Bool {
+    guard hasWholeBody else { return false }
+    dropCall()
+    route.passOver()
+    route.send(self)
+    return true
+  }
+
+  /// This member lags behind an earlier reply. As etcd 3.4: clientv3/ordering/util.go, which goes through the endpoints several
+  /// times and then gives up.
+  private func readElsewhere() {
+    dropCall()
+    route.passOver()
+    let memberCount = max(1, forwarder.members.pools.count)
+    // The route itself gives up at its limit, with a text that would not tell why.
+    guard route.attempts < min(max(Limits.GRPCProxy.readAttempts, 2 * memberCount), Limits.HTTPProxy.attempts)
+    else {
+      return fail(
+        RPCStatus(
+          .unavailable,
+          "etcdclient: no cluster members have a revision higher than the previously received revision"))
+    }
+    // The other endpoints get the read at once. After a round through all of them there is a pause.
+    let pause = route.attempts % memberCount == 0 ? Limits.Client.retryInterval : .zero
+    retryTimer = Timer(forwarder.members.loop, after: pause) { [self] in route.send(self) }
+  }
+
+  // MARK: The member's reply
+
+  func callBegan(_ call: EtcdHTTP.Call) {
+    guard call === self.call else { return }
+    // A change of protocol that no client asked for.
+    if call.status < 200, !opensWebSocket { return call.cancel() }
+    guard route.accepts(call) else {
+      dropCall()
+      return route.cameBack(isWhole: hasWholeBody)
+    }
+    if isGRPC { return grpcReplyBegan(call) }
+    if call.status == 421, route.pool?.servesOnlyGRPC == true, retriesElsewhere() { return }
+    if call.status >= 400, hasWholeBody, exchange.isForGateway { return reply.heldError = [] }
+    sendHead(call, isWholeReply: call.didReceiveAll)
+  }
+
+  private func grpcReplyBegan(_ call: EtcdHTTP.Call) {
+    if call.didReceiveAll, route.mayTryAnother(after: call.grpcStatus.message), retriesElsewhere() { return }
+    if isOwnCall || context != nil {
+      // A page instead of a gRPC reply is not passed on: the call's status tells of it.
+      guard call.status == 200, !call.didReceiveAll || call.headers.contains("grpc-status") else {
+        return fail(RPCStatus(call.grpcStatus))
+      }
+      (reply.gauge, reader) = (FrameGauge(limit: forwarder.limits.reply), ReplyReader(expectation))
+    }
+    if call.didReceiveAll || expectation == nil { sendHead(call, isWholeReply: call.didReceiveAll) }
+  }
+
+  /// The client's encoding differs from the member's.
+  var isTranslated: Bool { isGRPC && !exchange.isGRPC }
+
+  /// Passes the reply's head on, and records which member has answered.
+  private func sendHead(_ call: EtcdHTTP.Call, isWholeReply: Bool) {
+    guard let pool = route.pool, !reply.hasBegun else { return }
+    (upload.resendable, reply.hasBegun) = (nil, true)
+    forwarder.metrics?.handled(exchange.method, status: call.status, took: forwarder.members.now - startedAt)
+    forwarder.headers.withReply(call.headers, from: pool) { fields in
+      if isTranslated {
+        exchange.replyFields.append(fields) { $0.starts(with: "x-etcd-".utf8) || $0.starts(with: "etcd-".utf8) }
+      } else if call.status == 101 {
+        var head = fields
+        head.append(ForwardedHeaders.upgradeFields)
+        // An HTTP/1.0 client cannot change its protocol.
+        if !exchange.upgrade(head) { end { exchange.respond(400) } }
+      } else if isWholeReply, exchange.isHTTP2 {
+        exchange.respondHead(call.status, fields)
+      } else {
+        exchange.sendHeaders(call.status, fields)
+      }
+    }
+  }
+
+  /// Passes on the error that was held back, if there is one.
+  private func releaseError(_ call: EtcdHTTP.Call) {
+    guard let error = reply.heldError.take() else { return }
+    sendHead(call, isWholeReply: false)
+    exchange.send(error)
+  }
+
+  func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+    guard call === self.call else { return call.consumed(bytes.count) }
+    if let held = reply.heldError?.count, held + bytes.count <= Limits.HTTPProxy.heldErrorBytes {
+      reply.heldError?.append(contentsOf: bytes)
+      return call.consumed(bytes.count)
+    }
+    releaseError(call)
+    if let last = bytes.last { reply.lastByte = last }
+    reply.recentBytes += bytes.count
+    if reply.recentBytes > Limits.HTTPProxy.largeReplyBytesPerSecond, reply.largeOn == nil {
+      reply.largeOn = route.connection
+      reply.largeOn?.largeReplies += 1
+    }
+    reply.owed.add(bytes.count)
+    if isOwnCall, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
+    if let context { read(bytes, of: call, context) } else { exchange.send(bytes) }
+    clientDrained()
+  }
+
+  private func read(_ bytes: UnsafeRawBufferPointer, of call: EtcdHTTP.Call, _ context: ProxyCall) {
+    if reader.expectation != nil {
+      switch reader.checkOrder(bytes, forwarder.order, context) {
+      case .waiting: return
+      case .stale: return readElsewhere()
+      case .accepted(let start):
+        sendHead(call, isWholeReply: false)
+        if let start { return start.withUnsafeBytes { read($0, of: call, context) } }
+      }
+    }
+    do throws(RPCStatus) { try reader.read(bytes, forwarder.order, context) } catch { fail(error) }
+  }
+
+  func callEnded(_ call: EtcdHTTP.Call) {
+    guard call === self.call else { return }
+    if let heldError = reply.heldError {
+      // The error of a stream is wrapped in a field of its own.
+      let json = try? JSONValue(parsing: heldError)
+      let error = (json?["message"] ?? json?["error"]?["message"])?.string ?? ""
+      if route.mayTryAnother(after: error), retriesElsewhere() { return }
+      releaseError(call)
+    }
+    guard isGRPC, call.status == 200 else { return end { exchange.finish(trailers: call.trailers) } }
+    // An error may follow the head instead of a message.
+    if !reply.hasBegun { sendHead(call, isWholeReply: false) }
+    let isPlainSuccess = call.trailers.count == 1 && call.trailers.has("grpc-status", "0")
+    guard isPlainSuccess || call.trailers.contains("grpc-status") || call.headers.contains("grpc-status") else {
+      // The end got lost on the way: `UNAVAILABLE` makes clients try another endpoint.
+      return fail(
+        RPCStatus(.unavailable, "the \(isOwnCall ? "member" : "endpoint") ended the call without its status"))
+    }
+    guard isTranslated, let context else {
+      return end { isPlainSuccess ? exchange.finishGRPC() : exchange.finish(trailers: call.trailers) }
+    }
+    guard isPlainSuccess || call.grpcStatus.code == 0 else { return fail(RPCStatus(call.grpcStatus)) }
+    do throws(RPCStatus) { try reader.finish(context) } catch { fail(error) }
+  }
+
+  func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {
+    guard call === self.call else { return }
+    // A member that began its reply has seen the request, whatever it says now. Nobody may send a write again.
+    let failure: CallFailure = failure == .notProcessed && call.didReceiveHead ? .connectionLost : failure
+    dropCall()
+    // Over HTTP/2 the member itself reset this call. Over HTTP/1.1 its connection ended, which says less.
+    let isReset = if case .reset = failure { isGRPC } else { false }
+    if reply.hasBegun || isReset || failure == .notProcessed && !hasWholeBody && exchange.isHTTP2 {
+      attemptFailed(failure == .notProcessed ? failure.text : "\(failure)")
+      return isOwnCall || isTranslated ? fail(RPCStatus(failure)) : end { breakOff(failure) }
+    }
+    let isSafe =
+      context.map { ReadOnlyRules.isSafe(call: $0.server.method.path) } ?? ReadOnlyRules.isSafe(exchange)
+    route.callFailed(failure, isWhole: hasWholeBody, onlyReads: isKnownToRead || isSafe)
+  }
+
+  /// The reply, or its rest, will not come. Ends it as the member itself would have ended it.
+  private func breakOff(_ failure: CallFailure) {
+    // The member has not looked at the request. The proxy cannot send it again, but the client can.
+    if failure == .notProcessed { return exchange.reset(.refusedStream) }
+    if case .reset(let code) = failure, isGRPC { return exchange.reset(code) }
+    let status = RPCStatus(.unavailable, "transport is closing")
+    // gRPC clients try another endpoint after this code, and after no other.
+    if isGRPC { return exchange.fail(status) }
+    if reply.lastByte == lineEnd, !opensWebSocket {
+      // As etcd 3.4: a long poll ends without an event, and the client starts the next one at the same index.
+      if route.connection?.didTimeOut == true, exchange.isLongPoll { return exchange.finish() }
+      if head?.route.method.kind.streamsResponses == true {
+        exchange.send(status.gatewayStreamBody)
+        return exchange.finish()
+      }
+    }
+    exchange.reset(.internalError)
+  }
+
+  func callDrained(_ call: EtcdHTTP.Call) { if call === self.call { openClientWindow() } }
+}
+
+private let lineEnd: UInt8 = UInt8(ascii: "\n")

@@ -1,0 +1,154 @@
+import EtcdBase
+import EtcdDownstream
+import EtcdHTTP
+import EtcdPolicy
+import EtcdServices
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
+
+/// Sends requests to members: the decoded calls that no other source has answered, and all requests that pass as they come.
+package final class Forwarder: AnswerSource, ExchangeHandler {
+  let members: UpstreamMembers
+  let order: RevisionOrder
+  let limits: MessageLimits
+  let headers: ForwardedHeaders
+  /// The proxy keeps a connection to each member. Its gRPC calls wait for one, and fail as those of gRPC's own clients do.
+  let staysConnected: Bool
+  /// Nil where the proxy does not export them.
+  var metrics: ForwarderMetrics?
+  private let tokens: TokenRefresher
+  /// As etcd's package `proxy/httpproxy`.
+  private let log: Log
+  /// Open requests, in no order.
+  private var requests: [ForwardedRequest] = []
+
+  package init(_ link: ClusterLink, staysConnected: Bool, hasMetrics: Bool) {
+    (members, order, limits) = (link.members, link.order, link.limits)
+    self.staysConnected = staysConnected
+    headers = ForwardedHeaders(members.via, members.tls)
+    metrics = hasMetrics ? ForwarderMetrics() : nil
+    tokens = TokenRefresher(members)
+    log = link.log.named("proxy/httpproxy")
+  }
+
+  // MARK: Decoded calls
+
+  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+    let request = ForwardedRequest(call.exchange, call.head, call, self)
+    var frame = call.server.method.kind.streamsRequests ? nil : Bytes(framing: message)
+    switch call.kind {
+    case .range:
+      request.expectation =
+        try EncodedRange.isSerializable(message) ? .serializable : .linearizable(order.newest)
+    case .put, .deleteRange: request.expectation = .linearizable(order.newest)
+    case .txn:
+      let txn = try call.txn(message)
+      request.isKnownToRead = ReadOnlyRules.onlyReads(txn)
+      request.expectation = order.isEnforced && request.isKnownToRead ? .serializable : .anyRevision
+    case .rangeStream where order.floor > 0:
+      // The revision comes with the last chunk, too late to try another member. A linearizable read is never older, and one that names
+      // its revision needs no order.
+      var range = try message.decoded(RangeRequest.self)
+      if range.revision <= 0 { range.serializable = false }
+      frame = range.encoded().withUnsafeBytes { Bytes(framing: $0) }
+    case .other where call.head.route.readOnlyVerdict == .inspect:
+      request.isKnownToRead = try ReadOnlyRules.onlyReads(call.server.method, Bytes(message)) != nil
+    default: break
+    }
+    call.answer = request
+    request.start(frame: frame)
+    return true
+  }
+
+  /// Keeps the caller's token valid at all members, whoever answers the call.
+  package func noteToken(of head: CallHead, _ exchange: Exchange) {
+    guard !head.isAnonymous, head.tokenRound != tokens.round, let token = head.token else { return }
+    head.tokenRound = tokens.round
+    tokens.noteUse(of: token, by: exchange.clientAddress)
+  }
+
+  // MARK: Requests that pass as they come
+
+  /// - Parameter head: nil unless the request is a call of a known method.
+  package func forward(
+    _ exchange: Exchange, _ head: CallHead?, hasNamespace: Bool = false, onEnd: (() -> Void)? = nil
+  ) {
+    let request = ForwardedRequest(exchange, head, nil, self)
+    (request.hasNamespace, request.onEnd) = (hasNamespace, onEnd)
+    (exchange.userData, exchange.requestOwner) = (request, .forwarder)
+    request.start(frame: nil)
+  }
+
+  private func request(of exchange: Exchange) -> ForwardedRequest? {
+    exchange.userData.map { unsafeDowncast($0, to: ForwardedRequest.self) }
+  }
+
+  package func requestBegan(_ exchange: Exchange) { forward(exchange, nil) }
+  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+    request(of: exchange)?.received(bytes)
+  }
+  package func requestEnded(_ exchange: Exchange) { request(of: exchange)?.requestEnded() }
+  package func requestCancelled(_ exchange: Exchange) { request(of: exchange)?.cancel() }
+  package func exchangeDrained(_ exchange: Exchange) { request(of: exchange)?.clientDrained() }
+  package func awaitsBody(_ exchange: Exchange) -> Bool { request(of: exchange)?.awaitsBody ?? false }
+
+  // MARK: Open requests
+
+  func add(_ request: ForwardedRequest) {
+    metrics?.received(request.exchange.method)
+    requests.add(request)
+  }
+
+  func remove(_ request: ForwardedRequest) { requests.remove(request) }
+
+  /// To be called every second.
+  package func tick(at now: Instant) { for request in requests { request.tick(at: now) } }
+
+  package func drain(_ done: @escaping () -> Void) {
+    for request in requests where request.exchange.waitsForEvents { request.fail(503, "the proxy is stopping") }
+    done()
+  }
+
+  package func appendMetrics(to text: inout MetricsText, clientCount: Int) {
+    metrics?.append(to: &text, members, clientCount: clientCount)
+  }
+
+  // MARK: Failures
+
+  func attemptFailed(_ request: ForwardedRequest, _ reason: String) {
+    metrics?.dropped(request.exchange.method, .failedSendingRequest)
+    if !request.isOwnCall { log(.info, "failed to direct request to an endpoint: \(reason)") }
+  }
+
+  /// No member's reply will come.
+  func refuse(_ request: ForwardedRequest, _ reason: MemberRoute.Refusal) {
+    let exchange = request.exchange
+    let lacksHTTP = !request.isGRPC && members.servesOnlyGRPC
+    if lacksHTTP, exchange.path == "/health" {
+      request.cancel()
+      return members.checkHealthOverGRPC { StatusPages.sendHealth($0 == nil, problem: $0, exchange) }
+    }
+    let (dropped, status, text): (ForwarderMetrics.DropReason, Int, String) =
+      switch reason {
+      case _ where members.history.decision.problem != nil:
+        (.zeroEndpoints, 503, members.history.decision.problem ?? "")
+      case _ where lacksHTTP: (.failedGettingResponse, 502, Self.adviceWithoutHTTP)
+      case .noEndpoints, .unreachable: (.zeroEndpoints, 503, "zero endpoints currently available")
+      case .allFailed(let count):
+        (.failedGettingResponse, 502, "unable to get response from \(count) endpoint(s)")
+      case .loop: (.failedGettingResponse, 508, ViaMark.refusal)
+      case .noConnection(let limit):
+        (.failedSendingRequest, 503, "all \(limit) connections to the cluster are in use")
+      }
+    metrics?.dropped(exchange.method, dropped)
+    if request.isOwnCall { return request.fail(reason.status) }
+    log(.info, "httpproxy: \(text)")
+    request.fail(status, text)
+  }
+
+  private static let adviceWithoutHTTP: String =
+    "the members' client URLs serve only gRPC; send this request to a member's --listen-client-http-urls, "
+    + "or remove that flag from the members"
+}

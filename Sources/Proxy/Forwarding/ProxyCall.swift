@@ -1,0 +1,114 @@
+import EtcdBase
+import EtcdHTTP
+import EtcdPolicy
+import EtcdServices
+import EtcdWire
+
+/// The context of a call whose messages the proxy decodes. Every stage and every source works on it.
+package final class ProxyCall: CallContext {
+  /// Hides the encoding, and has the deadline, the metadata and the flow control. It owns this context until the call ends.
+  package let server: ServerCall
+  package let head: CallHead
+  /// Set by a source that needs the call's later events.
+  package var answer: (any PendingAnswer)?
+  /// Called with the revision of a member's reply, before the client sees any of it.
+  package var onRevision: ((Int64) -> Void)?
+  /// Called with a member's reply as the client gets it, unless it is too long for the cache.
+  package var onReply: ((Bytes) -> Void)?
+  /// Called when the call is over, whatever its outcome.
+  package var onEnd: (() -> Void)?
+  package let hiddenKeyBytes: Int
+  private lazy var rewriting: Rewriting = head.rules.rewriting(of: server.method)
+  private var nextSource: Int = 0
+  private var decodedTxn: TxnRequest?
+
+  package init(_ server: ServerCall, _ head: CallHead) {
+    (self.server, self.head) = (server, head)
+    hiddenKeyBytes = head.prefix.count
+    server.context = self
+  }
+
+  package var kind: CallRoute.Kind { head.route.kind }
+  package var exchange: Exchange { server.exchange }
+  package var namespace: Namespace { head.rules.namespace }
+
+  // MARK: Rewriting keys
+
+  /// Takes an admitted request of the client, and gives it to the sources with absolute keys.
+  package func rewriteKeys(_ message: UnsafeRawBufferPointer) throws(RPCStatus) {
+    guard hiddenKeyBytes > 0 else { return try deliver(message) }
+    if kind == .range, EncodedRange.withPrefix(head.prefix, message, { passOn($0) }) { return }
+    guard let rewritten = try rewriting.request?(message) else { return try deliver(message) }
+    try rewritten.span.bytes.withUnsafeBytes { message throws(RPCStatus) in try deliver(message) }
+  }
+
+  /// A stream has its source before its first request.
+  private func deliver(_ message: UnsafeRawBufferPointer) throws(RPCStatus) {
+    if let answer { try answer.receive(message, for: self) } else { passOn(message) }
+  }
+
+  // MARK: Answering
+
+  /// Offers the call to the sources that have not seen it yet.
+  package func passOn(_ message: UnsafeRawBufferPointer) {
+    answer = nil
+    defer { decodedTxn = nil }
+    do throws(RPCStatus) {
+      while !server.isFinished {
+        nextSource += 1
+        if try head.route.sources[nextSource - 1].serve(self, message) { return }
+      }
+    } catch { server.fail(error) }
+  }
+
+  /// The call's transaction, which is decoded once for all sources.
+  package func txn(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> TxnRequest {
+    if let decodedTxn { return decodedTxn }
+    let txn = try message.decoded(TxnRequest.self)
+    decodedTxn = txn
+    return txn
+  }
+
+  // MARK: Restoring keys
+
+  var restoresKeys: Bool { hiddenKeyBytes > 0 && rewriting.reply != nil }
+
+  /// A reply with absolute keys, or some whole fields of one, as the client must see it.
+  func restored(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {
+    guard hiddenKeyBytes > 0, let restore = rewriting.reply else { return Bytes(message) }
+    return try restore(message)
+  }
+
+  /// Sends the reply to a unary call, or one message of a stream. It has absolute keys.
+  package func send(_ message: Bytes) {
+    do throws(RPCStatus) {
+      sendRestored(
+        restoresKeys
+          ? try message.span.bytes.withUnsafeBytes { bytes throws(RPCStatus) in try restored(bytes) } : message)
+    } catch { server.fail(error) }
+  }
+
+  package func send(_ reply: consuming RangeResponse) {
+    if restoresKeys { namespace.out(&reply) }
+    server.reply(reply)
+  }
+
+  package func send(_ reply: consuming TxnResponse) {
+    restoreKeys(in: &reply)
+    server.reply(reply)
+  }
+
+  /// The same for a message that is in the client's namespace already.
+  package func sendRestored(_ message: Bytes) {
+    message.withUnsafeBytes {
+      server.method.kind.streamsResponses ? server.send(encoded: $0) : server.reply(encoded: $0)
+    }
+  }
+
+  package func restoreKeys(in reply: inout TxnResponse) { if hiddenKeyBytes > 0 { namespace.out(&reply) } }
+
+  package func callFinished() {
+    answer.take()?.ended(self)
+    onEnd.take()?()
+  }
+}

@@ -1,0 +1,48 @@
+/// Tracks the revisions that a proxy's clients have seen, whichever source answered them.
+///
+/// With `--experimental-serializable-ordering`, no source may answer a serializable read below `floor`. A linearizable reply below an
+/// earlier one is evidence of another history.
+package final class RevisionOrder: ProxyState {
+  /// What the revision of a member's reply is compared with.
+  enum Expectation {
+    case serializable
+    /// The highest revision that the proxy had seen when the call began.
+    case linearizable(Int64)
+    case anyRevision
+  }
+
+  package let isEnforced: Bool
+  /// The highest revision in any reply.
+  package private(set) var newest: Int64 = 0
+  /// Called when a linearizable reply has gone backward. Another proxy on the way can cause that too.
+  package var onRegression: () -> Void = {}
+  /// The revision of that reply, until the history has been checked.
+  private var regressedTo: Int64?
+
+  package init(isEnforced: Bool) { self.isEnforced = isEnforced }
+
+  /// The lowest revision that a serializable read may return.
+  package var floor: Int64 { isEnforced ? newest : 0 }
+
+  package func saw(_ revision: Int64) { newest = max(newest, revision) }
+
+  /// Returns false if the client must not see a reply with this revision.
+  func accepts(_ revision: Int64, _ expectation: Expectation) -> Bool {
+    guard revision > 0 else { return true }
+    switch expectation {
+    case .serializable where revision < floor: return false
+    case .linearizable(let seen) where revision < min(seen, newest):
+      regressedTo = revision
+      onRegression()
+    default: saw(revision)
+    }
+    return true
+  }
+
+  package func historyVerified() { regressedTo = nil }
+
+  package func dropState(_ reason: StateLoss) {
+    if reason == .historyChanged { (newest, regressedTo) = (0, nil) }
+    if reason == .unverifiable { newest = min(newest, regressedTo.take() ?? newest) }
+  }
+}

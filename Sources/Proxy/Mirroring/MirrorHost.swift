@@ -1,0 +1,413 @@
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdMirror
+import EtcdPolicy
+import EtcdProxyHistory
+import EtcdStateMachine
+import EtcdStorage
+import EtcdUpstream
+import EtcdWire
+
+/// Runs a proxy's `Mirror`: calls the members for it, keeps its store on disk, and gives it the time.
+///
+/// It has connections of its own in the members' pools, so that large replies to clients never delay it.
+package final class MirrorHost {
+  package let mirror: Mirror
+  let rights = ReadRights()
+  /// Reads that the mirror has answered.
+  var answered: UInt64 = 0
+  /// What concerns the watches that the mirror serves.
+  package enum WatchEvent {
+    /// The mirror knows no leader, and does not serve through outages.
+    case lostLeader
+    case stoppedServing
+    case resumed
+  }
+  package var onWatchEvent: (WatchEvent) -> Void = { _ in }
+  private var wasClusterAway = false
+  private var wasFollowing: Bool = false
+  /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
+  private var logged: (isInterrupted: Bool, refusal: RPCStatus?) = (false, nil)
+  private(set) var isClosed = false
+  let loop: EventLoop
+  /// For calls that may outlive the host. Weak references to it would slow each read.
+  private lazy var unownedSelf: UnownedReference<MirrorHost> = UnownedReference(self)
+  /// With the mirror's own user.
+  private let client: Client
+  /// For the rights of clients, which are checked with their own tokens.
+  private let judging: Client
+  private let files: MirrorFiles
+  private let members: MemberStates
+  private let log: Log
+  /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in.
+  private var stream: (number: UInt64, rpc: RPC?)?
+  private var ticker: Timer?
+  private var confirmationTimer: Timer?
+  /// When the time of the last confirmation was stored.
+  private var storedAt: Instant?
+
+  /// - Parameter namespace: the prefixes in `settings` are relative to it.
+  package init(
+    _ settings: MirrorSettings, directory: String, _ link: ClusterLink, within namespace: Namespace
+  ) throws {
+    let members = link.members
+    (loop, judging, log) = (link.loop, link.client, link.log)
+    var own: ClientSettings = judging.settings
+    if let both = settings.user.cut(at: ":") { (own.user, own.password) = both }
+    own.receiveBytes = Limits.Client.receiveBytes
+    self.members = MemberStates(members, own)
+    // The mirror must notice soon that the members are gone.
+    own.connectWait = .init(longest: Limits.Mirror.connectWaitTime, duringOutage: .zero)
+    client = Client(OwnCalls(members, own, lane: .mirror))
+    do throws(DiskError) { files = try MirrorFiles(directory, log: log) } catch {
+      throw ProxyFailure("the mirror cannot use \(directory): \(error)")
+    }
+    let relative = Coverage(prefixes: settings.mirrorsAll ? [] : settings.prefixes.map(\.bytes))
+    let options = Self.options(settings, Coverage(relative.ranges.map(namespace.into)), seed: own.seed)
+    var kept = files.openKept()
+    if !namespace.isEmpty, let old = kept, let copy = RelativeCopy(in: old, relative: relative) {
+      log(.info, "converting the mirror's copy from an earlier release")
+      kept = files.replace(old) { new in
+        for key in [Self.confirmedAt, Self.openMark] {
+          if let value = old.get(.meta, key) { new.put(.meta, key, value) }
+        }
+        return copy.convert(into: new, prefix: namespace.prefix, absolute: options.coverage)
+      }
+    }
+    mirror = Mirror(options, backend: kept, age: Self.age(of: kept, loop), now: loop.now)
+    // Progress replies do not matter if each revision has an event.
+    mirror.trustsProgress = options.hasAllRevisions
+    rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
+    rights.wasOpen = rights.remembers && kept?.get(.meta, Self.openMark) != nil
+    if mirror.store.isCopy { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
+  }
+
+  deinit { unownedSelf.cut() }
+
+  private static func options(_ settings: MirrorSettings, _ coverage: Coverage, seed: UInt64)
+    -> Mirror.Options
+  {
+    var options = Mirror.Options(seed: seed)
+    options.coverage = coverage
+    options.maxBytes = settings.maxBytes > 0 ? Int64(settings.maxBytes) : .max
+    options.maxStaleness = settings.maxStaleness
+    options.outageStaleness = settings.outageStaleness ?? .zero
+    return options
+  }
+
+  package func start() {
+    removeOutdatedOpenMark()
+    rights.onAuthenticationEnabled = { [unowned self] in removeOutdatedOpenMark() }
+    files.watch(on: loop) { [unowned self] in endTurn() }
+    ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
+    confirmationTimer = Timer(loop) { [unowned self] in tick() }
+    if !mirror.options.hasAllRevisions { members.onStatus = { [unowned self] in mirror.trustsProgress = $0 } }
+    members.start()
+    reportHistory()
+    performEffects()
+  }
+
+  /// A member got connected, or the members have changed.
+  package func memberConnected() {
+    // Not before `start`, and not after `close`.
+    guard ticker != nil else { return }
+    members.check()
+    reportHistory()
+    mirror.memberConnected(now: loop.now)
+    performEffects()
+  }
+
+  private func reportHistory() {
+    mirror.membersReported(members.history.decision.followed?.history, now: loop.now)
+  }
+
+  /// The cluster has another history: drops the copy, and what is known of permissions and members.
+  func dropState() {
+    guard !isClosed else { return }
+    mirror.dropState(now: loop.now)
+    reportHistory()
+    rights.forgetAll()
+    members.forgetLeader()
+    wasFollowing = false
+  }
+
+  package func close() {
+    storeAge(isLast: true)
+    isClosed = true
+    ticker = nil
+    confirmationTimer = nil
+    closeWatch()
+    members.close()
+    files.close()
+  }
+
+  package var now: Instant { loop.now }
+
+  // MARK: Time
+
+  private func tick() {
+    // A running cluster may acquire its identity at any time.
+    reportHistory()
+    mirror.tick(now: loop.now)
+    rights.isOutage = mirror.isClusterAway
+    rights.tick(now: loop.now)
+    sendProbes()
+    storeAge()
+    performEffects()
+    // Members serve the watches that require a leader while the mirror does not know of one.
+    if mirror.isClusterAway, !wasClusterAway, mirror.options.outageStaleness == .zero {
+      onWatchEvent(.lostLeader)
+    }
+    wasClusterAway = mirror.isClusterAway
+    let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway
+    if !exchange(&wasFollowing, with: isFollowing), isFollowing { onWatchEvent(.resumed) }
+  }
+
+  /// Call it at the end of each turn of the loop.
+  package func endTurn() {
+    if isClosed { return }
+    let hasMore = mirror.endTurn(now: loop.now)
+    performEffects()
+    if let due = mirror.confirmationDue { confirmationTimer?.once(after: max(.zero, due - loop.now)) }
+    if hasMore { loop.post {} }
+  }
+
+  /// Calls `done` with true if the mirror may show this past revision: the cluster has not compacted it, or cannot be reached.
+  package func confirm(_ revision: Int64, _ done: @escaping (Bool) -> Void) {
+    guard !mirror.isClusterAway else { return done(true) }
+    mirror.wait(ConfirmationCallback { done($0 != .passOn) }, revision: revision, now: loop.now)
+    performEffects()
+  }
+
+  // MARK: Effects
+
+  package func performEffects() {
+    // Some effects have their reply at once, which may have effects again.
+    while true {
+      let effects = mirror.removeEffects()
+      if effects.isEmpty { return }
+      for effect in effects { perform(effect) }
+    }
+  }
+
+  private func perform(_ effect: MirrorEffect) {
+    switch effect {
+    case .openBackend: openBackend()
+    case .discard(let backend, let keys): files.discard(backend, keys: keys)
+    case .fetchPage(let range, let number): read(range, number, timeout: Limits.Mirror.pageTimeout)
+    case .confirm(let range, let number): confirm(range, number)
+    case .openWatch(let requests, let number): openWatch(requests, number)
+    case .closeWatch(let number): if stream?.number == number { closeWatch() }
+    case .requestProgress(let number):
+      guard stream?.number == number else { return }
+      stream?.rpc?.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
+    case .endWatchers:
+      wasFollowing = false
+      onWatchEvent(.stoppedServing)
+    case .historyChanged(let reason): members.history.reset(because: reason)
+    case .stopped(let bytes):
+      log(
+        .warning,
+        "the mirror has stopped, and members answer everything: the keys need \(bytes) bytes, and it may have "
+          + "\(mirror.options.maxBytes). Raise --mirror-max-bytes (etcd --proxy: --proxy-mirror-max-bytes), or mirror fewer prefixes"
+      )
+    }
+  }
+
+  private func openBackend() {
+    do throws(BackendError) { mirror.backendReady(try files.create(), now: loop.now) } catch {
+      log(.warning, "the mirror cannot create its store: \(error)")
+      mirror.backendFailed(now: loop.now)
+    }
+  }
+
+  private func confirm(_ range: RangeRequest, _ number: UInt64) {
+    members.readAtLeader(range) { [unownedSelf] result in
+      guard let host = unownedSelf.target, !host.isClosed else { return }
+      guard let result else { return host.read(range, number, timeout: Limits.Mirror.confirmationTimeout) }
+      host.readEnded(number, result)
+    }
+  }
+
+  private func read(_ range: RangeRequest, _ number: UInt64, timeout: TimeSpan) {
+    client.call(EtcdRPC.rangeOnce, range, deadline: loop.now + timeout) { [unownedSelf] in
+      unownedSelf.target?.readEnded(number, $0)
+    }
+  }
+
+  private func readEnded(_ number: UInt64, _ result: Result<RangeResponse, RPCFailure>) {
+    if isClosed { return }
+    switch result {
+    case .success(let reply):
+      if logged.refusal.take() != nil { log(.info, "the mirror may read the keys again") }
+      mirror.receive(reply, for: number, now: loop.now)
+    case .failure(let failure):
+      noteRefusal(failure)
+      mirror.callFailed(failure.status, number: number, now: loop.now)
+    }
+    performEffects()
+  }
+
+  /// Clients notice nothing when the mirror lacks rights, so the log says it, once.
+  private func noteRefusal(_ failure: RPCFailure) {
+    guard [.userEmpty, .authFailed, .permissionDenied].contains(where: failure.means) else { return }
+    rights.noteAuthenticationEnabled()
+    guard failure.status != logged.refusal else { return }
+    logged.refusal = failure.status
+    log(
+      .warning,
+      "the mirror may not read the keys, so members answer everything: \(failure). With authentication, --mirror-user "
+        + "(etcd --proxy: --proxy-mirror-user) must be NAME:PASSWORD of a user who may read all mirrored keys")
+  }
+
+  // MARK: The watch stream
+
+  private func openWatch(_ requests: [WatchCreateRequest], _ number: UInt64) {
+    closeWatch()
+    guard logged.isInterrupted else { return sendWatch(requests, number) }
+    // Whatever ended the last watch may call for a new token: authentication was enabled, a member restarted, or the token expired.
+    stream = (number, nil)
+    client.signIn(deadline: loop.now + Limits.Mirror.pageTimeout, requiresLeader: true) {
+      [unownedSelf] failure in
+      guard let host = unownedSelf.target, host.stream?.number == number else { return }
+      if let failure { return host.watchEnded(number, failure) }
+      host.sendWatch(requests, number)
+    }
+  }
+
+  private func sendWatch(_ requests: [WatchCreateRequest], _ number: UInt64) {
+    if !client.token.isEmpty { rights.noteAuthenticationEnabled() }
+    let rpc = client.open(
+      EtcdRPC.watch, RPCOptions(requiresLeader: true),
+      onMessage: { [unownedSelf] in unownedSelf.target?.received($0, number) },
+      onEnd: { [unownedSelf] in unownedSelf.target?.watchEnded(number, $0) })
+    stream = (number, rpc)
+    for request in requests {
+      rpc.send(WatchRequest(requestUnion: .createRequest(request)))
+    }
+  }
+
+  private func closeWatch() { stream.take()?.rpc?.cancel() }
+
+  private func received(_ message: UnsafeRawBufferPointer, _ number: UInt64) {
+    guard let reply = try? WatchResponse(decoding: message) else { return }
+    if reply.canceled, reply.compactRevision == 0 {
+      if reply.cancelReason == RPCStatus.userEmpty.description { rights.noteAuthenticationEnabled() }
+      noteInterruption("a member cancelled its watch: \(reply.cancelReason)")
+    } else if reply.created, exchange(&logged.isInterrupted, with: false) {
+      log(.info, "the mirror gets changes again")
+    }
+    mirror.receive(reply, from: number, now: loop.now)
+  }
+
+  private func watchEnded(_ number: UInt64, _ failure: RPCFailure?) {
+    guard stream?.number == number else { return }
+    stream = nil
+    noteInterruption(failure?.description)
+    mirror.watchEnded(stream: number, now: loop.now)
+  }
+
+  /// Logs each outage once, not each attempt.
+  private func noteInterruption(_ reason: String?) {
+    if let reason, !logged.isInterrupted { log(.warning, "the mirror gets no changes: \(reason)") }
+    logged.isInterrupted = true
+  }
+
+  // MARK: Rights
+
+  /// Sends the questions that `rights` has.
+  func sendProbes() {
+    for probe in rights.removeProbes() {
+      let metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
+      judging.probe(probe.range, metadata: metadata, timeout: Limits.Mirror.rightTime) {
+        [unownedSelf] refusal in
+        guard let host = unownedSelf.target else { return }
+        host.rights.replied(refusal, to: probe.number, now: host.now)
+      }
+    }
+  }
+
+  /// Whether a client without a name may read these keys.
+  package func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    let verdict: ReadRights.Verdict? = rights.check(
+      key, rangeEnd, token: [], now: loop.now, RightsCallback(done))
+    if let verdict { done(verdict) } else { sendProbes() }
+  }
+
+  // MARK: Age
+
+  /// How old the mirror's state may be. If nobody knows, as old as the clock.
+  var ageSeconds: UInt64 {
+    let age = mirror.age(now: loop.now)
+    return UInt64(max(0, age == .always ? loop.wallNanoseconds : age.nanoseconds)) / 1_000_000_000
+  }
+
+  /// Nil if the mirror has never been loaded, or its saved copy has no date.
+  package var knownAgeSeconds: UInt64? { mirror.age(now: loop.now) == .always ? nil : ageSeconds }
+  package var isServingStale: Bool { staleSeconds > 0 && answersDuringOutage }
+
+  package var answersDuringOutage: Bool {
+    mirror.isReadable && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
+  }
+
+  /// For replies while the cluster cannot be reached; otherwise 0.
+  var staleSeconds: UInt64 { mirror.isClusterAway ? max(1, ageSeconds) : 0 }
+
+  /// The header of the mirror's replies.
+  var header: ResponseHeader {
+    var header: ResponseHeader = mirror.header
+    header.staleSeconds = staleSeconds
+    return header
+  }
+
+  /// Tells the client that the reply may be old. The reply's own header says so too.
+  func markOld(_ exchange: Exchange) { exchange.replyFields.add("etcd-stale-seconds", "\(staleSeconds)") }
+
+  private static let confirmedAt = "confirmedAt".bytes
+  /// There while authentication is off.
+  private static let openMark = "open".bytes
+
+  /// A process that starts during an outage serves everybody if it finds the mark, so the mark must go as soon as it is wrong.
+  private func removeOutdatedOpenMark() {
+    let backend: any Backend = mirror.store.backend
+    guard !isClosed, !rights.wasOpen, backend.get(.meta, Self.openMark) != nil else { return }
+    backend.delete(.meta, Self.openMark)
+    backend.commitAndWait()
+  }
+
+  /// Stores when the state was last the newest, so that a later process knows how old it is.
+  private func storeAge(isLast: Bool = false) {
+    guard mirror.state == .following else { return }
+    if let last = storedAt, !isLast, loop.now - last < Limits.Mirror.ageInterval { return }
+    let age = mirror.age(now: loop.now)
+    guard age < Limits.Mirror.ageInterval, !rights.remembers || rights.wasOpen || isLast else { return }
+    storedAt = loop.now
+    let backend = mirror.store.backend
+    backend.put(.meta, Self.confirmedAt, String(loop.wallNanoseconds - age.nanoseconds).bytes)
+    if rights.wasOpen { backend.put(.meta, Self.openMark, [1]) }
+  }
+
+  private static func age(of backend: (any DurableStore)?, _ loop: EventLoop) -> TimeSpan {
+    guard let stored = backend?.get(.meta, confirmedAt), let time = Int64(String(utf8: stored)) else {
+      return .always
+    }
+    return TimeSpan(nanoseconds: max(0, loop.wallNanoseconds - time))
+  }
+}
+
+private final class RightsCallback: RightsCaller {
+  private let done: (ReadRights.Verdict) -> Void
+  init(_ done: @escaping (ReadRights.Verdict) -> Void) { self.done = done }
+  func rightsReplied(_ verdict: ReadRights.Verdict) { done(verdict) }
+}
+
+/// A read as a closure.
+final class ConfirmationCallback: MirrorReader {
+  private let done: (MirrorOutcome) -> Void
+  init(_ done: @escaping (MirrorOutcome) -> Void) { self.done = done }
+  func mirrorReplied(_ outcome: MirrorOutcome) { done(outcome) }
+}

@@ -1,0 +1,24 @@
+import EtcdDownstream
+import EtcdMirror
+import EtcdStateMachine
+import EtcdStorage
+import EtcdTelemetry
+
+extension MirrorHost {
+  package func appendMetrics(to text: inout MetricsText) {
+    let store = mirror.store
+    text.gauge(
+      "etcd_proxy_mirror_following",
+      "1 if the mirror is receiving all changes. 0 while it is loading, during an outage, or when it is out of space.",
+      mirror.state == .following && !mirror.isClusterAway ? 1 : 0)
+    text.begin(
+      "etcd_proxy_mirror_age_seconds", .gauge, "Upper bound on the staleness of the mirror, or +Inf if unknown."
+    )
+    if let age: UInt64 = knownAgeSeconds { text.sample(age) } else { text.sample(Double.infinity) }
+    text.gauge(
+      "etcd_proxy_mirror_revision", "Cluster revision that the mirror has reached.", store.currentRevision)
+    text.gauge("etcd_proxy_mirror_keys", "Number of keys in the mirror.", store.keyCount)
+    text.gauge("etcd_proxy_mirror_bytes", "Disk space that the mirror uses.", store.backend.sizeInUseBytes)
+    text.counter("etcd_proxy_mirror_reads_total", "Total number of reads served by the mirror.", answered)
+  }
+}

@@ -1,0 +1,153 @@
+import EtcdBase
+import EtcdForwarding
+import EtcdHTTP
+import EtcdMirror
+import EtcdPolicy
+import EtcdServices
+import EtcdStateMachine
+import EtcdWire
+
+/// Answers reads from the mirror, with the code of a member.
+package final class MirroredKV: AnswerSource, PendingAnswer {
+  private let host: MirrorHost
+  private let order: RevisionOrder
+  private let requestBytes: Int
+  private lazy var responder: Responder = Responder(
+    store: mirror.store, rights: nil, status: self, accounting: self, loop: host.loop,
+    requestBytes: requestBytes)
+  private lazy var kv: KVService = KVService(
+    requests: self, status: self, responder: responder, store: mirror.store, rights: nil,
+    limits: .init(requestBytes: requestBytes, txnOperations: Limits.Mirror.txnOperations))
+
+  package init(_ host: MirrorHost, _ link: ClusterLink) {
+    (self.host, order, requestBytes) = (host, link.order, link.limits.jsonRequest)
+  }
+
+  private var mirror: Mirror { host.mirror }
+
+  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+    guard message.count <= Limits.Mirror.requestBytes else { return false }
+    let query: ReadQuery =
+      call.kind == .txn ? .txn(try call.txn(message)) : .range(try message.decoded(RangeRequest.self))
+    if case .txn(let txn) = query, !txn.isReadOnly { return false }
+    let access = access(to: query)
+    if access == .passOn { return false }
+    (call.server.query, call.answer) = (query, self)
+    if host.rights.allowEverything(now: host.now) {
+      read(call, access)
+    } else if let verdict = checkPermission(call, query) {
+      continueRead(call, verdict)
+    } else {
+      host.sendProbes()
+    }
+    return true
+  }
+
+  /// The store has fetched rows from the disk, and the mirror may no longer be fit to answer.
+  package func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus) {
+    if try !serve(call, message) { call.passOn(message) }
+  }
+
+  package func drained(_ call: ProxyCall) { kv.drained(call.server) }
+  package func ended(_ call: ProxyCall) { if call.server.state != nil { kv.cancelled(call.server) } }
+
+  package func dropState(_ reason: StateLoss) {
+    if reason == .historyChanged { host.dropState() }
+  }
+
+  /// Call it at the end of each turn of the loop.
+  package func endTurn() {
+    responder.endTurn()
+    responder.scheduler.step()
+  }
+
+  // MARK: Permissions
+
+  /// A transaction needs the permission to read its whole namespace. Most clients have that or none, and a member decides for the others.
+  private func checkPermission(_ call: ProxyCall, _ query: ReadQuery) -> ReadRights.Verdict? {
+    let (key, end) =
+      if case .range(let range) = query { (range.key, range.rangeEnd) } else { call.namespace.into([0], [0]) }
+    return host.rights.check(key, end, token: call.head.token?.bytes ?? [], now: host.now, call)
+  }
+
+  fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {
+    switch (verdict, call.server.query) {
+    case (.allowed, let query?): read(call, access(to: query))
+    case (.refused(let status), .range?): call.server.fail(status)
+    default: passOn(call)
+    }
+  }
+
+  // MARK: Replies
+
+  private func access(to query: ReadQuery) -> MirrorAccess {
+    switch query {
+    case .range(let range): mirror.access(to: range, now: host.now)
+    case .txn(let txn): mirror.access(to: txn, now: host.now)
+    }
+  }
+
+  private func read(_ call: ProxyCall, _ access: MirrorAccess) {
+    switch access {
+    case .passOn: passOn(call)
+    case .now(let isOld): mirror.store.currentRevision < order.floor ? passOn(call) : reply(call, isOld: isOld)
+    case .afterConfirmation(let revision):
+      mirror.wait(call, revision: revision, now: host.now)
+      host.performEffects()
+    }
+  }
+
+  /// The mirror's reply to a read that waited for a confirmation.
+  fileprivate func finish(_ call: ProxyCall, _ outcome: MirrorOutcome) {
+    switch outcome {
+    case .passOn: passOn(call)
+    case .current: reply(call, isOld: false)
+    case .old: read(call, .now(isOld: true))
+    }
+  }
+
+  private func reply(_ call: ProxyCall, isOld: Bool) {
+    if isOld { host.markOld(call.exchange) }
+    if order.isEnforced { order.saw(mirror.store.currentRevision) }
+    do throws(RPCStatus) {
+      switch call.server.query {
+      case .range(let range)?: try kv.range(range, call.server)
+      case .txn(let txn)?: try kv.txn(txn, call.server)
+      case nil: break
+      }
+      host.answered += 1
+    } catch {
+      // The members' limit may be higher.
+      error == .tooManyOperations ? passOn(call) : call.server.fail(error)
+    }
+  }
+
+  private func passOn(_ call: ProxyCall) {
+    switch call.server.query.take() {
+    case .range(let range)?: range.encoded().withUnsafeBytes(call.passOn)
+    case .txn(let txn)?: txn.encoded().withUnsafeBytes(call.passOn)
+    case nil: break
+    }
+  }
+}
+
+// What the services of a member need from their server.
+extension MirroredKV: RequestHandling, ServerStatus, ReadAccounting {
+  /// The read has waited for its revision already.
+  package func read(_ query: ReadQuery, for call: ServerCall) { responder.serve(query, for: call) }
+  package func propose(_ body: InternalRaftRequest.Body, for call: ServerCall) {
+    broken("a write reached the mirror")
+  }
+  package var memberCount: Int { 1 }
+  package func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus? { nil }
+  package func header() -> ResponseHeader { host.header }
+  package func record(_ query: ReadQuery, bytes: Int, took: TimeSpan) {}
+}
+
+// A call that has ended meanwhile has no answer any more.
+extension ProxyCall: MirrorReader, RightsCaller {
+  package func mirrorReplied(_ outcome: MirrorOutcome) { (answer as? MirroredKV)?.finish(self, outcome) }
+  package func rightsReplied(_ verdict: ReadRights.Verdict) {
+    (answer as? MirroredKV)?.continueRead(self, verdict)
+  }
+}

@@ -1,0 +1,33 @@
+import EtcdBase
+import EtcdHTTP
+
+/// Where clients reach a proxy.
+package struct AdvertisedURLs {
+  /// The value of the gRPC proxy's flag, which gRPC clients get as the member list even by default. Empty at the HTTP proxy.
+  let address: String
+  /// What the operator has set. A flag's default would lead clients to some other process.
+  private let configured: [String]
+  private let listening: [EndpointURL]
+
+  package init(address: String = "", configured: [String], listening: [EndpointURL]) {
+    (self.address, self.configured, self.listening) = (address, configured, listening)
+  }
+
+  /// Without a setting, a client is told the address that it has used, which also holds behind a load balancer.
+  func urls(for exchange: Exchange) -> [String] {
+    if !configured.isEmpty { return configured }
+    if let url = try? EndpointURL(parsing: Self.url(String(utf8: exchange.authority), for: exchange)) {
+      return [url.text]
+    }
+    return listening.map {
+      ["", "0.0.0.0", "::"].contains($0.host)
+        ? EndpointURL(scheme: $0.scheme, host: hostName(), port: $0.port).text : $0.text
+    }
+  }
+
+  /// HTTP clients need a scheme.
+  static func url(_ address: String, for exchange: Exchange) -> String {
+    address.contains("://")
+      ? address : (exchange.connection?.isSecure == true ? "https://" : "http://") + address
+  }
+}

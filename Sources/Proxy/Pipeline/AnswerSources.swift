@@ -1,0 +1,136 @@
+import EtcdBase
+import EtcdConfig
+import EtcdForwarding
+import EtcdLeasing
+import EtcdMirroring
+import EtcdPolicy
+import EtcdSharing
+import EtcdTelemetry
+import EtcdUpstream
+
+/// The sources of answers that a proxy's features call for, and the order in which they are asked.
+package final class AnswerSources {
+  package let link: ClusterLink
+  package let forwarder: Forwarder
+  let memberList: ProxyMemberList
+  private(set) var mirrorHost: MirrorHost?
+  private(set) var v2Mirror: MirroredV2Keys?
+  private var mirror: MirroredKV?
+  private var leasing: LeasedKeys?
+  private var cache: CachedReads?
+  private var watches: SharedWatches?
+  private var renewals: SharedRenewals?
+  private var authentication: AuthenticationMonitor?
+
+  /// - Parameter namespace: the prefixes in the proxy's flags are relative to it.
+  init(_ link: ClusterLink, _ settings: PipelineSettings, _ namespace: Namespace) throws {
+    let features = settings.features
+    self.link = link
+    forwarder = Forwarder(link, staysConnected: features.handlesCalls, hasMetrics: settings.forwardsPages)
+    memberList = ProxyMemberList(link, settings)
+    link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }
+    guard features.handlesCalls else { return }
+    if features.mirror.isOn {
+      let host = try MirrorHost(features.mirror, directory: settings.mirrorDirectory, link, within: namespace)
+      (mirrorHost, mirror) = (host, MirroredKV(host, link))
+      // Mirrored prefixes are those of v3.
+      if features.mirror.mirrorsAll, settings.forwardsPages, !features.isolatesNamespace {
+        v2Mirror = MirroredV2Keys(host, link, next: forwarder)
+      }
+    }
+    let watches = SharedWatches(link, mirror: mirrorHost)
+    let (cache, authentication) = (CachedReads(link, watches), AuthenticationMonitor(link, watches))
+    (self.watches, self.cache, self.authentication, renewals) = (
+      watches, cache, authentication, SharedRenewals(link)
+    )
+    if !features.leasingPrefix.isEmpty {
+      leasing = LeasedKeys(
+        link, prefix: features.leasingPrefix.bytes, within: namespace, watches, cache, authentication)
+    }
+    watches.onUnverifiable = { [unowned self] in dropState(.unverifiable) }
+    authentication.onRefusal = { [unowned self] in dropState(.anonymousRefused($0)) }
+    link.members.onConnected = { [unowned self] in memberConnected() }
+  }
+
+  func answering(_ kind: CallRoute.Kind) -> [any AnswerSource] {
+    let local: [(any AnswerSource)?] =
+      switch kind {
+      case .range, .txn: [mirror, leasing, cache]
+      case .put, .deleteRange: [leasing, cache]
+      case .rangeStream: [mirror]
+      case .watch: [watches]
+      case .keepAlive: [renewals]
+      case .memberList: [memberList]
+      case .health, .other: []
+      }
+    return local.compactMap(\.self) + [forwarder]
+  }
+
+  /// Whether a source needs the messages of a call that could otherwise pass as bytes. The cache needs only the writes: translating a
+  /// read from JSON would cost more than forwarding it.
+  func needMessages(_ head: CallHead) -> Bool {
+    switch head.route.kind {
+    case .memberList: memberList.answers(head)
+    case .watch, .keepAlive: watches != nil
+    case .put, .deleteRange, .txn: cache?.isInUse == true
+    default: false
+    }
+  }
+
+  /// The order matters. When the proxy stops, its registration goes first, so that no new clients come. In another history, leasing ends
+  /// before the watches, or its keys would be given back one by one to a cluster in which others may own them.
+  private lazy var all: [any ProxyState] = {
+    let all: [(any ProxyState)?] = [
+      link.order, memberList, mirror, leasing, watches, cache, renewals, authentication, v2Mirror, forwarder,
+    ]
+    return all.compactMap(\.self)
+  }()
+
+  func dropState(_ reason: StateLoss) {
+    for part in all { part.dropState(reason) }
+    // The mirror would have moved its watches to a member before they were ended.
+    if reason == .historyChanged { mirrorHost?.performEffects() }
+  }
+
+  private func memberConnected() {
+    watches?.memberConnected()
+    renewals?.memberConnected()
+    mirrorHost?.memberConnected()
+  }
+
+  package func start() {
+    mirrorHost?.start()
+    authentication?.start()
+    memberList.start()
+    leasing?.start()
+    v2Mirror?.start()
+  }
+
+  /// Call it at the end of each turn of the loop, before the output is sent.
+  package func endTurn() {
+    guard let mirrorHost else { return }
+    mirrorHost.endTurn()
+    watches?.endTurn()
+    mirror?.endTurn()
+    v2Mirror?.endTurn()
+  }
+
+  /// Drains one source after the other.
+  package func drain(from index: Int = 0, _ done: @escaping () -> Void) {
+    index < all.count ? all[index].drain { self.drain(from: index + 1, done) } : done()
+  }
+
+  package func close() {
+    v2Mirror?.close()
+    mirrorHost?.close()
+    link.members.close()
+  }
+
+  func appendMetrics(to text: inout MetricsText) {
+    cache?.appendMetrics(to: &text)
+    watches?.appendMetrics(to: &text)
+    renewals?.appendMetrics(to: &text)
+    leasing?.appendMetrics(to: &text)
+    mirrorHost?.appendMetrics(to: &text)
+  }
+}

@@ -1,0 +1,106 @@
+import EtcdBase
+import EtcdConfig
+import EtcdConsole
+import EtcdDownstream
+import EtcdForwarding
+import EtcdHTTP
+import EtcdMirroring
+import EtcdTelemetry
+import EtcdUpstream
+import EtcdWire
+
+/// The HTTP endpoints that a proxy answers itself.
+package final class LocalPages {
+  package let metrics: MetricsPage
+  /// On the clients' port.
+  let status: StatusPages
+  /// For a port that serves nothing else.
+  package let metricsPort: StatusPages
+  private let members: UpstreamMembers
+  private let memberList: ProxyMemberList
+  /// The proxy has the page itself, so that it can say that no member answers.
+  private let console: ConsolePage
+  private let hasConsole: Bool
+  private let isReadOnly: Bool
+
+  init(_ link: ClusterLink, _ settings: PipelineSettings, _ sources: AnswerSources) {
+    (members, memberList) = (link.members, sources.memberList)
+    (hasConsole, isReadOnly) = (settings.hasConsole, settings.features.isReadOnly)
+    console = ConsolePage(isOn: hasConsole)
+    metrics = MetricsPage(link.loop)
+    status = Self.status(
+      link, metrics, sources.mirrorHost, hasOwnHealth: settings.hasOwnHealth, profiles: settings.profiles)
+    metricsPort = Self.status(
+      link, metrics, sources.mirrorHost, hasOwnHealth: settings.hasOwnHealth, profiles: nil)
+  }
+
+  /// Returns false if the request is for a member.
+  func serve(_ exchange: Exchange) -> Bool {
+    if status.serves(exchange) {
+      status.requestBegan(exchange)
+    } else if exchange.isPage(Self.configPath) {
+      sendConfig(exchange)
+    } else if hasConsole, exchange.isPage(Self.statePath) {
+      sendState(exchange)
+    } else {
+      return members.history.answerCheck(exchange) || console.serve(exchange) || memberList.serveV2(exchange)
+    }
+    return true
+  }
+
+  // MARK: Health
+
+  private static func status(
+    _ link: ClusterLink, _ metrics: MetricsPage, _ mirror: MirrorHost?, hasOwnHealth: Bool, profiles: Pages?
+  ) -> StatusPages {
+    let pages = StatusPages(
+      metrics, health: hasOwnHealth || mirror != nil ? { checkHealth(link, mirror, $0) } : nil,
+      problem: { link.members.history.decision.problem }, mirrorAge: { mirror?.knownAgeSeconds },
+      profiles: profiles)
+    // The HTTP proxy reports a member's health, also with a mirror, unless that is serving through an outage.
+    pages.askMember = { query, done in
+      if hasOwnHealth || mirror?.isServingStale == true { return done(nil) }
+      MemberFetch.health(link.members, query: query, done)
+    }
+    return pages
+  }
+
+  /// A linearizable read. A refusal for lack of rights shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
+  /// A proxy that answers from its mirror during an outage stays healthy.
+  private static func checkHealth(_ link: ClusterLink, _ mirror: MirrorHost?, _ done: @escaping (Bool) -> Void)
+  {
+    if mirror?.isServingStale == true { return done(true) }
+    link.client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) {
+      [weak mirror] failure in
+      if failure?.isLackOfRights ?? true { return done(true) }
+      guard let mirror, mirror.answersDuringOutage else { return done(false) }
+      // The mirror may not have noticed the outage yet.
+      mirror.confirm(0, done)
+    }
+  }
+
+  // MARK: The endpoints
+
+  private static let configPath: Bytes = "/v2/config/local/proxy".bytes
+
+  /// As etcd 3.4: proxy/httpproxy/proxy.go, configHandler.
+  private func sendConfig(_ exchange: Exchange) {
+    guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
+    let urls = JSONValue(strings: members.available.map(\.text))
+    let body = JSONValue(["endpoints": urls]).serialized()
+    exchange.respond(200, ["content-type": "text/plain; charset=utf-8"], body: body + [0x0A])
+  }
+
+  private static let statePath: Bytes = "/console/proxy".bytes
+
+  /// What the console shows when no member answers, and whether it offers changes.
+  private func sendState(_ exchange: Exchange) {
+    guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
+    let endpoints: [JSONValue] = members.pools.map {
+      JSONValue(["name": .string($0.memberName), "url": .string($0.url.text), "error": .string($0.lastError)])
+    }
+    let state: JSONValue = JSONValue(["isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints)])
+    exchange.respond(
+      200, ["content-type": "application/json", "cache-control": "no-store"], body: state.serialized())
+  }
+}

@@ -1,0 +1,146 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdTelemetry
+import EtcdUpstream
+
+/// Applies the members' `--host-whitelist` to HTTP requests that no member will see as HTTP.
+///
+/// A member checks the `Host` of HTTP requests to prevent DNS rebinding, but not that of gRPC calls. A proxy that translates JSON into
+/// gRPC, or answers from its mirror, would bypass that check. So it sends a member `GET /version` with the client's `Host`, and
+/// remembers for a short time whether the member refused it. This works with Go members too.
+final class MemberHostCheck: ExchangeHandler {
+  private struct Verdict {
+    /// Nil if no member has ever answered for this host.
+    var isAllowed: Bool?
+    var checkedAt: Instant
+    /// No member answered the last check. Requests then do not wait for the next one.
+    var isOutage: Bool
+  }
+
+  private let members: UpstreamMembers
+  private let access: AccessControl
+  /// Nearly all requests name the same host.
+  private var lastAllowed: (authority: Bytes, until: Instant)?
+  private var verdicts: [String: Verdict] = [:]
+  private var checks: [String: (fetch: MemberFetch, waiting: [HeldRequest])] = [:]
+
+  init(_ members: UpstreamMembers, _ access: AccessControl) {
+    self.members = members
+    self.access = access
+  }
+
+  /// If this returns false, the request has been refused, or is held until a member has answered. It then begins again at `handler`.
+  func admits(_ exchange: Exchange, orLater handler: any ExchangeHandler) -> Bool {
+    if let last = lastAllowed, members.now < last.until, last.authority == exchange.authority { return true }
+    // Members do not check requests over TLS.
+    if !members.pools.isEmpty, members.pools.allSatisfy({ $0.url.scheme.isSecure }) { return true }
+    let host = AccessControl.host(of: exchange.authority)
+    guard host.utf8.count <= Limits.HTTPProxy.hostBytes else { return admits(exchange, host, false) }
+    let known = verdicts[host]
+    let until = known.map { $0.checkedAt + Limits.HTTPProxy.hostVerdictTime } ?? members.now
+    if members.now >= until { startCheck(of: host, exchange.authority) }
+    guard checks[host] != nil, members.now >= until, known?.isOutage != true else {
+      if known?.isAllowed == true { lastAllowed = (exchange.authority, until) }
+      return admits(exchange, host, known?.isAllowed)
+    }
+    let request = HeldRequest(exchange, handler)
+    (exchange.userData, exchange.requestOwner) = (request, .hostCheck)
+    checks[host]?.waiting.append(request)
+    return false
+  }
+
+  private func startCheck(of host: String, _ authority: Bytes) {
+    guard checks[host] == nil, checks.count < Limits.HTTPProxy.checkedHosts else { return }
+    var status: Int?
+    var body: Bytes = []
+    let fetch: MemberFetch = MemberFetch(
+      members, "/version", HeaderList(), authority: authority.isEmpty ? nil : String(utf8: authority),
+      timeout: Limits.HTTPProxy.probeTimeout
+    ) { [weak self] event in
+      switch event {
+      case .began(let found, _): status = found
+      case .body(let bytes): if body.count < Limits.Page.bodyBytes { body += bytes }
+      case .ended(let isComplete):
+        // A port that serves only gRPC answers 421 as well, with another text, which is no verdict.
+        let isRefused: Bool = status == 421 && String(utf8: body).contains(AccessControl.vulnerability)
+        // Another proxy on the way answers like this when it cannot reach a member.
+        let isAnswer: Bool = isComplete && status.map { $0 < 500 && ![408, 421, 429].contains($0) } == true
+        self?.finishCheck(of: host, isAllowed: isAnswer || isRefused ? !isRefused : nil)
+      }
+    }
+    checks[host] = (fetch, [])
+  }
+
+  /// - Parameter isAllowed: nil if no member answered.
+  private func finishCheck(of host: String, isAllowed: Bool?) {
+    if verdicts[host] == nil, verdicts.count >= Limits.HTTPProxy.checkedHosts,
+      let oldest = verdicts.min(by: { $0.value.checkedAt < $1.value.checkedAt })
+    {
+      verdicts[oldest.key] = nil
+    }
+    let verdict: Bool? = isAllowed ?? verdicts[host]?.isAllowed
+    verdicts[host] = Verdict(isAllowed: verdict, checkedAt: members.now, isOutage: isAllowed == nil)
+    for request in checks.removeValue(forKey: host)?.waiting ?? [] where !request.isCancelled {
+      request.resume()
+    }
+  }
+
+  /// Without a verdict, a mirror must go on serving. Only a request that could be DNS rebinding is refused then: one from a browser,
+  /// without TLS, under a name that the proxy's own `--host-whitelist` does not vouch for.
+  private func admits(_ exchange: Exchange, _ host: String, _ isAllowed: Bool?) -> Bool {
+    if let isAllowed {
+      if !isAllowed { PlainText.reply(exchange, 421, AccessControl.refusal(of: host)) }
+      return isAllowed
+    }
+    let isAddress: Bool = host == "localhost" || SocketAddress(literal: host, port: 0) != nil
+    if isAddress || !access.allowsAnyHost || exchange.connection?.isSecure == true { return true }
+    guard AccessControl.isBrowser(exchange) else { return true }
+    PlainText.reply(
+      exchange, 503,
+      "No member is reachable to confirm that the host name \(goQuoted(host)) is allowed. To serve browsers under this name "
+        + "regardless, add it to the proxy's --host-whitelist.\n")
+    return false
+  }
+
+  // MARK: Held requests
+
+  func requestBegan(_ exchange: Exchange) {}
+  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+    (exchange.userData as? HeldRequest)?.received(bytes)
+  }
+  func requestEnded(_ exchange: Exchange) { (exchange.userData as? HeldRequest)?.hasEnded = true }
+  func requestCancelled(_ exchange: Exchange) { (exchange.userData as? HeldRequest)?.cancel() }
+  func exchangeDrained(_ exchange: Exchange) {}
+  func awaitsBody(_ exchange: Exchange) -> Bool { false }
+}
+
+/// A request that waits before its handler sees it. Its flow-control window stays closed, which bounds the body that is held.
+private final class HeldRequest {
+  var hasEnded: Bool = false
+  private(set) var isCancelled: Bool = false
+  private let exchange: Exchange
+  private let handler: any ExchangeHandler
+  private var body: Bytes = []
+
+  init(_ exchange: Exchange, _ handler: any ExchangeHandler) {
+    (self.exchange, self.handler) = (exchange, handler)
+  }
+
+  func cancel() { (isCancelled, body) = (true, []) }
+
+  func received(_ bytes: UnsafeRawBufferPointer) {
+    body += bytes
+    exchange.noteGathered(body.count)
+  }
+
+  func resume() {
+    (exchange.userData, exchange.requestOwner) = (nil, .pages)
+    exchange.noteGathered(0)
+    handler.requestBegan(exchange)
+    if !body.isEmpty, !exchange.isClosed { body.withUnsafeBytes { handler.requestBody(exchange, $0) } }
+    // An accepted WebSocket has opened the request again.
+    if hasEnded, exchange.didReceiveAll, !exchange.isClosed { handler.requestEnded(exchange) }
+  }
+}

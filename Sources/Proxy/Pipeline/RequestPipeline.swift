@@ -1,0 +1,212 @@
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdForwarding
+import EtcdHTTP
+import EtcdMirroring
+import EtcdPolicy
+import EtcdServices
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
+import EtcdWire
+
+/// Takes each request of a client through the stages of the proxy, which are the same for gRPC, JSON and WebSockets:
+///
+///     identify → admit → decode → rewrite keys → answer → check order → restore keys → encode
+///
+/// This class has the stages up to the answer, and `ProxyCall` and `ReplyReader` have the way back. A request that no stage needs to decode
+/// goes from admission to the `Forwarder`, and its bytes pass as they come.
+package final class RequestPipeline: ExchangeHandler, Service {
+  package static let name: String = ""
+  package let sources: AnswerSources
+  package let pages: LocalPages
+  private let members: UpstreamMembers
+  private let admission: Admission
+  private let hostCheck: MemberHostCheck
+  private let decoder: CallDispatcher
+  /// By `Method.id`.
+  private let routes: [CallRoute]
+  /// The same by the usual spellings of their paths in the JSON gateway.
+  private let gatewayRoutes: [Key: CallRoute]
+  /// The namespace of all clients. Later stages take it from the call.
+  private let rules: NamespaceRules
+  private let handlesCalls: Bool
+  private let changesCalls: Bool
+  private let decodesAllJSON: Bool
+  /// Members decode a path before they route it, so a proxy with any rule about paths must decide on the decoded one.
+  private let normalizesPaths: Bool
+
+  package init(_ members: UpstreamMembers, _ settings: PipelineSettings, seed: UInt64, log: Log) throws {
+    let features = settings.features
+    let link = ClusterLink(
+      members, ordersReads: features.ordersReads, limits: settings.limits, seed: seed, log: log)
+    self.members = members
+    rules = NamespaceRules(features)
+    sources = try AnswerSources(link, settings, rules.namespace)
+    pages = LocalPages(link, settings, sources)
+    admission = Admission(members, settings, pages.status, log: log)
+    hostCheck = MemberHostCheck(members, settings.access)
+    decoder = CallDispatcher(
+      loop: members.loop, grpcLimit: settings.limits.grpcRequest, jsonLimit: settings.limits.jsonRequest)
+    routes = EtcdWire.Method.all.map { [sources] in CallRoute($0, sources: sources.answering) }
+    gatewayRoutes = Dictionary(
+      uniqueKeysWithValues: routes.flatMap { route in route.method.gatewayPaths.map { (Key($0), route) } })
+    decodesAllJSON =
+      features.changesCalls || features.mirror.isOn || features.ordersReads
+      || features.handlesCalls && settings.limits.restrictJSON
+    (handlesCalls, changesCalls) = (features.handlesCalls, features.changesCalls)
+    normalizesPaths = features.handlesCalls || features.isReadOnly || features.hidesMembers
+    pages.metrics.add { [unowned self] in appendMetrics(to: &$0) }
+  }
+
+  // MARK: The head of a request
+
+  package func requestBegan(_ exchange: Exchange) {
+    if let admitted = exchange.headNote as? CallHead { return begin(exchange, admitted) }
+    if normalizesPaths, !exchange.isGRPC { exchange.normalizeTarget() }
+    let head = identify(exchange)
+    guard admission.admits(exchange, head, rules) else { return }
+    guard let head else { return beginOther(exchange) }
+    // Admission must see each health probe of another proxy.
+    if exchange.isGRPC, head.route.kind != .health { exchange.headNote = head }
+    begin(exchange, head)
+  }
+
+  /// Nil unless the request calls a method that this release knows.
+  private func identify(_ exchange: Exchange) -> CallHead? {
+    guard exchange.isGRPC || exchange.isForGateway else { return nil }
+    let usual = exchange.isGRPC ? nil : gatewayRoutes[Key(exchange.target)]
+    guard let route = usual ?? exchange.calledMethod.map({ routes[$0.id] }) else { return nil }
+    let encoding: CallHead.Encoding? =
+      exchange.isGRPC ? .grpc : exchange.method == .post ? .json : exchange.opensWebSocket ? .webSocket : nil
+    return encoding.map { CallHead(exchange, route, $0, rules) }
+  }
+
+  private func begin(_ exchange: Exchange, _ head: CallHead) {
+    let decodes = needsMessages(head)
+    guard !decodes || head.encoding == .grpc || hostCheck.admits(exchange, orLater: self) else { return }
+    head.route.callCount += 1
+    if !head.isAnonymous { sources.forwarder.noteToken(of: head, exchange) }
+    let onEnd = head.route.stateLoss.map { loss in { [sources] in sources.dropState(loss) } }
+    guard decodes else { return sources.forwarder.forward(exchange, head, onEnd: onEnd) }
+    guard let server = decoder.open(exchange, head.route.method, for: self, requiresLeader: head.requiresLeader)
+    else { return }
+    exchange.requestOwner = .decoder
+    let call = ProxyCall(server, head)
+    if let refusal = admission.refusal(of: head) { return server.fail(refusal) }
+    if let onEnd { call.onEnd = onEnd }
+    if server.method.kind.streamsRequests { call.passOn(UnsafeRawBufferPointer(start: nil, count: 0)) }
+  }
+
+  private func needsMessages(_ head: CallHead) -> Bool {
+    if head.encoding == .grpc {
+      if handlesCalls { return head.route.kind != .health }
+    } else if decodesAllJSON || members.servesOnlyGRPC || handlesCalls && head.requiresLeader {
+      return true
+    }
+    return admission.inspects(head) || sources.needMessages(head)
+  }
+
+  /// An HTTP request that is no call, or a call of a method that only a later release knows.
+  private func beginOther(_ exchange: Exchange) {
+    if !exchange.isGRPC, pages.serve(exchange) { return }
+    if changesCalls, exchange.isForGateway {
+      // Only for the gateway's own error. A later member may know the path.
+      decoder.refuseAtGateway(exchange)
+    } else if let mirror = sources.v2Mirror, mirror.mayServe(exchange) {
+      if hostCheck.admits(exchange, orLater: self) { mirror.requestBegan(exchange) }
+    } else {
+      sources.forwarder.forward(exchange, nil, hasNamespace: !rules.namespace.isEmpty)
+    }
+  }
+
+  // MARK: The messages of a decoded call
+
+  package func receive(_ message: UnsafeRawBufferPointer, for server: ServerCall) throws(RPCStatus) {
+    guard let call = server.proxyCall else { return }
+    if server.method.kind.streamsRequests { return try call.rewriteKeys(message) }
+    // A unary call that starts over has absolute keys already.
+    if let answer = call.answer { return try answer.receive(message, for: call) }
+    // The request is held until its reply, and no flow-control window bounds that. This ends the call if its connection holds too much.
+    if message.count > Limits.HTTPProxy.uncountedRequestBytes { server.hold(message.count) }
+    guard admission.inspects(call.head) else { return try call.rewriteKeys(message) }
+    guard let checked = try admission.inspect(message, of: call) else { return }
+    try checked.span.bytes.withUnsafeBytes { message throws(RPCStatus) in
+      try call.rewriteKeys(message)
+    }
+  }
+
+  package func requestsEnded(_ server: ServerCall) {
+    if server.method.kind.streamsRequests, let call = server.proxyCall { call.answer?.requestsEnded(call) }
+  }
+
+  package func drained(_ server: ServerCall) { if let call = server.proxyCall { call.answer?.drained(call) } }
+
+  // MARK: Later events of a request
+
+  @inline(__always)
+  private func owner(of exchange: Exchange) -> any ExchangeHandler {
+    switch exchange.requestOwner {
+    case .forwarder: sources.forwarder
+    case .decoder: decoder
+    case .hostCheck: hostCheck
+    case .v2Mirror: sources.v2Mirror ?? pages.status
+    case .pages: pages.status
+    }
+  }
+
+  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+    owner(of: exchange).requestBody(exchange, bytes)
+  }
+  package func requestEnded(_ exchange: Exchange) { owner(of: exchange).requestEnded(exchange) }
+  package func requestCancelled(_ exchange: Exchange) { owner(of: exchange).requestCancelled(exchange) }
+  package func exchangeDrained(_ exchange: Exchange) { owner(of: exchange).exchangeDrained(exchange) }
+  package func awaitsBody(_ exchange: Exchange) -> Bool { owner(of: exchange).awaitsBody(exchange) }
+  package func waitsForEvents(_ exchange: Exchange) -> Bool { exchange.waitsForEvents }
+
+  package func requestStalled(_ exchange: Exchange) {
+    // A WebSocket has its HTTP response already.
+    if exchange.requestOwner == .decoder, !exchange.isGRPC, exchange.didSendHead {
+      return decoder.requestStalled(exchange)
+    }
+    requestCancelled(exchange)
+    exchange.isGRPC
+      ? exchange.replyError(4, "etcdproxy: the request did not arrive in time") : exchange.respond(408)
+  }
+
+  // MARK: Time and metrics
+
+  /// Call it every second.
+  package func tick(at now: Instant) {
+    sources.forwarder.tick(at: now)
+    decoder.endExpiredCalls(now: now)
+    // Other proxies end a stream when they lose its member.
+    guard handlesCalls else { return }
+    admission.checkLeader(isNeeded: decoder.hasLeaderBoundCalls)
+    if admission.hasLostLeader { decoder.endLeaderBoundCalls() }
+  }
+
+  private func appendMetrics(to text: inout MetricsText) {
+    members.history.appendMetrics(to: &text)
+    admission.appendMetrics(to: &text)
+    guard handlesCalls else { return }
+    sources.appendMetrics(to: &text)
+    text.begin(
+      "etcd_grpc_proxy_member_connected", .gauge, "1 if the proxy is connected to the endpoint, 0 otherwise.")
+    for pool in members.pools {
+      text.sample("endpoint=\(MetricsText.quoted(pool.label))", members.isConnected(pool.id) ? 1 : UInt64(0))
+    }
+    text.begin("etcd_grpc_proxy_calls_total", .counter, "Total number of RPCs received, by service and method.")
+    for route in routes where route.kind != .health {
+      text.sample(
+        "grpc_service=\"\(route.method.service)\",grpc_method=\"\(route.method.name)\"", route.callCount)
+    }
+  }
+}
+
+extension ServerCall {
+  /// Nil once the call has ended.
+  @inline(__always)
+  fileprivate var proxyCall: ProxyCall? { context.map { unsafeDowncast($0, to: ProxyCall.self) } }
+}

@@ -1,0 +1,131 @@
+import EtcdBase
+import EtcdConfig
+import EtcdDownstream
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdPipeline
+import EtcdTelemetry
+import EtcdTransport
+import EtcdUpstream
+
+/// The engine as `etcd --proxy` wants it: it learns the members from their peer ports, and then listens.
+final class HTTPProxy {
+  let engine: ProxyEngine
+  private let settings: Settings
+  let members: UpstreamMembers
+  let metrics: MetricsPage
+
+  /// - Parameter threadCount: what clients share takes one thread, so several forward only calls that pass as they come.
+  convenience init(
+    _ loop: EventLoop, _ settings: Settings, peers: InitialPeers, tls: UpstreamTLS, seed: UInt64, log: Log,
+    threadCount: Int = 1
+  ) throws {
+    let sharesCalls = settings.proxyFeatures.handlesCalls
+    let ioThreads = sharesCalls ? IOThreads(loop, count: threadCount) : nil
+    let threadCount = sharesCalls ? 1 : threadCount
+    let http = Self.server(loop, settings, share: threadCount, ioThreads: ioThreads, log)
+    let members = UpstreamMembers(
+      loop, settings, peers: peers, tls: tls,
+      preference: EndpointPreference(settings.proxyFeatures.preference, seed: seed),
+      standing: sharesCalls ? StandingConnections(settings.proxyFeatures) : nil,
+      connectionLimit: http.connectionLimit, log: log,
+      // An operator who has removed `proxy/cluster` wants the proxy to find its cluster anew.
+      identityFile: IdentityFile(
+        directory: settings.dataDirectory + "/proxy", isRead: peers.isFromFile, log: log))
+    try self.init(loop, settings, http, members, seed: seed, log: log)
+    guard threadCount > 1 else { return }
+    let threads = ProxyThreads(
+      loop, count: threadCount, members, http, metrics, settings, seed: seed, log: log)
+    engine.threads = threads
+    engine.accessLog?.onReopen = { threads.post { $0?.engine.accessLog?.reopen() } }
+    members.onChange = { endpoints in threads.post { $0?.members.install(endpoints) } }
+    members.history.onDecision = { decision in threads.post { $0?.members.history.adopt(decision) } }
+    members.history.onDecision?(members.history.decision)
+  }
+
+  /// For another thread of the same proxy.
+  convenience init(_ loop: EventLoop, _ start: ProxyThread.Start) throws {
+    let settings = start.settings
+    let http = Self.server(loop, settings, share: start.threadCount, limits: start.limits, start.log)
+    http.isFed = true
+    // The main thread has logged what there is to say about the certificates and the members.
+    let tls = try UpstreamTLS(settings, .silent)
+    let members = UpstreamMembers(
+      loop, settings, peers: nil, tls: tls, via: start.via,
+      preference: EndpointPreference(settings.proxyFeatures.preference, seed: start.seed),
+      connectionLimit: http.connectionLimit, log: .silent)
+    members.askForProbe = start.askForProbe
+    members.history.isFollower = true
+    try self.init(loop, settings, http, members, seed: start.seed, log: start.log)
+    try listen()
+    engine.start()
+  }
+
+  private static func server(
+    _ loop: EventLoop, _ settings: Settings, share: Int, limits: ClientLimits? = nil,
+    ioThreads: IOThreads? = nil, _ log: Log
+  ) -> HTTPServer {
+    // A request over HTTP/1.1 has a connection on either side.
+    HTTPServer(
+      loop, clients: settings.clientPorts, log: log.named("embed"),
+      checksClientAddress: settings.clientTLS.requiresClientCertificate, descriptorsPerConnection: 2,
+      share: share, limits: limits, ioThreads: ioThreads)
+  }
+
+  private init(
+    _ loop: EventLoop, _ settings: Settings, _ http: HTTPServer, _ members: UpstreamMembers,
+    seed: UInt64, log: Log
+  ) throws {
+    self.settings = settings
+    self.members = members
+    let requestBytes =
+      settings.origin(of: "max-request-bytes") == .byDefault
+      ? Limits.HTTPProxy.messageBytes : settings.maxRequestBytes + Limits.Request.grpcOverheadBytes
+    let advertised: [EndpointURL] =
+      switch settings.origin(of: "advertise-client-urls") {
+      case .byDefault, .derived: []
+      default: settings.advertiseClientURLs
+      }
+    let pipeline = PipelineSettings(
+      settings.proxyFeatures,
+      limits: MessageLimits(
+        grpcRequest: requestBytes, jsonRequest: requestBytes, reply: Limits.Client.receiveBytes),
+      access: AccessControl(settings),
+      advertised: AdvertisedURLs(configured: advertised.map(\.text), listening: settings.listenClientURLs),
+      hasConsole: settings.clientPorts.enableConsole, mirrorDirectory: settings.dataDirectory + "/proxy/mirror")
+    engine = try ProxyEngine(http, members, pipeline, settings.clientPorts, seed: seed, log: log)
+    metrics = engine.pipeline.pages.metrics
+  }
+
+  /// Listens after the first attempt to get the list of members, and calls `serving` then.
+  func start(_ serving: @escaping () -> Void) {
+    members.start { [self] in
+      engine.recoverOrdering { [self] in
+        do throws(ListenError) { try listen() } catch { return engine.fail(error) }
+        engine.start()
+        serving()
+      }
+    }
+  }
+
+  private func listen() throws(ListenError) {
+    let context = makeContext(engine.pipeline)
+    for url in settings.listenClientURLs {
+      try engine.server.http.listen(url, context: context, tls: members.tls.downstream)
+    }
+    let metricsContext = makeContext(engine.pipeline.pages.metricsPort)
+    for url in settings.listenMetricsURLs {
+      try engine.server.http.listen(url, context: metricsContext, tls: members.tls.downstream, isReserved: true)
+    }
+  }
+
+  private func makeContext(_ handler: any ExchangeHandler) -> ServerContext {
+    let context = engine.server.makeContext(handler)
+    context.maxConcurrentStreams = min(settings.maxConcurrentStreams, Limits.HTTP2.concurrentStreams)
+    context.pingPolicy = PingPolicy(minTime: settings.keepAliveMinTime)
+    context.keepalive = Keepalive(interval: settings.keepAliveInterval, timeout: settings.keepAliveTimeout)
+    engine.setDate(context)
+    return context
+  }
+}

@@ -1,0 +1,64 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdMirror
+import EtcdWire
+
+/// Notices when the cluster enables authentication.
+///
+/// Anonymous clients share kept replies, watches and owned keys, which no member judges again. While authentication is off everybody
+/// may read those. Once it is on no anonymous client may, so everything shared ends. Owned keys are no longer read from, and become
+/// free when their lease runs out. Until then writes through this proxy need not wait for that.
+package final class AuthenticationMonitor: ProxyState {
+  /// The last check found that members refuse anonymous clients.
+  package private(set) var refusesAnonymous: Bool = false
+  /// Called with the members' error after each such check.
+  package var onRefusal: (RPCStatus) -> Void = { _ in }
+  private let link: ClusterLink
+  /// Everything that clients share has a watcher there.
+  private let watches: SharedWatches
+  private var timer: Timer?
+  private var isChecking: Bool = false
+
+  package init(_ link: ClusterLink, _ watches: SharedWatches) { (self.link, self.watches) = (link, watches) }
+
+  package func start() {
+    timer = Timer(link.loop, every: Limits.GRPCProxy.accessCheckInterval) { [unowned self] in check() }
+  }
+
+  package func dropState(_ reason: StateLoss) {
+    if reason == .historyChanged { refusesAnonymous = false }
+    if reason == .permissionsChanged { check() }
+  }
+
+  /// Reads from a member as an anonymous client, if anything is shared.
+  private func check() {
+    guard !isChecking, watches.table.watcherCount > 0 else { return }
+    isChecking = true
+    // Linearizable: a member cut off from the others would go on as if nothing had changed.
+    link.askPermission(to: KeyRange("a".bytes, []), serializable: false) { [weak self] verdict in
+      guard let self else { return }
+      isChecking = false
+      if verdict == .allowed { return refusesAnonymous = false }
+      guard case .refused(let refusal) = verdict, refusal.isLackOfRights else { return }
+      if !refusesAnonymous {
+        link.log(.info, "members refuse anonymous clients now: the replies and watches that they share end")
+      }
+      refusesAnonymous = true
+      onRefusal(refusal)
+    }
+  }
+}
+
+extension ClusterLink {
+  /// Asks whether an anonymous client may read these keys, by a read that returns none of them. As etcd 3.4: proxy/grpcproxy/watch.go,
+  /// checkPermissionForWatch.
+  func askPermission(to keys: KeyRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    let request = RangeRequest(
+      key: keys.key, rangeEnd: keys.rangeEnd, serializable: serializable, countOnly: true)
+    client.probe(request, timeout: Limits.GRPCProxy.connectWaitTime) {
+      done(ReadRights.verdict($0))
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
+
+/// The stream to a member that keeps leases alive for many clients. When it breaks, open renewals are sent again at another member: a
+/// lease may be renewed twice.
+final class KeepAliveHub: SharedStream {
+  private var table = KeepAliveTable()
+  private var clients: [KeepAliveTable.StreamID: DownstreamKeepAlive] = [:]
+  private var lastStream = 0
+  /// Breaks since the last reply.
+  private var breaks = 0
+  /// The header of replies that no member made.
+  private(set) var header = ResponseHeader()
+  /// Renewals that the proxy answered without a member.
+  private(set) var sharedCount: UInt64 = 0
+
+  init(_ link: ClusterLink, requiresLeader: Bool) {
+    super.init(link, "/etcdserverpb.Lease/LeaseKeepAlive", requiresLeader: requiresLeader)
+  }
+
+  // MARK: Clients
+
+  func join(_ client: DownstreamKeepAlive) -> KeepAliveTable.StreamID {
+    lastStream += 1
+    clients[lastStream] = client
+    return lastStream
+  }
+
+  func leave(_ stream: KeepAliveTable.StreamID) {
+    guard clients.removeValue(forKey: stream) != nil else { return }
+    table.left(stream)
+    guard clients.isEmpty else { return }
+    closeStream()
+    _ = table.failed()
+  }
+
+  func renew(_ lease: Int64, by stream: KeepAliveTable.StreamID) throws(RPCStatus) {
+    // Renewals outlive their clients' streams while the member does not answer.
+    guard table.leases.count < Limits.GRPCProxy.trackedLeases || table.leases[lease] != nil else {
+      throw .tooManyRequests
+    }
+    switch table.request(lease, by: stream, at: link.loop.now) {
+    case .reply(let renewal):
+      sharedCount += 1
+      clients[stream]?.renewed(LeaseKeepAliveResponse(header: header, id: renewal.lease, ttl: renewal.ttl))
+    case .wait: sharedCount += 1
+    case .send: isOpen ? send(LeaseKeepAliveRequest(id: lease)) : openStream()
+    }
+  }
+
+  /// Leases were granted or revoked: what is known of them may be wrong.
+  func invalidate() { table.invalidate() }
+
+  func endAll(_ status: RPCStatus) {
+    for client in clients.values.map({ $0 }) { client.fail(status) }
+  }
+
+  // MARK: The stream
+
+  override var isMarkedAnonymous: Bool { true }
+  override var isNeeded: Bool { !clients.isEmpty }
+
+  override func opened() {
+    for lease in table.pendingLeases.sorted() { send(LeaseKeepAliveRequest(id: lease)) }
+  }
+
+  /// The member has left the cluster: renewals go to another one, open ones included.
+  func leaveFormerMember() {
+    if closeStreamAtFormerMember(), !table.pendingLeases.isEmpty { openStream() }
+  }
+
+  override func received(_ message: UnsafeRawBufferPointer) {
+    guard let reply = try? LeaseKeepAliveResponse(decoding: message) else { return }
+    breaks = 0
+    if let header = reply.header { self.header = header }
+    for stream in table.renewed(KeepAliveTable.Renewal(lease: reply.id, ttl: reply.ttl)) {
+      clients[stream]?.renewed(reply)
+    }
+  }
+
+  override func lost(_ loss: Loss) {
+    switch loss {
+    case .unreachable(let status): fail(status)
+    case .disconnected(let status): retry(status)
+    case .ended(let status): status.code == .ok ? retry(RPCStatus(.connectionLost)) : fail(status)
+    }
+  }
+
+  private func retry(_ status: RPCStatus) {
+    breaks += 1
+    guard !table.pendingLeases.isEmpty else { return }
+    if breaks <= Limits.GRPCProxy.readAttempts { openStreamLater() } else { fail(status) }
+  }
+
+  /// Only clients with an open renewal learn of the failure.
+  private func fail(_ status: RPCStatus) {
+    breaks = 0
+    for stream in table.failed().sorted() { clients[stream]?.fail(status) }
+  }
+}

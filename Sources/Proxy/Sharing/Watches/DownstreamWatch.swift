@@ -1,0 +1,344 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdMirror
+import EtcdMirroring
+import EtcdPolicy
+import EtcdServices
+import EtcdWire
+
+/// One client's stream of watches. Its watchers share watches at members with those of other clients. Watch IDs, filters, previous
+/// pairs, progress notices and fragments are the client's own.
+///
+/// The watchers of a client that does not read are paused, and go on later from there. So its window bounds what waits for it, and
+/// it holds up nobody else.
+final class DownstreamWatch: PendingAnswer, WatchOwner {
+  private struct Watch {
+    /// Chosen when the watch is created, unless the client chose it: a refused one takes no ID.
+    var id: Int64?
+    /// The client has seen this revision already, so the reply names no older one.
+    let knownRevision: Int64
+    /// For a mirrored watch without a start revision, the revision after which events are delivered. The `created` response reports it.
+    let chosenRevision: Int64?
+    let selection: SharedEvents.Selection
+    let wantsFragments: Bool
+    /// What the watch adds to `heldBytes`.
+    let bytes: Int
+  }
+
+  private let call: ProxyCall
+  private let hub: SharedWatches
+  /// By the client's watch ID, and by the hub's.
+  private var ids: [Int64: WatchTable.WatcherID] = [:]
+  private var watches: [WatchTable.WatcherID: Watch] = [:]
+  /// Requests that wait for earlier ones, from `queueHead` on: clients may rely on replies in the order of their requests.
+  private var queue: [WatchRequest] = []
+  private var queueHead = 0
+  /// The memory of the watches and of the queued requests. No flow-control window bounds it, least of all with compression.
+  private var heldBytes: Int = 0
+  private var isPumping = false
+  /// Watches that no member has confirmed yet. Members confirm in order, so several may be under way.
+  private var unconfirmed = 0
+  /// The memory of the request for which a member is checking the client's permission; nil while none is.
+  private var checkedBytes: Int?
+  private var checkTimer: Timer?
+  /// `Watch.chosenRevision` of the request that is being processed.
+  private var chosenRevision: Int64?
+  private var nextID: Int64 = 0
+  private var paused: [WatchTable.WatcherID] = []
+  private var isOver = false
+  /// Progress requests without a reply yet.
+  private var owedProgress: Int = 0
+  /// The revision of the last such reply. The next source of the watchers may be behind it.
+  private var reportedRevision: Int64 = 0
+  private lazy var progressTimer: Timer = Timer(hub.link.loop) { [weak self] in self?.requestProgress() }
+
+  init(_ call: ProxyCall, _ hub: SharedWatches) { (self.call, self.hub) = (call, hub) }
+
+  private var requiresLeader: Bool { call.head.requiresLeader }
+
+  // MARK: Requests
+
+  /// The end of the requests does not end the stream: as in etcd 3.4, the client still receives events.
+  func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus) {
+    let request = try message.decoded(WatchRequest.self)
+    guard queue.count - queueHead < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
+    queue.append(request)
+    heldBytes += request.heldBytes
+    processQueue()
+  }
+
+  /// Processes requests until one has to wait.
+  private func processQueue() {
+    guard !isPumping else { return }
+    isPumping = true
+    defer { isPumping = false }
+    while !isOver, checkedBytes == nil, queueHead < queue.count, begin(queue[queueHead]) {
+      // Also frees the request's keys. They count again if a watch or a check of permissions keeps them.
+      heldBytes -= exchange(&queue[queueHead], with: WatchRequest()).heldBytes
+      queueHead += 1
+    }
+    if queueHead == queue.count || queueHead > 1_024 {
+      queue.removeFirst(min(queueHead, queue.count))
+      queueHead = 0
+    }
+    noteHeldBytes()
+  }
+
+  /// May end this stream, if its connection or all connections hold too much.
+  private func noteHeldBytes() { call.exchange.noteKept(heldBytes + (checkedBytes ?? 0)) }
+
+  /// False when the request has to wait for the reply to an earlier one.
+  private func begin(_ request: WatchRequest) -> Bool {
+    if case .createRequest(var create)? = request.requestUnion {
+      // As etcd 3.4: etcdserver/api/v3rpc/watch.go, recvLoop.
+      if create.key.isEmpty { create.key = [0] }
+      return begin(create)
+    }
+    guard unconfirmed == 0 else { return false }
+    switch request.requestUnion {
+    case .cancelRequest(let cancel)?: self.cancel(cancel.watchID)
+    case .progressRequest?:
+      owedProgress = min(owedProgress + 1, Limits.GRPCProxy.owedProgressReplies)
+      if owedProgress == 1 { requestProgress() }
+    case .createRequest?, nil: break
+    }
+    return true
+  }
+
+  private func begin(_ create: WatchCreateRequest) -> Bool {
+    var create = create
+    let range = WatchTable.Range(
+      keys: KeyRange(create.key, create.rangeEnd), requiresLeader: requiresLeader)
+    let isMirrored = hub.isMirrored(range, start: create.startRevision)
+    chosenRevision = isMirrored && create.startRevision == 0 ? hub.revisionOfNow : nil
+    if let chosenRevision { create.startRevision = chosenRevision + 1 }
+    let isTaken = create.watchID != 0 && ids[create.watchID] != nil
+    let isTooMany = watches.count >= Limits.GRPCProxy.watchesPerStream
+    let isJoin = hub.isJoin(range, start: create.startRevision)
+    // A reply of the proxy's own must not overtake one that a member still owes.
+    if unconfirmed > 0, isTaken || isTooMany || isJoin { return false }
+    if isTaken {
+      refuse("mvcc: duplicate watch ID provided on the WatchStream")
+    } else if isTooMany {
+      refuse("etcdserver: too many requests")
+    } else if isJoin {
+      check(create, range)
+    } else {
+      watch(create, range)
+    }
+    return true
+  }
+
+  /// Checks the client's right to a watch that it would share: no member has judged this client yet.
+  private func check(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
+    checkedBytes = create.heldBytes
+    hub.checkRight(to: range.keys) { [weak self] verdict in
+      guard let self, !isOver else { return }
+      if verdict != .passOn { checkedBytes = nil }
+      switch verdict {
+      case .allowed: watchAllowed(create, range)
+      case .refused(let refusal): refuse(refusal.message)
+      case .passOn:
+        // Clients never repeat a refused watch. This one waits for a member, as the open ones do.
+        checkTimer = Timer(hub.link.loop, after: Limits.GRPCProxy.streamRetryInterval) { [weak self] in
+          self?.check(create, range)
+        }
+      }
+      processQueue()
+    }
+  }
+
+  /// The mirror may have history that the cluster has compacted. Then a member ends the watch.
+  private func watchAllowed(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
+    guard let host = hub.mirrored?.host, create.startRevision <= host.mirror.header.revision,
+      hub.isMirrored(range, start: create.startRevision)
+    else { return watch(create, range) }
+    checkedBytes = create.heldBytes
+    host.confirm(create.startRevision) { [weak self] isThere in
+      guard let self, !isOver else { return }
+      checkedBytes = nil
+      var range = range
+      range.needsMember = !isThere
+      watch(create, range)
+      processQueue()
+    }
+  }
+
+  private func nextFreeID() -> Int64 {
+    while ids[nextID] != nil { nextID += 1 }
+    defer { nextID += 1 }
+    return nextID
+  }
+
+  private func watch(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
+    var selection: SharedEvents.Selection = []
+    if create.filters.contains(.noput) { selection.insert(.noPuts) }
+    if create.filters.contains(.nodelete) { selection.insert(.noDeletes) }
+    if create.prevKv { selection.insert(.previousPair) }
+    unconfirmed += 1
+    let id = create.watchID == 0 ? nil : create.watchID
+    let watch = Watch(
+      id: id, knownRevision: create.startRevision == hub.revisionOfNow + 1 ? hub.revisionOfNow : 0,
+      chosenRevision: chosenRevision, selection: selection, wantsFragments: create.fragment,
+      bytes: create.heldBytes)
+    heldBytes += watch.bytes
+    hub.watch(
+      self, range, start: create.startRevision, wantsProgress: create.progressNotify,
+      needsPreviousPairs: create.prevKv
+    ) {
+      watcher in
+      if let id { ids[id] = watcher }
+      watches[watcher] = watch
+    }
+  }
+
+  private func refuse(_ reason: String) {
+    send(
+      WatchResponse(
+        header: hub.header, watchID: -1, created: true, canceled: true, cancelReason: reason))
+  }
+
+  private func cancel(_ id: Int64) {
+    guard let watcher = ids.removeValue(forKey: id) else { return }
+    heldBytes -= watches.removeValue(forKey: watcher)?.bytes ?? 0
+    paused.removeAll { $0 == watcher }
+    hub.cancel(watcher)
+    send(WatchResponse(header: hub.header, watchID: id, canceled: true))
+  }
+
+  private func requestProgress() {
+    // As etcd 3.5: a stream without watchers has no progress.
+    guard !watches.isEmpty else { return owedProgress = 0 }
+    let count: Int = owedProgress
+    let watchers: () -> [WatchTable.WatcherID] = { [weak self] in self.map { Array($0.watches.keys) } ?? [] }
+    hub.requestProgress(of: watchers, requiresLeader: requiresLeader) { [weak self] header in
+      guard let self else { return }
+      guard let header, header.revision >= reportedRevision else {
+        return progressTimer.once(after: Limits.GRPCProxy.streamRetryInterval)
+      }
+      reportedRevision = header.revision
+      for _ in 0..<count { send(WatchResponse(header: header, watchID: -1)) }
+      owedProgress -= count
+      if owedProgress > 0 { progressTimer.once(after: .zero) }
+    }
+  }
+
+  // MARK: The stream
+
+  func ended(_ call: ProxyCall) {
+    isOver = true
+    let watchers = watches.keys.sorted()
+    watches = [:]
+    ids = [:]
+    paused = []
+    for watcher in watchers { hub.cancel(watcher) }
+    hub.left(self)
+  }
+
+  private func fail(_ status: RPCStatus) { call.server.fail(status) }
+
+  /// The watches cannot go on in another history. After any other end, clients would resume them at their old revisions, as they do at a
+  /// restored member, and miss events. A compaction is the one error after which they read the keys again.
+  func historyChanged() {
+    reportedRevision = 0
+    // Watches that are not confirmed yet have shown nothing. Their client sends them again on a new stream.
+    let hasUnconfirmed: Bool = unconfirmed > 0 || checkedBytes != nil
+    for watcher in watches.keys.sorted() where hub.table.wasCreated(watcher) {
+      hub.cancel(watcher)
+      let reply = WatchResponse(
+        header: hub.header, compactRevision: 1, cancelReason: Mirror.historyChangedReason)
+      watchEnded(watcher, reply, wasCreated: true)
+    }
+    if hasUnconfirmed { fail(RPCStatus(.unavailable, Mirror.historyChangedReason)) }
+  }
+
+  func drained(_ call: ProxyCall) {
+    let waiting: [WatchTable.WatcherID] = exchange(&paused, with: [])
+    for watcher in waiting where watches[watcher] != nil { hub.resume(watcher) }
+  }
+
+  /// Only for a reply without events, which has no keys to restore.
+  private func send(_ reply: WatchResponse) { call.server.send(reply) }
+
+  // MARK: Events of the hub
+
+  func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
+    guard let watch = watches[id] else { return }
+    let clientID = watch.id ?? nextFreeID()
+    watches[id]?.id = clientID
+    ids[clientID] = id
+    var reply: WatchResponse = WatchResponse(header: header, watchID: clientID, created: true)
+    reply.header?.revision = watch.chosenRevision ?? max(header.revision, watch.knownRevision)
+    send(reply)
+    confirmed()
+  }
+
+  private func confirmed() {
+    unconfirmed -= 1
+    processQueue()
+  }
+
+  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
+    guard let watch = watches.removeValue(forKey: id) else { return }
+    heldBytes -= watch.bytes
+    defer { noteHeldBytes() }
+    if let clientID = watch.id { ids[clientID] = nil }
+    guard wasCreated, let clientID = watch.id else {
+      refuse(reply.cancelReason)
+      return confirmed()
+    }
+    send(
+      WatchResponse(
+        header: reply.header ?? hub.header, watchID: clientID, canceled: true,
+        compactRevision: reply.compactRevision, cancelReason: reply.cancelReason))
+  }
+
+  func watchDelivered(_ id: WatchTable.WatcherID, _ delivery: SharedEvents, first: Int) {
+    guard !isOver, let watch = watches[id] else { return }
+    let events = delivery.encoded(watch.selection, from: first, in: call.namespace)
+    if !events.ends.isEmpty { send(events, of: delivery, to: watch) }
+    if !isOver, !call.server.canSend {
+      paused.append(id)
+      hub.pause(id)
+    }
+  }
+
+  private func send(_ events: SharedEvents.Encoded, of delivery: SharedEvents, to watch: Watch) {
+    var head: WatchResponse = WatchResponse(header: delivery.reply.header, watchID: watch.id ?? 0)
+    let fragments =
+      watch.wantsFragments ? events.fragments(limit: Limits.GRPCProxy.fragmentBytes) : [0..<events.bytes.count]
+    for (number, fragment) in fragments.enumerated() {
+      head.fragment = number + 1 < fragments.count
+      let count = head.encodedSize + fragment.count
+      if count > hub.link.limits.reply, hub.mirrored == nil {
+        return fail(.messageTooLarge(count, limit: hub.link.limits.reply))
+      }
+      call.server.send(byteCount: count) { writer in
+        head.encode(to: &writer)
+        events.bytes.withUnsafeBytes { writer.raw(UnsafeRawBufferPointer(rebasing: $0[fragment])) }
+      }
+    }
+  }
+
+  func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
+    guard let clientID = watches[id]?.id, header.revision >= reportedRevision else { return }
+    send(WatchResponse(header: header, watchID: clientID))
+  }
+
+  func watchStreamFailed(_ status: RPCStatus) { fail(status) }
+}
+
+extension WatchCreateRequest {
+  fileprivate var heldBytes: Int {
+    Limits.GRPCProxy.watchOverheadBytes + Limits.GRPCProxy.watchKeyCopies * (key.count + rangeEnd.count)
+      + filters.count * MemoryLayout<FilterType>.stride
+  }
+}
+
+extension WatchRequest {
+  fileprivate var heldBytes: Int {
+    if case .createRequest(let create)? = requestUnion { create.heldBytes } else { MemoryLayout<Self>.stride }
+  }
+}

@@ -1,0 +1,138 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdMirror
+import EtcdPolicy
+import EtcdUpstream
+import EtcdWire
+
+/// The stream to a member that carries the shared watches. After a break each watch goes on where it stood.
+final class SharedWatchStream: SharedStream {
+  private unowned let hub: SharedWatches
+  /// Watches of this stream, and those among them that the member has not confirmed. It confirms them in order.
+  private var groups: Set<WatchTable.GroupID> = []
+  private var unconfirmed: [WatchTable.GroupID] = []
+  /// Watches that wait until the member takes more, oldest first. Their keys stay in the table, where they count for their clients.
+  private var unsent: ArraySlice<(group: WatchTable.GroupID, start: Int64)> = []
+  /// Callers that wait for the progress reply under way, and for the one after it.
+  private var waitingForProgress: [(ResponseHeader?) -> Void] = []
+  private var waitingForNextProgress: [(ResponseHeader?) -> Void] = []
+  /// Go members drop a progress request while a watcher is behind. Its callers then get nil.
+  private lazy var progressTimer: Timer = Timer(link.loop) { [weak self] in self?.progressed(nil) }
+
+  init(_ hub: SharedWatches, _ link: ClusterLink, requiresLeader: Bool) {
+    self.hub = hub
+    super.init(link, "/etcdserverpb.Watch/Watch", requiresLeader: requiresLeader)
+  }
+
+  func create(_ group: WatchTable.GroupID, start: Int64) {
+    groups.insert(group)
+    guard isOpen else { return openStream() }
+    unsent.append((group, start))
+    drained()
+  }
+
+  override func drained() {
+    while canSend, !hub.resumeCheck.isPending, let (group, start) = unsent.popFirst() {
+      guard groups.contains(group), let request = hub.request(for: group, start: start) else { continue }
+      unconfirmed.append(group)
+      send(request)
+    }
+    if unsent.isEmpty { unsent = [] }
+  }
+
+  func cancel(_ group: WatchTable.GroupID) {
+    guard groups.remove(group) != nil else { return }
+    // Drops the cancelled ones now and then, so that the queue is bounded by the watches that exist.
+    if unsent.count > 2 * groups.count { unsent.removeAll { !groups.contains($0.group) } }
+    send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: group))))
+  }
+
+  func requestProgress(_ done: @escaping (ResponseHeader?) -> Void) {
+    waitingForNextProgress.append(done)
+    isOpen ? sendProgressRequest() : openStream()
+  }
+
+  /// One request at a time: replies to it carry nothing that would tell two apart.
+  private func sendProgressRequest() {
+    guard waitingForProgress.isEmpty, !waitingForNextProgress.isEmpty else { return }
+    swap(&waitingForProgress, &waitingForNextProgress)
+    progressTimer.once(after: Limits.GRPCProxy.progressReplyTime)
+    send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
+  }
+
+  // MARK: The stream
+
+  override var isNeeded: Bool { !groups.isEmpty || !waitingForNextProgress.isEmpty }
+
+  override func opened() {
+    unconfirmed = []
+    unsent = hub.table.openings(requiresLeader: requiresLeader)[...]
+    drained()
+    sendProgressRequest()
+  }
+
+  /// The member has left the cluster: the watches go on at another one.
+  func leaveFormerMember() { if closeStreamAtFormerMember() { broke() } }
+
+  /// Replies that are under way belong to the former history.
+  func restart() {
+    closeStream()
+    broke()
+  }
+
+  override func lost(_ loss: Loss) {
+    switch loss {
+    case .unreachable: if isNeeded { openStreamLater() }
+    case .disconnected: broke()
+    case .ended(let status):
+      broke()
+      // Clients that require a leader learn that there is none, as from the member itself.
+      if requiresLeader, status.message == RPCStatus.noLeader.message {
+        hub.failed(requiresLeader: true, status)
+      }
+    }
+  }
+
+  private func broke() {
+    progressTimer.cancel()
+    waitingForNextProgress = waitingForProgress + waitingForNextProgress
+    waitingForProgress = []
+    hub.verifyHistory()
+    hub.lost(requiresLeader: requiresLeader)
+    if isNeeded { openStreamLater() }
+  }
+
+  override func received(_ message: UnsafeRawBufferPointer) {
+    guard let reply = try? WatchResponse(decoding: message) else { return }
+    if reply.created { return confirmed(reply) }
+    if reply.cancelReason == Mirror.historyChangedReason, groups.contains(reply.watchID) {
+      return link.members.history.reset(because: "the proxy behind this one has reported it")
+    }
+    if reply.watchID == -1, !reply.canceled { return progressed(reply.header) }
+    guard groups.contains(reply.watchID) else { return }
+    if reply.canceled {
+      groups.remove(reply.watchID)
+      hub.ended(reply.watchID, reply)
+    } else {
+      hub.delivered(reply.watchID, reply)
+    }
+  }
+
+  private func confirmed(_ reply: WatchResponse) {
+    guard !unconfirmed.isEmpty else { return }
+    let group = unconfirmed.removeFirst()
+    guard groups.contains(group) else { return }
+    if reply.watchID == -1 || reply.canceled {
+      groups.remove(group)
+      return hub.ended(group, reply)
+    }
+    hub.created(group, reply.header)
+  }
+
+  private func progressed(_ header: ResponseHeader?) {
+    progressTimer.cancel()
+    for done in exchange(&waitingForProgress, with: []) { done(header) }
+    sendProgressRequest()
+  }
+}
