@@ -17,6 +17,8 @@ from support.proxies import ask
 from support.release_data import add_root, describe, history_of, pack, signed_in, succeed, unpacked
 from support.repairs import is_healthy, repair_of
 
+NAMESPACED_MIRROR = ["--namespace", "ns/", "--mirror", "all", "--stale", "always"]
+
 
 def content(server):
     """Everything that a member holds. It enables authentication, to try the password."""
@@ -118,6 +120,22 @@ def write_plain():
     describe(dict(content(server.start()), cluster=cluster))
 
 
+def write_namespaced_mirror():
+    place = scratch("release")
+    server = Server(EARLIER, data=place + "/data")
+    front = proxy(EARLIER, server.endpoint, *NAMESPACED_MIRROR, "--data-dir", place + "/mirror")
+    client = Client(front.endpoint)
+    assert server.watched(1)
+    for number in range(200):
+        client.call("KV/Put", key=b"k%d" % (number % 120), value=b"%d" % number)
+    keys = plain(client.call("KV/Range", key=b"\0", range_end=b"\0"))
+    front.process.terminate()
+    front.process.wait()
+    server.stop()
+    pack(place, "-namespace")
+    describe(keys, "-namespace")
+
+
 def write_encrypted():
     place = scratch("release")
     os.makedirs(place)
@@ -153,6 +171,7 @@ def write_row_index():
 def write():
     write_plain()
     write_encrypted()
+    write_namespaced_mirror()
     write_row_index()
 
 
@@ -227,6 +246,25 @@ def encrypted_backups(score):
         score.equal(name + ": the backups continue", client.call("KV/Range", key=b"after the upgrade").count, 1)
 
 
+def namespaced_mirror(score):
+    """Before 0.4.0, its keys were stored without the prefix."""
+    for name, place, expected in unpacked(score, "-namespace"):
+        server = Server(OURS, data=place + "/data")
+        server.stop()
+        for start in ("first", "second"):
+            front = proxy(OURS, server.endpoint, *NAMESPACED_MIRROR, "--data-dir", place + "/mirror")
+            client = Client(front.endpoint)
+            until(lambda client=client: client.attempt("KV/Range", key=b"k0")[0] == "ok")
+            keys = client.call("KV/Range", key=b"\0", range_end=b"\0")
+            keys.header.stale_seconds = 0
+            score.equal("%s: the %s start serves the copy during an outage" % (name, start), plain(keys), expected)
+            if start == "first":
+                front.kill()
+        Client(server.start().endpoint).call("KV/Put", key=b"ns/new")
+        score.check(name + ": it follows the cluster again", until(lambda client=client: client.call("KV/Range", key=b"new").count))
+        score.check(name + ": without a reload", b"etcd_proxy_history_changes_total 0" in ask(front.port, "GET", "/metrics").body, front.tail())
+
+
 def row_index(score):
     for name, place, expected in unpacked(score, "-row-index"):
         server = Server(OURS, data=place)
@@ -234,4 +272,4 @@ def row_index(score):
         score.equal(name + ": the keys and values", summary(server), expected)
 
 
-Score("release_files").run([files, cluster_files, encrypted_backups, row_index], also={"write": write})
+Score("release_files").run([files, cluster_files, encrypted_backups, namespaced_mirror, row_index], also={"write": write})
