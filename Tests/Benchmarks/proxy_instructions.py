@@ -1,0 +1,102 @@
+"""Instructions per request at each kind of proxy, side by side for several builds. The counts stay the same on a busy machine.
+
+usage: proxy_instructions.py [-k WORD] PROGRAM ...
+
+Each PROGRAM is a build of `etcd`. The last column is the last program's count over the first one's. Needs valgrind and h2load.
+"""
+import argparse
+import concurrent.futures
+
+import bench
+from support.counters import InstructionCounter
+from support.fronts import Watch, proxy
+from support.lib import OURS, Client, Server, message, scratch, until
+from support.proxies import Proxy, ask
+
+COUNT = 1000
+GRPC = ["-m", "10", "-H", "content-type: application/grpc", "-H", "te: trailers", "-H", "grpc-timeout: 100S"]
+
+
+def call(method, **fields):
+    request = message(method.split("/")[1] + "Request")(**fields)
+    return lambda front, _, count: bench.load(front, front.url + "/etcdserverpb." + method, bench.frame(request), count, 1, GRPC)
+
+
+def json_call(path, **request):
+    return lambda front, _, count: bench.h1load(front, "/v3/kv/" + path, request, count, 1)
+
+
+def v2_read(front, _, count):
+    bench.load(front, front.url + "/v2/keys/k", None, count, 1, ["--h1"])
+
+
+def events(front, direct, count):
+    watch = Watch(front.endpoint)
+    for _ in range(10):
+        watch.create(b"w")
+        watch.next()
+    for _ in range(count // 10):
+        direct.call("KV/Txn", success=[{"request_put": {"key": key, "value": bytes(256)}} for key in (b"w", b"ns/w")])
+        assert len(watch.events(10)) == 10
+    watch.close()
+
+
+LOADS = {
+    "read": call("KV/Range", key=b"k00"), "serializable read": call("KV/Range", key=b"k00", serializable=True),
+    "list of 100": call("KV/Range", key=b"k", range_end=b"l", serializable=True), "put": call("KV/Put", key=b"p", value=bytes(256)),
+    "transaction": call("KV/Txn", success=[{"request_range": {"key": b"k00"}}]), "status": call("Maintenance/Status"),
+    "JSON read": json_call("range", key="azAw"), "JSON list of 100": json_call("range", key="aw==", range_end="bA=="),
+    "JSON put": json_call("put", key="cA==", value="A" * 344), "JSON transaction": json_call("txn", success=[{"request_range": {"key": "azAw"}}]),
+    "v2 read": v2_read, "watch event": events}
+READS = ["read", "serializable read", "list of 100", "JSON read", "watch event"]
+# The HTTP proxy's mode, or None for the gRPC proxy; the flags; the loads.
+PROXIES = {
+    "HTTP": ("on", [], ["read", "put", "JSON read", "v2 read"]),
+    "HTTP readonly": ("readonly", [], ["read", "transaction", "JSON read", "JSON transaction", "v2 read"]),
+    "HTTP mirror": ("on", ["--proxy-mirror=all"], ["serializable read", "put", "v2 read"]),
+    "gRPC": (None, [], READS + ["put", "transaction", "status", "JSON list of 100"]),
+    "gRPC, cache unused": (None, [], ["JSON put"]),
+    "gRPC, cache in use": (None, [], ["serializable read", "JSON put"]),
+    "gRPC namespace": (None, ["--namespace=ns/"], READS + ["put"]),
+    "gRPC mirror": (None, ["--mirror=all"], READS + ["transaction"]),
+    "gRPC namespace mirror": (None, ["--mirror=all", "--namespace=ns/"], READS),
+    "gRPC leasing": (None, ["--experimental-leasing-prefix=lz/"], ["read", "put"])}
+
+
+def measure(program, mode, flags, loads):
+    member = Server(OURS, flags=["--unsafe-no-fsync"])
+    direct = Client(member.endpoint)
+    for prefix in (b"", b"ns/"):
+        direct.call("KV/Txn", success=[{"request_put": {"key": b"%sk%02d" % (prefix, number), "value": bytes(256)}} for number in range(100)])
+    ask(member.client, "PUT", "/v2/keys/k?value=" + "v" * 256)
+    counter, flags = InstructionCounter(program), flags + ["--threads=1"]
+    if mode:
+        front = Proxy(counter.command, mode, ["http://127.0.0.1:%d" % member.peer], flags)
+    else:
+        front = proxy(counter.command, member.endpoint, "--data-dir", scratch("proxy"), *flags)
+        front.url = "http://" + front.endpoint
+    assert until(lambda: b"mirror_following 0" not in ask(front.port, "GET", "/metrics").body)
+    counts = []
+    for load in map(LOADS.get, loads):
+        counter.by_thread(lambda load=load: load(front, direct, COUNT // 5))
+        counts.append(sum(counter.by_thread(lambda load=load: load(front, direct, COUNT))) / COUNT)
+    front.kill()
+    member.kill()
+    return counts
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("-k", default="", help="only the rows whose name contains this")
+    parser.add_argument("programs", nargs="+")
+    options = parser.parse_args()
+    for name, (mode, flags, loads) in PROXIES.items():
+        loads = [load for load in loads if options.k in "%s: %s" % (name, load)]
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            runs = [pool.submit(measure, program, mode, flags, loads) for program in options.programs if loads]
+        for load, *counts in zip(loads, *(run.result() for run in runs)):
+            print("%-42s%s %6.2f" % ("%s: %s" % (name, load), "".join("%9.0f" % count for count in counts), counts[-1] / counts[0]), flush=True)
+
+
+if __name__ == "__main__":
+    main()
