@@ -37,7 +37,9 @@ package struct MessageLimits {
   }
 
   package init(grpcRequest: Int, jsonRequest: Int, reply: Int) {
-    (self.grpcRequest, self.jsonRequest, self.reply) = (grpcRequest, jsonRequest, reply)
+    (self.grpcRequest, self.reply) = (grpcRequest, reply)
+    // The limit of the JSON text is a multiple of this, and must not overflow.
+    self.jsonRequest = min(jsonRequest, Limits.Client.receiveBytes)
   }
 }
 
