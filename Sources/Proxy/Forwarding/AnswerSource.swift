@@ -24,7 +24,7 @@ extension ProxyState {
 
 /// Why some of what a proxy knows may no longer be true.
 package enum StateLoss: Equatable {
-  /// The cluster was restored or replaced, so nothing is.
+  /// The cluster was restored or replaced, so all of the proxy's state is invalid.
   case historyChanged
   /// After a reconnection, the proxy cannot tell whether that has happened. State that is cheap to rebuild is dropped.
   case unverifiable

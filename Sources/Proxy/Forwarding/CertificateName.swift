@@ -2,11 +2,11 @@ import EtcdBase
 import EtcdHTTP
 import EtcdWire
 
-/// Keeps clients from getting the rights of the proxy's own certificate.
+/// Keeps clients from getting the permissions of the proxy's own certificate.
 ///
 /// Members with `--client-cert-auth` take the certificate's common name for the user of every request that names no other. Even an empty
 /// name counts as an authenticated user, who may grant and revoke leases. The proxy's certificate stands for the proxy, not for its
-/// clients. So each request is marked as anonymous, in ways that members of 3.4 know.
+/// clients. Requests that could gain from it are therefore marked as anonymous, in ways that etcd 3.4 also understands.
 package enum CertificateName {
   /// Whether a request could gain anything from a certificate without a common name.
   ///

@@ -167,7 +167,7 @@ final class Admission {
     }
   }
 
-  /// A proxy without members is to its clients what a member without a leader is.
+  /// A proxy that cannot reach any member also counts as having no leader.
   var hasLostLeader: Bool {
     guard let leaderlessSince else { return false }
     return members.now - leaderlessSince >= Limits.HTTPProxy.leaderlessTime && !members.reachesLeader

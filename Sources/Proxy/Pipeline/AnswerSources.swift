@@ -88,7 +88,7 @@ package final class AnswerSources {
 
   func dropState(_ reason: StateLoss) {
     for part in all { part.dropState(reason) }
-    // The mirror would have moved its watches to a member before they were ended.
+    // This runs last. Otherwise the mirror would move its watches to a member before they are canceled.
     if reason == .historyChanged { mirrorHost?.performEffects() }
   }
 

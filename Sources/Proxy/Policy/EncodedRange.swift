@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdWire
 
-/// What a proxy needs of a `RangeRequest`, read in place. Decoding would cost a cached or forwarded read a tenth of its CPU time.
+/// The fields of a `RangeRequest` that a proxy needs, read in place so that cached and forwarded reads avoid a full decode.
 package struct EncodedRange {
   private static var keyTag: UInt8 { 1 << 3 | 2 }
   private static var endTag: UInt8 { 2 << 3 | 2 }
