@@ -43,6 +43,11 @@ package final class RPC {
   private var isFinished = false
   private var hasBegun = false
   private var timer: Timer?
+  /// While set, the flow-control window is not reopened, so at most one more window of responses arrives.
+  package var isPaused: Bool = false {
+    didSet { if oldValue, !isPaused { call?.consumed(exchange(&withheldBytes, with: 0)) } }
+  }
+  private var withheldBytes: Int = 0
 
   init(
     _ client: Client, _ method: EtcdWire.Method, _ options: RPCOptions,
@@ -157,7 +162,7 @@ extension RPC: CallHandler {
 
   package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
     guard call === self.call else { return }
-    call.consumed(bytes.count)
+    if isPaused { withheldBytes += bytes.count } else { call.consumed(bytes.count) }
     do throws(GRPC.Fault) {
       try deframer.receive(bytes) { message in
         if !isOver { onMessage(message) }

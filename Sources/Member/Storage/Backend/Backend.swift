@@ -84,6 +84,8 @@ package protocol Backend: AnyObject {
 
   /// Writes not yet sealed.
   var pendingOperations: Int { get }
+  /// Size of the writes not sealed yet, in memory and later on disk.
+  var pendingBytes: Int { get }
   /// Whether anything is written, or the consistent index has moved, since the last `seal`.
   var hasUnsealed: Bool { get }
   /// True while a sealed batch is not durable yet. There is only one at a time: `seal` then does nothing and returns
@@ -217,6 +219,7 @@ extension DisklessBackend {
   }
 
   package var pendingOperations: Int { 0 }
+  package var pendingBytes: Int { 0 }
   package var hasUnsealed: Bool { false }
   package var isCommitting: Bool { false }
   package var holdsCommits: Bool {

@@ -2,8 +2,6 @@
 ///
 /// A `StoreEngine` opens it. Everything is called on the loop thread.
 package protocol DurableStore: Backend {
-  /// Size of the writes not sealed yet, in memory and later on disk.
-  var pendingBytes: Int { get }
   /// Commits since the store was opened.
   var commits: UInt64 { get }
   /// Duration of the last commit. Nil before the first one.
