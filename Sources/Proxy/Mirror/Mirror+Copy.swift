@@ -39,7 +39,7 @@ extension Mirror {
 
   /// Requests the next page, unless the disk is too far behind.
   func fetchNextPage() {
-    guard let copy, copy.requested == nil, !copy.isPausing,
+    guard let copy, copy.requested == nil, !copy.isPausing, copy.store.backend.hasRoomForRows,
       copy.store.backend.pendingOperations < Limits.Mirror.unwrittenRows
     else { return }
     let number = nextNumber()

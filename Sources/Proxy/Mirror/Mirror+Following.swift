@@ -79,9 +79,17 @@ extension Mirror {
     hub.follow(to: complete)
   }
 
+  /// The owner must pause the watch stream while this is true, or the changes would collect in memory. `endTurn` updates it.
+  package var isWaitingForDisk: Bool { upkeep.waitsForDiskSince != nil }
+
+  /// The disk is full or very slow. The mirror's watchers would get no events, so members must serve them.
+  package func isStalled(now: Instant) -> Bool {
+    upkeep.waitsForDiskSince.map { now - $0 >= Limits.Mirror.diskWaitTime } ?? false
+  }
+
   /// Asks how far the watchers are, if events or reads wait for ranges without changes.
   func requestProgressIfNeeded(now: Instant) {
-    guard let upstream, upstream.isCreated, trustsProgress else { return }
+    guard let upstream, upstream.isCreated, trustsProgress, !isWaitingForDisk else { return }
     guard upstream.hasIncomplete || isBehind && !options.hasAllRevisions else { return }
     if let last = upstream.progressRequestedAt, now - last < Limits.Mirror.progressInterval { return }
     self.upstream?.progressRequestedAt = now

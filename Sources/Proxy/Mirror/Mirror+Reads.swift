@@ -77,7 +77,7 @@ extension Mirror {
   /// True if the hub can serve this watcher without a gap. The request must be valid.
   package func canServe(_ watch: WatchCreateRequest, now: Instant) -> Bool {
     let key = watch.key.isEmpty ? [0] : watch.key
-    guard isReadable, options.coverage.contains(key, watch.rangeEnd) else { return false }
+    guard isReadable, !isStalled(now: now), options.coverage.contains(key, watch.rangeEnd) else { return false }
     guard state == .following && !isClusterAway || options.allowsDuringOutage(age: age(now: now)) else {
       return false
     }
@@ -152,6 +152,8 @@ extension Mirror {
       isClusterAway = true
       failConfirmation(now: now)
     }
+    // A paused stream is expected to be silent.
+    if isWaitingForDisk { upstream?.heardAt = now }
     if isBehind, let upstream, now - upstream.heardAt > Limits.Mirror.silentWatchTime {
       closeWatch()
       doubt()
@@ -166,7 +168,7 @@ extension Mirror {
       reads.failed(.passOn)
     } else if let target = reads.target {
       let isReached = target <= store.currentRevision
-      if isReached || !knowsProgress { freshSince = reads.requestedAt }
+      if isReached || !knowsProgress && !isWaitingForDisk { freshSince = reads.requestedAt }
       if isReached { reads.reached() } else if !knowsProgress { reads.failed(.passOn) }
     }
     var settled: [WaitingReads.Settled] = []

@@ -13,6 +13,8 @@ struct Upkeep {
   private var waitsForReadersSince: Instant?
   /// When the whole history was dropped because it needed too much space.
   private(set) var droppedAt: Instant?
+  /// Set while a full batch of rows waits for the previous commit.
+  private(set) var waitsForDiskSince: Instant?
 
   mutating func began(at revision: Int64, now: Instant) { marks = [(now, revision)] }
 
@@ -26,6 +28,7 @@ struct Upkeep {
     cut(store, hub, historyTime: historyTime, now: now)
     let isCutting = removeRows(store, now: now)
     commit(store.backend, now: now)
+    waitsForDiskSince = store.backend.hasRoomForRows ? nil : waitsForDiskSince ?? now
     return isCutting
   }
 
@@ -33,7 +36,7 @@ struct Upkeep {
     if backend.isCommitting { backend.reapCommit() }
     guard backend.hasUnsealed, !backend.isCommitting else { return }
     if let last = committedAt, now - last < Limits.Mirror.commitInterval,
-      backend.pendingOperations < Limits.Mirror.commitRows
+      backend.pendingOperations < Limits.Mirror.commitRows, backend.hasRoomForRows
     {
       return
     }
@@ -77,4 +80,8 @@ struct Upkeep {
     if now - since >= Limits.Compaction.readerWaitTime { store.overridePins() }
     return false
   }
+}
+
+extension Backend {
+  var hasRoomForRows: Bool { pendingBytes < Limits.Mirror.unwrittenBytes }
 }

@@ -30,6 +30,7 @@ package final class MirrorHost {
   package var onWatchEvent: (WatchEvent) -> Void = { _ in }
   private var wasClusterAway = false
   private var wasFollowing: Bool = false
+  private var wasStalled: Bool = false
   /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
   private var logged: (isInterrupted: Bool, refusal: RPCStatus?) = (false, nil)
   private(set) var isClosed = false
@@ -163,7 +164,12 @@ package final class MirrorHost {
       onWatchEvent(.lostLeader)
     }
     wasClusterAway = mirror.isClusterAway
-    let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway
+    let isStalled = mirror.isStalled(now: loop.now)
+    if !exchange(&wasStalled, with: isStalled), isStalled {
+      log(.warning, "the mirror's disk is slow or full; members serve its clients until it has caught up")
+      onWatchEvent(.stoppedServing)
+    }
+    let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway && !isStalled
     if !exchange(&wasFollowing, with: isFollowing), isFollowing { onWatchEvent(.resumed) }
   }
 
@@ -172,6 +178,7 @@ package final class MirrorHost {
     if isClosed { return }
     let hasMore = mirror.endTurn(now: loop.now)
     performEffects()
+    stream?.rpc?.isPaused = mirror.isWaitingForDisk
     if let due = mirror.confirmationDue { confirmationTimer?.once(after: max(.zero, due - loop.now)) }
     if hasMore { loop.post {} }
   }

@@ -46,6 +46,11 @@ extension Limits {
     package static var pageBytes: Int { 512 * 1024 }
     /// A copy waits for the disk while it has more rows than this to write.
     package static var unwrittenRows: Int { 20_000 }
+    /// Rows of this size are committed without waiting for `commitInterval`. If the previous commit is still running, the mirror stops
+    /// receiving until it ends.
+    package static var unwrittenBytes: Int { 2 * 1024 * 1024 }
+    /// If the mirror has waited this long for its disk, members take over its watches.
+    package static var diskWaitTime: TimeSpan { .seconds(1) }
     /// Keys of one copy. Their numbers have 31 bits.
     package static var copiedKeys: Int { Int(Int32.max) }
     /// Events that wait until all mirrored ranges have reached their revision: more than one revision can have.
