@@ -8,6 +8,10 @@ import EtcdWire
 /// It is converted instead of reloaded, so that a proxy that is upgraded during an outage keeps serving. Like any stored copy, the result
 /// is verified against the cluster before the mirror follows it.
 package struct RelativeCopy {
+  private struct Damage: Error, CustomStringConvertible {
+    var description: String { "the file is damaged" }
+  }
+
   private let record: MirrorRecord
   private let store: Store
 
@@ -20,28 +24,23 @@ package struct RelativeCopy {
     store = Store(backend: backend, leases: NoLeases())
   }
 
-  /// Writes the current keys to an empty backend, which holds a finished copy only if this returns true.
-  package func convert(into backend: any Backend, prefix: Bytes, absolute coverage: Coverage) -> Bool {
+  /// Writes the current keys to an empty backend, which holds a finished copy unless this throws. The caller commits the last rows.
+  package func convert(into backend: any DurableStore, prefix: Bytes, absolute coverage: Coverage) throws {
     let converted = Store(backend: backend, leases: NoLeases())
     converted.beginCopy(at: store.currentRevision)
     var request = RangeRequest(key: [0], rangeEnd: [0], limit: Limits.Mirror.firstPageKeys)
-    var unwrittenBytes = 0
     while true {
-      guard let page = try? store.range(request) else { return false }
+      let page = try store.range(request)
+      guard store.damagedReads == 0 else { throw Damage() }
       for var pair in page.kvs {
         request.key = pair.key + [0]
         pair.key = prefix + pair.key
-        guard converted.copy(pair) else { return false }
-        unwrittenBytes += pair.encodedSize
+        guard converted.copy(pair) else { throw Damage() }
       }
       guard page.more else { break }
-      if unwrittenBytes >= Limits.Mirror.pageBytes {
-        backend.commitAndWait()
-        unwrittenBytes = 0
-      }
+      if !backend.hasRoomForRows { try backend.commitUnlessFull() }
     }
     converted.finishCopy()
     MirrorRecord(coverage: coverage, header: record.header, history: record.history).store(in: backend)
-    return true
   }
 }

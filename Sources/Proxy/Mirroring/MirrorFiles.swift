@@ -16,6 +16,8 @@ final class MirrorFiles {
   private var wakeWatch: WakeWatch?
   private var opened: [ObjectIdentifier: (store: any DurableStore, path: String)] = [:]
   private var lastNumber = 0
+  /// A copy from an earlier release whose conversion failed. It is not served, but the next start can try again.
+  private(set) var unconverted: (any DurableStore)?
 
   /// Throws if the directory cannot be created, or another process uses it.
   init(_ directory: String, log: Log) throws(DiskError) {
@@ -45,8 +47,7 @@ final class MirrorFiles {
         opened[ObjectIdentifier(backend)] = nil
         backend.close()
       }
-      try? disk.remove(path(number))
-      defaultStoreEngine.removeRemains(of: path(number))
+      Self.remove(path(number))
     }
     return kept
   }
@@ -64,17 +65,38 @@ final class MirrorFiles {
 
   func create() throws(BackendError) -> any DurableStore {
     lastNumber += 1
-    return try open(lastNumber)
+    do throws(BackendError) { return try open(lastNumber) } catch {
+      Self.remove(path(lastNumber))
+      throw error
+    }
   }
 
-  /// Returns a new store that `fill` has written, and deletes the old one. If that fails, it returns the old one.
-  func replace(_ old: any DurableStore, _ fill: (any Backend) -> Bool) -> any DurableStore {
-    guard let new = try? create() else { return old }
-    let isComplete = fill(new)
-    new.commitAndWait()
-    discard(isComplete ? old : new, keys: nil)
-    return isComplete ? new : old
+  /// Returns a new, durable store that `fill` has written, and deletes the old one. On failure, the old one becomes `unconverted`.
+  func convert(_ old: any DurableStore, _ fill: (any DurableStore) throws -> Void) -> (any DurableStore)? {
+    var created: (any DurableStore)?
+    do {
+      let new = try create()
+      created = new
+      try fill(new)
+      try new.commitUnlessFull()
+      discard(old, keys: nil)
+      return new
+    } catch {
+      log(.warning, "cannot convert the mirror's copy, which is kept until a new one is loaded: \(error)")
+      if let created { discard(created, keys: nil) }
+      unconverted = old
+      return nil
+    }
   }
+
+  /// Deletes `unconverted` if this finished copy can be made durable.
+  func replaceUnconverted(with copy: any Backend) {
+    guard unconverted != nil, let store = opened[ObjectIdentifier(copy)]?.store else { return }
+    store.reapCommit()
+    if !store.isCommitting, (try? store.commitUnlessFull()) != nil { discardUnconverted() }
+  }
+
+  func discardUnconverted() { if let old = unconverted.take() { discard(old, keys: nil) } }
 
   private func open(_ number: Int) throws(BackendError) -> any DurableStore {
     let backend: any DurableStore = try defaultStoreEngine.open(
@@ -98,9 +120,13 @@ final class MirrorFiles {
     let given = TransferBox((backend: backend, keys: keys))
     _ = Thread(name: "mirror-discard") {
       given.value.backend.close()
-      try? SystemDisk().remove(path)
-      defaultStoreEngine.removeRemains(of: path)
+      Self.remove(path)
     }
+  }
+
+  private static func remove(_ path: String) {
+    try? SystemDisk().remove(path)
+    defaultStoreEngine.removeRemains(of: path)
   }
 
   func close() {

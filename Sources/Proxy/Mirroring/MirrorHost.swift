@@ -72,18 +72,18 @@ package final class MirrorHost {
     var kept = files.openKept()
     if !namespace.isEmpty, let old = kept, let copy = RelativeCopy(in: old, relative: relative) {
       log(.info, "converting the mirror's copy from an earlier release")
-      kept = files.replace(old) { new in
+      kept = files.convert(old) { new in
         for key in [Self.confirmedAt, Self.openMark] {
           if let value = old.get(.meta, key) { new.put(.meta, key, value) }
         }
-        return copy.convert(into: new, prefix: namespace.prefix, absolute: options.coverage)
+        try copy.convert(into: new, prefix: namespace.prefix, absolute: options.coverage)
       }
     }
     mirror = Mirror(options, backend: kept, age: Self.age(of: kept, loop), now: loop.now)
     // Progress replies do not matter if each revision has an event.
     mirror.trustsProgress = options.hasAllRevisions
     rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
-    rights.wasOpen = rights.remembers && kept?.get(.meta, Self.openMark) != nil
+    rights.wasOpen = rights.remembers && (kept ?? files.unconverted)?.get(.meta, Self.openMark) != nil
     if mirror.store.isCopy { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
   }
 
@@ -130,6 +130,7 @@ package final class MirrorHost {
   func dropState() {
     guard !isClosed else { return }
     mirror.dropState(now: loop.now)
+    files.discardUnconverted()
     reportHistory()
     rights.forgetAll()
     members.forgetLeader()
@@ -158,6 +159,10 @@ package final class MirrorHost {
     rights.tick(now: loop.now)
     sendProbes()
     storeAge()
+    // The new copy needs its age and `openMark` to be served after a restart during an outage.
+    if mirror.state == .following, storedAt != nil || !rights.wasOpen {
+      files.replaceUnconverted(with: mirror.store.backend)
+    }
     performEffects()
     // Members serve the watches that require a leader while the mirror does not know of one.
     if mirror.isClusterAway, !wasClusterAway, mirror.options.outageStaleness == .zero {
@@ -381,7 +386,10 @@ package final class MirrorHost {
   /// A process that starts during an outage serves everybody if it finds the mark, so the mark must go as soon as it is wrong.
   private func removeOutdatedOpenMark() {
     let backend: any Backend = mirror.store.backend
-    guard !isClosed, !rights.wasOpen, backend.get(.meta, Self.openMark) != nil else { return }
+    guard !isClosed, !rights.wasOpen else { return }
+    // The disk may be too full to remove only the mark.
+    if files.unconverted?.get(.meta, Self.openMark) != nil { files.discardUnconverted() }
+    guard backend.get(.meta, Self.openMark) != nil else { return }
     backend.delete(.meta, Self.openMark)
     backend.commitAndWait()
   }

@@ -7,11 +7,13 @@ import glob
 import json
 import os
 import pathlib
+import shutil
 
 from support import bulk, damage
 from support.clusters import STEADY, Cluster, ClusterMember
 from support.fronts import proxy
 from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, message, plain, run, scratch, until
+from support.mounts import may_mount, mounted
 from support.own_releases import EARLIER, EARLIER_CTL
 from support.proxies import ask
 from support.release_data import add_root, describe, history_of, pack, signed_in, succeed, unpacked
@@ -265,6 +267,41 @@ def namespaced_mirror(score):
         score.check(name + ": without a reload", b"etcd_proxy_history_changes_total 0" in ask(front.port, "GET", "/metrics").body, front.tail())
 
 
+def conversion_on_full_disk(score):
+    """The copy of a mirror with a namespace is kept until another one is durable."""
+    if not may_mount():
+        return
+    for name, place, expected in unpacked(score, "-namespace"):
+        server = Server(OURS, data=place + "/data")
+        server.stop()
+        for recovery in ("restart", "reload"):
+            with mounted(8) as disk:
+                def start(server=server, disk=disk):
+                    return proxy(OURS, server.endpoint, *NAMESPACED_MIRROR, "--data-dir", disk + "/mirror")
+                shutil.copytree(place + "/mirror", disk + "/mirror")
+                old, = pathlib.Path(disk).rglob("*.db")
+                filler = pathlib.Path(disk, "filler")
+                # Either the rows cannot be committed, or the new file cannot even be created.
+                free_bytes = {"restart": 40 << 10, "reload": 0}[recovery]
+                filler.write_bytes(bytes(shutil.disk_usage(disk).free - free_bytes))
+                front = start()
+                ask(front.port, "GET", "/metrics")
+                score.check("%s: the proxy starts with %d free bytes" % (name, free_bytes), "cannot convert" in front.tail(1000), front.tail())
+                score.check(name + ": and keeps the copy", old.exists())
+                filler.unlink()
+                if recovery == "reload":
+                    server.start()
+                    score.check(name + ": until it has loaded a new one", until(lambda old=old: not old.exists()))
+                    score.equal(name + ": failed attempts leave no files", len(list(old.parent.glob("*.db"))), 1)
+                front.kill()
+                server.kill()
+                front = start()
+                client = Client(front.endpoint)
+                until(lambda client=client: client.attempt("KV/Range", key=b"k0")[0] == "ok")
+                score.equal("%s: the keys are served after a %s" % (name, recovery), plain(client.call("KV/Range", key=b"\0", range_end=b"\0")), expected)
+                front.kill()
+
+
 def row_index(score):
     for name, place, expected in unpacked(score, "-row-index"):
         server = Server(OURS, data=place)
@@ -272,4 +309,4 @@ def row_index(score):
         score.equal(name + ": the keys and values", summary(server), expected)
 
 
-Score("release_files").run([files, cluster_files, encrypted_backups, namespaced_mirror, row_index], also={"write": write})
+Score("release_files").run([files, cluster_files, encrypted_backups, namespaced_mirror, conversion_on_full_disk, row_index], also={"write": write})
