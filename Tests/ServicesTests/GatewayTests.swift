@@ -186,13 +186,14 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
     #expect(
       bench.post("/v3/lease/keepalive", "{\"ID\":1}\n{\"ID\":\"2\"}")
         == "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n"
-        + "Grpc-Metadata-Content-Type: application/grpc\r\nTransfer-Encoding: chunked\r\n\r\n"
+        + "Grpc-Metadata-Content-Type: application/grpc\r\nX-Accel-Buffering: no\r\nTransfer-Encoding: chunked\r\n\r\n"
         + "16\r\n{\"result\":{\"ID\":\"1\"}}\n\r\n16\r\n{\"result\":{\"ID\":\"2\"}}\n\r\n0\r\n\r\n")
     #expect(bench.dispatcher.service.ends == 1)
     // Without a word the stream ends without the metadata's head.
     #expect(
       bench.post("/v3/lease/keepalive", "")
-        == "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n")
+        == "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nX-Accel-Buffering: no\r\n"
+        + "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")
   }
 
   @Test func `Nonsense in the middle of a stream ends the client's side only`() {

@@ -348,6 +348,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
         if !exchange.upgrade(head) { end { exchange.respond(400) } }
       } else if isWholeReply, exchange.isHTTP2 {
         exchange.respondHead(call.status, fields)
+      } else if !isGRPC, !isWholeReply, call.status == 200, !fields.contains("content-length") {
+        // This may be a stream from a Go member, which does not send the field.
+        exchange.sendHeaders(200, fields.disablingProxyBuffering())
       } else {
         exchange.sendHeaders(call.status, fields)
       }

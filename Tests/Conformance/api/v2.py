@@ -13,7 +13,7 @@ from support.table import with_version
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
 CASES = []
-UNTOLD = ("Date", "Content-Length", "Transfer-Encoding", "Connection", "X-Etcd-Member")
+UNTOLD = ("Date", "Content-Length", "Transfer-Encoding", "Connection", "X-Etcd-Member", "X-Accel-Buffering")
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 JSON = {"Content-Type": "application/json"}
 

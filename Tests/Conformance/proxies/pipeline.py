@@ -5,10 +5,11 @@ usage: pipeline.py [CASE ...]
 import json
 import pathlib
 import signal
+import urllib.request
 
 from support.clusters import STEADY, Cluster
 from support.callers import GRPC, Front, WebSocket, callers, failure_of, fronts
-from support.lib import OURS, Client, Score, Server, resident, until
+from support.lib import GO, OURS, Client, Score, Server, resident, until
 from support.proxies import ask
 from support.readonly_fronts import enable_users
 
@@ -219,6 +220,20 @@ def backpressure(score):
         score.check("%s: no event is lost" % caller, revisions == list(range(2, 302)))
 
 
+def unbuffered_streams(score):
+    """Without `X-Accel-Buffering: no`, nginx holds back events until its buffer is full."""
+    watch = b'{"create_request":{"key":"aw=="}}'
+    streams = [("/v3/watch", watch, {}), ("/v3/watch", watch, {"Grpc-Metadata-Token": "unused"}), ("/v3/lease/keepalive", b'{"ID":1}', {}),
+               ("/v2/keys/k?wait=true", None, {}), ("/v2/keys/k?wait=true&stream=true", None, {})]
+    for kind, binary in (("Swift", OURS), ("Go", GO)):
+        member = Server(binary, flags=["--enable-v2"])
+        routes = [(front.name, front.endpoint) for front in fronts([member], sources=("plain", "shared", "mirror"))]
+        for name, endpoint in routes + [("directly", member.endpoint)] * (binary == OURS):
+            for path, body, fields in streams:
+                with urllib.request.urlopen(urllib.request.Request("http://" + endpoint + path, body, fields), timeout=60) as response:
+                    score.equal("%s member, %s: %s %s" % (kind, name, path, fields), response.headers.get_all("X-Accel-Buffering"), ["no"])
+
+
 def progress(score):
     member, direct = start_member("--experimental-watch-progress-notify-interval=300ms")
     started = fronts([member]) + fronts([member], "--namespace=ns/", sources=["mirror"])
@@ -304,4 +319,4 @@ def shutdown(score):
 
 
 Score("pipeline").run([namespace, admission, member_list, records, sharing, ordering, limits, backpressure, progress, killed_member, silent_member,
-                       replaced_cluster, permissions, shutdown, writes_beside_the_cache, reply_limit])
+                       replaced_cluster, permissions, shutdown, writes_beside_the_cache, reply_limit, unbuffered_streams])

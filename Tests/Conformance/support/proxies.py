@@ -120,8 +120,8 @@ class Reply:
         return (self.all(name) or [None])[0]
 
     def shown(self, without=("date",)):
-        """Status line, fields (each once, sorted) and body, for comparison. Only our proxies name the member."""
-        fields = sorted({(key.lower(), value) for key, value in self.fields if key.lower() not in without + ("x-etcd-member",)})
+        """Status line, fields (each once, sorted) and body, for comparison. Only our proxies name the member and disable nginx's buffering."""
+        fields = sorted({(key.lower(), value) for key, value in self.fields if key.lower() not in without + ("x-etcd-member", "x-accel-buffering")})
         return self.line, fields, self.body
 
 

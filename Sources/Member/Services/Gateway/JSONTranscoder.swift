@@ -228,8 +228,8 @@ final class JSONTranscoder {
     if exchange.didSendHead { return }
     // As grpc-gateway: a stream without any request ends before it has metadata.
     let hasMetadata = didReceiveRequest || !call.method.kind.streamsRequests
-    exchange.sendHeaders(
-      200, hasMetadata ? gateway.replyHead : gateway.errorHead)
+    let head = hasMetadata ? gateway.replyHead : gateway.errorHead
+    exchange.sendHeaders(200, call.method.kind.streamsResponses ? head.disablingProxyBuffering() : head)
   }
 
   func fail(_ status: RPCStatus, for call: ServerCall) {

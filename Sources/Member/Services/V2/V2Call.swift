@@ -112,7 +112,7 @@ package final class V2Call {
 
   package func begin(_ headers: HeaderList) {
     guard !isOver else { return }
-    exchange.sendHeaders(200, with(headers))
+    exchange.sendHeaders(200, with(headers).disablingProxyBuffering())
   }
 
   package func send(_ line: Bytes) {
