@@ -3,20 +3,25 @@
 usage: pipeline.py [CASE ...]
 """
 import json
+import os
 import pathlib
 import signal
 import urllib.request
+from unittest import mock
 
 from support.clusters import STEADY, Cluster
 from support.callers import GRPC, Front, WebSocket, callers, failure_of, fronts
-from support.lib import GO, OURS, Client, Score, Server, resident, until
+from support.faults import Faults
+from support.lib import GO, OURS, Client, Score, Server, until
 from support.proxies import ask
 from support.readonly_fronts import enable_users
+from support.sizes import MIB, anonymous
 
 DECODING = ("shared", "mirror", "leasing")
 LEADER = [("hasleader", "true")]
 # While authentication is off, members ignore a token, but a proxy shares nothing with its sender.
 TOKEN = [("token", "unused")]
+MIRROR_REVISION = "etcd_proxy_mirror_revision"
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
 
 
@@ -202,22 +207,56 @@ def limits(score):
             score.equal("%s: unless the proxy has a limit" % caller, compare(3_100_000), 8)
 
 
+def write_30_mb(direct):
+    """Returns the revisions."""
+    return [direct.call("KV/Put", key=b"ns/k", value=bytes(100_000)).header.revision for _ in range(300)]
+
+
+def next_revisions(watch, count):
+    revisions = []
+    while len(revisions) < count:
+        revisions += [event.kv.mod_revision for event in next(watch).events]
+    return revisions
+
+
 def backpressure(score):
+    """Only anonymous memory counts, because the kernel can reclaim the mapped pages of a mirror's file."""
     member, direct = start_member()
-    started = [Front([member], "HTTP", "plain"), Front([member], "HTTP", "shared", ["--namespace=ns/"]), Front([member], "gRPC", "mirror", ["--mirror=other/"])]
+    mirror = Front([member], "gRPC", "mirror")
+    started = [Front([member], "HTTP", "plain"), Front([member], "HTTP", "shared", ["--namespace=ns/"]), mirror]
     watches = [(caller, caller.watch(metadata, **EVERYTHING)) for caller in callers(front.wait_ready() for front in started) for metadata in ((), TOKEN)]
-    before = [resident(front.server.process.pid) for front in started]
-    for _ in range(300):
-        direct.call("KV/Put", key=b"ns/k", value=bytes(100_000))
+    before = [anonymous(front.server) for front in started]
+    # The worst case for a mirror is to get all changes at once.
+    mirror.server.process.send_signal(signal.SIGSTOP)
+    written = write_30_mb(direct)
+    mirror.server.process.send_signal(signal.SIGCONT)
+    assert until(lambda: mirror.metric(MIRROR_REVISION) == written[-1], 120)
     for front, size in zip(started, before):
         front.callers[0].call("KV/Range", key=b"k")
-        growth = resident(front.server.process.pid) - size
+        growth = (anonymous(front.server) - size) / MIB
         score.memory("%s: six paused watches of 30 MB each" % front.name, growth < 30, growth)
     for caller, watch in watches:
-        revisions = []
-        while len(revisions) < 300:
-            revisions += [event.kv.mod_revision for event in next(watch).events]
-        score.check("%s: no event is lost" % caller, revisions == list(range(2, 302)))
+        score.check("%s: no event is lost" % caller, next_revisions(watch, len(written)) == written)
+
+
+def stalled_mirror_disk(score):
+    member, direct = start_member()
+    faults = Faults()
+    with mock.patch.dict(os.environ, faults.env):
+        front = Front([member], "gRPC", "mirror").wait_ready()
+    caller = front.callers[0]
+    watch = caller.watch(key=b"quiet")
+    faults.set("hang", 1)
+    write_30_mb(direct)
+    revision = direct.call("KV/Put", key=b"quiet").header.revision
+    score.equal("a watch does not wait for the disk", next_revisions(watch, 1), [revision])
+    score.equal("nor does a read", caller.call("KV/Range", key=b"quiet").count, 1)
+    score.check("less than half of the changes wait in memory", front.metric(MIRROR_REVISION) < revision / 2, front.metric(MIRROR_REVISION))
+    faults.end("hang")
+    score.check("the mirror catches up", until(lambda: front.metric(MIRROR_REVISION) == revision, 120))
+    score.check("and takes the watch back", member.watched(1, 60))
+    direct.call("KV/Put", key=b"quiet")
+    score.equal("which repeats no event", next_revisions(watch, 1), [revision + 1])
 
 
 def unbuffered_streams(score):
@@ -319,4 +358,4 @@ def shutdown(score):
 
 
 Score("pipeline").run([namespace, admission, member_list, records, sharing, ordering, limits, backpressure, progress, killed_member, silent_member,
-                       replaced_cluster, permissions, shutdown, writes_beside_the_cache, reply_limit, unbuffered_streams])
+                       replaced_cluster, permissions, shutdown, writes_beside_the_cache, reply_limit, unbuffered_streams, stalled_mirror_disk])
