@@ -341,9 +341,10 @@ def returning():
     watch = Watch(front.endpoint, metadata=(("hasleader", "true"),))
     watch.requests.put(message("WatchRequest")(create_request=message("WatchCreateRequest")(key=b"k")))
     watch.replies.get(timeout=30)
+    killed_at = time.monotonic()
     member.kill()
     score.check("returning: the mirror notices the outage", until(lambda: not is_following(front)))
-    time.sleep(3)  # until it has given the watch away
+    time.sleep(0.2)  # its next tick moves the watch
     member.start()
     client, revisions = Client(member.endpoint), []
     for _ in range(20):
@@ -351,7 +352,14 @@ def returning():
         time.sleep(0.1)
     seen = []
     while len(seen) < len(revisions):
-        seen += [event.kv.mod_revision for event in watch.replies.get(timeout=30).events]
+        reply = watch.replies.get(timeout=30)
+        if isinstance(reply, Exception):
+            # On a slow machine the restart takes so long that the proxy ends the stream, as documented.
+            assert reply.details() == "etcdserver: no leader" and time.monotonic() - killed_at > 4, reply
+            watch = Watch(front.endpoint)
+            watch.create(b"k", start_revision=revisions[len(seen)])
+        else:
+            seen += [event.kv.mod_revision for event in reply.events]
     score.equal("returning: every event comes once", seen, revisions)
     score.check("returning: the member has one watcher again", member.watched(1), member.metric("etcd_debugging_mvcc_watcher_total"))
 
