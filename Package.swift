@@ -125,7 +125,10 @@ let package = Package(
     module("Client", "Common/Client", uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Transport"]),
     module(
       "Telemetry", "Common/Telemetry",
-      uses: ["Base", "Platform", "Wire", "Config", "Event", "Compression", "HTTP", "CShim"]),
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "Compression", "HTTP", "Transport",
+        "CShim",
+      ]),
     module("Transport", "Common/Transport", uses: ["Base", "Platform", "Config", "Event", "TLS", "HTTP"]),
     module("Fetch", "Common/Fetch", uses: ["Base", "CLibcurl"]),
     module(
@@ -308,7 +311,10 @@ let package = Package(
     tests("TransportTests", uses: ["Base", "Config", "Event", "TLS", "HTTP", "Transport", "MemoryNetwork"]),
     tests(
       "TelemetryTests",
-      uses: ["Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "Transport", "MemoryNetwork"]),
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport",
+        "MemoryNetwork",
+      ]),
     tests("ClientTests", uses: ["Base", "Wire", "Event", "HTTP", "Client", "MemoryNetwork"]),
     tests("DiscoveryTests", uses: ["Base", "Platform", "Wire", "Config", "Discovery", "CShim"]),
     support("Golden", uses: []),

@@ -1,9 +1,11 @@
 import EtcdBase
 
-/// A certificate that a member uses, and when it ends.
+/// A certificate that a member or a proxy uses, and when it ends.
 package struct CertificateFacts: Hashable, Sendable {
   package enum Use: String, Hashable, Sendable {
     case server, peer
+    /// What a proxy presents to the client ports of members.
+    case client
     case clientCA = "client CA"
     case peerCA = "peer CA"
   }
@@ -67,7 +69,7 @@ package struct CertificateFacts: Hashable, Sendable {
   private var remedy: String {
     let place = file.isEmpty ? "its file" : file
     return switch use {
-    case .server, .peer:
+    case .server, .peer, .client:
       "write the renewed certificate to \(place), and its key to the key file; no restart is needed"
     case .clientCA, .peerCA:
       "append the new CA certificate to \(place) on every member, then renew the certificates; only Go etcd and releases before 0.3.0 need a restart in between"

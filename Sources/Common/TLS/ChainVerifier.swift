@@ -141,9 +141,7 @@ struct ChainVerifier {
 
   /// True if every certificate allows this purpose. One without extended key usages allows all.
   private mutating func isGoodForPurpose(_ chain: [ParsedCertificate]) -> Bool {
-    let isGood = chain.allSatisfy { certificate in
-      certificate.purposes?.contains { $0 == .any || $0 == purpose } ?? true
-    }
+    let isGood = chain.allSatisfy { $0.allows(purpose) }
     if !isGood { isMisused = true }
     return isGood
   }

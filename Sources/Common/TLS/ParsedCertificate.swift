@@ -82,6 +82,9 @@ final class ParsedCertificate: @unchecked Sendable {
   /// True for an authority. Certificates before version 3 cannot say so and always count as one.
   var isAuthority: Bool { constraints?.isAuthority ?? (X509_get_version(pointer) < 2) }
 
+  /// A certificate without extended key usages allows every purpose.
+  func allows(_ purpose: Purpose) -> Bool { purposes?.contains { $0 == .any || $0 == purpose } ?? true }
+
   /// The subject for error messages: `"CN=server,O=etcd"`.
   var title: String { goQuoted(subjectText) }
   var subjectText: String { Self.text(X509_get_subject_name(pointer)) }

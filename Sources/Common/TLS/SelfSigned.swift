@@ -12,7 +12,7 @@ package enum SelfSigned {
   package static func settings(
     in directory: String, hosts: [String], forClientsToo: Bool, years: Int = 1
   ) throws(TLSError) -> TLSSettings {
-    var settings = TLSSettings(certFile: "\(directory)/cert.pem", keyFile: "\(directory)/key.pem")
+    var settings = files(in: directory)
     settings.isSelfSigned = true
     if access(settings.certFile, F_OK) == 0, access(settings.keyFile, F_OK) == 0 { return settings }
     try makeDirectories(directory)
@@ -21,6 +21,11 @@ package enum SelfSigned {
     try write(made.certificatePEM, to: settings.certFile, mode: 0o644)
     try write(made.keyPEM, to: settings.keyFile, mode: 0o600)
     return settings
+  }
+
+  /// The paths of the pair in `directory`, which may not exist yet.
+  package static func files(in directory: String) -> TLSSettings {
+    TLSSettings(certFile: "\(directory)/cert.pem", keyFile: "\(directory)/key.pem")
   }
 
   private static func makeDirectories(_ path: String) throws(TLSError) {

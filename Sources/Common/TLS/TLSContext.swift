@@ -109,12 +109,8 @@ package final class TLSContext {
     return isSHA1 ? "it is signed with SHA-1, which others refuse: have it signed with SHA-256" : nil
   }
 
-  /// Our certificate has extended key usages, and none of them allows a client to show it.
-  package var lacksClientUsage: Bool {
-    guard let own else { return false }
-    defer { extendLifetime(own) }
-    return X509_get_extended_key_usage(own.pointer) & UInt32(XKU_SSL_CLIENT | XKU_ANYEKU) == 0
-  }
+  /// Our certificate has extended key usages, and none of them allows this role.
+  package func lacksUsage(for role: Role) -> Bool { own?.allows(role == .server ? .server : .client) == false }
 
   private func checkOwnName(in context: OpaquePointer) throws(TLSError) {
     guard let own = SSL_CTX_get0_certificate(context) else { return }

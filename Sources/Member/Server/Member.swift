@@ -43,7 +43,7 @@ final class Member {
   let ports: MemberPorts
   let checks: DataChecks
   let housekeeping: Housekeeping
-  let certificates: CertificateWatch
+  let certificates: MemberCertificateWatch
   /// Nil without `--backup-dir`.
   let backups: Backups?
   /// Nil without `--join`, and before `start`.
@@ -78,7 +78,7 @@ final class Member {
 
     peers = PeerNetwork(context, driver.replica, tls: tls.peers.client)
     members = Reconfiguration(context, own, peers.transport)
-    certificates = CertificateWatch(context, tls, peers.transport)
+    certificates = MemberCertificateWatch(context, tls, peers.transport)
 
     let authorizer: Authorizer = Authorizer(context, tokens: tokens)
     let responder: Responder = Responder(

@@ -23,10 +23,7 @@ package final class UpstreamTLS {
   package init(_ settings: Settings, _ log: Log) throws {
     self.log = log
     downstream = try makeTLS(settings, log, automaticIn: settings.dataDirectory + "/proxy/clientCerts")
-    let usesPeerFiles =
-      settings.clientTLS.isEmpty && settings.clientTLS.trustedCAFile.isEmpty
-      && settings.clientTLS.outgoingCertificateFile.isEmpty
-    let files = usesPeerFiles ? settings.peerTLS : settings.clientTLS
+    let files = settings.proxyUsesPeerFiles ? settings.peerTLS : settings.clientTLS
     var endpoints: TLSSettings = Self.client(files, settings, trustsAll: settings.clientTLS.isAutomatic)
     // Calls that clients share cannot be marked as anonymous.
     endpoints.requiresEmptyCN = settings.proxyFeatures.handlesCalls
@@ -95,7 +92,7 @@ package final class UpstreamTLS {
 
   /// The error with its cause, as far as the proxy knows it.
   func explained(_ error: TLSError, _ side: Side) -> String {
-    guard error.cause == .certificateRefused, made[side]?.lacksClientUsage == true else {
+    guard error.cause == .certificateRefused, made[side]?.lacksUsage(for: .client) == true else {
       return error.explained
     }
     return
@@ -116,10 +113,7 @@ package final class UpstreamTLS {
   }
 
   private static func client(_ files: TLSFiles, _ settings: Settings, trustsAll: Bool) -> TLSSettings {
-    let hasOwnPair = !files.outgoingCertificateFile.isEmpty
-    var tls = TLSSettings(
-      certFile: hasOwnPair ? files.outgoingCertificateFile : files.certificateFile,
-      keyFile: hasOwnPair ? files.outgoingKeyFile : files.keyFile, trustedCAFile: files.trustedCAFile)
+    var tls = files.outgoing
     tls.insecureSkipVerify = trustsAll
     tls.cipherSuites = settings.cipherSuites
     return tls

@@ -55,12 +55,7 @@ extension MetricFamily {
       .gauge, "etcd_server_certificate_expiry_timestamp_seconds",
       "Expiry time, as Unix time, of this member's certificates, its CA certificates and its peers' certificates."
     ) { snapshot, page in
-      // There may be two for a use, such as one for outgoing connections. The one that ends first counts.
-      let ends = Dictionary(snapshot.certificates.map { ($0.use, $0.end) }) { min($0, $1) }
-      for (use, end) in ends.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
-        let port = use == .server || use == .clientCA ? "client" : "peer"
-        page.sample("port=\"\(port)\",certificate=\"\(use.rawValue)\"", Double(end))
-      }
+      page.samples(expiryOf: snapshot.certificates)
       for (id, certificate) in snapshot.peerCertificates {
         page.sample("port=\"peer\",certificate=\"peer\",To=\"\(id.hex)\"", Double(certificate.end))
       }

@@ -1,8 +1,9 @@
+import EtcdBase
 import EtcdDiagnosis
 
 /// Decides when to warn of the end of a certificate: at each step of its urgency, and once a day after its end. A process that has
 /// just started warns at once.
-struct ExpiryWarnings {
+package struct ExpiryWarnings {
   private static let day: Int64 = 24 * 3600
 
   /// The last warning about each certificate.
@@ -12,6 +13,18 @@ struct ExpiryWarnings {
     var urgency: CertificateFacts.Urgency
     /// Whole days since the end.
     var daysOver: Int64
+  }
+
+  package init() {}
+
+  /// Logs the warnings that are due at `now`, in seconds since 1970. `owners` names the member of each certificate that a peer presented.
+  package mutating func warn(
+    of certificates: [CertificateFacts], owners: [CertificateFacts: String] = [:], now: Int64, log: Log
+  ) {
+    for certificate in due(certificates, now: now) {
+      guard let finding = certificate.finding(member: owners[certificate] ?? "", at: now) else { continue }
+      log(.warning, (finding.member.isEmpty ? "" : "member \(finding.member): ") + finding.line)
+    }
   }
 
   /// Returns those of which to warn now, in seconds since 1970.

@@ -5,11 +5,12 @@ import EtcdInterfaces
 import EtcdPeers
 import EtcdStateMachine
 import EtcdTLS
+import EtcdTelemetry
 import EtcdTransport
 
 /// Knows when the certificates end that this member depends on: its own, those of the authorities, and those of the other members.
 /// Warns in time.
-final class CertificateWatch {
+final class MemberCertificateWatch {
   private let client: TLSContext?
   private let peers: PeerTLS
   private let transport: PeerTransport
@@ -55,19 +56,9 @@ final class CertificateWatch {
 
   /// This member's certificates, and the authorities that it trusts.
   var own: [CertificateFacts] {
-    var found: [CertificateFacts] = []
-    func add(_ context: TLSContext?, _ use: CertificateFacts.Use, authority: CertificateFacts.Use) {
-      let all = [
-        context?.ownValidity().map { CertificateFacts(use, $0) },
-        context?.authorityValidity().map { CertificateFacts(authority, $0) },
-      ]
-      for certificate in all.compactMap(\.self) where !found.contains(certificate) { found.append(certificate) }
-    }
-    add(client, .server, authority: .clientCA)
-    add(peers.server, .peer, authority: .peerCA)
-    // Mostly the same pair again.
-    add(peers.client, .peer, authority: .peerCA)
-    return found
+    CertificateFacts.all(in: [
+      (.servingClients, client), (.servingPeers, peers.server), (.callingPeers, peers.client),
+    ])
   }
 
   /// What the other members have shown, ascending by id.
@@ -76,15 +67,11 @@ final class CertificateWatch {
   }
 
   private func warn() {
-    let now = loop.wallSeconds
     let own = own
     // Members may share one certificate.
     let others = others.filter { other in !own.contains { $0.isSame(as: other.certificate) } }
     let names = Dictionary(others.map { ($0.certificate, membership[$0.id]?.shownName ?? $0.id.hex) }) { $1 }
-    for certificate in warnings.due(own + others.map(\.certificate), now: now) {
-      guard let finding = certificate.finding(member: names[certificate] ?? "", at: now) else { continue }
-      log(.warning, (finding.member.isEmpty ? "" : "member \(finding.member): ") + finding.line)
-    }
+    warnings.warn(of: own + others.map(\.certificate), owners: names, now: loop.wallSeconds, log: log)
   }
 
   // MARK: Other members
@@ -104,11 +91,6 @@ final class CertificateWatch {
 }
 
 extension CertificateFacts {
-  fileprivate init(_ use: Use, _ validity: CertificateValidity) {
-    self.init(
-      use, subject: validity.subject, start: validity.start, end: validity.end, file: validity.file)
-  }
-
   fileprivate func isSame(as other: CertificateFacts) -> Bool {
     (subject, start, end) == (other.subject, other.start, other.end)
   }

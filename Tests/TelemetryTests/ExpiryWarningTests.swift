@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdDiagnosis
 import Testing
 
-@testable import EtcdServer
+@testable import EtcdTelemetry
 
 @Suite struct ExpiryWarningTests {
   @Test func `a certificate's end is warned of at each stage, and once a day after it`() {

@@ -1,0 +1,54 @@
+import EtcdTLS
+
+/// A key pair and a CA file, either of which may be absent, and what a program uses them for.
+package struct CertificateUse: Sendable {
+  package enum Purpose: Sendable { case servingClients, servingPeers, callingMembers, callingPeers }
+
+  package let purpose: Purpose
+  private let files: TLSSettings
+  private let flag: String
+  /// The flags that would give outgoing connections a key pair of their own.
+  private let separateFlags: String?
+  /// The settings indicate that the remote side verifies the certificate.
+  let expectsVerification: Bool
+
+  init(
+    _ purpose: Purpose, _ files: TLSSettings, flag: String, separateFlags: String? = nil,
+    expectsVerification: Bool = false
+  ) {
+    self.purpose = purpose
+    self.files = files
+    self.flag = flag
+    self.separateFlags = separateFlags
+    self.expectsVerification = expectsVerification
+  }
+
+  /// Loads the files for inspection, not for connections. Nil if there are none, or if they cannot be used.
+  package func load() -> TLSContext? {
+    if files.isEmpty, files.trustedCAFile.isEmpty { return nil }
+    var files = files
+    // Avoids loading the system's CAs.
+    files.insecureSkipVerify = true
+    return try? TLSContext(.client, files)
+  }
+
+  /// Why the certificate does not fit its purpose, and the remedy. Nil if it fits.
+  var misuse: String? {
+    let isServer = purpose == .servingClients || purpose == .servingPeers
+    guard load()?.lacksUsage(for: isServer ? .server : .client) == true else { return nil }
+    let usage = isServer ? "serverAuth" : "clientAuth"
+    let remedy =
+      separateFlags.map { "both serverAuth and clientAuth, or add a client certificate with \($0)" } ?? usage
+    return "the certificate \(files.certFile) (\(flag)) lacks the extended key usage \(usage), "
+      + "so \(verifiers) will reject it. Use a certificate with \(remedy)"
+  }
+
+  private var verifiers: String {
+    switch purpose {
+    case .servingClients: "clients"
+    case .servingPeers: "other members"
+    case .callingMembers: "members that require client certificates"
+    case .callingPeers: "peer ports that require client certificates"
+    }
+  }
+}
