@@ -26,7 +26,7 @@ package struct CertificateUses: Sendable {
     }
     let files = settings.peerTLS
     let listed = (try? InitialCluster(parsing: settings.initialCluster))?.members.count ?? 0
-    let hasPeers = listed > 1 || settings.usesDiscovery || settings.join.clusterSize > 1
+    let hasPeers = listed > 1 || settings.usesDiscovery || settings.join.isOn && settings.join.clusterSize > 1
     let listens = settings.listenPeerURLs.contains(where: \.scheme.isSecure)
     if listens {
       all.append(.init(.servingPeers, files.serving, flag: "--peer-cert-file", expectsVerification: hasPeers))
