@@ -20,12 +20,18 @@ struct DiscoveryClient {
   }
 
   /// Registers a member, or only reads, and waits until all members are registered. Returns them: `name=url,…`.
-  func find(_ role: DiscoveryProtocol.Role) throws(DiscoveryFailure) -> String {
+  func find(_ role: DiscoveryProtocol.Role, willRegister: () throws -> Void = {}) throws(DiscoveryFailure)
+    -> String
+  {
     var conversation = DiscoveryProtocol(url, as: role, log: log)
     var step = conversation.start()
     while true {
       switch step {
-      case .ask(let request): step = conversation.received(fetch.send(request))
+      case .ask(let request):
+        if conversation.registersNewID {
+          do { try willRegister() } catch { throw .refused("cannot record the registration: \(error)") }
+        }
+        step = conversation.received(fetch.send(request))
       case .rest(let pause):
         sleep(for: pause)
         step = conversation.rested()

@@ -10,7 +10,8 @@ import EtcdConfig
 package struct DiscoveryProtocol {
   package enum Role: Hashable, Sendable {
     /// `registration` holds the member's own peer URLs: `name=url,name=url`.
-    case member(id: MemberID, registration: String)
+    /// With `isResuming`, an earlier run of this member may have registered, so finding its ID is no error.
+    case member(id: MemberID, registration: String, isResuming: Bool = false)
     case observer
   }
 
@@ -26,7 +27,8 @@ package struct DiscoveryProtocol {
   private enum State {
     case size
     case directory(size: Int)
-    case registering
+    /// `isListed`: the service had this ID before the request.
+    case registering(isListed: Bool)
     /// Waits until the member's own registration is stored.
     case own(createdIndex: UInt64)
     case others(size: Int, nodes: [RegistryNode], next: UInt64)
@@ -47,6 +49,9 @@ package struct DiscoveryProtocol {
 
   package mutating func start() -> Step { requestSize() }
 
+  /// The current step registers an ID that the service did not list.
+  var registersNewID: Bool { if case .registering(isListed: false) = state { true } else { false } }
+
   /// Call this when the time of `rest` is over.
   package mutating func rested() -> Step {
     if case .own(let index) = state { return wait(ownKey, index, recursive: false) }
@@ -64,7 +69,10 @@ package struct DiscoveryProtocol {
     case (.registering, .node(let node, _, _)):
       state = .own(createdIndex: node.createdIndex)
       return wait(ownKey, node.createdIndex, recursive: false)
-    case (.registering, .error(105, _)): return .failed(.duplicateID)
+    case (.registering, .error(105, _)):
+      guard case .member(_, _, isResuming: true) = role else { return .failed(.duplicateID) }
+      isRegistered = true
+      return requestSize()
     case (.others(let size, let nodes, let next), .node(let node, let action, _)):
       return handleEvent(node, action, size: size, nodes, next: next)
     // Error 401: the service no longer holds events that old. Read the current registrations instead.
@@ -91,8 +99,8 @@ package struct DiscoveryProtocol {
     let nodes = children.filter { $0.name != "_config" }.sorted { $0.createdIndex < $1.createdIndex }
     let isFull = nodes.count >= size && !nodes.prefix(size).contains { $0.name == ownName }
     if isFull { return role == .observer ? finish(Array(nodes.prefix(size)), size: size) : .failed(.full) }
-    if case .member(_, let registration) = role, !isRegistered {
-      state = .registering
+    if case .member(_, let registration, _) = role, !isRegistered {
+      state = .registering(isListed: nodes.contains { $0.name == ownName })
       return ask(
         "PUT", ownKey + "?prevExist=false", body: "value=" + PercentEncoding.component(registration.utf8))
     }
@@ -195,7 +203,7 @@ package struct DiscoveryProtocol {
   // MARK: Requests
 
   private var ownName: String {
-    if case .member(let id, _) = role { return id.hex }
+    if case .member(let id, _, _) = role { return id.hex }
     return ""
   }
   private var ownKey: String { url.path + "/" + ownName }

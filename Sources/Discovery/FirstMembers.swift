@@ -4,16 +4,20 @@ import EtcdConfig
 /// Finds the first members by the token of the settings: at a discovery service, or in v3 keys of another cluster. Blocks its
 /// thread.
 ///
-/// - Parameter seed: a random number, for waits between attempts.
+/// - Parameters:
+///   - seed: a random number, for waits between attempts.
+///   - willRegister: called before a new ID is sent to a v2 service, which accepts it only once. A v3 registration can be repeated.
 /// - Returns: the members in the form of `--initial-cluster`.
 package func findFirstMembers(
-  _ settings: Settings, as role: DiscoveryProtocol.Role, seed: UInt64, log: Log
+  _ settings: Settings, as role: DiscoveryProtocol.Role, seed: UInt64, log: Log,
+  willRegister: () throws -> Void = {}
 ) throws(DiscoveryFailure) -> String {
   let log = log.named("discovery")
   guard settings.registry.endpoints.isEmpty else {
     return try RegistryClient(settings.registry, seed: seed, log: log).find(role)
   }
-  return try DiscoveryClient(settings.discoveryURL, proxy: settings.discoveryProxy, log: log).find(role)
+  return try DiscoveryClient(settings.discoveryURL, proxy: settings.discoveryProxy, log: log).find(
+    role, willRegister: willRegister)
 }
 
 /// Throws if the settings of the token are wrong. Calls nobody.

@@ -163,6 +163,14 @@ private struct Talk {
     #expect(talk.step == .failed(.duplicateID))
   }
 
+  @Test(arguments: [false, true])
+  func `only an id that the service does not list is recorded as this member's`(isListed: Bool) throws {
+    var talk = try Talk()
+    talk.size("3")
+    talk.directory([(isListed ? "d1" : "d2", 10)])
+    #expect(talk.stateMachine.registersNewID == !isListed)
+  }
+
   @Test func `one name twice, and a registration that is no list of URLs`() throws {
     var talk = try Talk(.observer)
     talk.size("2")

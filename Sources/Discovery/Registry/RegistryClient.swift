@@ -56,7 +56,7 @@ final class RegistryClient {
   func find(_ role: DiscoveryProtocol.Role) throws(DiscoveryFailure) -> String {
     defer { client.close() }
     var id = MemberID.none
-    if case .member(let own, let registration) = role {
+    if case .member(let own, let registration, _) = role {
       id = own
       let found = try read()
       if found.members.isFull(size: found.size, without: id) { throw .full }

@@ -5,12 +5,37 @@ import EtcdStateMachine
 
 // Finds the members of a new cluster by a discovery token or by DNS.
 extension Bootstrap {
+  var pendingRegistration: PendingRegistration { PendingRegistration(disk: disk, directory: directory) }
+
+  /// Registers this member, or resumes the wait of an earlier run, and returns the whole cluster.
+  func register(_ id: MemberID) throws -> (cluster: InitialCluster, isResumed: Bool) {
+    let registration = InitialCluster.text(name: settings.name, urls: settings.advertisePeerURLs)
+    let text = "\(id.hex) \(registration)\n"
+    let isResuming = try pendingRegistration.matches(text)
+    var didRecord = false
+    do {
+      let cluster = try discovered(as: .member(id: id, registration: registration, isResuming: isResuming)) {
+        if isResuming { return }
+        try pendingRegistration.record(text)
+        didRecord = true
+      }
+      return (cluster, isResuming)
+    } catch BootstrapError.discovery(let failure) where failure == .duplicateID || failure == .full {
+      // Another process took the ID or the last place first. A file that was written with other settings is still valid for those.
+      if didRecord || isResuming { try pendingRegistration.remove() }
+      throw BootstrapError.discovery(failure)
+    }
+  }
+
   /// Waits until the discovery service knows the whole cluster. An observer only reads, a member registers first.
   /// As etcd 3.4: etcdserver/server.go, NewServer.
-  func discovered(as role: DiscoveryProtocol.Role) throws -> InitialCluster {
+  func discovered(as role: DiscoveryProtocol.Role, willRegister: () throws -> Void = {}) throws
+    -> InitialCluster
+  {
     let text: String
-    do throws(DiscoveryFailure) { text = try findFirstMembers(settings, as: role, seed: seed, log: log) } catch
-    {
+    do throws(DiscoveryFailure) {
+      text = try findFirstMembers(settings, as: role, seed: seed, log: log, willRegister: willRegister)
+    } catch {
       throw BootstrapError.discovery(error)
     }
     let cluster = try InitialCluster(parsing: text)

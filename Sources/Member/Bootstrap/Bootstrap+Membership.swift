@@ -51,9 +51,11 @@ extension Bootstrap {
     if !settings.usesToken { return try membershipOfNewCluster(cluster) }
     // It has registered itself in the earlier run.
     if isRepeated { return try membershipOfNewCluster(discovered(as: .observer)) }
-    let id: MemberID = try own(of: records(cluster)).id
-    let registration: String = InitialCluster.text(name: settings.name, urls: settings.advertisePeerURLs)
-    return try membershipOfNewCluster(discovered(as: .member(id: id, registration: registration)))
+    let found = try register(own(of: records(cluster)).id)
+    let membership = try membershipOfNewCluster(found.cluster)
+    // The directory may be a copy from the time of the wait, such as a restored disk image.
+    if found.isResumed { try checkPeersOfNewCluster(membership) }
+    return membership
   }
 
   private func records(_ cluster: InitialCluster) -> [MemberRecord] {

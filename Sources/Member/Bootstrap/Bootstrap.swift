@@ -97,8 +97,9 @@ package struct Bootstrap {
       lock: try directory.lock(disk))
     try files.snapshots.removeLeftovers()
     try clearForceMarker()
-    if let membership { return try createMember(files, membership) }
-    return try restart(files)
+    let start = try membership.map { try createMember(files, $0) } ?? restart(files)
+    try pendingRegistration.remove()
+    return start
   }
 
   private func checkUse(_ use: DataDirectory.Use) throws(BootstrapError) {

@@ -23,6 +23,8 @@ package struct DataDirectory: Sendable {
   package static let journalPrefix: String = "journal."
   /// The directories with data that `--join` has set aside begin with this.
   package static let removedPrefix: String = "removed."
+  /// The name of the file that a member has while it waits for v2 discovery.
+  package static let pendingRegistration: String = "discovery.pending"
 
   /// What the directory was used for.
   package enum Use: String, Sendable {
@@ -39,7 +41,9 @@ package struct DataDirectory: Sendable {
       throw .disk(error)
     }
     for name in names
-    where !["member", "proxy", "witness"].contains(name) && !name.hasPrefix(Self.removedPrefix) {
+    where !["member", "proxy", "witness", Self.pendingRegistration].contains(name)
+      && !name.hasPrefix(Self.removedPrefix)
+    {
       log(
         .warning,
         "found invalid file/dir \(name) under data dir \(path) (Ignore this if you are upgrading etcd)")

@@ -302,6 +302,42 @@ def part_bootstrap():
     service.close()
 
 
+def part_restart():
+    """Members that are stopped while they wait: one returns before the token is complete, and one after the others have started."""
+    service = OwnService()
+    Client(service.store.endpoint).call("KV/Put", key=b"/_etcd/registry/t/_config/size", value=b"3")
+    for kind, url, flags in (("v2", service.token(3), STEADY), ("v3", "", [*STEADY, "--discovery-token=t", "--discovery-endpoints=" + service.url])):
+        def again(seeker):
+            seeker.log = scratch("log")
+            return seeker.start(wait=False)
+
+        def refused(title, seeker, words):
+            score.check("%s: %s is refused" % (kind, title), seeker.ending()[0] == 1 and words in seeker.text(), seeker.tail())
+
+        early, late = (Seeker(OURS, url, name, flags) for name in ("early", "late"))
+        assert early.wait_text("waiting for") and late.wait_text("waiting for"), early.tail() + late.tail()
+        early.stop()
+        late.kill()
+        if kind == "v2":
+            copy = shutil.copytree(late.data, scratch("copy"))
+            refused("a duplicate of a waiting member", Seeker(OURS, url, "late", flags, peer=late.peer), "previously registered")
+        score.check(kind + ": a terminated member waits again", again(early).wait_text("waiting for") and "invalid file" not in early.text(), early.tail())
+        last = Seeker(OURS, url, "last", flags, wait=True)
+        score.equal(kind + ": a killed member joins later", [m[0] for m in settled([early, last, again(late)])], ["early", "last", "late"])
+        late.kill()
+        shutil.rmtree(late.data + "/member")
+        if kind == "v2":
+            refused("a copy from the time of the wait", Seeker(OURS, url, "late", flags, peer=late.peer, data=copy), "already been bootstrapped")
+        else:
+            refused("a wiped member", again(late), "already been bootstrapped")
+        early.kill()
+        last.kill()
+        if kind == "v2":
+            for attempt in ("first", "second"):
+                refused("without peers, the %s start of a wiped member" % attempt, again(late), "previously registered")
+    service.close()
+
+
 def part_mixed():
     service = GoService()
     for binaries in ([GO, OURS, OURS], [OURS, GO, GO]):
@@ -598,7 +634,7 @@ def part_flags():
 
 
 PARTS = {"bootstrap": part_bootstrap, "own": part_own, "mixed": part_mixed, "proxy": part_proxy, "bad": part_bad, "name": part_name,
-         "dead": part_dead, "zap": part_zap, "flags": part_flags}
+         "dead": part_dead, "zap": part_zap, "flags": part_flags, "restart": part_restart}
 
 if __name__ == "__main__":
     need(SERVICE, "Debian's etcd-discovery")
