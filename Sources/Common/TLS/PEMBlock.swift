@@ -19,7 +19,8 @@ struct PEMFile {
   /// A block lacks its first or last line, or its content is not Base64.
   private(set) var hasMalformedBlock: Bool = false
 
-  init(_ file: Bytes) {
+  init(_ content: Bytes) {
+    let file = ByteOrderMark.decode(content)
     var label: String?
     var isEncrypted = false
     var isInHeaders = false

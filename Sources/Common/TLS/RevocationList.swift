@@ -15,7 +15,7 @@ final class RevocationList {
   /// Reads PEM or DER. Throws if any list is unreadable, since skipping it would admit the certificates that it revokes.
   init(file: String) throws(TLSError) {
     let bytes: Bytes = try readFile(file)
-    try readPEM(bytes, file)
+    try readPEM(ByteOrderMark.decode(bytes), file)
     if lists.isEmpty { try readDER(bytes, file) }
   }
 

@@ -41,6 +41,8 @@ package final class TokenKey {
   package let algorithm: TokenAlgorithm
   /// False with a public key alone.
   package let canSign: Bool
+  /// The mark at the start of an HMAC secret, of which it is a part.
+  package private(set) var secretMark: ByteOrderMark?
   private let key: OpaquePointer
 
   /// Reads the keys. Throws if they do not belong together; etcd accepts some such pairs.
@@ -48,7 +50,10 @@ package final class TokenKey {
     self.algorithm = algorithm
     if algorithm.family == .hmac {
       // As in etcd, the secret is the file's unchanged content, and the public key is ignored.
-      key = try Self.secret(privateFile)
+      var secret: Bytes = privateFile.isEmpty ? [] : try readFile(privateFile)
+      defer { OPENSSL_cleanse(&secret, secret.count) }
+      key = try Self.hmacKey(secret, privateFile)
+      secretMark = ByteOrderMark(startOf: secret)
       canSign = true
       return
     }
@@ -88,7 +93,9 @@ package final class TokenKey {
   // MARK: Files
 
   private static func open(_ file: String) throws(TLSError) -> OpaquePointer {
-    var content: Bytes = try readFile(file)
+    var raw: Bytes = try readFile(file)
+    defer { OPENSSL_cleanse(&raw, raw.count) }
+    var content: Bytes = ByteOrderMark.decode(raw)
     defer { OPENSSL_cleanse(&content, content.count) }
     guard let bio = BIO_new(BIO_s_mem()) else { broken("OpenSSL gave no memory BIO") }
     BIO_write(bio, content, Int32(content.count))
@@ -121,16 +128,10 @@ package final class TokenKey {
     return key
   }
 
-  private static func secret(_ file: String) throws(TLSError) -> OpaquePointer {
-    if file.isEmpty { throw missing }
-    let bio = try open(file)
-    defer { BIO_free(bio) }
-    var secret = Bytes(repeating: 0, count: Limits.Auth.tokenSecretBytes)
-    defer { OPENSSL_cleanse(&secret, secret.count) }
-    let count = BIO_read(bio, &secret, Int32(secret.count))
-    if count <= 0 { throw missing }
-    if Int(count) == secret.count { throw TLSError("the secret is too long", file: file) }
-    guard let key = EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nil, secret, Int(count)) else {
+  private static func hmacKey(_ secret: Bytes, _ file: String) throws(TLSError) -> OpaquePointer {
+    if secret.isEmpty { throw missing }
+    if secret.count >= Limits.Auth.tokenSecretBytes { throw TLSError("the secret is too long", file: file) }
+    guard let key = EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nil, secret, secret.count) else {
       throw .queued("no secret", file: file)
     }
     return key

@@ -49,7 +49,7 @@ package final class JoinAgent {
     self.clients = clients
     self.recorder = recorder
     log = member.log.named("join")
-    surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true)
+    surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true, log: log)
     keeper = RecordKeeper(member, journal)
     setAside = SetAsideCopies(member.settings.directory, journal)
     pilot = AutopilotDriver(member, replica, propose: propose) { [log] text in

@@ -12,18 +12,21 @@ package struct JoinCredentials {
   /// Only TLS authenticates a reply.
   let requiresTLS: Bool
 
-  package init(_ settings: Settings) throws {
+  package init(_ settings: Settings, log: Log = .silent) throws {
     requiresTLS = settings.join.secretFile.isEmpty
     let scope = ["etcd join", settings.initialClusterToken, settings.join.target?.dnsName ?? ""].joined(
       separator: "\n")
     key = AuthenticatedCipher.derive(
-      from: requiresTLS ? [0] : try Self.secret(settings.join.secretFile), for: scope.bytes)
+      from: requiresTLS ? [0] : try Self.secret(settings.join.secretFile, log), for: scope.bytes)
   }
 
-  private static func secret(_ path: String) throws -> Bytes {
+  private static func secret(_ path: String, _ log: Log) throws -> Bytes {
     let bounds = Limits.Join.secretBytes
     var (bytes, failure) = PipedFiles.read(path, limit: bounds.upperBound + 1)
     if let failure { throw JoinFailure("--join-secret-file: \(failure)") }
+    if let mark = ByteOrderMark(startOf: bytes) {
+      log(.warning, mark.warning(about: "the join secret in \(path)"))
+    }
     while let last = bytes.last, " \t\r\n".utf8.contains(last) { bytes.removeLast() }
     guard bounds.contains(bytes.count) else {
       throw JoinFailure(

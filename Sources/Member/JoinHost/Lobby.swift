@@ -50,7 +50,7 @@ final class Lobby {
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: Resolver(loop), tls: tls.client, dialTimeout: Limits.Join.replyTimeout,
       source: settings.peerSource.flatMap { SocketAddress(literal: $0, port: 0) })
-    surveyor = try Surveyor(settings, target, dialer, hasData: false)
+    surveyor = try Surveyor(settings, target, dialer, hasData: false, log: log)
     backups = BackupVeto(settings)
     ports = LobbyPorts(settings, loop, log: log)
     machine =

@@ -24,8 +24,8 @@ final class Surveyor {
   private let watcher: SRVWatcher
   private var fetches: [String: PeerFetch] = [:]
 
-  init(_ settings: Settings, _ target: JoinTarget, _ dialer: PeerCall.Dialer, hasData: Bool) throws {
-    credentials = try JoinCredentials(settings)
+  init(_ settings: Settings, _ target: JoinTarget, _ dialer: PeerCall.Dialer, hasData: Bool, log: Log) throws {
+    credentials = try JoinCredentials(settings, log: log)
     base = Presence(
       name: settings.name, peerURLs: settings.advertisePeerURLs.map(\.text).sorted(),
       process: .random(in: 1 ... .max))

@@ -35,6 +35,9 @@ package struct TokenProvider {
         try TokenKey(algorithm, publicFile: options.publicKeyFile, privateFile: options.privateKeyFile)
       }
       let first = try key()
+      if let mark = first.secretMark {
+        log(.warning, mark.warning(about: "the JWT secret in \(options.privateKeyFile)"))
+      }
       let count = first.canSign ? PasswordPool.threadCount : 0
       self.init(.signed, key: first, signingKeys: try (0..<count).map { _ in try key() }, ttl: options.ttl)
     }

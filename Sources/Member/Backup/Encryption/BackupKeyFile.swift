@@ -56,7 +56,8 @@ package final class BackupKeyFile: Sendable {
     if let failure { throw BackupError("the encryption key file cannot be read: \(failure)") }
     let advice: String = "Create a key with `openssl rand -hex 32`"
     var keys: [BackupKey] = []
-    for (number, line) in bytes.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated() {
+    let lines = ByteOrderMark.decode(bytes).split(separator: 0x0A, omittingEmptySubsequences: false)
+    for (number, line) in lines.enumerated() {
       let words: [ArraySlice<UInt8>] = line.split { " \t\r".utf8.contains($0) }
       guard let word: ArraySlice<UInt8> = words.first, word.first != UInt8(ascii: "#") else { continue }
       // The line itself stays out of the message: it may be a key with one wrong character.

@@ -1,6 +1,7 @@
 import CEtcdShim
 import EtcdBase
 import EtcdPlatform
+import EtcdTLS
 import Synchronization
 
 /// Keys for an object store.
@@ -41,7 +42,8 @@ final class S3KeySource: Sendable {
   /// A setting of the profile, wherever the keys come from. As botocore: the credentials file overrides the config file.
   func profileSetting(_ name: String) -> String? {
     for path in [sharedFile, configFile].compactMap({ $0 }) {
-      let text: String = String(utf8: BlockingIO.read(file: path, limit: Limits.Backup.credentialsBytes).bytes)
+      let bytes: Bytes = BlockingIO.read(file: path, limit: Limits.Backup.credentialsBytes).bytes
+      let text: String = String(utf8: ByteOrderMark.decode(bytes))
       if let value: String = AWSProfile(profileName, in: text)[name], !value.isEmpty { return value }
     }
     return nil
@@ -62,7 +64,7 @@ final class S3KeySource: Sendable {
     for path in [shared, config].compactMap({ $0 }) {
       let (bytes, failure): (Bytes, String?) = BlockingIO.read(
         file: path, limit: Limits.Backup.credentialsBytes)
-      let profile: AWSProfile = AWSProfile(name, in: String(utf8: bytes))
+      let profile: AWSProfile = AWSProfile(name, in: String(utf8: ByteOrderMark.decode(bytes)))
       // As botocore: keys in the credentials file come before a process, keys in the config file after it.
       if let keys: S3Credentials = profile.keys, path == shared || profile.command == nil { return keys }
       if let command: String = profile.command {

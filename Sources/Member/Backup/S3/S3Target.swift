@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdFetch
 import EtcdPlatform
 import EtcdStorage
+import EtcdTLS
 
 /// Backups in a bucket of an S3-compatible store. Large files are sent in parts, so only one part is in memory.
 package final class S3Target: BackupTarget {
@@ -180,7 +181,8 @@ package final class S3Target: BackupTarget {
     if let failure {
       throw BackupError("the CA bundle of AWS_CA_BUNDLE or ca_bundle cannot be read: \(failure)")
     }
-    return bundle + [0x0A] + (setting(or: "SSL_CERT_FILE").map { PipedFiles.read($0, limit: .max).bytes } ?? [])
+    let system: Bytes = setting(or: "SSL_CERT_FILE").map { PipedFiles.read($0, limit: .max).bytes } ?? []
+    return ByteOrderMark.decode(bundle) + [0x0A] + ByteOrderMark.decode(system)
   }
 
   private func signed(

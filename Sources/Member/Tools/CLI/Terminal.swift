@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdPlatform
+import EtcdTLS
 import Glibc
 
 /// What one read of a line brought. The three ways to get no line mean different things, so each caller decides on them.
@@ -39,12 +40,24 @@ package enum Terminal {
     Output.flush()
     defer { Output.line("") }
     var old = termios()
-    guard tcgetattr(0, &old) == 0 else { return line() }
+    guard tcgetattr(0, &old) == 0 else { return pipedPassword() }
     var silent = old
     silent.c_lflag &= ~tcflag_t(ECHO)
     tcsetattr(0, TCSAFLUSH, &silent)
     defer { tcsetattr(0, TCSAFLUSH, &old) }
     return line()
+  }
+
+  /// Reads a password that may come from a file, and warns if it starts with a byte order mark.
+  package static func pipedPassword() -> InputLine {
+    let line = line()
+    let bytes = line.text?.bytes ?? []
+    // Reading has replaced both bytes of a UTF-16 mark, which are not valid in UTF-8.
+    let isUTF16 = bytes.starts(with: "\u{FFFD}\u{FFFD}".utf8) && bytes.contains(0)
+    if let mark = isUTF16 ? .utf16LittleEndian : ByteOrderMark(startOf: bytes) {
+      Output.errorLine("warning: " + mark.warning(about: "the password"))
+    }
+    return line
   }
 
   /// Reads the password of the user who runs the command. Without one, the requests go out without a user, as etcd's do: that is all

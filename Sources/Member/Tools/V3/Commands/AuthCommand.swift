@@ -105,7 +105,7 @@ private func newPassword(_ invocation: Invocation, _ user: String) throws(Failur
 /// The first word of a line. An empty line is an empty password, as in etcd. No line at all is none: the program that should have
 /// written the password has failed.
 private func pipedPassword(_ user: String) throws(Failure) -> String {
-  let line = Terminal.line()
+  let line = Terminal.pipedPassword()
   guard let text = line.text else { throw .badArguments("no password was given: \(line.problem ?? "")") }
   let password = text.split(whereSeparator: \.isWhitespace).first
   if password == nil { Output.errorLine("warning: the password of \(user) is empty") }
