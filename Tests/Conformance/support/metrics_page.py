@@ -21,6 +21,7 @@ INDIRECT_LABELS = {
     r'erPeer\("From"': ["From"],
     r"betweenPeers": ["Local", "Remote"],
     r" in labeled ": ["method"],
+    r"expiryOf:": ["certificate", "port"],
 }
 # Heading, introduction and source files.
 SECTIONS = [
@@ -36,7 +37,7 @@ SECTIONS = [
     ("Member: process", "The `go_*` metrics report the nearest equivalents of Go's runtime statistics.", ["MetricFamilies+Process"]),
     ("Waiting member", "A process with [`--join`](join.md) exports only this metric until it serves clients.", ["WaitingPages"]),
     ("All proxies and the TCP gateway", "The TCP gateway does not export `etcd_proxy_history_changes_total`.",
-     ["MetricsPage", "HistoryChoice+Metrics", "UpstreamHistory"]),
+     ["MetricsPage", "CertificateWatch", "HistoryChoice+Metrics", "UpstreamHistory"]),
     ("HTTP proxy", "A gRPC proxy with `--forward-pages` also exports these metrics.", ["ForwarderMetrics"]),
     ("gRPC proxy", "An HTTP proxy that uses gRPC proxy features, such as `--proxy-share`, also exports these metrics. The `leasing` metrics\n"
      "require a leasing prefix. `etcd_grpc_proxy_member_scrape_success` appears only at the gRPC proxy's `--metrics-addr`.",

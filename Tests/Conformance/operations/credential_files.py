@@ -1,0 +1,165 @@
+"""Mistakes in certificate, key and secret files are tolerated or named: wrong key usages, upcoming expiry, byte order marks.
+
+usage: credential_files.py [case ...]
+"""
+import datetime
+import json
+import os
+import re
+import subprocess
+import time
+from pathlib import Path
+
+from support.clusters import PATIENT_ETCDCTL
+from support.fronts import FrontProcess, fetch
+from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, need, run, scratch, until
+
+need("/usr/bin/cfssl", "Debian's golang-cfssl")
+os.environ.update(PATIENT_ETCDCTL)
+REQUESTS: str = f"{ROOT}/configs/pki"
+PKI: str = scratch("pki")
+os.mkdir(PKI)
+subprocess.run(["sh", f"{REQUESTS}/certificates.sh", "127.0.0.1"], cwd=PKI, check=True, capture_output=True)
+DAY: int = 86400
+MARK: str = "byte order mark"
+
+
+def issue(name: str, *usages: str, days: int = 365) -> int:
+    """Creates a certificate without a common name that is one year old, and returns its expiry time."""
+    now: int = int(time.time())
+    start, end = (datetime.datetime.fromtimestamp(now + offset * DAY, datetime.timezone.utc).isoformat() for offset in (-365, days))
+    Path(PKI, "profile.json").write_text(json.dumps({"signing": {"default": {"usages": usages, "expiry": "1h", "not_before": start, "not_after": end}}}))
+    subprocess.run(f"cfssl gencert -ca=ca.pem -ca-key=ca-key.pem -config=profile.json {REQUESTS}/proxy.json | cfssljson -bare {name}",
+                   shell=True, cwd=PKI, check=True, capture_output=True)
+    return now + days * DAY
+
+
+def pair(name: str, flag: str = "--%s-file") -> list[str]:
+    return [f"{flag % 'cert'}={PKI}/{name}.pem", f"{flag % 'key'}={PKI}/{name}-key.pem"]
+
+
+def url(scheme: str = "https") -> str:
+    return f"{scheme}://127.0.0.1:{free_port()}"
+
+
+def member(client: str, peer: str, *others: str) -> list[str]:
+    return [f"--data-dir={scratch('data')}", f"--listen-client-urls={client}", f"--advertise-client-urls={client}", f"--listen-peer-urls={peer}",
+            f"--initial-advertise-peer-urls={peer}", "--initial-cluster=" + ",".join([f"default={peer}", *others])]
+
+
+def http_proxy(peer: str) -> list[str]:
+    return ["--proxy=readonly", f"--data-dir={scratch('data')}", f"--listen-client-urls={url()}", f"--initial-cluster=default={peer}"]
+
+
+def subcommand(name: str, endpoint: str) -> list[str]:
+    return [name, "start", f"--listen-addr=127.0.0.1:{free_port()}", f"--endpoints={endpoint}",
+            *([f"--data-dir={scratch('data')}"] if name == "grpc-proxy" else [])]
+
+
+def expect(score: Score, title: str, flags: list[str], code: int, *findings: str) -> None:
+    """Each finding is `FILE FLAG USAGE`."""
+    actual, _, err = run([OURS, *flags, "--check-config"])
+    found: list[str] = [" ".join(parts) for parts in re.findall(r"/([\w-]+)\.pem \((\S+)\) lacks the extended key usage (\w+)", err)]
+    score.check(title, (actual, found) == (code, list(findings)), (actual, err))
+
+
+def used(kind: str) -> str:
+    os.makedirs(f"{(folder := scratch('data'))}/{kind}")
+    return f"--data-dir={folder}"
+
+
+def member_usages(score: Score) -> None:
+    alone, among = (member(url(), url(), *others) + pair("server") + pair("peer", "--peer-%s-file") for others in ([], [f"other={url()}"]))
+    server_only: list[str] = pair("server", "--peer-%s-file")
+    mutual: list[str] = [*server_only, f"--peer-trusted-ca-file={PKI}/ca.pem"]
+    finding: str = "server --peer-cert-file clientAuth"
+    expect(score, "the usual profiles", among + ["--client-cert-auth", f"--trusted-ca-file={PKI}/ca.pem"], 0)
+    expect(score, "a client certificate on the client port", among + pair("client"), 1, "client --cert-file serverAuth")
+    expect(score, "a client certificate on the peer port", among + pair("client", "--peer-%s-file"), 1, "client --peer-cert-file serverAuth")
+    expect(score, "a server certificate between peers that verify it", among + mutual, 1, finding)
+    expect(score, "peers that do not verify it", among + server_only, 0, finding)
+    expect(score, "no peers", alone + mutual, 0, finding)
+    expect(score, "a member that has run before", among + mutual + [used("member")], 0, finding)
+    expect(score, "a separate client certificate", among + mutual + pair("client", "--peer-client-%s-file"), 0)
+    expect(score, "files that no URL uses", member(url("http"), url("http")) + pair("client") + mutual, 0)
+
+
+def http_proxy_usages(score: Score) -> None:
+    flags: list[str] = http_proxy(url("http")) + pair("server")
+    mutual: list[str] = flags + ["--client-cert-auth", f"--trusted-ca-file={PKI}/ca.pem"]
+    finding: str = "server --cert-file clientAuth"
+    expect(score, "a server certificate with mutual TLS", mutual, 1, finding)
+    expect(score, "a proxy that has run before", mutual + [used("proxy")], 0, finding)
+    expect(score, "TLS termination", flags, 0, finding)
+    expect(score, "a separate client certificate", mutual + pair("client", "--client-%s-file"), 0)
+    expect(score, "the proxy certificate", mutual + pair("proxy"), 0)
+
+
+def subcommand_usages(score: Score) -> None:
+    issue("serving", "server auth")
+    for name in ("grpc-proxy", "gateway"):
+        expect(score, f"{name}: the proxy certificate", subcommand(name, url()) + pair("proxy", "--%s"), 0)
+        expect(score, f"{name}: a server certificate for members", subcommand(name, url()) + pair("serving", "--%s"), 0, "serving --cert clientAuth")
+    expect(score, "a client certificate on the listener", subcommand("grpc-proxy", url()) + pair("client"), 1, "client --cert-file serverAuth")
+
+
+def expiry(score: Score) -> None:
+    server: Server = Server(OURS)
+    for name, flags, metrics, uses in (
+        ("HTTP proxy", http_proxy(f"http://127.0.0.1:{server.peer}") + pair("short"), "--listen-metrics-urls=http://", ["client", "server"]),
+        ("gRPC proxy", subcommand("grpc-proxy", server.endpoint) + pair("short"), "--metrics-addr=http://", ["server"]),
+        ("gateway", subcommand("gateway", server.endpoint) + pair("short", "--%s"), "--metrics-addr=", ["client"]),
+    ):
+        end: int = issue("short", "server auth", "client auth", days=5)
+        port: int = free_port()
+        front: FrontProcess = FrontProcess([OURS, *flags, f"{metrics}127.0.0.1:{port}"], port)
+        score.check(f"the {name} warns", until(lambda: re.search(r"expires in [45] days.*short\.pem", front.tail(100))), front.tail())
+        score.equal("and reports the time", expiry_times(port), dict.fromkeys(uses, end))
+        end = issue("short", "server auth", "client auth")
+        score.equal("also of a renewed certificate", expiry_times(port), dict.fromkeys(uses, end))
+        front.kill()
+
+
+def expiry_times(port: int) -> dict[str, int]:
+    page: str = fetch(f"http://127.0.0.1:{port}/metrics")[1]
+    return {use: int(end) for use, end in re.findall(r'^etcd_proxy_certificate_expiry_timestamp_seconds\{.*certificate="(.*)"\} (\d+)', page, re.M)}
+
+
+def marked(text: str, encoding: str = "utf-8") -> str:
+    """The path of a file with this text, as a Windows editor saves it."""
+    Path(path := scratch("marked")).write_bytes(("\ufeff" + text.replace("\n", "\r\n")).encode(encoding))
+    return path
+
+
+def marked_text(score: Score) -> None:
+    for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+        certificate, key, ca = (marked(Path(PKI, f"{name}.pem").read_text(), encoding) for name in ("server", "server-key", "ca"))
+        client: str = url()
+        front: FrontProcess = FrontProcess([
+            OURS, *member(client, url("http")), f"--cert-file={certificate}", f"--key-file={key}", f"--trusted-ca-file={ca}",
+            f"--auth-token=jwt,sign-method=ES256,pub-key={certificate},priv-key={key}",
+            f"--backup-dir={scratch('backup')}", f"--backup-encryption-key-file={marked('ab' * 32, encoding)}"], int(client.rpartition(":")[2]))
+        put: list[str] = [OURCTL, f"--endpoints={client}", f"--cacert={ca}", *pair("client", "--%s"), "put", "a", "1"]
+        score.check(f"certificates and keys in {encoding}", until(lambda: run(put)[0] == 0), front.tail())
+        front.kill()
+
+
+def marked_secrets(score: Score) -> None:
+    """Earlier releases use the mark as part of a secret, so a file without it must remain a different secret."""
+    peers: list[str] = [url("http"), url("http")]
+    Path(plain := scratch("plain")).write_text("ab" * 32)
+    with_mark, without = (
+        FrontProcess([OURS, *member(url("http"), peer)[:-1], f"--name=m{number}", "--join=" + ",".join(peers), "--cluster-size=3",
+                      f"--join-secret-file={secret}"], 0, wait=False)
+        for number, (peer, secret) in enumerate(zip(peers, (marked("ab" * 32), plain))))
+    score.check("the mark in a join secret is named", until(lambda: MARK in with_mark.tail(100)), with_mark.tail())
+    score.check("and is part of the secret", until(lambda: "differs" in without.tail(100), 90) and MARK not in without.tail(100), without.tail())
+    server: Server = Server(OURS, flags=[f"--auth-token=jwt,sign-method=HS256,priv-key={marked('secret', 'utf-16-le')}"])
+    score.check("the mark in a JWT secret is named", f"UTF-16 {MARK}" in server.tail(200), server.tail())
+    # Members refuse the zero bytes of UTF-16 in a password.
+    for encoding, expected in (("utf-8", 0), ("utf-16-le", 1)):
+        code, _, err = run([OURCTL, f"--endpoints={server.endpoint}", "user", "add", encoding, "--interactive=false"], input="\ufeffsecret\n".encode(encoding))
+        score.check(f"the mark in a password in {encoding} is named", code == expected and MARK in err, err)
+
+
+Score("credential_files").run([member_usages, http_proxy_usages, subcommand_usages, expiry, marked_text, marked_secrets])
