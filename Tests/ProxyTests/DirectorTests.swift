@@ -122,7 +122,7 @@ private func words(_ effects: [Director.Effect]) -> [String] {
     #expect(director.fetchFailed("refused", at: at(20_002)) == [.fetchMembers([seedA, seedB])])
     #expect(
       words(director.fetchFailed("silent", at: at(20_003))).first?
-        .hasSuffix("refused; nor of those that DNS names: silent") == true)
+        .hasSuffix("refused; nor of the configured peers: silent") == true)
     #expect(director.available == [a])
     // The next fetch starts with the known peers again. This time a discovered one answers.
     #expect(director.tick(at: at(21_003)).contains(.fetchMembers([peerA, peerB])))

@@ -16,7 +16,12 @@ final class TemporaryDirectory {
     path = String(cString: mkdtemp(&template))
   }
   deinit {
-    for name in ["proxy/cluster", "proxy/history", "proxy"] { remove("\(path)/\(name)") }
+    for pattern in ["/*/*/*", "/*/*", "/*"] {
+      var found = glob_t()
+      guard glob(path + pattern, 0, nil, &found) == 0 else { continue }
+      for index in 0..<Int(found.gl_pathc) { if let name = found.gl_pathv[index] { remove(name) } }
+      globfree(&found)
+    }
     rmdir(path)
   }
 }

@@ -41,8 +41,7 @@ import Testing
       settings.proxyFeatures = features
       let file = ClusterFile(dataDirectory: directory.path)
       try file.prepare()
-      try file.write([members[0].url])
-      let peers = try InitialPeers(settings, file, .silent) { nil }
+      let peers = try InitialPeers(settings, file, .silent) { [urls[0]] }
       let proxy = try HTTPProxy(
         loop, settings, peers: peers, tls: try UpstreamTLS(settings, .silent), seed: 1, log: .silent)
       engine = proxy.engine

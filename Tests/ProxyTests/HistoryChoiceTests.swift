@@ -106,6 +106,47 @@ import Testing
     #expect(proxy.followed == own && !proxy.choice.isProvisional)
   }
 
+  @Test func `remembered addresses lead to a later timeline of the same cluster, and to no other cluster`() {
+    let clone = Self.identity(cluster: 8, timeline: 3, parent: 1, began: 10)
+    for other in [stranger, clone, restored] {
+      var proxy = Proxy(remembering: own)
+      proxy.choice.configured = [3]
+      proxy.see(other, other, other, nil)
+      proxy.wait(.seconds(100_000))
+      #expect(proxy.followed == (other == restored ? restored : own))
+      #expect(other == restored || proxy.choice.problem?.contains("does not name") == true)
+    }
+  }
+
+  @Test func `a name must still lead to a cluster for the proxy to move there`() {
+    var proxy = Proxy(remembering: own)
+    proxy.choice.vouchedFor = []
+    proxy.see(stranger, stranger, stranger)
+    proxy.wait(.seconds(100_000))
+    #expect(proxy.followed == own)
+    proxy.choice.vouchedFor = [stranger]
+    proxy.wait(.zero)
+    proxy.wait(Limits.ProxyHistory.waitForAll)
+    #expect(proxy.followed == stranger)
+  }
+
+  @Test func `the proxy returns from a provisional choice to members that it only remembers`() {
+    var proxy = Proxy(remembering: own)
+    proxy.choice.configured = [0]
+    proxy.see(stranger, nil, nil)
+    proxy.wait(Limits.ProxyHistory.waitForMinority)
+    #expect(proxy.followed == stranger)
+    proxy.see(stranger, own, own)
+    #expect(proxy.followed == own)
+  }
+
+  @Test func `a reload that adds an endpoint during an outage keeps the history`() {
+    var proxy = Proxy(remembering: own)
+    proxy.choice.reconfigure([0, 1, 2, 3])
+    proxy.see(nil, nil, nil, nil)
+    #expect(proxy.followed == own)
+  }
+
   @Test func `a smaller cluster that stays alone becomes final`() {
     var proxy = Proxy(remembering: own)
     proxy.see(stranger, nil, nil)

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdPlatform
 import Glibc
 import Testing
 
@@ -72,16 +73,29 @@ import Testing
     let urls = [
       try EndpointURL(parsing: "http://10.0.0.1:2380"), try EndpointURL(parsing: "https://b.test:2380"),
     ]
-    try file.write(urls)
+    try file.replace(with: ClusterFile.content(urls))
     #expect(try file.read() == urls)
     var facts = stat()
     #expect(stat(file.path, &facts) == 0)
     #expect(facts.st_mode & 0o777 == 0o600)
     let text = "{\"PeerURLs\":[\"http://10.0.0.1:2380\",\"https://b.test:2380\"]}"
     #expect(facts.st_size == text.utf8.count)
-    #expect(stat(file.path + ".bak", &facts) != 0)
     #expect(stat(file.directory, &facts) == 0)
     #expect(facts.st_mode & 0o777 == 0o700)
+  }
+
+  @Test func `two writers of one file do not disturb each other`() throws {
+    let directory = TemporaryDirectory()
+    let (file, failures) = (ClusterFile(dataDirectory: directory.path), AtomicCount())
+    let content = ClusterFile.content([try EndpointURL(parsing: "http://10.0.0.1:2380")])
+    let writers = (0..<2).map { _ in
+      Thread(name: "writer") {
+        for _ in 0..<20 where (try? file.replace(with: content)) == nil { failures.add(1) }
+      }
+    }
+    for writer in writers { writer.join() }
+    #expect(failures.value == 0)
+    #expect(unlink(file.path) == 0 && rmdir(directory.path + "/proxy") == 0)
   }
 
   @Test(arguments: ["", "{", "[]", "{\"PeerURLs\":[]}", "{\"PeerURLs\":[\"x\"]}"])

@@ -71,6 +71,19 @@ import Testing
     #expect(run(loop) { clients.allSatisfy(\.didEnd) && gateway.connectionCount == 0 })
   }
 
+  @Test func `a reloaded retry delay applies to an endpoint that is already inactive`() throws {
+    let loop = EventLoop()
+    _ = MemoryNetwork(loop)
+    let servers = [try EchoServer(loop), try EchoServer(loop)]
+    let endpoints = GatewayEndpoints(
+      loop, servers.map(\.endpoint), retryDelay: .seconds(600), seed: 1, log: .silent)
+    endpoints.failed(servers[0].endpoint, "refused")
+    endpoints.reconfigure(retryDelay: .milliseconds(10), prefersNearest: false)
+    #expect(run(loop) { endpoints.choice.isActive(servers[0].endpoint.name) })
+    endpoints.reconfigure(retryDelay: .milliseconds(10), prefersNearest: true)
+    #expect(endpoints.choice.prefersNearest)
+  }
+
   @Test func `a member learns the client's address before its first bytes, if the gateway is to tell it`()
     throws
   {

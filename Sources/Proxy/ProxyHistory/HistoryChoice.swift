@@ -7,8 +7,11 @@ import EtcdBase
 ///
 /// Rules:
 /// - The proxy stays with its history while a voter of that history answers.
-/// - Otherwise it moves to a later timeline of the same system at once, and to an unrelated cluster after a wait. The fewer sites report
-///   that cluster, the longer the wait.
+/// - Only a configured site can introduce another cluster. A site that is merely remembered can lead back to the same cluster, which
+///   includes a later timeline with the same cluster ID.
+/// - The proxy moves to a later timeline at once, and to an unrelated cluster after a wait. The fewer sites report that cluster, the longer
+///   the wait.
+/// - A history that was chosen under another configuration must be confirmed by the present one (`Doubt`).
 /// - A choice that rests on a minority of the sites is provisional. It is not saved, the earlier sites are still asked, and a history that
 ///   answers at more sites takes over.
 /// - Without a history, the proxy takes the one that most sites report. After a tie it serves none.
@@ -26,8 +29,19 @@ package struct HistoryChoice<Site: Hashable> {
     case learned
     /// The choice is no longer provisional.
     case confirmed
-    /// Everything that the proxy remembers is void.
+    /// Everything that the proxy remembers is void. After a `Doubt`, the proxy may be left without a history.
     case moved(from: ClusterIdentity)
+  }
+
+  /// Why the configuration may name another cluster than the one that the proxy follows. The doubt ends when a configured site reports
+  /// the followed history. If configured sites report only other ones, the proxy leaves its history even though that still answers.
+  package enum Doubt: Comparable {
+    /// The history comes from a file that does not prove which cluster the flags name.
+    case inherited
+    /// A reload has changed the configured sites, and some of the new ones were known before.
+    case edited
+    /// None was known before. The proxy also leaves its history if none of them answers.
+    case replaced
   }
 
   package enum Verdict: Equatable {
@@ -45,25 +59,39 @@ package struct HistoryChoice<Site: Hashable> {
   package private(set) var followed: ClusterIdentity?
   /// Why no member gets requests although some answer; nil if there is no such reason.
   package private(set) var problem: String?
+  package private(set) var doubt: Doubt?
+  /// The sites in the flags, or in the current answer for the name in the flags. Nil stands for the list of endpoints.
+  package var configured: Set<Site>?
+  /// Where sites may outlive the answer that listed them: the clusters that the name still leads to. Nil sets no such limit.
+  package var vouchedFor: Set<ClusterIdentity>?
   private var lists: [List: Set<Site>] = [:]
   /// A site without an entry has not been tried yet.
   private var reports: [Site: Report] = [:]
   /// Learners and witnesses cannot serve by themselves, so one that was left running does not keep the proxy with its history.
   private var nonVoters: Set<Site> = []
-  private var provisional: (until: Instant, lists: [List: Set<Site>])?
+  private var provisional: (until: Instant, lists: [List: Set<Site>], former: ClusterIdentity?)?
   /// The identity that is chosen at `due`, unless the reports change.
   private var candidate: (identity: ClusterIdentity, since: Instant, due: Instant)?
 
   /// - Parameter remembered: what an earlier process saved.
-  package init(remembered: ClusterIdentity? = nil) { followed = remembered }
+  package init(remembered: ClusterIdentity? = nil, doubt: Doubt? = nil) {
+    (followed, self.doubt) = (remembered, doubt)
+  }
 
   // MARK: Events
 
   package mutating func replace(_ list: List, by sites: some Sequence<Site>) {
-    lists[list] = Set(sites)
-    let all: Set<Site> = allSites
+    let former: Set<Site> = lists.updateValue(Set(sites), forKey: list) ?? []
+    // A configured site that leaves the lists is no longer probed, so its report would never be corrected.
+    let all: Set<Site> = listedSites.union(configuredSites.subtracting(former))
     reports = reports.filter { all.contains($0.key) }
     nonVoters.formIntersection(all)
+  }
+
+  /// The operator has changed the configured sites. Call it before the lists are replaced.
+  package mutating func reconfigure(_ sites: Set<Site>) {
+    doubt = max(doubt ?? .edited, sites.isDisjoint(with: allSites) ? .replaced : .edited)
+    (configured, provisional, candidate) = (sites, nil, nil)
   }
 
   package mutating func report(_ identity: ClusterIdentity, at site: Site) {
@@ -88,6 +116,8 @@ package struct HistoryChoice<Site: Hashable> {
   package mutating func decide(at now: Instant) -> Change? {
     problem = nil
     guard let followed else { return chooseFirst(at: now) }
+    if doubt != nil, isConfigured(followed) { doubt = nil }
+    if isDisowned { return leave(followed, at: now) }
     if followed.history == nil,
       let known = strongest(answering.filter { $0.history != nil && !$0.conflicts(with: followed) })
     {
@@ -101,12 +131,41 @@ package struct HistoryChoice<Site: Hashable> {
     return considerMoving(from: followed, at: now)
   }
 
+  private func isConfigured(_ followed: ClusterIdentity) -> Bool {
+    let own: Set<Site> = configuredSites
+    if doubt == .inherited, !own.isEmpty, own.isSubset(of: sites(in: .peers)) { return true }
+    return own.contains { reports[$0].map { $0.answers && !$0.identity.conflicts(with: followed) } ?? false }
+  }
+
+  /// The history is in doubt, and enough configured sites have been tried without confirming it.
+  private var isDisowned: Bool {
+    guard let doubt else { return false }
+    let own: Set<Site> = configuredSites
+    let others: Int = own.count { identity(at: $0) != nil }
+    return others * 2 > own.count || own.allSatisfy { reports[$0] != nil } && (others > 0 || doubt == .replaced)
+  }
+
+  /// Starts over from the configured sites.
+  private mutating func leave(_ former: ClusterIdentity, at now: Instant) -> Change {
+    (followed, doubt, provisional, candidate) = (nil, .replaced, nil, nil)
+    _ = chooseFirst(at: now)
+    return .moved(from: former)
+  }
+
   private mutating func chooseFirst(at now: Instant) -> Change? {
-    let found: [ClusterIdentity] = answering
+    if doubt == .replaced, !sites(in: .peers).isEmpty, !configuredSites.isEmpty {
+      lists[.peers] = configuredSites
+    }
+    let found: [ClusterIdentity] = firstCandidates
     let best: ClusterIdentity? = strongest(found)
     let isClear: Bool = !hasUntriedSites || best.map { share(of: $0) > .minority } == true
+    guard !found.isEmpty else {
+      if doubt == .replaced, !configuredSites.contains(where: { reports[$0]?.answers == true }) {
+        problem = "the configuration names other members than before, and none of them answers"
+      }
+      return dropCandidate()
+    }
     // The wait counts from the first answer, whichever identity leads later.
-    guard !found.isEmpty else { return dropCandidate() }
     guard isDue(ClusterIdentity(), after: isClear ? .zero : Limits.ProxyHistory.surveyTime, at: now) else {
       return nil
     }
@@ -120,8 +179,23 @@ package struct HistoryChoice<Site: Hashable> {
     return .chose
   }
 
+  /// Go etcd saves peers without an identity, so they are asked first, and their answer is in doubt.
+  private var firstCandidates: [ClusterIdentity] {
+    let saved: [ClusterIdentity] = doubt == .inherited ? identities(at: sites(in: .peers)) : []
+    if !saved.isEmpty { return saved }
+    return identities(at: doubt == nil ? configuredSites.union(sites(in: .endpoints)) : configuredSites)
+  }
+
+  private func mayMove(to other: ClusterIdentity, from followed: ClusterIdentity) -> Bool {
+    if other.cluster == followed.cluster, other.succeeds(followed) { return true }
+    if provisional?.former?.conflicts(with: other) == false { return true }
+    return identitiesAtConfiguredSites.contains(other)
+      && vouchedFor?.contains { !$0.conflicts(with: other) } != false
+  }
+
   private mutating func considerMoving(from followed: ClusterIdentity, at now: Instant) -> Change? {
-    let others: [ClusterIdentity] = answering.filter { $0.conflicts(with: followed) }
+    let foreign: [ClusterIdentity] = answering.filter { $0.conflicts(with: followed) }
+    let others: [ClusterIdentity] = foreign.filter { mayMove(to: $0, from: followed) }
     let best: ClusterIdentity? = strongest(others)
     // A member without a history may belong to either side, and then speaks for neither.
     let holders: Int = count { site, found in
@@ -130,6 +204,10 @@ package struct HistoryChoice<Site: Hashable> {
     guard let best else {
       if holders == 0, !others.isEmpty {
         problem = "no member of \(followed.name) answers, and the other endpoints disagree: \(names(others))"
+      } else if holders == 0, !foreign.isEmpty {
+        problem =
+          "no member of \(followed.name) answers. Its addresses lead to \(names(foreign)), "
+          + "which the proxy's configuration does not name"
       }
       return dropCandidate()
     }
@@ -150,8 +228,7 @@ package struct HistoryChoice<Site: Hashable> {
   private func wait(for other: ClusterIdentity, from followed: ClusterIdentity) -> TimeSpan {
     if other.succeeds(followed) { return hasUntriedSites ? Limits.ProxyHistory.surveyTime : .zero }
     return switch share(of: other) {
-    // Peer URLs are not behind load balancers.
-    case .all: countedLists == [.endpoints] ? Limits.ProxyHistory.waitForAll : .zero
+    case .all: Limits.ProxyHistory.waitForAll
     case .majority: Limits.ProxyHistory.waitForMajority
     case .minority: Limits.ProxyHistory.waitForMinority
     }
@@ -171,7 +248,8 @@ package struct HistoryChoice<Site: Hashable> {
   private mutating func follow(_ identity: ClusterIdentity, isCertain: Bool, at now: Instant) {
     let counted: [List: Set<Site>] = Dictionary(uniqueKeysWithValues: List.allCases.map { ($0, sites(in: $0)) })
     let isConfirmed: Bool = isCertain || share(of: identity) > .minority
-    provisional = isConfirmed ? nil : (now + Limits.ProxyHistory.provisionalTime, counted)
+    provisional =
+      isConfirmed ? nil : (now + Limits.ProxyHistory.provisionalTime, counted, provisional?.former ?? followed)
     // The earlier sites stay listed. The lists of a provisional choice alone would make that history unanimous again.
     (followed, candidate, lists) = (identity, nil, counted)
   }
@@ -189,6 +267,8 @@ package struct HistoryChoice<Site: Hashable> {
 
   /// The sites that were listed when a provisional choice was made. They must still be asked.
   package func earlierSites(in list: List) -> Set<Site> { provisional?.lists[list] ?? [] }
+
+  package var identitiesAtConfiguredSites: [ClusterIdentity] { identities(at: configuredSites) }
 
   /// The sites that answer, but are refused.
   package var refusedCount: Int { count { _, found in verdict(on: found) != .admit } }
@@ -213,7 +293,9 @@ package struct HistoryChoice<Site: Hashable> {
 
   /// The listed sites, and the earlier ones of a provisional choice.
   package func sites(in list: List) -> Set<Site> { earlierSites(in: list).union(lists[list] ?? []) }
-  private var allSites: Set<Site> { Set(List.allCases.flatMap(sites)) }
+  private var listedSites: Set<Site> { Set(List.allCases.flatMap(sites)) }
+  private var configuredSites: Set<Site> { configured ?? lists[.endpoints] ?? [] }
+  private var allSites: Set<Site> { listedSites.union(configuredSites) }
 
   /// Peers are surveyed all at once, so they give the better picture wherever one of them answers.
   private var countedLists: [List] {
@@ -223,28 +305,32 @@ package struct HistoryChoice<Site: Hashable> {
 
   private var hasUntriedSites: Bool { sites(in: countedLists[0]).contains { reports[$0] == nil } }
 
+  private var answering: [ClusterIdentity] { identities(at: allSites) }
+
   /// The distinct identities, in a stable order.
-  private var answering: [ClusterIdentity] {
-    Set(allSites.compactMap(identity)).sorted { $0.name < $1.name }
+  private func identities(at sites: Set<Site>) -> [ClusterIdentity] {
+    Set(sites.compactMap(identity)).sorted { $0.name < $1.name }
   }
 
   private func identity(at site: Site) -> ClusterIdentity? {
     reports[site].flatMap { $0.answers && $0.identity.isKnown ? $0.identity : nil }
   }
 
-  private func count(in list: List, where isCounted: (Site, ClusterIdentity) -> Bool) -> Int {
-    sites(in: list).count { site in identity(at: site).map { isCounted(site, $0) } ?? false }
+  private func count(in sites: Set<Site>, where isCounted: (Site, ClusterIdentity) -> Bool) -> Int {
+    sites.count { site in identity(at: site).map { isCounted(site, $0) } ?? false }
   }
 
   private func count(where isCounted: (Site, ClusterIdentity) -> Bool) -> Int {
-    List.allCases.reduce(0) { max($0, count(in: $1, where: isCounted)) }
+    (List.allCases.map(sites) + [configuredSites]).reduce(0) { max($0, count(in: $1, where: isCounted)) }
   }
 
   private func support(of identity: ClusterIdentity) -> Int { count { !$1.conflicts(with: identity) } }
 
   private func share(of identity: ClusterIdentity) -> Share {
     countedLists.reduce(.minority) { best, list in
-      let (agreeing, total) = (count(in: list) { !$1.conflicts(with: identity) }, sites(in: list).count)
+      let (agreeing, total) = (
+        count(in: sites(in: list)) { !$1.conflicts(with: identity) }, sites(in: list).count
+      )
       return max(best, agreeing * 2 <= total ? .minority : agreeing == total ? .all : .majority)
     }
   }

@@ -29,10 +29,7 @@ final class HTTPProxy {
       loop, settings, peers: peers, tls: tls,
       preference: EndpointPreference(settings.proxyFeatures.preference, seed: seed),
       standing: sharesCalls ? StandingConnections(settings.proxyFeatures) : nil,
-      connectionLimit: http.connectionLimit, log: log,
-      // An operator who has removed `proxy/cluster` wants the proxy to find its cluster anew.
-      identityFile: IdentityFile(
-        directory: settings.dataDirectory + "/proxy", isRead: peers.isFromFile, log: log))
+      connectionLimit: http.connectionLimit, log: log)
     try self.init(loop, settings, http, members, seed: seed, log: log)
     guard threadCount > 1 else { return }
     let threads = ProxyThreads(

@@ -43,6 +43,10 @@ struct EndpointChoice {
     replace(with: endpoints)
   }
 
+  var prefersNearest: Bool {
+    get { preference.prefersNearest }
+    set { preference.prefersNearest = newValue }
+  }
   var endpoints: [Endpoint] { entries.map(\.endpoint) }
   var inactive: [Endpoint] { entries.filter { !$0.isActive }.map(\.endpoint) }
   func contains(_ name: String) -> Bool { index(of: name) != nil }

@@ -14,8 +14,7 @@ final class GatewayEndpoints {
   private let log: Log
   private let resolver: Resolver
   private(set) var choice: EndpointChoice
-  private let retryDelay: TimeSpan
-  private let prefersNearest: Bool
+  private var retryDelay: TimeSpan = .zero
   private var retryTimer: Timer?
   /// Runs while every endpoint is inactive.
   private var outageTimer: Timer?
@@ -29,6 +28,9 @@ final class GatewayEndpoints {
   private(set) var history: HistoryChoice<String> = HistoryChoice()
   /// What each endpoint's probe found last.
   private var identities: [String: ClusterIdentity] = [:]
+  /// Former endpoints, which may still have connections. The limit is far above the size of a cluster, and only bounds memory.
+  private var removed: [String] = []
+  private static let removedLimit: Int = 256
   private lazy var historyTimer: Timer = Timer(loop) { [unowned self] in reviewHistory() }
   /// Called with the name of an endpoint whose open connections must end: they lead to another history, or to an unfit member.
   var onAbandon: (String) -> Void = { _ in }
@@ -43,13 +45,19 @@ final class GatewayEndpoints {
     seed: UInt64,
     log: Log
   ) {
-    self.prefersNearest = prefersNearest
     self.loop = loop
     self.log = log
-    self.retryDelay = retryDelay == .zero ? .seconds(300) : retryDelay
     choice = EndpointChoice(endpoints, prefersNearest: prefersNearest, seed: seed)
     resolver = Resolver(loop)
-    retryTimer = Timer(loop, every: self.retryDelay) { [unowned self] in
+    reconfigure(retryDelay: retryDelay, prefersNearest: prefersNearest)
+  }
+
+  /// Applies reloaded settings. Endpoints keep their state.
+  func reconfigure(retryDelay: TimeSpan, prefersNearest: Bool) {
+    let delay: TimeSpan = retryDelay == .zero ? .seconds(300) : retryDelay
+    guard delay != self.retryDelay || prefersNearest != choice.prefersNearest else { return }
+    (self.retryDelay, choice.prefersNearest) = (delay, prefersNearest)
+    retryTimer = Timer(loop, every: delay) { [unowned self] in
       probe(prefersNearest ? choice.endpoints : choice.inactive)
     }
     if prefersNearest { probe(choice.endpoints) }
@@ -57,11 +65,12 @@ final class GatewayEndpoints {
 
   func pick(without tried: [Endpoint]) -> Endpoint? { choice.pick(without: tried) }
 
-  /// Installs another list, from DNS. Open connections stay where they are: the bytes of one belong together.
+  /// Installs another list. Open connections stay where they are, unless the new endpoints belong to another history.
   func replace(_ endpoints: [Endpoint]) {
     guard endpoints != choice.endpoints else { return }
+    let names = Set(endpoints.map(\.name))
+    removed = (removed + choice.endpoints.map(\.name)).filter { !names.contains($0) }.suffix(Self.removedLimit)
     choice.replace(with: endpoints)
-    let names = Set(choice.endpoints.map(\.name))
     failures = failures.filter { names.contains($0.key) }
     for name in probes.keys where !names.contains(name) { probes.removeValue(forKey: name)?.cancel() }
     updateRoleProbes()
@@ -101,8 +110,10 @@ final class GatewayEndpoints {
 
   private func updateRoleProbes() {
     guard let roleDialer else { return }
-    // A single endpoint gets the connections whatever its role.
-    let endpoints: [Endpoint] = choice.endpoints.count > 1 ? choice.endpoints : []
+    // A single endpoint gets the connections whatever its role, so it is probed only if there is a history to compare it with, or if its
+    // address may outlive the name's answer.
+    let isProbed: Bool = choice.endpoints.count > 1 || history.followed != nil || history.vouchedFor != nil
+    let endpoints: [Endpoint] = isProbed ? choice.endpoints : []
     roleProbes = roleProbes.filter { name, _ in endpoints.contains { $0.name == name } }
     findings = findings.filter { roleProbes[$0.key] != nil }
     identities = identities.filter { roleProbes[$0.key] != nil }
@@ -157,6 +168,11 @@ final class GatewayEndpoints {
 
   // MARK: The history
 
+  /// See `HistoryChoice.vouchedFor`.
+  func vouch(for identities: Set<ClusterIdentity>?) {
+    if exchange(&history.vouchedFor, with: identities) != identities { updateRoleProbes() }
+  }
+
   private func reviewHistory() {
     let before: String? = history.problem
     while let change = history.decide(at: loop.now) {
@@ -164,6 +180,7 @@ final class GatewayEndpoints {
       log(
         .warning, "the gateway follows another history", LogField("from", former.name),
         LogField("to", history.followed?.name ?? ""))
+      for name in exchange(&removed, with: []) { onAbandon(name) }
     }
     if let problem = history.problem, problem != before {
       log(.warning, "refusing connections", LogField("error", problem))
@@ -216,7 +233,7 @@ final class GatewayEndpoints {
 
   /// A connection to the endpoint was made.
   func reached(_ endpoint: Endpoint, _ socket: Socket) {
-    if prefersNearest, let roundTrip = socket.roundTrip { choice.measured(endpoint.name, roundTrip) }
+    if choice.prefersNearest, let roundTrip = socket.roundTrip { choice.measured(endpoint.name, roundTrip) }
     guard choice.hasInactive, choice.recovered(endpoint.name) else { return }
     log(.info, "activated", LogField("address", endpoint.name))
   }

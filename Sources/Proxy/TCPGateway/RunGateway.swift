@@ -44,6 +44,8 @@ private final class GatewayProgram: ProxyProgram {
       loop, plan.endpoints, retryDelay: settings.retryDelay, prefersNearest: settings.preference.prefersNearest,
       seed: seed, log: log)
     joined?.onChange = { endpoints.replace($0.compactMap(EndpointChoice.Endpoint.init)) }
+    joined?.onVouch = endpoints.vouch
+    discovery?.onVouch = endpoints.vouch
     endpoints.probeRoles(tls: try Self.probeTLS(settings), sendsProxyProtocol: settings.sendsProxyProtocol)
     let gateway = TCPGateway(
       loop, endpoints, sendsProxyProtocol: settings.sendsProxyProtocol,

@@ -17,15 +17,22 @@ package struct ClusterFile: Sendable {
 
   /// Creates the directory and checks that it can be written.
   package func prepare() throws(ProxyFailure) {
+    try makeDirectory()
+    let probe: String = temporaryPath()
+    defer { unlink(probe) }
+    try write([], to: probe)
+  }
+
+  /// Processes may share the directory. In containers they may even have the same process ID.
+  private func temporaryPath() -> String { "\(path).\(hex16(.random(in: 0 ... .max))).tmp" }
+
+  private func makeDirectory() throws(ProxyFailure) {
     var made = directory.hasPrefix("/") ? "/" : ""
     for part in directory.split(separator: "/") {
       made += part
       if mkdir(made, 0o700) != 0, errno != EEXIST { throw failure("mkdir", made) }
       made += "/"
     }
-    let probe = path + ".touch"
-    try write([], to: probe)
-    unlink(probe)
   }
 
   /// The kept peer URLs; nil without a file.
@@ -69,10 +76,10 @@ package struct ClusterFile: Sendable {
   }
 
   /// Blocks until the file is on the disk, so it must not be called on the event loop.
-  package func write(_ urls: [EndpointURL]) throws(ProxyFailure) { try replace(with: Self.content(urls)) }
-
   func replace(with content: Bytes) throws(ProxyFailure) {
-    let beside = path + ".bak"
+    try makeDirectory()
+    let beside: String = temporaryPath()
+    defer { unlink(beside) }
     try write(content, to: beside)
     guard rename(beside, path) == 0 else { throw failure("rename", path) }
   }

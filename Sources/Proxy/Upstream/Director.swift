@@ -103,10 +103,10 @@ package struct Director {
     }
   }
 
-  private let rules: Rules
+  private var rules: Rules
   private var endpoints: [Endpoint] = []
   private(set) var peers: [EndpointURL]
-  /// Peers that DNS names. They are tried when no known peer answers.
+  /// Peers that the flags or DNS name. They are tried when no known peer answers.
   private(set) var discoveredPeers: [EndpointURL] = []
   /// Why the known peers gave no list. Set while the discovered ones are tried.
   private var knownPeersFailure: String?
@@ -133,11 +133,30 @@ package struct Director {
     preference = rules.preference
   }
 
+  /// Endpoints keep their state. Waits that exceed the new rules are shortened.
+  mutating func reconfigure(_ new: Rules, at now: Instant) {
+    if new.refreshInterval != rules.refreshInterval { fetchPause = new.refreshInterval }
+    (rules, preference) = (new, new.preference)
+    nextFetch = nextFetch.map { min($0, now + new.refreshInterval) }
+    for (index, endpoint) in endpoints.enumerated() {
+      endpoints[index].facts.weight = preference.facts(of: endpoint.url.authority).weight
+      if endpoint.isFailed {
+        endpoints[index].nextProbe = endpoint.nextProbe.map { min($0, now + new.failureWait) }
+      }
+    }
+  }
+
   // MARK: The list of members
 
   package mutating func start() -> [Effect] {
     nextFetch = nil
     return [.fetchMembers(peers)]
+  }
+
+  /// The flags name other peers. Abandons a fetch that is under way, and saves the next list even if it is the same.
+  mutating func restart() -> [Effect] {
+    (knownPeersFailure, saved) = (nil, [])
+    return start()
   }
 
   /// A peer sent the URLs of all members.
@@ -156,10 +175,8 @@ package struct Director {
     lastFailure = nil
     knownPeersFailure = nil
     lastFetch = now
-    nextFetch =
-      now
-      + (isProvisional
-        ? min(fetchPause, max(rules.failureWait, Limits.HTTPProxy.memberListRetryInterval)) : fetchPause)
+    nextFetch = now + fetchPause
+    if isProvisional { fetchAfterFailureWait() }
     fetchPause = min(TimeSpan(nanoseconds: fetchPause.nanoseconds * 2), rules.refreshInterval)
     if let cluster, cluster != id {
       effects.append(
@@ -181,6 +198,12 @@ package struct Director {
     }
     peers = found
     return effects
+  }
+
+  /// Peers that matter did not answer the last fetch, so they are retried as failed endpoints are.
+  mutating func fetchAfterFailureWait() {
+    let pause: TimeSpan = max(rules.failureWait, Limits.HTTPProxy.memberListRetryInterval)
+    if let due = nextFetch { nextFetch = min(due, lastFetch + pause) }
   }
 
   /// An endpoint failed. Its member may have been replaced, and the others may be next.
@@ -212,7 +235,7 @@ package struct Director {
     return removed.map { .remove($0.id) }
   }
 
-  /// DNS names other peers. The cluster's own list counts for more, so the known peers are tried first. That happens at once: a change of
+  /// The flags or DNS name other peers. The cluster's own list counts for more, so the known peers are tried first. That happens at once: a change of
   /// the records often comes with a change of the members.
   package mutating func discovered(_ found: [EndpointURL], at now: Instant) {
     guard found != discoveredPeers else { return }
@@ -220,14 +243,14 @@ package struct Director {
     if let due = nextFetch, found.contains(where: { !peers.contains($0) }) { nextFetch = min(due, now) }
   }
 
-  /// No peer sent a list. Those that DNS names are tried next. The endpoints stay as they are.
+  /// No peer sent a list. The configured ones are tried next. The endpoints stay as they are.
   package mutating func fetchFailed(_ reason: String, at now: Instant) -> [Effect] {
     let others = discoveredPeers.filter { !peers.contains($0) }
     if knownPeersFailure == nil, !others.isEmpty {
       knownPeersFailure = reason
       return [.fetchMembers(others)]
     }
-    let reason = knownPeersFailure.map { "\($0); nor of those that DNS names: \(reason)" } ?? reason
+    let reason = knownPeersFailure.map { "\($0); nor of the configured peers: \(reason)" } ?? reason
     knownPeersFailure = nil
     lastFetch = now
     nextFetch = now + min(rules.refreshInterval, Limits.HTTPProxy.memberListRetryInterval)

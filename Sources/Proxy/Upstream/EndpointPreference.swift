@@ -29,7 +29,7 @@ package struct EndpointPreference: Sendable {
     }
   }
 
-  package let prefersNearest: Bool
+  package var prefersNearest: Bool
   /// Shares by `host:port`. If there are any, the other endpoints have 1.
   private let weights: [String: UInt16]
   private var random: SeededRandom

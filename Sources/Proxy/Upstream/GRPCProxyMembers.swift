@@ -10,14 +10,15 @@ import EtcdWire
 
 /// How a gRPC proxy finds and calls the members, by its settings.
 package final class GRPCProxyMembers {
-  private let settings: GRPCProxySettings
+  private var settings: GRPCProxySettings
   /// nil where the members are named by `--endpoints`.
   private let discovery: EndpointDiscovery?
   /// nil without `--join`.
   private let joined: JoinedEndpoints?
   private var syncTimer: Timer?
-  /// The endpoints at the start.
-  private let first: [String]
+  private var syncClient: Client?
+  /// The endpoints at the start, or at the last reload.
+  private var first: [String]
   private let tls: TLSSettings?
   /// Made by the first `pageDialer` that needs it.
   private var pageTLS: TLSContext?
@@ -44,58 +45,110 @@ package final class GRPCProxyMembers {
       // Calls accept the same certificate names as the check did.
       tls = settings.insecureDiscovery ? files : checked
     }
-    guard !first.isEmpty else { throw ProxyFailure("no endpoints found") }
-    if let wrong = first.first(where: { endpoint($0) == nil }) {
-      throw ProxyFailure("error parsing endpoint \(goQuoted(wrong)): it must be host:port or a URL of that")
+  }
+
+  /// Throws if the proxy could not start with these settings, as far as that is known without the network.
+  package static func check(_ settings: GRPCProxySettings) throws {
+    try JoinedEndpoints.check(settings.join)
+    let proxy = GRPCProxyMembers(offline: settings)
+    // A name may lead to `https` endpoints at any time.
+    guard settings.join.target == nil, settings.discoveryDomain.isEmpty else {
+      _ = try proxy.upstreamTLS(isUsed: proxy.tls != nil)
+      return
     }
+    _ = try proxy.upstreamTLS(isUsed: proxy.firstEndpoints().contains(where: \.url.scheme.isSecure))
+  }
+
+  private init(offline settings: GRPCProxySettings) {
+    (self.settings, log, discovery, joined) = (settings, .silent, nil, nil)
+    (first, tls) = (settings.endpoints.filter { !$0.isEmpty }, Self.tls(settings, log: .silent))
+  }
+
+  private func firstEndpoints() throws -> [MemberEndpoint] {
+    guard !first.isEmpty else { throw ProxyFailure("no endpoints found") }
+    return try first.map { text in
+      if let found = endpoint(text) { return found }
+      throw ProxyFailure("error parsing endpoint \(goQuoted(text)): it must be host:port or a URL of that")
+    }
+  }
+
+  /// - Parameter isUsed: the files are read now, so that a mistake shows.
+  private func upstreamTLS(isUsed: Bool) throws -> UpstreamTLS {
+    let files: UpstreamTLS = UpstreamTLS(endpoints: tls ?? TLSSettings(), log)
+    guard isUsed else { return files }
+    // OpenShift gives a proxy that only serves metrics a certificate with a common name. Metrics can be fetched with it; gRPC
+    // connections are still refused, and the log says why.
+    let servesOnlyMetrics: Bool = !settings.metricsURL.isEmpty && settings.advertiseClientURL.isEmpty
+    if servesOnlyMetrics { _ = try pageContext() } else { try files.checkFiles() }
+    return files
   }
 
   /// Connects to the members, and follows their changes while this object lives.
   package func connect(_ loop: EventLoop, ioThreads: IOThreads?, connectionLimit: Int, seed: UInt64) throws
     -> UpstreamMembers
   {
-    let endpoints: [MemberEndpoint] = first.compactMap { endpoint($0) }
-    let files: UpstreamTLS = UpstreamTLS(endpoints: tls ?? TLSSettings(), log)
-    if let secure = endpoints.first(where: \.url.scheme.isSecure) {
-      // OpenShift gives a proxy that only serves metrics a certificate with a common name. Metrics can be fetched with it; gRPC
-      // connections are still refused, and the log says why.
-      let servesOnlyMetrics: Bool = !settings.metricsURL.isEmpty && settings.advertiseClientURL.isEmpty
-      if servesOnlyMetrics { _ = try pageContext(for: secure.url) } else { try files.checkFiles() }
-    }
+    let endpoints: [MemberEndpoint] = try firstEndpoints()
     let members: UpstreamMembers = UpstreamMembers(
-      loop, .defaults, peers: nil, tls: files,
-      preference: EndpointPreference(
-        settings.features.preference, endpoints: discovery == nil ? first : [], seed: seed),
+      loop, .defaults, peers: nil,
+      tls: try upstreamTLS(isUsed: endpoints.contains(where: \.url.scheme.isSecure)),
+      preference: preference(seed: seed),
       standing: StandingConnections(settings.features, keepAlives: settings.keepAlives, ioThreads: ioThreads),
-      connectionLimit: connectionLimit, log: log, identityFile: identityFile,
-      logsAsHTTPProxy: settings.forwardsPages)
-    members.install(endpoints)
-    discovery?.onChange = { [unowned self] in members.install($0.compactMap { endpoint($0.url) }) }
-    joined?.onChange = { [unowned self] in members.install($0.compactMap { endpoint($0.text) }) }
-    if settings.endpointSyncInterval > .zero {
-      let client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
-      syncTimer = Timer(loop, after: settings.endpointSyncInterval) { [unowned self] in sync(members, client) }
-    }
+      connectionLimit: connectionLimit, log: log, saved: savedState, logsAsHTTPProxy: settings.forwardsPages)
+    members.configure(endpoints)
+    discovery?.onChange = { [unowned self] in members.configure($0.compactMap { endpoint($0.url) }) }
+    joined?.onChange = { [unowned self] in members.configure($0.compactMap { endpoint($0.text) }) }
+    discovery?.onVouch = members.history.vouch
+    joined?.onVouch = members.history.vouch
+    scheduleSync(members)
     return members
   }
 
+  /// Applies reloaded settings that have passed `check`: endpoints, their preferences, auto-sync and keepalives.
+  package func reconfigure(_ settings: GRPCProxySettings, _ members: UpstreamMembers, seed: UInt64) {
+    let former: GRPCProxySettings = exchange(&self.settings, with: settings)
+    var endpoints: [MemberEndpoint] = members.configured
+    if discovery == nil, joined == nil {
+      first = settings.endpoints.filter { !$0.isEmpty }
+      endpoints = first.compactMap { endpoint($0) }
+    }
+    members.reconfigure(settings, preference(seed: seed))
+    let hasMoved: Bool = ClusterSource(settings) != ClusterSource(former)
+    if hasMoved { members.history.reconfigure(ClusterSource(settings), endpoints.map(\.url)) }
+    if hasMoved || settings.endpointSyncInterval <= .zero { members.configure(endpoints) }
+    if hasMoved || settings.endpointSyncInterval != former.endpointSyncInterval { scheduleSync(members) }
+  }
+
+  private func preference(seed: UInt64) -> EndpointPreference {
+    EndpointPreference(settings.features.preference, endpoints: discovery == nil ? first : [], seed: seed)
+  }
+
+  private func scheduleSync(_ members: UpstreamMembers) {
+    syncTimer = nil
+    guard settings.endpointSyncInterval > .zero else { return }
+    let client: Client = syncClient ?? Client(OwnCalls(members, ClientSettings(endpoints: [])))
+    syncClient = client
+    syncTimer = Timer(members.loop, after: settings.endpointSyncInterval) { [unowned self] in
+      sync(members, client)
+    }
+  }
+
   /// A proxy that needs no directory otherwise does not create the default one, in whatever its working directory is.
-  private var identityFile: IdentityFile? {
+  private var savedState: SavedState? {
     let hasDirectory: Bool =
       settings.features.mirror.isOn || !["", "default.proxy"].contains(settings.dataDirectory)
-    return hasDirectory ? IdentityFile(directory: settings.dataDirectory, log: log) : nil
+    return hasDirectory
+      ? SavedState(directory: settings.dataDirectory, ClusterSource(settings), sharedPeers: [], log: log) : nil
   }
 
   /// Dials an endpoint for a page that the proxy fetches for itself. No client's request travels on such a connection, so its certificate may
   /// have a common name.
   package func pageDialer(_ members: UpstreamMembers, _ url: EndpointURL) throws -> PeerCall.Dialer {
     PeerCall.Dialer(
-      loop: members.loop, resolver: members.resolver, tls: try pageContext(for: url),
+      loop: members.loop, resolver: members.resolver, tls: url.scheme.isSecure ? try pageContext() : nil,
       dialTimeout: Limits.GRPCProxy.scrapeTimeout)
   }
 
-  private func pageContext(for url: EndpointURL) throws(TLSError) -> TLSContext? {
-    guard url.scheme.isSecure else { return nil }
+  private func pageContext() throws(TLSError) -> TLSContext? {
     if let pageTLS { return pageTLS }
     var settings: TLSSettings = tls ?? TLSSettings()
     (settings.requiresEmptyCN, settings.protocols) = (false, ["http/1.1"])
@@ -108,9 +161,10 @@ package final class GRPCProxyMembers {
   private func sync(_ members: UpstreamMembers, _ client: Client) {
     let deadline = client.loop.now + Limits.GRPCProxy.connectWaitTime
     client.call(EtcdRPC.memberList, MemberListRequest(linearizable: true), deadline: deadline) {
-      [weak self] result in
-      guard let self else { return }
-      syncTimer?.once(after: settings.endpointSyncInterval)
+      [weak self, weak timer = syncTimer] result in
+      // A reload replaces the timer. The reply may then come from the former cluster.
+      guard let self, let timer, timer === syncTimer else { return }
+      timer.once(after: settings.endpointSyncInterval)
       switch result {
       case .success(let reply):
         // Learners serve hardly any call. A member that has not started yet has no name.

@@ -1,37 +1,54 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiscovery
+import EtcdProxyHistory
 
 /// The peer URLs that the HTTP proxy starts with.
 ///
-/// The file of the last run comes first, then discovery, then `--initial-cluster`. Where DNS names the cluster the proxy follows it from
-/// then on, whichever was used (`PeerDiscovery`). As etcd 3.4: etcdmain/etcd.go, startProxy.
+/// The peers that were saved for the same flags come first (`SavedState`), then discovery, then `--initial-cluster`. etcd 3.4 prefers the
+/// saved peers whatever the flags say: etcdmain/etcd.go, startProxy.
 package struct InitialPeers {
   let urls: [EndpointURL]
-  package let isFromFile: Bool
+  /// The peers that `--initial-cluster` or the token names, or that the SRV records named a moment ago.
+  let configured: [EndpointURL]
+  /// The peers in `proxy/cluster`, which another release or an operator may have updated. Nil unless `urls` were saved.
+  let shared: [EndpointURL]?
+  let doubt: HistoryChoice<EndpointURL>.Doubt?
+  let state: SavedState
 
   /// - Parameter discover: nil where the settings name no discovery service.
   package init(_ settings: Settings, _ file: ClusterFile, _ log: Log, _ discover: () throws -> [EndpointURL]?)
     throws
   {
-    if let kept = try file.read() {
-      Self.logFile(settings, file, kept, log)
-      urls = kept
-      isFromFile = true
+    let (source, kept) = (ClusterSource(settings), try file.read())
+    state = SavedState(directory: file.directory, source, sharedPeers: kept, log: log)
+    let record: SavedState.Record = state.record
+    if !record.peers.isEmpty {
+      Self.logFile(settings, file, record.peers, log)
+      (urls, shared) = (record.peers, kept)
+      configured = source.isDefault && state.isInherited ? [] : source.peers + record.tokenPeers
+      // The same name may lead to another cluster by now.
+      let isName: Bool = settings.join.target?.dnsName != nil || !settings.discoveryDomain.isEmpty
+      doubt = record.isVerified && !isName ? nil : .inherited
       return
     }
-    isFromFile = false
+    if kept != nil {
+      log(.notice, "proxy: ignoring the peers in \(goQuoted(file.path)), which were saved for other flags")
+    }
+    (shared, doubt) = (nil, nil)
     if settings.join.isOn {
-      urls = []
+      (urls, configured) = ([], [])
       return
     }
     if let found = try discover() {
       urls = found
+      if settings.usesToken { state.note(tokenPeers: found) }
     } else {
       do throws(ConfigFailure) { urls = try peerURLs(settings.initialCluster) } catch {
         throw ProxyFailure(error.text)
       }
     }
+    configured = urls
     guard !urls.isEmpty else {
       throw ProxyFailure("no member is known: name them with --initial-cluster NAME=PEER-URL,...")
     }
@@ -49,12 +66,6 @@ package struct InitialPeers {
           .warning,
           "discovery token ignored since the proxy has already been initialized; valid cluster file found",
           LogField("cluster-file", file.path)))
-    }
-    if !settings.discoveryDomain.isEmpty {
-      log(
-        .warning,
-        "DNS SRV records are asked only where no member is reached, since the proxy has already been initialized. Valid cluster file found at \(goQuoted(file.path))"
-      )
     }
     log(
       .info,
@@ -86,6 +97,6 @@ package func discoverPeers(_ settings: Settings, seed: UInt64, _ log: Log) throw
   return try peerURLs(cluster)
 }
 
-private func peerURLs(_ cluster: String) throws(ConfigFailure) -> [EndpointURL] {
+func peerURLs(_ cluster: String) throws(ConfigFailure) -> [EndpointURL] {
   Set(try InitialCluster(parsing: cluster).members.values.flatMap { $0 }).sorted()
 }

@@ -2,30 +2,33 @@ import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
-import EtcdPlatform
 import EtcdProxyHistory
 import EtcdTLS
 import EtcdTransport
-import Glibc
 
-/// Where the HTTP proxy gets the list of members, and where it keeps their peer URLs for the next start.
+/// Where the HTTP proxy gets the list of members.
 final class MemberListSource {
   private unowned let loop: EventLoop
-  private let settings: Settings
+  var settings: Settings { didSet { lastDialer = nil } }
+  /// The peers in `proxy/cluster` at the start, and those that DNS has listed last. They can only lead back to the same cluster.
+  private var remembered: (file: [EndpointURL], dns: [EndpointURL])
   private let resolver: Resolver
   private let tls: UpstreamTLS
   private let log: Log
-  /// Writes `proxy/cluster`, since a slow disk would hold up the loop. Nil until there is something to write.
-  private var writer: Thread?
-  private let unwritten: Mailbox<[EndpointURL]> = Mailbox()
   private var survey: PeerSurvey?
   /// Holds the idle connections between two surveys.
   private var lastDialer: PeerCall.Dialer?
-  /// nil without `--discovery-srv` and `--join`.
+  /// nil without `--discovery-srv`, `--join`, or a token that has yet to be read.
   private var discovery: PeerDiscovery?
-  private var isFailing: Bool = false
+  private var startTimer: Timer?
+  private var onReady: (() -> Void)?
+  private var lastWarning: String?
 
-  init(_ loop: EventLoop, _ settings: Settings, _ resolver: Resolver, _ tls: UpstreamTLS, log: Log) {
+  init(
+    _ loop: EventLoop, _ settings: Settings, _ resolver: Resolver, _ tls: UpstreamTLS, shared: [EndpointURL],
+    log: Log
+  ) {
+    remembered = (shared, [])
     self.loop = loop
     self.settings = settings
     self.resolver = resolver
@@ -33,11 +36,12 @@ final class MemberListSource {
     self.log = log
   }
 
-  /// Asks all these peers. Calls `done` once, never from here.
+  /// Asks all these peers. Calls `done` once, never from here. Cancels a survey that is under way.
   func survey(
     _ peers: [EndpointURL], isUsable: @escaping (ClusterIdentity) -> Bool,
     _ done: @escaping (PeerSurvey.Results) -> Void
   ) {
+    survey?.cancel()
     let context: TLSContext?
     do throws(TLSError) {
       context = peers.contains(where: \.scheme.isSecure) ? try tls.context(.peers) : nil
@@ -53,16 +57,24 @@ final class MemberListSource {
       peers, dialer, tls, loop: loop, reusesConnections: settings.join.isOn, isUsable: isUsable, done)
   }
 
-  /// While no saved peer gives a usable list, logs once why a restart with other flags would not help.
-  func noteSurvey(hasFailed: Bool) {
-    let path: String = ClusterFile(dataDirectory: settings.dataDirectory).path
-    guard !exchange(&isFailing, with: hasFailed), hasFailed, !settings.join.isOn, access(path, F_OK) == 0 else {
-      return
-    }
+  /// After a successful survey, warns once if the configured peers do not confirm the cluster that the proxy serves.
+  func warnIfUnconfirmed(_ choice: HistoryChoice<EndpointURL>) {
+    let found: [ClusterIdentity] = choice.identitiesAtConfiguredSites
+    guard let followed = choice.followed, choice.doubt != nil || !found.isEmpty,
+      found.allSatisfy(followed.conflicts), !ClusterSource(settings).isDefault
+    else { return }
+    let reason: String =
+      found.first.map { "the configured peers belong to \($0.name)" } ?? "no configured peer answers"
+    guard exchange(&lastWarning, with: reason) != reason else { return }
     log(
       .warning,
-      "proxy: none of the peers saved in \(goQuoted(path)) can be used. That file overrides --initial-cluster and discovery: "
-        + "if the cluster has other members now, remove it and restart the proxy")
+      "proxy: serving \(followed.name) at remembered addresses, although \(reason). If that is the wrong cluster, remove "
+        + "\(goQuoted(ClusterFile(dataDirectory: settings.dataDirectory).path)) and restart the proxy")
+  }
+
+  /// The peers to try when none in the member list answers.
+  func fallbackPeers(_ choice: HistoryChoice<EndpointURL>) -> [EndpointURL] {
+    (choice.configured ?? []).union(remembered.file + remembered.dns).sorted()
   }
 
   /// The members' endpoints, without the proxy's own.
@@ -72,33 +84,41 @@ final class MemberListSource {
     }
   }
 
-  /// Follows the peer URLs that DNS names, where `--discovery-srv` or `--join` is given.
-  func followDNS(_ changed: @escaping ([EndpointURL]) -> Void) {
+  /// Keeps the configured sites of `history` equal to the current answer for the name or token in the flags.
+  ///
+  /// - Parameter ready: called when the first survey can begin. A saved cluster that is in doubt waits briefly for the first answer.
+  func followName(for history: UpstreamHistory, changed: @escaping () -> Void, ready: @escaping () -> Void) {
+    let remember: ([EndpointURL]) -> Void = { [unowned self] in
+      remembered.dns = $0
+      history.choice.replace(.dns, by: $0)
+    }
     if let target = settings.join.target {
-      discovery = PeerDiscovery(loop, joining: target, proxy: settings.discoveryProxy, log: log, changed)
+      discovery = PeerDiscovery(loop, joining: target, proxy: settings.discoveryProxy, log: log, remember)
+    } else if !settings.discoveryDomain.isEmpty {
+      discovery = PeerDiscovery(
+        loop, domain: settings.discoveryDomain, serviceName: settings.discoveryServiceName, log: log, remember)
+    } else if settings.usesToken, history.choice.configured?.isEmpty == true {
+      discovery = PeerDiscovery(loop, tokenOf: settings)
     }
-    guard !settings.discoveryDomain.isEmpty else { return }
-    discovery = PeerDiscovery(
-      loop, domain: settings.discoveryDomain, serviceName: settings.discoveryServiceName, log: log, changed)
+    discovery?.onAnswer = { [unowned self] in
+      adopt(answer: $0, history)
+      changed()
+      onReady.take()?()
+    }
+    guard discovery != nil, history.choice.doubt != nil else { return ready() }
+    onReady = ready
+    startTimer = Timer(loop, after: Limits.ProxyHistory.surveyTime) { [unowned self] in onReady.take()?() }
   }
 
-  func save(_ peers: [EndpointURL]) {
-    unwritten.post(peers)
-    guard writer == nil else { return }
-    let file: ClusterFile = ClusterFile(dataDirectory: settings.dataDirectory)
-    writer = Thread(name: "cluster-file") { [unwritten, log] in
-      while let waiting = unwritten.waitForAll() {
-        guard let newest = waiting.last else { continue }
-        do throws(ProxyFailure) { try file.write(newest) } catch {
-          log(.warning, "proxy: could not keep the peer URLs for the next start: \(error)")
-        }
-      }
+  private func adopt(answer peers: [EndpointURL], _ history: UpstreamHistory) {
+    history.choice.configured = Set(peers)
+    if settings.join.isOn {
+      // Addresses of pods change hands within seconds, so a cluster counts only if a later lookup still lists its address.
+      history.vouch(for: Set(history.choice.identitiesAtConfiguredSites))
+    } else if settings.usesToken {
+      history.saved?.note(tokenPeers: peers)
+      // Posted: the object is still at work.
+      loop.post { [self] in discovery = nil }
     }
-  }
-
-  /// Waits until the last peer URLs are written.
-  func close() {
-    unwritten.close()
-    writer.take()?.join()
   }
 }

@@ -31,10 +31,10 @@ final class UpstreamDialer {
   let via: ViaMark
   let history: UpstreamHistory
   /// Nil where only requests make connections.
-  let standing: StandingConnections?
-  let readTimeout: TimeSpan
-  let writeTimeout: TimeSpan
-  private let dialTimeout: TimeSpan
+  var standing: StandingConnections?
+  private(set) var readTimeout: TimeSpan = .zero
+  private(set) var writeTimeout: TimeSpan = .zero
+  private var dialTimeout: TimeSpan = .zero
   let output: FlushQueue = FlushQueue()
   /// Bounds the HTTP/1.1 connections to all endpoints: they share the process's descriptors with the clients' connections.
   let http1Limit: Int
@@ -51,6 +51,10 @@ final class UpstreamDialer {
     self.standing = standing
     self.http1Limit = http1Limit
     resolver = Resolver(loop)
+    setTimeouts(settings)
+  }
+
+  func setTimeouts(_ settings: Settings) {
     readTimeout = settings.proxyReadTimeout
     writeTimeout = settings.proxyWriteTimeout
     dialTimeout = settings.proxyDialTimeout > .zero ? settings.proxyDialTimeout : .seconds(3600)

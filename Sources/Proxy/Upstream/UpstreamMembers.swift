@@ -13,6 +13,8 @@ package final class UpstreamMembers {
   package private(set) var pools: [ConnectionPool] = []
   /// Pools of members that have left, while they have connections.
   private var leaving: [ConnectionPool] = []
+  /// What the flags of a gRPC proxy name. Auto-sync replaces these endpoints in `pools`.
+  private(set) var configured: [MemberEndpoint] = []
   private(set) lazy var waiting: WaitingRoutes = WaitingRoutes(self)
   private var director: Director
   private let source: MemberListSource
@@ -39,24 +41,26 @@ package final class UpstreamMembers {
   ///   - peers: where to get the list of members; nil if the endpoints are given to `install`.
   ///   - standing: nil where only requests make connections.
   ///   - connectionLimit: HTTP/1.1 connections to all members together.
-  ///   - identityFile: keeps the history for the next start; nil where the proxy has no directory.
+  ///   - saved: keeps the history of a proxy without `peers`; nil where it has no directory.
   ///   - logsAsHTTPProxy: the log gets the lines of etcd's package `proxy/httpproxy`.
   package init(
     _ loop: EventLoop, _ settings: Settings, peers: InitialPeers?, tls: UpstreamTLS, via: ViaMark = ViaMark(),
     preference: EndpointPreference, standing: StandingConnections? = nil, connectionLimit: Int, log: Log,
-    identityFile: IdentityFile? = nil, logsAsHTTPProxy: Bool = true
+    saved: SavedState? = nil, logsAsHTTPProxy: Bool = true
   ) {
     self.log = log
     proxyLog = logsAsHTTPProxy ? log.named("proxy/httpproxy") : .silent
-    let rules: Director.Rules = Director.Rules(
-      failureWait: min(standing?.failureWait ?? settings.proxyFailureWait, settings.proxyFailureWait),
-      refreshInterval: settings.proxyRefreshInterval, preference: preference, staysConnected: standing != nil)
     director = Director(
-      rules, peers: peers?.urls ?? [], saved: peers?.isFromFile == true ? peers?.urls : nil)
+      Self.rules(settings, preference, standing), peers: peers?.urls ?? [],
+      saved: peers?.shared.map { $0 == peers?.urls ? $0 : [] })
+    let isUnverified: Bool = saved?.record.identity != nil && saved?.record.isVerified == false
     dialer = UpstreamDialer(
       loop, settings, tls: tls, via: via, standing: standing,
-      history: UpstreamHistory(loop, file: identityFile, log: log), http1Limit: connectionLimit)
-    source = MemberListSource(loop, settings, dialer.resolver, tls, log: log)
+      history: UpstreamHistory(
+        loop, saved: peers?.state ?? saved, doubt: isUnverified ? .inherited : peers?.doubt, log: log),
+      http1Limit: connectionLimit)
+    source = MemberListSource(loop, settings, dialer.resolver, tls, shared: peers?.shared ?? [], log: log)
+    history.choice.configured = peers.map { Set($0.configured) }
     history.choice.replace(.peers, by: director.peers)
     history.onChoice = { [unowned self] in
       for pool in pools + leaving { pool.closeForeignConnections() }
@@ -70,6 +74,14 @@ package final class UpstreamMembers {
     }
   }
 
+  private static func rules(
+    _ settings: Settings, _ preference: EndpointPreference, _ standing: StandingConnections?
+  ) -> Director.Rules {
+    Director.Rules(
+      failureWait: min(standing?.failureWait ?? settings.proxyFailureWait, settings.proxyFailureWait),
+      refreshInterval: settings.proxyRefreshInterval, preference: preference, staysConnected: standing != nil)
+  }
+
   package var loop: EventLoop { dialer.loop }
   package var now: Instant { loop.now }
   package var via: ViaMark { dialer.via }
@@ -81,13 +93,56 @@ package final class UpstreamMembers {
   package func start(_ done: @escaping () -> Void) {
     onFirstAttempt = done
     startTimers()
-    source.followDNS { [unowned self] peers in
-      history.choice.replace(.dns, by: peers)
-      director.discovered(peers, at: now)
-      setDeadline()
-    }
-    perform(director.start())
+    updateFallbackPeers()
+    source.followName(
+      for: history, changed: { [unowned self] in updateFallbackPeers() },
+      ready: { [unowned self] in perform(director.start()) })
   }
+
+  private func updateFallbackPeers() {
+    director.discovered(source.fallbackPeers(history.choice), at: now)
+    setDeadline()
+  }
+
+  // MARK: Configuration
+
+  /// Applies the reloaded settings of an HTTP proxy: `--initial-cluster`, timeouts, intervals and endpoint preferences. The other flags that
+  /// name the cluster must be unchanged.
+  package func reconfigure(_ settings: Settings, seed: UInt64) {
+    let (former, new) = (ClusterSource(exchange(&source.settings, with: settings)), ClusterSource(settings))
+    let preference = EndpointPreference(settings.proxyFeatures.preference, seed: seed)
+    dialer.setTimeouts(settings)
+    ticker?.every(tickInterval)
+    director.reconfigure(Self.rules(settings, preference, dialer.standing), at: now)
+    setDeadline()
+    guard !history.isFollower, new != former, !new.isDefault, !new.peers.isEmpty else { return }
+    history.reconfigure(new, new.peers)
+    updateFallbackPeers()
+    perform(director.restart())
+  }
+
+  /// The same for a gRPC proxy. Open connections keep their keepalive settings.
+  func reconfigure(_ settings: GRPCProxySettings, _ preference: EndpointPreference) {
+    dialer.standing = StandingConnections(
+      settings.features, keepAlives: settings.keepAlives, ioThreads: dialer.standing?.ioThreads)
+    director.reconfigure(Self.rules(source.settings, preference, dialer.standing), at: now)
+    setDeadline()
+  }
+
+  /// Installs endpoints that the flags name. Only these can introduce another cluster.
+  func configure(_ endpoints: [MemberEndpoint]) {
+    (configured, history.choice.configured) = (endpoints, Set(endpoints.map(\.url)))
+    install(endpoints)
+  }
+
+  /// Adds the configured endpoints again when those from auto-sync no longer lead to the cluster.
+  private func restoreConfigured() {
+    let missing: [MemberEndpoint] = configured.filter { director.endpoint(at: $0.url) == nil }
+    guard !missing.isEmpty, !pools.isEmpty, available.isEmpty else { return }
+    install(pools.map { MemberEndpoint(url: $0.url, name: $0.memberName, label: $0.label) } + missing)
+  }
+
+  // MARK: Endpoints
 
   /// Uses these endpoints, and no others. New requests go only to these.
   package func install(_ endpoints: [MemberEndpoint]) {
@@ -143,6 +198,7 @@ package final class UpstreamMembers {
       pool.close()
     }
     leaving.removeAll { $0.connectionCount == 0 }
+    restoreConfigured()
   }
 
   /// Closes every connection. Open requests fail.
@@ -153,7 +209,6 @@ package final class UpstreamMembers {
     let all: [ConnectionPool] = pools + leaving
     pools = []
     for pool in all { pool.close() }
-    source.close()
   }
 
   // MARK: Routes
@@ -217,7 +272,7 @@ package final class UpstreamMembers {
     for effect in effects {
       switch effect {
       case .fetchMembers(let peers): fetchMembers(peers)
-      case .save(let peers): source.save(peers)
+      case .save(let peers): history.saved?.save(peers)
       case .probe(let id, let url): if let askForProbe { askForProbe(url) } else { probe(id) }
       case .remove(let id): leaving.first { $0.id == id }?.retire()
       case .disconnect(let id): pool(id)?.close()
@@ -253,25 +308,30 @@ package final class UpstreamMembers {
     deadlineTimer?.once(after: max(.milliseconds(1), deadline - now))
   }
 
+  /// Adds the peers that the choice of a history depends on.
+  private func surveyed(for peers: [EndpointURL]) -> [EndpointURL] {
+    let choice: HistoryChoice<EndpointURL> = history.choice
+    let configured: Set<EndpointURL> = choice.configured ?? []
+    if choice.doubt == .replaced { return configured.sorted() }
+    guard peers == director.peers else { return peers }
+    let asksConfigured: Bool = choice.doubt != nil || onFirstAttempt != nil
+    return peers + choice.sites(in: .peers).union(asksConfigured ? configured : []).subtracting(peers).sorted()
+  }
+
   private func fetchMembers(_ peers: [EndpointURL]) {
-    let isKnownList: Bool = peers == director.peers
-    let earlier: [EndpointURL] =
-      isKnownList ? history.choice.sites(in: .peers).subtracting(peers).sorted() : []
     let isUsable: (ClusterIdentity) -> Bool = { [unowned self] in
-      history.decision.followed?.conflicts(with: $0) != true
+      history.choice.doubt == .replaced || history.decision.followed?.conflicts(with: $0) != true
     }
-    source.survey(peers + earlier, isUsable: isUsable) { [unowned self] results in
+    source.survey(surveyed(for: peers), isUsable: isUsable) { [unowned self] results in
       switch choose(from: results) {
       case .success(let list):
-        // Peers that only DNS names are not asked while the known ones answer.
+        source.warnIfUnconfirmed(history.choice)
+        // The other peers are not asked while the known ones answer.
         for peer in director.discoveredPeers where !results.contains(where: { $0.peer == peer }) {
           history.choice.report(answers: false, at: peer)
         }
-        source.noteSurvey(hasFailed: false)
         install(list)
-      case .failure(let failure):
-        perform(director.fetchFailed(failure.description, at: now))
-        source.noteSurvey(hasFailed: true)
+      case .failure(let failure): perform(director.fetchFailed(failure.description, at: now))
       }
       onFirstAttempt.take()?()
     }
@@ -304,10 +364,14 @@ package final class UpstreamMembers {
     let found: [MemberEndpoint] = source.endpoints(of: list)
     let effects: [Director.Effect] = director.membersFetched(
       clients: found.map(\.url), peers: list.peerURLs, cluster: list.clusterID,
-      isProvisional: history.choice.isProvisional, at: now)
+      isProvisional: !history.isSettled, at: now)
     // The director keeps its endpoints if a list is of no use.
     guard !found.isEmpty, !list.peerURLs.isEmpty else { return perform(effects) }
     history.choice.replace(.peers, by: list.peerURLs)
+    // Until a configured peer answers, the proxy may be serving the wrong cluster.
+    if history.choice.doubt != nil, history.choice.configured?.isEmpty == false {
+      director.fetchAfterFailureWait()
+    }
     adopt(found, effects)
     onChange?(found)
   }

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDiscovery
 import EtcdEvent
 import EtcdPlatform
+import EtcdProxyHistory
 import EtcdTLS
 import EtcdTransport
 
@@ -24,6 +25,10 @@ package final class EndpointDiscovery {
   private var first: ((Result<[Endpoint], ProxyFailure>) -> Void)?
   /// Called with the endpoints when they change after the start.
   package var onChange: (([Endpoint]) -> Void)?
+  /// Called with a value for `HistoryChoice.vouchedFor`: no cluster while endpoints are in use that the last answer did not list.
+  package var onVouch: (Set<ClusterIdentity>?) -> Void = { _ in }
+  /// The URLs in the last answer.
+  private var listed: Set<String> = []
 
   /// - Parameter tls: for the checks of certificates; nil if insecure records are accepted.
   package init(_ loop: EventLoop, domain: String, tls: TLSSettings?, log: Log) throws(TLSError) {
@@ -36,7 +41,10 @@ package final class EndpointDiscovery {
     state = DiscoveredEndpoints(acceptsInsecure: tls == nil)
     replies = Mailbox { [wake] in wake.signal() }
     watch = wake.watch(on: loop) { [unowned self] in
-      for reply in replies.takeAll() { perform(state.resolved(reply)) }
+      for reply in replies.takeAll() {
+        listed = Set((try? reply.get())?.endpoints.map(\.url) ?? [])
+        perform(state.resolved(reply))
+      }
     }
   }
 
@@ -74,6 +82,7 @@ package final class EndpointDiscovery {
       case .log(let level, let text, let endpoints, let error): write(level, text, endpoints, error)
       }
     }
+    onVouch(state.used.allSatisfy { listed.contains($0.url) } ? nil : [])
     if state.hasBad, recheckTimer == nil {
       recheckTimer = Timer(loop, after: Limits.Discovery.endpointCheckInterval) { [unowned self] in
         recheckTimer = nil

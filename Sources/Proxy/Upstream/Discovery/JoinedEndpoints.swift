@@ -12,6 +12,8 @@ import EtcdTransport
 package final class JoinedEndpoints {
   /// Called with the client URLs when they change. They are never empty.
   package var onChange: ([EndpointURL]) -> Void = { _ in }
+  /// Called after each lookup with the clusters that the name leads to, for `HistoryChoice.vouchedFor`.
+  package var onVouch: (Set<ClusterIdentity>?) -> Void = { _ in }
   private let loop: EventLoop
   private let dialer: PeerCall.Dialer
   private let tls: UpstreamTLS
@@ -20,6 +22,8 @@ package final class JoinedEndpoints {
   private var named: [EndpointURL] = []
   private var known: [EndpointURL] = []
   private var followed: Set<ClusterIdentity> = []
+  /// From the last survey.
+  private var identities: [EndpointURL: ClusterIdentity] = [:]
   private var endpoints: [EndpointURL] = []
   private var survey: PeerSurvey?
   private var timer: Timer?
@@ -30,17 +34,32 @@ package final class JoinedEndpoints {
     guard let target = settings.target else { return nil }
     self.loop = loop
     self.log = log
-    let files = settings.peerTLS
-    var peers = TLSSettings(
-      certFile: files.certificateFile, keyFile: files.keyFile, trustedCAFile: files.trustedCAFile)
-    peers.sharedName = target.dnsName ?? ""
-    tls = UpstreamTLS(endpoints: peers, log)
+    tls = Self.tls(settings, log: log)
     dialer = PeerCall.Dialer(
       loop: loop, resolver: Resolver(loop), tls: try tls.context(.peers), dialTimeout: Limits.Join.replyTimeout)
     timer = Timer(loop) { [unowned self] in ask() }
     discovery = PeerDiscovery(loop, joining: target, log: log) { [unowned self] in
       if exchange(&named, with: $0).isEmpty { ask() }
     }
+    // The lookup is later than the survey, so an address that changed hands just before the survey does not count.
+    discovery?.onAnswer = { [unowned self] peers in
+      let listed: Set<ClusterIdentity> = Set(peers.compactMap { identities[$0] })
+      followed.formUnion(listed)
+      onVouch(listed)
+    }
+  }
+
+  /// Throws if the peer TLS files cannot be used. Calls nobody.
+  package static func check(_ settings: ProxyJoinSettings) throws {
+    if settings.target != nil { _ = try tls(settings, log: .silent).context(.peers) }
+  }
+
+  private static func tls(_ settings: ProxyJoinSettings, log: Log) -> UpstreamTLS {
+    let files = settings.peerTLS
+    var peers = TLSSettings(
+      certFile: files.certificateFile, keyFile: files.keyFile, trustedCAFile: files.trustedCAFile)
+    peers.sharedName = settings.target?.dnsName ?? ""
+    return UpstreamTLS(endpoints: peers, log)
   }
 
   /// Turns the loop until the cluster has a member that serves clients.
@@ -60,10 +79,12 @@ package final class JoinedEndpoints {
 
   /// If there are several histories, all are passed on, and `HistoryChoice` decides between them.
   private func adopt(_ results: PeerSurvey.Results) {
+    identities = [:]
+    for case (let peer, .success(let reply)) in results { identities[peer] = reply.identity }
     // The address of a former member may belong to another cluster by now. Only the name can introduce one.
     let replies = results.compactMap { peer, result -> PeerSurvey.Reply? in
       guard case .success(let reply) = result, !reply.list.nonVoterPeers.contains(peer) else { return nil }
-      return named.contains(peer) || followed.contains { !$0.conflicts(with: reply.identity) } ? reply : nil
+      return followed.isEmpty || followed.contains { !$0.conflicts(with: reply.identity) } ? reply : nil
     }
     let found = Set(replies.flatMap { $0.list.roles.filter { $0.value == .voter }.keys }).sorted()
     guard !found.isEmpty else { return report(results) }

@@ -6,6 +6,8 @@ import EtcdPlatform
 
 /// Follows the peer URLs that DNS names, for the HTTP proxy.
 final class PeerDiscovery {
+  /// Called after each lookup with exactly what it found, which is nothing after a failure.
+  var onAnswer: ([EndpointURL]) -> Void = { _ in }
   /// For the log.
   private let source: String
   private let log: Log
@@ -37,6 +39,15 @@ final class PeerDiscovery {
       changed)
   }
 
+  /// Reads a discovery token in the background, because its service may be gone. Release the object after the first answer.
+  convenience init(_ loop: EventLoop, tokenOf settings: Settings) {
+    let look: @Sendable () -> SRVWatcher.LookupResult = {
+      let urls: [EndpointURL] = (try? discoverPeers(settings, seed: 1, .silent)) ?? []
+      return .success(JoinLookup(.urls(urls)).run())
+    }
+    self.init(loop, source: "the discovery token", look, .silent) { _ in }
+  }
+
   private init(
     _ loop: EventLoop, source: String, _ look: @escaping @Sendable () -> SRVWatcher.LookupResult, _ log: Log,
     _ changed: @escaping ([EndpointURL]) -> Void
@@ -48,7 +59,10 @@ final class PeerDiscovery {
       replies.post($0)
     }
     watch = wake.watch(on: loop) { [unowned self] in
-      for reply in replies.takeAll() { handle(reply, changed) }
+      for reply in replies.takeAll() {
+        handle(reply, changed)
+        onAnswer((try? reply.get()).map(Self.urls) ?? [])
+      }
     }
   }
 

@@ -86,6 +86,11 @@ final class PeerSurvey {
     }
   }
 
+  func cancel() {
+    done = nil
+    finish()
+  }
+
   private func finish() {
     timer?.cancel()
     for (peer, fetch) in fetches where results[peer] == nil { fetch.cancel() }

@@ -30,7 +30,8 @@ package final class UpstreamHistory {
   var onRefusal: () -> Void = {}
   var choice: HistoryChoice<EndpointURL>
   private unowned let loop: EventLoop
-  private let file: IdentityFile?
+  /// Nil where the proxy has no directory.
+  let saved: SavedState?
   private let log: Log
   /// Checked, and not yet admitted or refused.
   private var held: [UpstreamConnection] = []
@@ -39,12 +40,12 @@ package final class UpstreamHistory {
   private var downstream: [ObjectIdentifier: WeakConnection] = [:]
   private struct WeakConnection { weak var connection: ServerConnection? }
 
-  init(_ loop: EventLoop, file: IdentityFile?, log: Log) {
+  init(_ loop: EventLoop, saved: SavedState?, doubt: HistoryChoice<EndpointURL>.Doubt?, log: Log) {
     self.loop = loop
-    self.file = file
+    self.saved = saved
     self.log = log
-    choice = HistoryChoice(remembered: file?.identity)
-    decision = Decision(followed: file?.identity)
+    choice = HistoryChoice(remembered: saved?.record.identity, doubt: doubt)
+    decision = Decision(followed: saved?.record.identity)
     timer = Timer(loop) { [unowned self] in review() }
   }
 
@@ -59,7 +60,26 @@ package final class UpstreamHistory {
 
   func close() {
     (timer, held) = (nil, [])
-    file?.close()
+    saved?.close()
+  }
+
+  /// The choice may be saved for the present flags.
+  var isSettled: Bool { !choice.isProvisional && (choice.doubt == nil || choice.doubt == .inherited) }
+
+  /// Whether stored data of this cluster may be served before any member has answered.
+  package func trustsStoredData(of identity: ClusterIdentity) -> Bool {
+    decision.followed.map { !$0.conflicts(with: identity) } ?? (saved?.isInherited != false)
+  }
+
+  /// A reload has changed the addresses in the flags.
+  func reconfigure(_ source: ClusterSource, _ sites: [EndpointURL]) {
+    saved?.begin(source)
+    choice.reconfigure(Set(sites))
+  }
+
+  /// See `HistoryChoice.vouchedFor`.
+  func vouch(for identities: Set<ClusterIdentity>?) {
+    if exchange(&choice.vouchedFor, with: identities) != identities { review() }
   }
 
   // MARK: Connections to members
@@ -86,7 +106,7 @@ package final class UpstreamHistory {
         log(.warning, "proxy: refusing requests: \(problem)")
       }
       publish()
-      if let followed = choice.followed, !choice.isProvisional { file?.save(followed) }
+      if let followed = choice.followed, isSettled { saved?.save(followed, isVerified: choice.doubt == nil) }
       if let deadline = choice.deadline { timer?.once(after: max(.milliseconds(1), deadline - loop.now)) }
     }
     for connection in exchange(&held, with: []) {
@@ -107,7 +127,7 @@ package final class UpstreamHistory {
 
   private func apply(_ change: HistoryChoice<EndpointURL>.Change) {
     publish()
-    let name: String = choice.followed?.name ?? ""
+    let name: String = choice.followed?.name ?? "no cluster"
     switch change {
     case .chose:
       log(.info, "proxy: serving \(name)")
