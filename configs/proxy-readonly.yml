@@ -16,11 +16,16 @@ proxy-dial-timeout: 1000
 proxy-write-timeout: 5000
 proxy-read-timeout: 0
 
-# For downstream and upstream TLS, use https in listen-client-urls and set:
+# For TLS, create the certificates with pki/certificates.sh --peer-ca, use https in listen-client-urls, and set the
+# following. Clients then need a certificate from the trusted CA. The proxy also presents its certificate to the
+# members, so server.pem, which lacks client authentication, is not enough. See docs/tls.md#certificate-profiles.
 #client-transport-security:
-#  cert-file: server.pem
-#  key-file: server-key.pem
+#  cert-file: proxy.pem
+#  key-file: proxy-key.pem
 #  trusted-ca-file: ca.pem
-#  client-cert-auth: true
-# The proxy also uses these files to connect to the members' client ports. peer-transport-security applies to their
-# peer ports, from which it fetches the member list.
+
+# If the members' peer ports use TLS, use https in initial-cluster and set:
+#peer-transport-security:
+#  cert-file: peer.pem
+#  key-file: peer-key.pem
+#  trusted-ca-file: peer-ca.pem

@@ -81,6 +81,12 @@ def part_bootstrap():
             reader.check(words)
 
 
+def part_profiles():
+    with Reader("tls.md", "profiles") as reader:
+        reader.check()
+        score.check("no certificate lacks a key usage", "clientAuth" not in reader.said, reader.said[-2500:])
+
+
 def part_replace():
     with Reader("replace-member.md", "replace", env={"HOME": scratch("home")}) as reader:
         reader.check("removed m2", "and votes", "greeting\nhello")
@@ -256,7 +262,7 @@ def part_moving():
 
 
 PARTS = {"tutorial": part_tutorial, "bootstrap": part_bootstrap, "replace": part_replace, "external": part_external, "stacked": part_stacked,
-         "moving": part_moving}
+         "moving": part_moving, "profiles": part_profiles}
 
 
 if __name__ == "__main__":
