@@ -104,6 +104,11 @@ package final class Mirror {
   /// True if the backend holds a finished copy of any keys.
   package static func holdsCopy(_ backend: any Backend) -> Bool { MirrorRecord(in: backend) != nil }
 
+  /// Where the copy in the backend comes from; nil without a finished copy.
+  package static func origin(of backend: any Backend) -> (cluster: UInt64, history: History?)? {
+    MirrorRecord(in: backend).map { ($0.header.clusterID, $0.history) }
+  }
+
   /// The header for replies of the mirror.
   package var header: ResponseHeader {
     var header = lastHeader

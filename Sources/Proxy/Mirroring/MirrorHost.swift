@@ -50,6 +50,8 @@ package final class MirrorHost {
   private var confirmationTimer: Timer?
   /// When the time of the last confirmation was stored.
   private var storedAt: Instant?
+  /// The cluster of a stored copy that was made under other flags, until the proxy has chosen its own.
+  private var doubtedOrigin: ClusterIdentity?
 
   /// - Parameter namespace: the prefixes in `settings` are relative to it.
   package init(
@@ -78,6 +80,12 @@ package final class MirrorHost {
         }
         try copy.convert(into: new, prefix: namespace.prefix, absolute: options.coverage)
       }
+    }
+    let origin = kept.flatMap(Mirror.origin).map { ClusterIdentity(cluster: $0.cluster, history: $0.history) }
+    if let origin, !members.history.trustsStoredData(of: origin) {
+      // Without these rows, no read is served from the copy until a member has answered.
+      for key in [Self.confirmedAt, Self.openMark] { kept?.delete(.meta, key) }
+      doubtedOrigin = origin
     }
     mirror = Mirror(options, backend: kept, age: Self.age(of: kept, loop), now: loop.now)
     // Progress replies do not matter if each revision has an event.
@@ -123,6 +131,12 @@ package final class MirrorHost {
   }
 
   private func reportHistory() {
+    if let followed = members.history.decision.followed, let origin = doubtedOrigin.take(),
+      origin.conflicts(with: followed)
+    {
+      members.history.reset(
+        because: "the mirror's copy is of \(origin.name), and the proxy serves \(followed.name)")
+    }
     mirror.membersReported(members.history.decision.followed?.history, now: loop.now)
   }
 
