@@ -104,7 +104,7 @@ def http_mirror(score):
     expect(score, "an excluded alarm", front, "true", "?exclude=NOSPACE")
     score.check("an alarm behind a gRPC proxy", "NOSPACE" in ctl(proxy(OURS, member.endpoint), "endpoint health", PATIENT_ETCDCTL)[1])
     member.kill()
-    score.check("the log names the saved peers", until(lambda: "overrides --initial-cluster" in front.tail()), front.tail())
+    score.check("the log names the saved peers", until(lambda: "stay in use): " + member.peer_url in front.tail()), front.tail())
 
 
 def full_witness(score):

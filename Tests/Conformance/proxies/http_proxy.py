@@ -5,7 +5,7 @@ usage: http_proxy.py [golden|start|v2|v3|tls|lending|failures|loops|endings|limi
 
 `long` is not part of `make test`: a million requests with a member killed every two seconds, 10,000 idle watches.
 """
-import collections, ssl
+import collections, shutil, ssl
 from support.proxies import *
 from support.clusters import certificates
 from support.fronts import SMALL_WINDOW
@@ -220,14 +220,15 @@ def start():
     score.check("PX-02 the cluster file", content == json.dumps({"PeerURLs": [peer_of(m)]}, separators=(",", ":")).encode(), content)
     modes = [os.stat(data + name).st_mode & 0o777 for name in ("/proxy", "/proxy/cluster")]
     score.check("PX-02 its modes", modes == [0o700, 0o600] and
-                until(lambda: sorted(os.listdir(data + "/proxy")) == ["cluster", "history"]), modes)
+                until(lambda: sorted(os.listdir(data + "/proxy")) == ["cluster", "history", "sources"]), modes)
     log = p.text()
     score.check("PX-01 the lines of the start", "proxy: using peer urls" in log and "v2 proxy started listening on client requests on \"%s\"" % p.url in log, log)
     p.stop()
+    shutil.rmtree(data + "/proxy/sources")  # as in a directory of Go etcd or 0.3.0
     p.peers, p.mode = ["http://127.0.0.1:1"], None
     p.start()
     p.wait_endpoints(1)
-    score.check("PX-03, PX-04 the file wins, and the directory makes a proxy without the flag", ask(p.port, "GET", "/v2/keys/").status == 200 and "already initialized as proxy" in p.text(), p.text()[-800:])
+    score.check("PX-03, PX-04 the file stands in for unreachable peers, and the directory makes a proxy without the flag", ask(p.port, "GET", "/v2/keys/").status == 200 and "already initialized as proxy" in p.text(), p.text()[-800:])
     score.check("PX-04 without the flag it is `on`", ask(p.port, "PUT", "/v2/keys/w", b"value=1", FORM).status in (200, 201))
     p.stop()
     go = Proxy(GO, "on", ["http://127.0.0.1:1"], data=data)
