@@ -4,8 +4,8 @@ proxy: readonly
 data-dir: proxy.etcd
 listen-client-urls: http://127.0.0.1:2379
 
-# Peer URLs from which the proxy fetches the member list. The list is saved in proxy.etcd/proxy/cluster, which
-# takes precedence over this setting on later starts.
+# Peer URLs from which the proxy fetches the member list. The list is saved in proxy.etcd/proxy, so the proxy
+# still finds the cluster after these members have been replaced.
 initial-cluster: m1=http://127.0.0.1:12380,m2=http://127.0.0.1:22380,m3=http://127.0.0.1:32380
 
 # In milliseconds: the member list refresh interval, the maximum backoff for a failed endpoint, and the connect and
